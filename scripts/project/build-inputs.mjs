@@ -32,6 +32,7 @@ export const URGENT = [
   'src/tools/distributed/cli/job/job.ts',
   'src/tools/distributed/cli/kv/kv.ts',
   'src/tools/distributed/cli/commands.ts',
+  'src/tools/distributed/cli/node/status-text.ts',
   'src/tools/cli/core-commands.ts',
   'src/tools/cli/lab/lab-commands.ts',
   'src/tools/cli/lab/lab-down.ts',

@@ -1,9 +1,11 @@
 /** One life of a node in this process, with its control port. */
+
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { Uncaught } from '../stack/host/uncaught.ts'
 import type { NodeConfig } from './config/config.ts'
 import { ControlPort } from './control/control.ts'
+import type { Part } from './given-parts.ts'
 import { blameModules } from './modules/stray-faults.ts'
 import { Node, type NodeOptions } from './node.ts'
 import type { EventLog } from './status/event-log.ts'
@@ -20,13 +22,14 @@ export interface NodePlan {
   readonly published: readonly (readonly [fd: number, port: number])[]
 }
 
-export interface LifeOptions extends Pick<NodeOptions, 'keeper'> {
-  /** The configuration with the node's image; that of the plan by default. */
+export interface LifeOptions extends NodeOptions {
+  /** That of the plan by default. */
   readonly config?: NodeConfig
   /** Ends the node in order. */
   readonly signal: AbortSignal
-  /** Called when the node runs. A managed node may still have to catch up before it is ready. */
+  /** Called when the node runs. Its services may start later. */
   onStarted?(): void
+  /** Called when the node serves, or is asked to end before that. */
   onReady(node: Node): Promise<void> | void
   onEnding(): void
 }
@@ -39,6 +42,27 @@ export interface LifeOutcome {
   readonly fault: string | null
   /** A description of the blocks that were not freed. */
   readonly leak: string
+}
+
+/** The process that `node run` runs in. */
+export interface NodeProcess {
+  readonly env: Readonly<Record<string, string | undefined>>
+  /** Ends the node in order. */
+  readonly signal: AbortSignal
+  /** The flags of `node run` with which another process prints as this one does. */
+  readonly outputFlags: readonly string[]
+  /** Tells the user that the node is ready. @param ipc - path of its port for programs */
+  onReady(ipc: string | null): void
+}
+
+/** Resolves when the node has ended for good. */
+export type RunNode = (plan: NodePlan, process: NodeProcess) => Promise<LifeOutcome>
+
+/** A part that runs some nodes of `node run` in its own way. Its functions return null for all others. */
+export interface ProcessPart extends Part {
+  /** For a process that the part has started itself. `text` replaces the node's file. */
+  joinParent?(env: NodeProcess['env']): Promise<{ readonly text: string; readonly run: RunNode } | null>
+  runnerOf?(config: NodeConfig): Promise<RunNode | null>
 }
 
 /** Resolves when the node has ended. @throws StackError if it does not start */
@@ -62,10 +86,10 @@ export async function runLife(
   let port: ControlPort | null = null
   try {
     port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
-    // A managed node that catches up answers on its control port already.
+    // A node whose services wait answers on its control port already.
     onStarted?.()
     await Promise.race([node.serving(), end.wait])
-    if (config.centre === undefined || hasCaughtUp(node)) await onReady(node)
+    await onReady(node)
     await end.wait
   } finally {
     try {
@@ -84,12 +108,6 @@ export async function runLife(
   const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
   const leak = `${left} blocks were not freed: ${arena.holders.join('; ')}`
   return { name: node.name, uptimeSeconds: node.uptimeSeconds, arenaWhole, fault, leak }
-}
-
-/** False for a life that ends before its services have started or failed, as one that restarts for a package. */
-function hasCaughtUp(node: Node): boolean {
-  const { serving, problems } = node.status().centre!
-  return serving || problems.length > 0
 }
 
 /** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */

@@ -1,3 +1,4 @@
+import type { ProcessPart } from './node-life.ts'
 import type { ConfigPart } from './config/schema.ts'
 import type { ServicesPart } from './config/services.ts'
 import type { ClientPart } from './control/client.ts'
@@ -19,6 +20,7 @@ export interface NodePart
     ControlPart,
     ClientPart,
     CodePart,
+    ProcessPart,
     StepsPart<Node>,
     BuiltinModulesPart,
     ProcessorsPart {}

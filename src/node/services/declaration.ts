@@ -187,6 +187,11 @@ export interface ServiceInfo<
   readonly usesUdpToo?: boolean
   /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */
   readonly needsRealTime?: boolean
+  /**
+   * Makes `node run` tune V8. `long-loops`: compile no sooner than usual, since V8 optimizes them better after more
+   * profiling. `off-heap`: much data lies outside the heap, so collect less often.
+   */
+  readonly workload?: 'long-loops' | 'off-heap'
   /** The counters of work that was done and of work that failed, if the service has no `calls` and `errors`. */
   readonly errorRate?: { readonly done: readonly string[]; readonly failed: readonly string[] }
   /** Services that a running node cannot start, stop or change while it has this one, which may be among them. */

@@ -13,4 +13,7 @@ export const distributedTools: ToolPart = {
     { title: 'Simulation, teaching', words: ['election', 'course'] },
   ],
   commands: async () => (await import('./cli/commands.ts')).DISTRIBUTED_COMMANDS,
+  dryRun: async config => (await import('./cli/node/dry-run.ts')).dryRun(config),
+  statusText: async status => (await import('./cli/node/status-text.ts')).statusText(status),
+  doctor: async invocation => (await import('./cli/node/open-ports.ts')).openPorts(invocation),
 }

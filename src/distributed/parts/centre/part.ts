@@ -1,6 +1,7 @@
 /** The centre, and the nodes that it manages. */
 
 import type { LabPart } from '../../../lab/part.ts'
+import { KEEPER_VARIABLE } from '../../../stack/host/processes.ts'
 import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
@@ -65,6 +66,10 @@ export const centrePart: LabPart = {
     }),
   }),
   services: { centre },
+  joinParent: async env =>
+    env[KEEPER_VARIABLE] === undefined ? null : (await import('./keeper/kept-child.ts')).joinKeeper(),
+  runnerOf: async config =>
+    config.centre === undefined ? null : (await import('./keeper/keep-node.ts')).keepNode,
   effects: {
     runs: ['services.centre.power'],
     takesWork: ['services.centre.power'],

@@ -49,6 +49,7 @@ export const mapreduce = declareService({
   needs: { member: 'it works for a cluster: add {member: true}' },
   inLab: { directory: 'own-folder' },
   needsRealTime: true,
+  workload: 'long-loops',
   ports: onTcp,
   // A task can do all that its node can.
   underTrust: { rules: { mapreduce: ['node:*'] } },

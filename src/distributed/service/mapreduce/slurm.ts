@@ -3,13 +3,10 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { spawnPiped, whenClosed } from '../../../stack/host/pipes.ts'
-import type { Invocation } from '../../../tools/cli/command.ts'
 import { FolderJob } from './folder-job.ts'
-import type { LeftOut } from './inputs.ts'
 import type { JobSpec } from './mapreduce-types.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
@@ -17,13 +14,21 @@ const ERROR_SHOWN = 2_000
 
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
-/** @throws StackError `ERR_NOT_FOUND` if Slurm is not installed, `ERR_HOST` if the job failed */
-export async function runOnSlurm(
-  { args, out, signal }: Invocation,
+interface SlurmOptions {
+  /** A folder that all machines see; by default the job's files lie beside its output. */
+  readonly shared: string | undefined
+  readonly signal: AbortSignal
+  progress(text: string): void
+}
+
+/**
+ * @returns the number of map tasks, and Slurm's ids of the jobs
+ * @throws StackError `ERR_NOT_FOUND` if Slurm is not installed, `ERR_HOST` if the job failed
+ */
+export async function runSlurmJob(
   spec: JobSpec,
-  leftOut: readonly LeftOut[],
-): Promise<void> {
-  const shared = args.string('shared')
+  { shared, signal, progress }: SlurmOptions,
+): Promise<{ seconds: number; maps: number; jobs: string[] }> {
   const name = `mapreduce-${randomBytes(6).toString('hex')}`
   const folder = shared === undefined ? `${spec.output}.${name}` : join(resolve(shared), name)
   const job = FolderJob.make(folder, spec)
@@ -47,12 +52,11 @@ export async function runOnSlurm(
     jobs.push(id)
     return id
   }
-  if (spec.skips > 0) out.warn('Slurm leaves out no records: --skip has no effect')
   const cancel = (): void => void run('scancel', jobs).catch(() => {})
   signal.addEventListener('abort', cancel, { once: true })
   const began = performance.now()
   try {
-    out.progress(`map: ${job.maps} tasks at Slurm`)
+    progress(`map: ${job.maps} tasks at Slurm`)
     // An empty input folder yields no map tasks.
     if (job.maps > 0) await submit('map', job.maps)
     if (spec.reduces > 0) await submit('reduce', spec.reduces)
@@ -69,12 +73,7 @@ export async function runOnSlurm(
     signal.removeEventListener('abort', cancel)
   }
   rmSync(folder, { recursive: true, force: true })
-  const seconds = Math.round(performance.now() - began) / 1_000
-  const { output, reduces } = spec
-  out.report(
-    { output, seconds, maps: job.maps, reduces, jobs, leftOut },
-    `${output}: ${seconds.toFixed(2)} s, ${counted(job.maps, 'map')}, ${counted(reduces, 'reduce')} at Slurm`,
-  )
+  return { seconds: Math.round(performance.now() - began) / 1_000, maps: job.maps, jobs }
 }
 
 /** The logs of failed tasks. */

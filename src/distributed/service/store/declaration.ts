@@ -145,6 +145,7 @@ const options = v.pipe(
 
 export const store = declareService({
   precedesCentre: true,
+  workload: 'off-heap',
   options,
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },

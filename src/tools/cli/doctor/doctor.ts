@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { declaredServices } from '../../../node/config/services.ts'
 import { stateDirectory } from '../../../node/control/state-dir.ts'
+import { givenParts } from '../../../node/given-parts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
@@ -27,7 +28,7 @@ import {
 } from '../../../stack/host/tun.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
-import { askNodes, nodeLines } from './open-ports.ts'
+import type { NodeCommandsPart } from '../node/node-commands-part.ts'
 
 /** `privilege` and `missing` prevent nodes from running on devices. `optional` is informational. */
 export type CheckState = 'ok' | 'missing' | 'privilege' | 'optional'
@@ -56,7 +57,8 @@ const NODE_WANTED = [20, 19] as const
 const PROBE_TIMEOUT_MS = 20_000
 const PROBE_DEVICE = 'doctor0'
 
-export const doctor: CommandRun = async ({ host, out }) => {
+export const doctor: CommandRun = async invocation => {
+  const { out } = invocation
   const privileges = readPrivileges()
   const shim = shimCheck(privileges)
   const probe: ProbeResult =
@@ -82,11 +84,13 @@ export const doctor: CommandRun = async ({ host, out }) => {
   ]
   const code = verdict(checks)
   const can = { netns: probe.kind === 'opened', inproc: true }
-  const nodes = await askNodes(host.env)
-  out.report({ checks, can, nodes }, () => {
+  const more = await Promise.all(
+    givenParts<NodeCommandsPart>().flatMap(part => part.doctor?.(invocation) ?? []),
+  )
+  out.report(Object.assign({ checks, can }, ...more.map(({ fields }) => fields)), () => {
     const width = Math.max(...checks.map(({ name }) => name.length))
     const lines = checks.flatMap(check => checkLines(check, width, out))
-    return [...lines, '', summary(code), ...nodeLines(nodes, text => out.style('yellow', text))].join('\n')
+    return [...lines, '', summary(code), ...more.flatMap(part => part.lines)].join('\n')
   })
   return code
 }

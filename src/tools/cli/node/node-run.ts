@@ -5,22 +5,29 @@ import type { Server } from 'node:net'
 import { dirname } from 'node:path'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
+import { configured } from '../../../node/config/services.ts'
 import {
   controlSocketPath,
   defaultPortPath,
   removeStaleSockets,
   stateDirectory,
 } from '../../../node/control/state-dir.ts'
+import { givenParts } from '../../../node/given-parts.ts'
 import { collectLessOften } from '../../../node/loop/collect-less.ts'
 import { compileSooner } from '../../../node/loop/compile-sooner.ts'
-import { type LifeOutcome, type NodePlan, runLife } from '../../../node/node-life.ts'
+import {
+  type LifeOutcome,
+  type NodePlan,
+  type NodeProcess,
+  type ProcessPart,
+  runLife,
+} from '../../../node/node-life.ts'
 import { checkOwnServices } from '../../../node/services/check-own-services.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { EventLog, type NodeEvent } from '../../../node/status/event-log.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseJson } from '../../../stack/base/json.ts'
-import { KEEPER_VARIABLE } from '../../../stack/host/processes.ts'
 import { assertFree, checkSocketPath } from '../../../stack/host/socket-file.ts'
 import { readTextFile } from '../../../stack/host/text-file.ts'
 import type { Arguments } from '../arguments.ts'
@@ -32,10 +39,8 @@ export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   if (!args.flag('dry-run')) await out.beginDaemon()
-  const child =
-    host.env[KEEPER_VARIABLE] === undefined
-      ? null
-      : await (await import('../../../distributed/parts/centre/keeper/kept-child.ts')).joinKeeper()
+  const parts = givenParts<ProcessPart>()
+  const child = await firstOf(parts, part => part.joinParent?.(host.env))
   const text = child?.text ?? readTextFile(file)
   const config = withPort(await readConfig(file, text), args.string('ipc'), args.flag('ipc-mapped'), host.env)
   const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
@@ -54,9 +59,9 @@ export const nodeRun: CommandRun = async invocation => {
     )
     return EXIT_DONE
   }
-  // Compile early, except on MapReduce workers: V8 optimizes their long loops better after more profiling.
-  if (config.services.mapreduce === null) compileSooner()
-  if (config.services.store !== null) collectLessOften()
+  const workloads = configured(config.services).map(({ info }) => info.workload)
+  if (!workloads.includes('long-loops')) compileSooner()
+  if (workloads.includes('off-heap')) collectLessOften()
   const events = new EventLog()
   events.listen(event => printEvent(invocation, event))
   if (control !== null) await assertFree(control)
@@ -64,18 +69,33 @@ export const nodeRun: CommandRun = async invocation => {
   const state = stateDirectory(host.env)
   if (control !== null && dirname(control) === state) await removeStaleSockets(state)
   const plan = { file, config, control, events, published: published(args) }
-  const onReady = (ipc: string | null): void => sayReady(invocation, plan, ipc)
-  if (child !== null) return report(out, await child.run(plan, signal))
-  if (config.centre === undefined) return report(out, await runAlone(plan, signal, onReady))
-  const { keepNode } = await import('../../../distributed/parts/centre/keeper/keep-node.ts')
-  return report(out, await keepNode(invocation, plan, onReady))
+  const own: NodeProcess = {
+    env: host.env,
+    signal,
+    outputFlags: [
+      ...(out.json ? ['--json'] : []),
+      ...(out.quiet ? ['--quiet'] : []),
+      ...(args.flag('no-color') ? ['--no-color'] : []),
+    ],
+    onReady: ipc => sayReady(invocation, plan, ipc),
+  }
+  if (child !== null) return report(out, await child.run(plan, own))
+  const run = (await firstOf(parts, part => part.runnerOf?.(config))) ?? runAlone
+  return report(out, await run(plan, own))
 }
 
-async function runAlone(
-  plan: NodePlan,
-  signal: AbortSignal,
-  onReady: (ipc: string | null) => void,
-): Promise<LifeOutcome> {
+async function firstOf<T>(
+  parts: readonly ProcessPart[],
+  ask: (part: ProcessPart) => Promise<T | null> | undefined,
+): Promise<T | null> {
+  for (const part of parts) {
+    const answer = await ask(part)
+    if (answer) return answer
+  }
+  return null
+}
+
+function runAlone(plan: NodePlan, { signal, onReady }: NodeProcess): Promise<LifeOutcome> {
   const servers: Server[] = []
   return runLife(plan, {
     signal,
@@ -146,9 +166,8 @@ function withPort(
   const own = config.ipc?.path === '' ? defaultPortPath(config.name, env) : before.path
   const ipc = { ...before, path: path ?? own, mapped: mapped || before.mapped }
   const isChanged = path !== undefined || mapped || config.ipc?.path === ''
-  if (ipc.path !== '' && config.centre !== undefined)
+  if (ipc.path !== '')
     return isChanged ? withOwnFile({ ...config, ipc }, { ...ownFileOf(config), ipc }) : config
-  if (ipc.path !== '') return { ...config, ipc }
   if (mapped) throw new StackError('ERR_BAD_ARGUMENT', '--ipc-mapped needs a port: give --ipc PATH, too')
   return config
 }

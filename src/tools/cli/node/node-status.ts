@@ -4,11 +4,13 @@ import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../../node/control/client.ts'
 import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
+import { givenParts } from '../../../node/given-parts.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import type { NodeCommandsPart, StatusText } from './node-commands-part.ts'
 
 /** Error codes from querying a node that no longer exists. */
 const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
@@ -29,58 +31,39 @@ export const nodeStatus: CommandRun = async invocation => {
 async function statusLines(status: NodeStatus): Promise<string[]> {
   // The declarations of all services take longer to load than the rest of this command.
   const { servicesText } = await import('../../../node/config/services.ts')
-  const { name, version, pid, uptimeSeconds, arena, services, certificateProblem: problem } = status
+  const { name, version, pid, uptimeSeconds, arena, services } = status
+  const { warnings, lines } = await textOfParts(status)
   // Older nodes do not report `dns`.
   const { dns = { servers: [], search: [] } } = status
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
-    ...(problem === undefined ? [] : [`  warning: ${problem.message}`, `  hint: ${problem.hint}`]),
-    ...storageWarnings(status).map(text => `  warning: ${text}`),
+    ...warnings.flatMap(({ message, hint }) => [
+      `  warning: ${message}`,
+      ...(hint === undefined ? [] : [`  hint: ${hint}`]),
+    ]),
     ...status.links.map(
       ({ name: link, driver, addresses, modules, state }) =>
         `  link ${link} (${driver}): ${state}; ${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
     ),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services)}`,
-    ...(status.centre === undefined ? [] : centreLines(status.centre)),
+    ...lines,
     `  arena: ${arena.blocksInUse} blocks in use, ${Math.round(arena.bytes / 1024 / 1024)} MiB`,
     ...(status.processors ?? []).map(processorLine),
   ]
 }
 
-const storageWarnings = ({ fullDisks = [], storeHasNoLeader }: NodeStatus): string[] => [
-  ...fullDisks.map(part => `the ${part} disk is full: its last write failed`),
-  ...(storeHasNoLeader
-    ? ['the store has no leader: "putnext cluster members" shows which members answer']
-    : []),
-]
+async function textOfParts(status: NodeStatus): Promise<StatusText> {
+  const texts = await Promise.all(
+    givenParts<NodeCommandsPart>().flatMap(part => part.statusText?.(status) ?? []),
+  )
+  return { warnings: texts.flatMap(text => text.warnings), lines: texts.flatMap(text => text.lines) }
+}
 
 function processorLine(processor: NonNullable<NodeStatus['processors']>[number]): string {
   const { index, packetsIn, packetsOut, connections, busySeconds, answers } = processor
   const work = `${packetsIn} packets in, ${packetsOut} out, ${counted(connections, 'connection')}, busy ${busySeconds.toFixed(1)} s`
   return `  processor ${index}: ${answers ? work : `does not answer; last seen with ${work}`}`
-}
-
-function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {
-  const { address, unreachable, applied, isOnTrial, packages, pending, refused, serving, problems } = centre
-  const { crashes } = centre
-  const image =
-    applied === null ? 'only its own file' : `assignment ${applied}${isOnTrial ? ', on trial' : ''}`
-  const versions = Object.entries(packages).map(([name, version]) => `${name} ${version}`)
-  return [
-    `  centre ${address.join(', ')}: ${unreachable === null ? 'reached' : 'not reached'}; ${image}`,
-    ...(unreachable === null ? [] : [`  warning: ${unreachable}`]),
-    ...(versions.length === 0 ? [] : [`  packages: ${versions.join(', ')}`]),
-    ...(pending.length === 0 ? [] : [`  after a restart: ${pending.join(', ')}`]),
-    ...(refused === null ? [] : [`  refused: ${refused.replaceAll('\n', '; ')}`]),
-    ...(serving ? [] : ['  warning: the services have not started']),
-    ...(crashes === undefined
-      ? []
-      : [
-          `  warning: crashed ${counted(crashes.count, 'time')} in the last hour, last: ${crashes.reason.replaceAll('\n', '; ')}`,
-        ]),
-    ...problems.map(problem => `  warning: ${problem}`),
-  ]
 }
 
 const dnsText = ({ servers, search }: NodeStatus['dns']): string =>
@@ -99,16 +82,12 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
   })
   const found = await out.waitFor('waiting for nodes to answer', Promise.all(asked))
   const nodes = found.map(({ name, alive, status }) => ({ name, alive, status }))
-  out.report({ nodes }, () => {
-    if (nodes.length === 0) return 'no node is running'
-    return found
-      .map(({ name, alive, status, trouble }) =>
-        status === null
-          ? `${name}: ${alive ? trouble : 'dead'}`
-          : `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${status.certificateProblem === undefined ? '' : `; ${status.certificateProblem.message}`}${['', ...storageWarnings(status)].join('; ')}`,
-      )
-      .join('\n')
+  const lines = (out.json ? [] : found).map(async ({ name, alive, status, trouble }) => {
+    if (status === null) return `${name}: ${alive ? trouble : 'dead'}`
+    const warnings = (await textOfParts(status)).warnings.map(({ message }) => `; ${message}`)
+    return `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${warnings.join('')}`
   })
+  out.report({ nodes }, (await Promise.all(lines)).join('\n') || 'no node is running')
 }
 
 export const nodeStop: CommandRun = async invocation => {

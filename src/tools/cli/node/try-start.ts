@@ -3,12 +3,11 @@
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { openImages } from '../../../distributed/parts/centre/managed/keeper.ts'
-import { packagesIn } from '../../../distributed/service/centre/config/node-file.ts'
 import { World } from '../../../lab/sim/world.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { configured } from '../../../node/config/services.ts'
 import { checkNodeFiles } from '../../../node/dry-run.ts'
+import { givenParts } from '../../../node/given-parts.ts'
 import { isGiven } from '../../../node/links/given-addresses.ts'
 import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
 import { withContext } from '../../../node/links/links.ts'
@@ -17,6 +16,7 @@ import { Node } from '../../../node/node.ts'
 import { kernelPlaceOf } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { makeCaptureModule } from '../../../stack/module/capture/capture.ts'
+import type { DryRun, NodeCommandsPart } from './node-commands-part.ts'
 
 /** Packet memory of a node that gets no packets, in bytes. */
 const ARENA_BYTES = 2 * 1024 * 1024
@@ -26,11 +26,10 @@ const dryCapture = makeCaptureModule(path => {
   return { startedAtUs: 0, wallClockUs: () => 0, write() {}, close() {} }
 })
 
-/** Leaves out the settings that depend on the host, the centre or a DHCP server. */
-function onItsOwn({ centre, ipc, ...config }: NodeConfig): NodeConfig {
+/** Leaves out the settings that depend on the host or a DHCP server. */
+function onItsOwn({ ipc, ...config }: NodeConfig): NodeConfig {
   const learns = config.links.some(isGiven)
   const services = Object.entries(config.services).map(([name, options]) => {
-    if (centre && packagesIn({ services: { [name]: options } }).length > 0) return [name, null]
     const { kernel, address } = kernelPlaceOf(options)
     return [
       name,
@@ -44,11 +43,11 @@ function onItsOwn({ centre, ipc, ...config }: NodeConfig): NodeConfig {
 }
 
 /** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
-function folderMistakes({ services, audit }: NodeConfig, directory: string): string[] {
+function folderMistakes({ services }: NodeConfig, parts: readonly DryRun[], directory: string): string[] {
   const folders = configured(services)
     .filter(({ info }) => info.inLab?.['directory'] === 'own-folder')
     .map(({ name, options }) => [`services.${name}`, (options as { directory?: string }).directory])
-  return [...folders, ['audit', audit?.directory]].flatMap(([key, folder]) => {
+  return [...folders, ...parts.flatMap(part => Object.entries(part.folders))].flatMap(([key, folder]) => {
     let path = resolve(directory, folder ?? '/')
     while (!existsSync(path) && path !== dirname(path)) path = dirname(path)
     return statSync(path).isDirectory() ? [] : `${key}.directory: ${path} is a file`
@@ -67,9 +66,12 @@ async function checkApp(module: string, directory: string, signing: NodeConfig['
 
 /** @returns warnings @throws StackError as starting the node would */
 export async function tryStart(config: NodeConfig, directory: string): Promise<string[]> {
-  const alone = onItsOwn(config)
+  const parts: DryRun[] = []
+  for (const part of givenParts<NodeCommandsPart>())
+    if (part.dryRun !== undefined) parts.push(await part.dryRun(parts.at(-1)?.config ?? config))
+  const alone = onItsOwn(parts.at(-1)?.config ?? config)
   const { name, services, signing } = alone
-  const mistakes = [...kernelSideMistakes(config, true), ...folderMistakes(config, directory)]
+  const mistakes = [...kernelSideMistakes(config, true), ...folderMistakes(config, parts, directory)]
   if (mistakes.length > 0) throw new StackError('ERR_BAD_CONFIG', mistakes.join('\n'))
   const warnings = await checkNodeFiles(config, directory)
   if (services.app !== null) await checkApp(services.app.module, directory, signing)
@@ -77,7 +79,8 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
   const machine = Object.assign(world.machine(name), { isDryRun: true })
   machine.wallErrorMs = Date.now() - machine.wallMs()
   machine.disk.isInstant = true
-  if (config.centre !== undefined) await world.still(openImages(config, directory, machine.disk.share()))
+  for (const { open } of parts)
+    if (open !== undefined) await world.still(open(directory, machine.disk.share()))
   const onCreated = ({ runtime: { registry } }: Node): void => {
     registry.unregister(dryCapture.name)
     registry.register(dryCapture)

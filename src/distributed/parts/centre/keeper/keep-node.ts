@@ -7,16 +7,21 @@ import { createServer, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { ownFileOf, withOwnFile } from '../../../../node/config/meaning.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
-import { type LifeOutcome, type NodePlan, runLife } from '../../../../node/node-life.ts'
+import {
+  type LifeOutcome,
+  type NodePlan,
+  type NodeProcess,
+  type RunNode,
+  runLife,
+} from '../../../../node/node-life.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { resetSocket } from '../../../../stack/base/reset-socket.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 import { KEEPER_VARIABLE, withholdDescriptors } from '../../../../stack/host/processes.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
-import type { Invocation } from '../../../../tools/cli/command.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
 import { imagesFolder, Keeper, type LifeControl, lifeOf } from '../managed/keeper.ts'
-import { BEAT_MS, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
 import { unpackPutnext } from './unpack-putnext.ts'
 
 /** Shortest time that a child gets to start its node, in ms. Loading code on a busy machine delays heartbeats. */
@@ -24,17 +29,11 @@ const START_MS = 60_000
 
 type Forward = (socket: Socket, port: number) => void
 
-/** Resolves when the node has ended for good. @throws StackError if it cannot start at all */
-export function keepNode(
-  invocation: Invocation,
-  plan: NodePlan,
-  onReady: (ipc: string | null) => void,
-): Promise<LifeOutcome> {
-  return new ProcessKeeper(invocation, plan, onReady).run()
-}
+/** @throws StackError if the node cannot start at all */
+export const keepNode: RunNode = (plan, own) => new ProcessKeeper(plan, own).run()
 
 class ProcessKeeper {
-  private readonly invocation: Invocation
+  private readonly own: NodeProcess
   private readonly plan: NodePlan
   private readonly folder: string
   /** Null once the first life was ready. */
@@ -45,11 +44,11 @@ class ProcessKeeper {
   /** Ends the keeper with an error that no image has caused. */
   private readonly fatal = new AbortController()
 
-  constructor(invocation: Invocation, plan: NodePlan, onReady: (ipc: string | null) => void) {
-    this.invocation = invocation
+  constructor(plan: NodePlan, own: NodeProcess) {
+    this.own = own
     this.plan = plan
     this.folder = imagesFolder(plan.config, dirname(plan.file))
-    this.onFirstReady = onReady
+    this.onFirstReady = own.onReady
     this.outcome = { name: plan.config.name, uptimeSeconds: 0, arenaWhole: true, fault: null, leak: '' }
   }
 
@@ -68,7 +67,7 @@ class ProcessKeeper {
       return server.listen({ fd })
     })
     const live = (images: DiskImages, control: LifeControl): Promise<void> => this.live(images, control)
-    const signal = AbortSignal.any([this.invocation.signal, this.fatal.signal])
+    const signal = AbortSignal.any([this.own.signal, this.fatal.signal])
     try {
       await new Keeper({ machine, disk, events, config, directory: dirname(file), live }, signal).run()
     } finally {
@@ -88,8 +87,10 @@ class ProcessKeeper {
           signal: control.stop,
           ...(await lifeOf(this.plan.config, images, { ...control, memoryBytes: process.memoryUsage.rss })),
           onStarted: control.started,
-          onReady: node =>
-            this.ready(node.ipc?.path ?? null, (socket, port) => forwardConnection(socket, node, port)),
+          onReady: node => {
+            if (!hasCaughtUp(node)) return
+            this.ready(node.ipc?.path ?? null, (socket, port) => forwardConnection(socket, node, port))
+          },
           onEnding: () => {
             this.forward = null
           },
@@ -109,19 +110,16 @@ class ProcessKeeper {
   }
 
   private childArguments(): string[] {
-    const { args, out } = this.invocation
     const { file, control } = this.plan
     return [
       ...(control === null ? [] : [`--control=${control}`]),
-      ...(out.json ? ['--json'] : []),
-      ...(out.quiet ? ['--quiet'] : []),
-      ...(args.flag('no-color') ? ['--no-color'] : []),
+      ...this.own.outputFlags,
       file.startsWith('-') ? `./${file}` : file,
     ]
   }
 
   private liveInChild(program: string, control: LifeControl): Promise<LifeOutcome> {
-    const { host, out } = this.invocation
+    const { env, outputFlags } = this.own
     const { hangMs } = this.plan.config.centre!
     withholdDescriptors()
     const child = spawn(
@@ -130,9 +128,9 @@ class ProcessKeeper {
       {
         // In a session of its own, the child gets Ctrl-C only through the keeper.
         detached: true,
-        env: { ...host.env, [KEEPER_VARIABLE]: String(process.pid) },
+        env: { ...env, [KEEPER_VARIABLE]: String(process.pid) },
         // With --json, stdout has one document: the keeper's.
-        stdio: ['ignore', out.json ? 'ignore' : 'inherit', 'inherit', 'ipc'],
+        stdio: ['ignore', outputFlags.includes('--json') ? 'ignore' : 'inherit', 'inherit', 'ipc'],
       },
     )
     // Node never closes the sockets that still wait for a child that has died, so keep them until they are sent.

@@ -3,6 +3,7 @@
  * messages are only ever added, and unknown ones are ignored.
  */
 
+import type { Node } from '../../../../node/node.ts'
 import type { LifeOutcome } from '../../../../node/node-life.ts'
 import type { Crash } from '../managed/image.ts'
 
@@ -25,3 +26,12 @@ export type KeptMessage =
   | { readonly putnext: 'restart'; readonly reason: string }
   | { readonly putnext: 'ended'; readonly outcome: LifeOutcome }
   | { readonly putnext: 'failed'; readonly reason: string }
+
+/**
+ * Whether a life may say `ready`. False for one that ends before its services have started or failed, as one that
+ * restarts for a package.
+ */
+export function hasCaughtUp(node: Node): boolean {
+  const { serving, problems } = node.status().centre!
+  return serving || problems.length > 0
+}

@@ -5,15 +5,14 @@ import { constants } from 'node:os'
 import { dirname } from 'node:path'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
 import type { Node } from '../../../../node/node.ts'
-import { type LifeOutcome, type NodePlan, runLife } from '../../../../node/node-life.ts'
+import { type LifeOutcome, type NodePlan, type NodeProcess, runLife } from '../../../../node/node-life.ts'
 import { resetSocket } from '../../../../stack/base/reset-socket.ts'
 import { KEEPER_VARIABLE } from '../../../../stack/host/processes.ts'
 import { tryShim } from '../../../../stack/host/shim.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
-import { EXIT_FAILED } from '../../../../tools/cli/exit-codes.ts'
 import type { Crash } from '../managed/image.ts'
 import { lifeOf, openImages, trialOf } from '../managed/keeper.ts'
-import { BEAT_MS, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
 
 const send = (message: KeptMessage): Promise<unknown> =>
   new Promise(resolve => void process.send!(message, undefined, {}, resolve))
@@ -41,7 +40,7 @@ class KeptChild {
     forwardConnection(socket, this.node, port)
   }
 
-  async run(plan: NodePlan, signal: AbortSignal): Promise<LifeOutcome> {
+  async run(plan: NodePlan, { signal }: NodeProcess): Promise<LifeOutcome> {
     try {
       const images = await openImages(plan.config, dirname(plan.file), new HostDisk(null))
       images.onChange = () => void send({ putnext: 'trial', id: trialOf(images) })
@@ -59,6 +58,7 @@ class KeptChild {
         )),
         onStarted: () => void send({ putnext: 'started' }),
         onReady: node => {
+          if (!hasCaughtUp(node)) return
           this.node = node
           void send({ putnext: 'ready', ipc: node.ipc?.path ?? null })
         },
@@ -83,8 +83,8 @@ export async function joinKeeper(): Promise<KeptChild | null> {
   if (process.send === undefined) return null
   // The kernel's signal also ends an endless loop. The channel covers a keeper that died before this call.
   tryShim()?.parentDeathSignal(constants.signals.SIGKILL)
-  if (!process.connected) process.exit(EXIT_FAILED)
-  process.once('disconnect', () => process.exit(EXIT_FAILED))
+  if (!process.connected) process.exit(1)
+  process.once('disconnect', () => process.exit(1))
   const child = new KeptChild()
   process.on('message', (message, socket) => child.receive(message as KeeperMessage, socket as Socket))
   await once(process, 'message')

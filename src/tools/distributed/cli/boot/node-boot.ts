@@ -13,7 +13,7 @@ export const nodeBoot: CommandRun = async invocation => {
   const file = join(directory, NODE_FILE)
   if (existsSync(file)) invocation.out.note(`booting from ${file}; to join anew, remove ${directory}`)
   else {
-    await (await import('./first-boot.ts')).firstBoot(invocation, directory)
+    await (await import('./first-boot.ts')).enrolMachine(invocation, directory)
     invocation.out.note(`wrote ${file}`)
   }
   return (

@@ -1,53 +1,11 @@
 /** `putnext kv save` and `kv load`: back up a store to a folder and restore it. The backup is itself a store. */
 
-import { setTimeout as delay } from 'node:timers/promises'
-import {
-  allKeys,
-  type Backup,
-  type BackupSource,
-  makeBackup,
-  openBackup,
-  openSurvivor,
-  type SavedKey,
-} from '../../../../distributed/parts/store/backup/backup.ts'
-import {
-  ACTIVE_KEY,
-  CANDIDATES,
-  LOADING_KEY,
-  STORE_IS_LOADING,
-} from '../../../../distributed/service/centre/server/keys.ts'
-import { StoreClient } from '../../../../distributed/store/client/client.ts'
-import { changePeople, peopleOf } from '../../../../distributed/store/client/people.ts'
-import { CENTRE_MARK } from '../../../../distributed/store/people/centre-keys.ts'
-import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import {
-  CompareTarget,
-  Comparison,
-  type KeyValue,
-  type Operation,
-  OperationKind,
-  PeopleChangeKind,
-  type PeopleRecords,
-  type StoreV1Client,
-} from '../../../../distributed/store/protocol/store-types.ts'
-import { weightOf } from '../../../../distributed/store/protocol/weight.ts'
+import { makeBackup, openBackup, openSurvivor } from '../../../../distributed/parts/store/backup/backup.ts'
+import { copyStore, loadBackup, sourceOf } from '../../../../distributed/parts/store/backup/copy.ts'
 import { counted } from '../../../../stack/base/counted.ts'
-import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
-import type { Output } from '../../../cli/output.ts'
 import { storeApi, storeOf } from '../remote/node-store.ts'
-
-/** Show progress once a copy takes longer than this many ms. */
-const SHOWN_MS = 1_000
-/** Limits per transaction, small enough for an etcd backend too. A larger value gets its own transaction. */
-const TXN_KEYS = 100
-const TXN_BYTES = 1024 * 1024
-/** Minimum number of revisions to jump past the highest known one. */
-const JUMP_MIN = 1_000_000
-/** Longest wait for a centre to become active again after a load, and the time between two looks, in ms. */
-const CENTRE_MS = 10_000
-const LOOK_MS = 100
 
 export const kvSave: CommandRun = async invocation => {
   const { args, out } = invocation
@@ -58,189 +16,26 @@ export const kvSave: CommandRun = async invocation => {
     const source = args.flag('survivor')
       ? await openSurvivor(args.required('NODE'), text => out.warn(text))
       : sourceOf(storeOf(invocation), out)
-    const count = await copyKeys(source.keys, copy, out, invocation.signal)
-    const people = await source.people()
-    if (hasSome(people)) await copyPeople(people, copy, out)
-    return count
+    return copyStore(source, copy, out, invocation.signal)
   })
   out.report({ folder, keys }, `${counted(keys, 'key')} saved in ${folder}`)
 }
-
-const sourceOf = (store: StoreClient, out: Output): BackupSource => ({
-  keys: allKeys(store),
-  people: () => visiblePeople(store, out),
-})
 
 export const kvLoad: CommandRun = async invocation => {
   const { args, out } = invocation
   const folder = args.required('FOLDER')
   const backup = await openBackup(folder)
   try {
-    const api = storeApi(invocation)
-    const store = new StoreClient(api)
-    const replaces = args.flag('replace')
-    if (!replaces) await refuseIfUsed(store)
-    const start = await jump(store, backup, out)
-    // A centre keeps its keys in memory. Without its lease it drops them, and reads them again once this key is gone.
-    await store.put(LOADING_KEY, '{"format":1}')
-    const hadCentre = await revokeLeases(api, CANDIDATES)
-    const keys = await copyKeys(backup.keys(), store, out, invocation.signal)
-    if (replaces) await removeOlder(store, start)
-    // A centre of an earlier release does not wait, and may have read half of the keys.
-    await revokeLeases(api, ACTIVE_KEY)
-    await store.remove(LOADING_KEY)
-    // Compact, so that clients cannot read revisions of the half-loaded store.
-    const revision = await revisionOf(store)
-    const refusal = await store.api.compact(revision)
-    if (refusal !== '' && new StoreRefusal(refusal).reason !== 'compacted') throw new StoreRefusal(refusal)
-    if (backup.hasEtcdUsers)
-      out.warn('the users and roles of etcd were left out: add them again, and enforce their permissions')
-    if (hasSome(backup.people)) {
-      if (replaces || !hasSome(await visiblePeople(store, out))) await copyPeople(backup.people, store, out)
-      else
-        out.warn("the store has users or groups already, so the copy's were left out: --replace loads them")
-    }
-    if (hadCentre) await out.waitFor('waiting for the centre to read the store', centreIsActive(store))
+    const { signal } = invocation
+    const { keys, revision } = await loadBackup(
+      backup,
+      storeApi(invocation),
+      args.flag('replace'),
+      out,
+      signal,
+    )
     out.report({ folder, keys, revision: Number(revision) }, `${counted(keys, 'key')} loaded from ${folder}`)
   } finally {
     await backup.close()
   }
-}
-
-/** Ends the leases of the keys that begin with `prefix`. @returns whether there were any */
-async function revokeLeases(api: StoreV1Client, prefix: string): Promise<boolean> {
-  const { values } = await new StoreClient(api).list(prefix, { keysOnly: true })
-  for (const { lease } of values) {
-    const refusal = await api.revoke(lease)
-    if (refusal !== '' && refusal !== 'lease-missing') throw new StoreRefusal(refusal)
-  }
-  return values.length > 0
-}
-
-async function centreIsActive(store: StoreClient): Promise<void> {
-  for (let ms = 0; ms < CENTRE_MS && (await store.get(ACTIVE_KEY)) === null; ms += LOOK_MS)
-    await delay(LOOK_MS)
-}
-
-const hasSome = (people: PeopleRecords | null): people is PeopleRecords =>
-  people !== null && people.users.length + people.roles.length > 0
-
-/** @returns null if the store keeps no users, or does not show them to this caller */
-async function visiblePeople(store: StoreClient, out: Output): Promise<PeopleRecords | null> {
-  try {
-    return await peopleOf(store.api)
-  } catch (error) {
-    if (!(error instanceof StoreRefusal)) throw error
-    if (error.reason === 'not-administrator') out.warn(`users and groups are left out: ${error.message}`)
-    else if (error.code !== 'ERR_NOT_SUPPORTED') throw error
-    return null
-  }
-}
-
-async function copyPeople(records: PeopleRecords, to: StoreClient, out: Output): Promise<void> {
-  await changePeople(to.api, { kind: PeopleChangeKind.REPLACE_PEOPLE, records })
-  out.note(`with ${counted(records.users.length, 'user')} and ${counted(records.roles.length, 'group')}`)
-}
-
-const revisionOf = async (store: StoreClient): Promise<bigint> =>
-  (await store.look({ key: '\0', keysOnly: true })).revision
-
-async function refuseIfUsed(store: StoreClient): Promise<void> {
-  for await (const { lease } of allKeys(store, { keysOnly: true }))
-    if (lease === 0n)
-      throw new StackError('ERR_ALREADY', 'the store has keys already, and nothing was loaded', {
-        hint: 'load the copy into a new store, or give up these keys with --replace',
-      })
-}
-
-/**
- * Advances the store past every revision that a client may have seen. A backup does not record which revision its store
- * reached later, or whether the backup was already loaded once. So use the current time in microseconds: no store
- * creates more than one revision per microsecond.
- * @returns the revision before the first key is loaded
- */
-async function jump(store: StoreClient, backup: Backup, out: Output): Promise<bigint> {
-  const own = await revisionOf(store)
-  const known = Math.max(Number(own), Number(backup.revision))
-  const revision = BigInt(Math.max(Date.now() * 1_000, known + JUMP_MIN))
-  let why: string
-  try {
-    const refusal = await store.api.jump!(revision)
-    if (refusal === '') return revision
-    if (refusal !== 'upgrade-needed' && refusal !== 'etcd-jump') throw new StoreRefusal(refusal)
-    why = new StoreRefusal(refusal).message
-  } catch (error) {
-    if (!(error instanceof StackError && error.message.includes('PROC_UNAVAIL'))) throw error
-    why = 'the store runs an older version'
-  }
-  out.warn(
-    `revisions may be lower than those that clients know, so restart programs that watch this store: ${why}`,
-  )
-  return own
-}
-
-/** Removes the keys that have no lease and were not written after `revision`. A centre's keys stay reserved. */
-async function removeOlder(store: StoreClient, revision: bigint): Promise<void> {
-  const removal = ({ key, modRevision }: KeyValue) => ({
-    compares: [
-      {
-        key,
-        end: '',
-        result: Comparison.EQUAL,
-        target: CompareTarget.COMPARE_MOD,
-        number: modRevision,
-        value: new Uint8Array(0),
-      },
-    ],
-    success: [{ kind: OperationKind.REMOVE, remove: { key, end: '', previous: false } } as const],
-    failure: [],
-  })
-  const older: KeyValue[] = []
-  for await (const found of allKeys(store, { keysOnly: true }))
-    if (found.lease === 0n && found.modRevision <= revision && found.key !== CENTRE_MARK) older.push(found)
-  for (let at = 0; at < older.length; at += TXN_KEYS)
-    await change(
-      store,
-      older.slice(at, at + TXN_KEYS).map(found => ({ kind: OperationKind.TXN, txn: removal(found) })),
-    )
-}
-
-const change = (store: StoreClient, success: readonly Operation[]): Promise<unknown> =>
-  store.txn({ compares: [], success, failure: [] })
-
-/** Copies keys, except those with a lease: no client would hold the lease in the copy. @returns the number copied */
-async function copyKeys(
-  from: AsyncIterable<SavedKey> | Iterable<SavedKey>,
-  to: StoreClient,
-  out: Output,
-  signal: AbortSignal,
-): Promise<number> {
-  const start = performance.now()
-  const waiting: Operation[] = []
-  let [count, leased, bytes] = [0, 0, 0]
-  const write = async (): Promise<void> => {
-    signal.throwIfAborted()
-    count += waiting.length
-    bytes = 0
-    await change(to, waiting.splice(0))
-    if (performance.now() - start > SHOWN_MS) out.progress(counted(count, 'key'))
-  }
-  for await (const { key, value, lease } of from) {
-    if (key === LOADING_KEY) throw STORE_IS_LOADING
-    if (lease !== 0n) {
-      leased++
-      continue
-    }
-    const weight = weightOf({ key, value })
-    if (waiting.length === TXN_KEYS || (waiting.length > 0 && bytes + weight > TXN_BYTES)) await write()
-    waiting.push({
-      kind: OperationKind.PUT,
-      put: { key, value, lease, previous: false, keepValue: false, keepLease: false },
-    })
-    bytes += weight
-  }
-  if (waiting.length > 0) await write()
-  out.progressDone()
-  if (leased > 0) out.note(`left out: ${counted(leased, 'key')} with a lease`)
-  return count
 }

@@ -1,4 +1,5 @@
 /** `putnext mapreduce`: submits a job to a cluster, and reports its progress. */
+
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { jobSpec } from '../../../../distributed/service/mapreduce/given-job.ts'
@@ -9,6 +10,7 @@ import {
   type JobState,
   StepKind,
 } from '../../../../distributed/service/mapreduce/mapreduce-types.ts'
+import { runSlurmJob } from '../../../../distributed/service/mapreduce/slurm.ts'
 import { isOver, removeJob, submitJob, watchJob } from '../../../../distributed/service/mapreduce/submit.ts'
 import { isAway } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
@@ -37,10 +39,7 @@ export const mapreduce: CommandRun = async invocation => {
     return invocation.out.report({ command }, command)
   }
   const warnings = inputWarnings(spec.files, leftOut)
-  const run =
-    engine === 'slurm'
-      ? (await import('../../../../distributed/service/mapreduce/slurm.ts')).runOnSlurm
-      : runOnNodes
+  const run = engine === 'slurm' ? runOnSlurm : runOnNodes
   try {
     await run(invocation, spec, leftOut)
   } finally {
@@ -55,6 +54,21 @@ async function completed(spec: JobSpec, combines: boolean): Promise<JobSpec> {
   const own = reduce.kind === StepKind.NOTHING ? await ownReduce(spec) : null
   if (own === null) return spec
   return { ...spec, reduce: own, combine: combines && combine.kind === StepKind.NOTHING ? own : combine }
+}
+
+async function runOnSlurm(
+  { args, out, signal }: Invocation,
+  spec: JobSpec,
+  leftOut: readonly LeftOut[],
+): Promise<void> {
+  if (spec.skips > 0) out.warn('Slurm leaves out no records: --skip has no effect')
+  const progress = (text: string): void => out.progress(text)
+  const { seconds, maps, jobs } = await runSlurmJob(spec, { shared: args.string('shared'), signal, progress })
+  const { output, reduces } = spec
+  out.report(
+    { output, seconds, maps, reduces, jobs, leftOut },
+    `${output}: ${seconds.toFixed(2)} s, ${counted(maps, 'map')}, ${counted(reduces, 'reduce')} at Slurm`,
+  )
 }
 
 async function runOnNodes(invocation: Invocation, spec: JobSpec, leftOut: readonly LeftOut[]): Promise<void> {

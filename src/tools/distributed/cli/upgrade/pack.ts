@@ -1,14 +1,11 @@
 /** `putnext upgrade pack`. */
 
-import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdtempSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join, parse, relative } from 'node:path'
-import { promisify } from 'node:util'
-import { writeTree } from '../../../../distributed/parts/centre/keeper/unpack-putnext.ts'
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { basename, parse, relative } from 'node:path'
 import type { PackageManifest } from '../../../../distributed/parts/centre/pack/npm-files.ts'
 import { PackedFiles, readManifest } from '../../../../distributed/parts/centre/pack/pack-files.ts'
+import { tryPutnext } from '../../../../distributed/parts/centre/pack/try-putnext.ts'
 import {
   contentsOf,
   makeArchive,
@@ -30,9 +27,6 @@ import { tryImport } from '../../../cli/module/module-check.ts'
 import { bytesText } from '../../../cli/node/copies.ts'
 import { readSecretKey } from '../module/module-keys.ts'
 import { checkLoaded, Recording } from '../module/module-sign.ts'
-
-/** Longest time for the trial start of a packed Putnext, in ms. */
-const TRY_MS = 120_000
 
 /** Adds the files of a folder or of one file. @returns the fields of the package's package.json */
 async function collect(invocation: Invocation, packed: PackedFiles): Promise<PackageManifest> {
@@ -66,29 +60,6 @@ async function collect(invocation: Invocation, packed: PackedFiles): Promise<Pac
   }
   const entry = await packed.addImported([...recording.files.keys()])
   return { name: parse(path).name, type: 'module', exports: `./${entry}` }
-}
-
-/** Starts the packed Putnext once, away from the dependencies that are installed here. */
-async function tryPutnext({ files, entry }: PackageContents, signal: AbortSignal): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'putnext-pack-'))
-  try {
-    await writeTree(folder, files)
-    writeFileSync(join(folder, 'node.yaml'), 'version: 1\nname: packed\n')
-    const words = [entry, 'node', 'run', 'node.yaml', '--dry-run']
-    await promisify(execFile)(process.execPath, words, { cwd: folder, signal, timeout: TRY_MS }).catch(
-      error => {
-        signal.throwIfAborted()
-        const text = String(error.stderr || error.message)
-          .trim()
-          .slice(0, 1_000)
-        throw new StackError('ERR_BAD_CONFIG', `the packed Putnext does not start: ${text}`, {
-          hint: 'build it first, with scripts/setup',
-        })
-      },
-    )
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
 }
 
 /** Loads the packed files as a node does. @returns a null result if a rule for modules is broken */

@@ -1,12 +1,13 @@
 /** The part of `putnext doctor` that says which ports of the running nodes are open to whom. */
 
-import type { CertificateLife, NodeAccess, PortAccess } from '../../../distributed/parts/trust/access.ts'
-import { peopleOf } from '../../../distributed/store/client/people.ts'
-import { StoreV1Client } from '../../../distributed/store/protocol/store-types.ts'
-import { ControlClient } from '../../../node/control/client.ts'
-import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
-import { NodeStoreCaller } from '../../distributed/cli/remote/node-store-caller.ts'
-import type { CommandHost } from '../command-host.ts'
+import type { CertificateLife, NodeAccess, PortAccess } from '../../../../distributed/parts/trust/access.ts'
+import { peopleOf } from '../../../../distributed/store/client/people.ts'
+import { StoreV1Client } from '../../../../distributed/store/protocol/store-types.ts'
+import { ControlClient } from '../../../../node/control/client.ts'
+import { knownNodes, resolveNode } from '../../../../node/control/state-dir.ts'
+import type { Invocation } from '../../../cli/command.ts'
+import type { CommandHost } from '../../../cli/command-host.ts'
+import { NodeStoreCaller } from '../remote/node-store-caller.ts'
 
 /** Longest wait for one node, in ms. */
 const ANSWER_MS = 5_000
@@ -16,8 +17,13 @@ interface AskedNode extends NodeAccess {
   readonly hasUnenforcedPermissions: boolean
 }
 
-export type DoctorNode = { readonly node: string } & (AskedNode | { readonly error: string })
+type DoctorNode = { readonly node: string } & (AskedNode | { readonly error: string })
 type Warning = readonly [text: string, remedy: string]
+
+export async function openPorts({ host, out }: Invocation): Promise<{ fields: object; lines: string[] }> {
+  const nodes = await askNodes(host.env)
+  return { fields: { nodes }, lines: nodeLines(nodes, text => out.style('yellow', text)) }
+}
 
 async function hasUnenforced(client: ControlClient, node: string, { ports }: NodeAccess): Promise<boolean> {
   const port = ports.find(({ service }) => service === 'store')?.port

@@ -1,0 +1,40 @@
+/** What certificates, the store and the centre add to `putnext node status`. */
+import type { NodeStatus } from '../../../../node/node-types.ts'
+import { counted } from '../../../../stack/base/counted.ts'
+import type { StatusText } from '../../../cli/node/node-commands-part.ts'
+
+const NO_LEADER = 'the store has no leader: "putnext cluster members" shows which members answer'
+
+export function statusText(status: NodeStatus): StatusText {
+  const { certificateProblem, fullDisks = [], storeHasNoLeader, centre } = status
+  return {
+    warnings: [
+      ...(certificateProblem === undefined ? [] : [certificateProblem]),
+      ...fullDisks.map(part => ({ message: `the ${part} disk is full: its last write failed` })),
+      ...(storeHasNoLeader ? [{ message: NO_LEADER }] : []),
+    ],
+    lines: centre === undefined ? [] : centreLines(centre),
+  }
+}
+
+function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {
+  const { address, unreachable, applied, isOnTrial, packages, pending, refused, serving, problems } = centre
+  const { crashes } = centre
+  const image =
+    applied === null ? 'only its own file' : `assignment ${applied}${isOnTrial ? ', on trial' : ''}`
+  const versions = Object.entries(packages).map(([name, version]) => `${name} ${version}`)
+  return [
+    `  centre ${address.join(', ')}: ${unreachable === null ? 'reached' : 'not reached'}; ${image}`,
+    ...(unreachable === null ? [] : [`  warning: ${unreachable}`]),
+    ...(versions.length === 0 ? [] : [`  packages: ${versions.join(', ')}`]),
+    ...(pending.length === 0 ? [] : [`  after a restart: ${pending.join(', ')}`]),
+    ...(refused === null ? [] : [`  refused: ${refused.replaceAll('\n', '; ')}`]),
+    ...(serving ? [] : ['  warning: the services have not started']),
+    ...(crashes === undefined
+      ? []
+      : [
+          `  warning: crashed ${counted(crashes.count, 'time')} in the last hour, last: ${crashes.reason.replaceAll('\n', '; ')}`,
+        ]),
+    ...problems.map(problem => `  warning: ${problem}`),
+  ]
+}
