@@ -6,8 +6,9 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { KEEPER_VARIABLE } from '../../node/keeper-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
-import { KEEPER_VARIABLE, statFields } from '../../stack/host/processes.ts'
+import { statFields } from '../../stack/host/processes.ts'
 import { GUARD_VARIABLE } from '../../stack/host/waiting-guard.ts'
 import type { ProcessRecord } from '../journal.ts'
 

@@ -11,9 +11,6 @@ const STDERR = 2
 const HANGUP_MS = 2_000
 const HANGUP_POLL_MS = 50
 
-/** Environment variable that gives a node in a child process the process id of its keeper. */
-export const KEEPER_VARIABLE = 'PUTNEXT_KEEPER'
-
 /** The exit code as a shell reports it. */
 export const shellExitCode = (code: number | null, signal: NodeJS.Signals | null): number =>
   code ?? SIGNAL_EXIT + (signal === null ? 0 : constants.signals[signal])

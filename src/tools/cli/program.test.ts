@@ -5,9 +5,11 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { reference, tcpSettingsReference } from '../../../test/support/cli/reference.ts'
 import { type RunOptions, runLine, type Said } from '../../../test/support/cli/run-line.ts'
+import { HAS_LAYER } from '../../../test/support/layer.ts'
 import { LabDirectory } from '../../lab/lab-directory.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { packagePath, withPackagePaths } from '../../stack/host/package-path.ts'
+import { titled } from '../../stack/host/testing/requirements.ts'
 import type { CommandSpec, OptionSpec } from './command.ts'
 import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from './commands.ts'
 import { completionScript, SHELLS } from './completion.ts'
@@ -349,9 +351,15 @@ describe('cli/commands', () => {
     expect(reference(COMMANDS, GROUPS)).not.toContain('(may be repeated) (may be repeated)')
   })
 
-  it('the committed manual is that of the table (npx vitest run src/tools/cli -u writes it anew)', async () => {
-    await expect(reference(COMMANDS, GROUPS)).toMatchFileSnapshot('../../../docs/reference/cli.md')
-  })
+  it.skipIf(!HAS_LAYER)(
+    titled(
+      'the committed manual is that of the table (npx vitest run src/tools/cli -u writes it anew)',
+      HAS_LAYER ? '' : 'no distributed layer',
+    ),
+    async () => {
+      await expect(reference(COMMANDS, GROUPS)).toMatchFileSnapshot('../../../docs/reference/cli.md')
+    },
+  )
 
   it('the committed table of TCP settings is that of the ranges (npx vitest run src/tools/cli -u writes it anew)', async () => {
     await expect(tcpSettingsReference()).toMatchFileSnapshot('../../../docs/reference/tcp-settings.md')

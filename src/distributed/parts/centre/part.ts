@@ -1,7 +1,7 @@
 /** The centre, and the nodes that it manages. */
 
 import type { LabPart } from '../../../lab/part.ts'
-import { KEEPER_VARIABLE } from '../../../stack/host/processes.ts'
+import { KEEPER_VARIABLE } from '../../../node/keeper-variable.ts'
 import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { HAS_LAYER } from '../../../../test/support/layer.ts'
 import { until } from '../../../../test/support/until.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
@@ -286,7 +287,7 @@ describe('cli/plumb', () => {
     [
       'plumb n1 push w0 nosuchmod',
       1,
-      'hint: known: bypass, capture, ether, filter, impair, integrity, null, rpcmod\n',
+      `hint: known: bypass, capture, ether, filter, impair, integrity, null${HAS_LAYER ? ', rpcmod' : ''}\n`,
     ],
     ['plumb n1 set w0 loss=1%', 1, 'w0 has no module with settings'],
     ['plumb n1 set TCP ecn=1', 1, 'did you mean "tcp"?'],

@@ -2,10 +2,12 @@
  * `putnext node run` as the keeper of a managed node. A node with packages runs in a child process, where neither its
  * crash nor an endless loop can take the keeper along.
  */
+
 import { spawn } from 'node:child_process'
 import { createServer, type Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { ownFileOf, withOwnFile } from '../../../../node/config/meaning.ts'
+import { KEEPER_VARIABLE } from '../../../../node/keeper-variable.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
 import {
   type LifeOutcome,
@@ -17,7 +19,7 @@ import {
 import { StackError } from '../../../../stack/base/errors.ts'
 import { resetSocket } from '../../../../stack/base/reset-socket.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
-import { KEEPER_VARIABLE, withholdDescriptors } from '../../../../stack/host/processes.ts'
+import { withholdDescriptors } from '../../../../stack/host/processes.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
 import { imagesFolder, Keeper, type LifeControl, lifeOf } from '../managed/keeper.ts'

@@ -1,18 +1,22 @@
 /** `putnext node run` as the child of a keeper: one life of a node with packages. */
+
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { constants } from 'node:os'
 import { dirname } from 'node:path'
+import { KEEPER_VARIABLE } from '../../../../node/keeper-variable.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
 import type { Node } from '../../../../node/node.ts'
 import { type LifeOutcome, type NodePlan, type NodeProcess, runLife } from '../../../../node/node-life.ts'
 import { resetSocket } from '../../../../stack/base/reset-socket.ts'
-import { KEEPER_VARIABLE } from '../../../../stack/host/processes.ts'
 import { tryShim } from '../../../../stack/host/shim.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
 import type { Crash } from '../managed/image.ts'
 import { lifeOf, openImages, trialOf } from '../managed/keeper.ts'
 import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+
+/** Exit code of a child whose keeper is gone. */
+const EXIT_ORPHANED = 1
 
 const send = (message: KeptMessage): Promise<unknown> =>
   new Promise(resolve => void process.send!(message, undefined, {}, resolve))
@@ -83,8 +87,8 @@ export async function joinKeeper(): Promise<KeptChild | null> {
   if (process.send === undefined) return null
   // The kernel's signal also ends an endless loop. The channel covers a keeper that died before this call.
   tryShim()?.parentDeathSignal(constants.signals.SIGKILL)
-  if (!process.connected) process.exit(1)
-  process.once('disconnect', () => process.exit(1))
+  if (!process.connected) process.exit(EXIT_ORPHANED)
+  process.once('disconnect', () => process.exit(EXIT_ORPHANED))
   const child = new KeptChild()
   process.on('message', (message, socket) => child.receive(message as KeeperMessage, socket as Socket))
   await once(process, 'message')

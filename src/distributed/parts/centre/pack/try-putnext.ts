@@ -1,3 +1,4 @@
+/** The check of a package of Putnext itself, before it is signed. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -7,12 +7,12 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { until } from '../../../../test/support/until.ts'
-import { findProgram } from '../../../stack/host/privilege.ts'
-import { descendantsOf, sendSignal } from '../../../stack/host/processes.ts'
-import { missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { until } from '../../../../../test/support/until.ts'
+import { findProgram } from '../../../../stack/host/privilege.ts'
+import { descendantsOf, sendSignal } from '../../../../stack/host/processes.ts'
+import { missing, titled } from '../../../../stack/host/testing/requirements.ts'
 
-const MAIN = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url))
+const MAIN = fileURLToPath(new URL('../../../../../dist/cli/main.js', import.meta.url))
 const reason = missing('shim') || (existsSync(MAIN) ? '' : 'dist is not built')
 
 /** Ignores SIGTERM, as does its daemon, which has left its process group, its session and its parent. */
