@@ -1,6 +1,6 @@
 /** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such connections. */
 import { StackError } from '../../stack/base/errors.ts'
-import { type AddressRace, connectFirst } from '../../stack/socket/connect-name.ts'
+import { type AddressRace, connectFirst } from '../../stack/socket/connections.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import {
   TcpConnection,

@@ -24,8 +24,8 @@ import {
   UDP_CSUM_OFFSET,
   UDP_HEADER_SIZE,
 } from '../base/wire.ts'
-import { completeChecksum } from '../module/impair-packet.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
+import { completeChecksum } from '../streams/mblk/complete-checksum.ts'
 import {
   type BorrowedMblk,
   type Mblk,

@@ -30,6 +30,9 @@ import type { Stream } from '../streams/stream.ts'
 import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
 import { TunBatch } from './tun-batch.ts'
 import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions } from './tun-options.ts'
+
+export type { DeviceKind }
+
 import { readVirtioHeader, VIRTIO_DROPS } from './virtio.ts'
 import { restoreTag } from './vlan.ts'
 

@@ -1,8 +1,6 @@
 /** Packet helpers for impair: counting segments, matching the other end's address, and flipping a bit. */
 
 import type { IpPrefix } from '../base/address-bytes.ts'
-import { putU16 } from '../base/bytes.ts'
-import { fold } from '../base/checksum.ts'
 import type { MacAddress } from '../base/mac.ts'
 import { partsOf } from '../base/parts.ts'
 import type { Random } from '../base/prng.ts'
@@ -12,7 +10,6 @@ import {
   IPV4_SOURCE,
   IPV6_DESTINATION,
   IPV6_SOURCE,
-  UDP_CSUM_OFFSET,
 } from '../base/wire.ts'
 import {
   type BorrowedMblk,
@@ -23,11 +20,9 @@ import {
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO,
-  pullupmsg,
-  sumMessage,
-  unshare,
 } from '../streams/index.ts'
 import { byteAt } from '../streams/mblk/byte-at.ts'
+import { completeChecksum } from '../streams/mblk/complete-checksum.ts'
 import { segmentHeaderBytes } from '../streams/mblk/segmentation.ts'
 
 const FRAME_SOURCE = 6
@@ -80,27 +75,6 @@ export function isFrom(mp: BorrowedMblk, senders: readonly MacAddress[]): boolea
   for (let i = 0; i < senders.length; i++)
     if (senders[i]!.low === low && senders[i]!.high === high) return true
   return false
-}
-
-/**
- * Finishes the transport checksum that was left to the link (RFC 1071; RFC 768: 0 is sent as 0xFFFF).
- * @param mp - consumed
- * @returns null when no block is left (`mp` is freed)
- */
-export function completeChecksum(mp: Mblk): Mblk | null {
-  if ((mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return mp
-  const { csumStart, csumOffset } = mp
-  const size = messageBytes(mp)
-  const field = csumStart + csumOffset
-  if (field + 2 > size) return mp
-  const joined = pullupmsg(mp, field + 2)
-  const own = joined === null ? null : unshare(joined)
-  if (own === null) return null
-  let sum = ~fold(sumMessage(own, csumStart, size - csumStart)) & 0xffff
-  if (sum === 0 && csumOffset === UDP_CSUM_OFFSET) sum = 0xffff
-  putU16(own.dblk.bytes, own.rptr + field, sum)
-  own.offload &= ~OFFLOAD_CSUM_NEEDED
-  return own
 }
 
 /**

@@ -6,8 +6,8 @@ import type { Node } from '../../../node/node.ts'
 import { readWord } from '../../../stack/base/json.ts'
 import { RpcClient } from '../../rpc/client.ts'
 import { sendCommand } from '../../service/centre/client/command.ts'
-import type { ChangeAnswer } from '../../service/centre/config/part.ts'
 import { CENTRE_PORT } from '../../service/centre/protocol/settings.ts'
+import type { ChangeAnswer } from '../../service/centre/types.ts'
 
 export class LabOperator extends Player {
   readonly plays: Plays = { configure: event => this.configure(event) }

@@ -6,7 +6,7 @@
 import { Player, type Plays } from '../../../lab/sim/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/again.ts'
-import type { Piece } from '../../cluster/piece.ts'
+import type { Piece } from '../../cluster/on-store.ts'
 
 const GROUP = 'work'
 /** Changes within this time, in ms, are reported together. */

@@ -2,7 +2,7 @@
 
 import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
-import type { Attack, AttackOutcome, AttackScene } from '../../lecture/attacks/bank.ts'
+import type { Attack, AttackOutcome, AttackScene } from '../../lecture/types.ts'
 import type { AttackName } from './events.ts'
 
 export interface AttackReport {

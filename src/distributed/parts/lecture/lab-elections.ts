@@ -2,7 +2,7 @@
 
 import { Player, type PlayerReports, type Plays } from '../../../lab/sim/player.ts'
 import type { Node } from '../../../node/node.ts'
-import { type StepDocument, stepDocument, stepText } from '../../lecture/election/step-reports.ts'
+import { type StepDocument, stepDocument, stepText } from '../../lecture/election/reports.ts'
 
 export interface ElectionStep extends StepDocument {
   /** Virtual time of the step, in seconds. */

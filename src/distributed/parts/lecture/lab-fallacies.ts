@@ -7,9 +7,9 @@ import type { LabEvent } from '../../../lab/file/topology.ts'
 import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
 import { fallacies } from '../../lecture/fallacies/fallacies.ts'
-import type { Ending, Scene } from '../../lecture/fallacies/scene.ts'
+import type { Ending, Scene } from '../../lecture/types.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { Names } from '../../service/naming/names.ts'
+import { Names } from '../../service/naming/client.ts'
 import type { FallacyName } from './events.ts'
 
 /** Time limit for each of the two programs, in ms of virtual time. */

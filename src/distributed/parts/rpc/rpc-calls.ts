@@ -5,12 +5,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
-import { type OpaqueAuth, sysAuth } from '../../rpc/auth.ts'
 import { RpcClient } from '../../rpc/client.ts'
 import { RpcError, type RpcOutcome } from '../../rpc/outcome.ts'
 import { rpcbindLookup } from '../../rpc/rpcbind/client.ts'
 import { RPCBIND_PROGRAM } from '../../rpc/rpcbind/well-known.ts'
 import type { RpcProcedure } from '../../rpc/stub-types.ts'
+import { type OpaqueAuth, sysAuth } from '../../rpc/wire.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
 
 export interface RpcCallsRequest {

@@ -2,8 +2,8 @@
 
 import type { GatedNode, SigningConfig } from '../../../node/modules/code-source.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
-import { SignedCode } from '../../trust/signatures/signed-code.ts'
-import type { SignedFiles } from '../../trust/signatures/signed-files.ts'
+import type { SignedFiles } from '../../trust/signatures.ts'
+import { SignedCode } from '../../trust/signed-modules.ts'
 
 export function openGate(config: SigningConfig, directory: string, node: GatedNode | null): SignedCode {
   if (node === null) return new SignedCode(config, directory, new HostDisk(null), null)

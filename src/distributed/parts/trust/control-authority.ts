@@ -5,10 +5,10 @@ import type { ControlContext } from '../../../node/control/context.ts'
 import type { RouteHandler } from '../../../node/control/control-part.ts'
 import { certificateGroup, nodeName } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { JoinRequest } from '../../service/authority/client/join.ts'
+import type { JoinRequest } from '../../service/authority/client.ts'
 import { canonicalSubject } from '../../service/authority/policy.ts'
-import type { AuthorityService } from '../../service/authority/service.ts'
 import { REVOCATION_REASONS } from '../../service/authority/settings.ts'
+import type { AuthorityService } from '../../service/authority/types.ts'
 
 const CODE_MS_MAX = 7 * 86_400_000
 const BY = 'the control port'
@@ -66,7 +66,7 @@ async function postRevoke(context: ControlContext): Promise<unknown> {
 }
 
 async function postJoin({ node, body, signal }: ControlContext): Promise<JoinedFiles> {
-  const { joinAuthority } = await import('../../service/authority/client/join.ts')
+  const { joinAuthority } = await import('../../service/authority/client.ts')
   return joinAuthority(node, body as JoinRequest, signal)
 }
 

@@ -8,10 +8,10 @@ import type { NodeStart } from '../../../node/steps.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { authority } from '../../service/authority/declaration.ts'
-import type { AuthorityService } from '../../service/authority/service.ts'
-import type { CredentialState, HeldCredentials } from '../../trust/certificates/held-credentials.ts'
+import type { AuthorityService } from '../../service/authority/types.ts'
+import type { CredentialState, HeldCredentials } from '../../trust/certificates.ts'
 import { integrityModule } from '../../trust/integrity/integrity.ts'
-import type { TlsTrust } from '../../trust/tls/enable.ts'
+import type { TlsTrust } from '../../trust/tls.ts'
 import type { CertificateProblem } from './own-certificate.ts'
 
 declare module '../../../node/node.ts' {

@@ -10,23 +10,21 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { HostRandom } from '../../../stack/base/host-random.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import {
-  hasAuthority,
-  readAuthority,
-  type StoredAuthority,
-  writeAuthority,
-  writeKeyHolder,
-} from '../../trust/certificates/authority-files.ts'
-import { certificatesPem } from '../../trust/certificates/certificate.ts'
-import {
   type CertificateSubject,
+  certificatesPem,
   certifiedKeyOf,
+  hasAuthority,
   type IssueOptions,
+  isCertifiable,
   issueKey,
   type KeyHolder,
   makeAuthority,
   makeRoot,
-} from '../../trust/certificates/issue.ts'
-import { isCertifiable } from '../../trust/certificates/names.ts'
+  readAuthority,
+  type StoredAuthority,
+  writeAuthority,
+  writeKeyHolder,
+} from '../../trust/certificates.ts'
 import { servedAddresses } from '../balancer/lab.ts'
 import type { TrustConfig } from './options.ts'
 

@@ -3,7 +3,7 @@
 import type { LabPart } from '../../../lab/part.ts'
 import { authority } from '../../service/authority/declaration.ts'
 import { readKeyWord } from '../../trust/signatures/key-word.ts'
-import type { SignedCode } from '../../trust/signatures/signed-code.ts'
+import type { SignedCode } from '../../trust/signed-modules.ts'
 import { gateHooks } from './gate-hooks.ts'
 import { trustInNode } from './in-node.ts'
 import { trustInLab } from './lab.ts'

@@ -12,19 +12,26 @@ import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
-import { anonymousTrust } from '../../service/authority/client/client-trust.ts'
-import { authorityUrl, RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
 import {
+  anonymousTrust,
+  authorityUrl,
   type CertificateSource,
   type RegisteredChain,
+  RemoteAuthority,
   Renewal,
   type RenewalFiles,
-} from '../../service/authority/client/renewal.ts'
-import type { AuthorityService } from '../../service/authority/service.ts'
-import { applyRevocationFile, readPemOrDer } from '../../trust/certificates/files.ts'
-import type { HeldCredentials } from '../../trust/certificates/held-credentials.ts'
-import { isPem, type PemBlock, pemBlocks, toPem } from '../../trust/certificates/pem.ts'
-import type { TlsTrust } from '../../trust/tls/enable.ts'
+} from '../../service/authority/client.ts'
+import type { AuthorityService } from '../../service/authority/types.ts'
+import {
+  applyRevocationFile,
+  type HeldCredentials,
+  isPem,
+  type PemBlock,
+  pemBlocks,
+  readPemOrDer,
+  toPem,
+} from '../../trust/certificates.ts'
+import type { TlsTrust } from '../../trust/tls.ts'
 
 interface RenewingNode extends SocketHost {
   readonly config: NodeConfig

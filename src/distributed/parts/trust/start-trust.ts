@@ -11,11 +11,15 @@ import type { Machine } from '../../../stack/machine/machine.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { signCalls } from '../../trust/audit/call-signer.ts'
-import type { CredentialFiles } from '../../trust/certificates/files.ts'
-import { type CredentialState, HeldCredentials } from '../../trust/certificates/held-credentials.ts'
-import { isPem } from '../../trust/certificates/pem.ts'
-import { readOwnCredentials, watchCredentials } from '../../trust/certificates/watched-files.ts'
-import { enableTrust, type TlsTrust } from '../../trust/tls/enable.ts'
+import {
+  type CredentialFiles,
+  type CredentialState,
+  HeldCredentials,
+  isPem,
+  readOwnCredentials,
+  watchCredentials,
+} from '../../trust/certificates.ts'
+import { enableTrust, type TlsTrust } from '../../trust/tls.ts'
 import { knownCall } from '../audit/calls.ts'
 import type { TrustConfig } from './options.ts'
 import { logCertificateProblems } from './own-certificate.ts'

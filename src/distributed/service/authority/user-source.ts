@@ -8,11 +8,11 @@ import type { StoreLocation } from '../../parts/cluster/options.ts'
 import { NO_CLUSTER } from '../../parts/cluster/options.ts'
 import type { StoreApi } from '../../store/client/client.ts'
 import { lateStore, noStore, storeAt } from '../../store/client/late-store.ts'
-import { peopleCommand } from '../../store/people/commands.ts'
+import { peopleCommand } from '../../store/people.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { PeopleChange, UserRecord } from '../../store/protocol/store-types.ts'
-import type { StoreServer } from '../../store/server/server.ts'
 import { StoreService } from '../../store/server/service.ts'
+import type { StoreServer } from '../../store/types.ts'
 import { store } from '../store/declaration.ts'
 
 /** Longest wait for the store, in ms. */

@@ -17,7 +17,7 @@ import type {
   TxnReply,
 } from '../../store/protocol/store-types.ts'
 import { compactionRequest, kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
-import { make } from '../protobuf/fields.ts'
+import { make } from '../protobuf/index.ts'
 import { EtcdChanges } from './changes.ts'
 import { endpointsOf } from './endpoints.ts'
 import { EtcdLeases } from './leases.ts'

@@ -8,11 +8,14 @@ import { after, type Duration, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
 import { kvMethods, type ResponseHeader, rangeRequest, responseHeader } from '../etcd/messages/kv.ts'
-import { GrpcClient } from '../grpc/client.ts'
-import type { ClientProgram, GrpcClientCall } from '../grpc/client-call.ts'
-import type { GrpcMethod } from '../grpc/exchange.ts'
-import { GrpcError } from '../grpc/status.ts'
-import { make } from '../protobuf/fields.ts'
+import {
+  type ClientProgram,
+  GrpcClient,
+  type GrpcClientCall,
+  GrpcError,
+  type GrpcMethod,
+} from '../grpc/calling.ts'
+import { make } from '../protobuf/index.ts'
 import type { EtcdEndpoint } from './endpoints.ts'
 import { etcdRefusal, isForLater } from './refusals.ts'
 import { holderKey } from './reserved.ts'

@@ -2,8 +2,9 @@
  * Emulates the comparison "nothing in this range has changed since revision R", which etcd lacks because it forgets
  * when a key was deleted. Every key that existed at R must still exist, and no key may be newer than R.
  */
+
+import { EVERYTHING } from '../../store/protocol/limits.ts'
 import { refuseIf } from '../../store/protocol/refusal.ts'
-import { EVERYTHING } from '../../store/protocol/requests.ts'
 import {
   type Compare,
   CompareTarget,

@@ -1,8 +1,8 @@
 /** etcd's errors. Clients recognize them by their exact text. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { XdrError } from '../../rpc/xdr/error.ts'
+import { XdrError } from '../../rpc/xdr/index.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
-import { GrpcError, type GrpcStatus } from '../grpc/status.ts'
+import { GrpcError, type GrpcStatus } from '../grpc/serving.ts'
 import { TooManyAttempts } from '../people/password-desk.ts'
 
 const ERRORS = {

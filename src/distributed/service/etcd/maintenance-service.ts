@@ -1,7 +1,7 @@
 /** Maintenance requests from an operator to a member. */
 import { createHash } from 'node:crypto'
 import { Budget, type Pacer, type Steps } from '../../../stack/base/steps.ts'
-import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
+import { answers, type Exchange, exchanges, type Served } from '../grpc/serving.ts'
 import { headerOf } from './answers.ts'
 import type { BoltFile } from './bolt-file.ts'
 import { membersChanged } from './cluster-service.ts'

@@ -1,9 +1,9 @@
 /** Reads the keys from an `etcdctl snapshot save` file, or from the database file of a stopped etcd. */
 import { createHash } from 'node:crypto'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { XdrError } from '../../rpc/xdr/error.ts'
+import { XdrError } from '../../rpc/xdr/index.ts'
 import { type PeopleRecords, peopleRecordsXdr } from '../../store/protocol/store-types.ts'
-import { decode } from '../protobuf/decode.ts'
+import { decode } from '../protobuf/index.ts'
 import { BoltFault, BoltReader, type ReadableFile } from './bolt-reader.ts'
 import { type KeyValueMessage, keyValue } from './messages/kv.ts'
 

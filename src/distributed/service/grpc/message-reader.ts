@@ -1,6 +1,5 @@
 /** gRPC message framing: each message is prefixed with a compression flag and its length. */
-import { Encoder } from '../protobuf/encode.ts'
-import type { MessageType } from '../protobuf/fields.ts'
+import { Encoder, type MessageType } from '../protobuf/index.ts'
 import { GrpcError } from './status.ts'
 
 const MESSAGE_HEAD_BYTES = 5

@@ -1,5 +1,5 @@
 /** A local mirror of the store's state: the cluster's jobs and the nodes' capacity, updated change by change. */
-import { textOfKey } from '../../cluster/names.ts'
+import { textOfKey } from '../../cluster/on-store.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { keyOf } from '../../store/protocol/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'

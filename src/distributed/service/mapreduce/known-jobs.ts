@@ -1,5 +1,5 @@
 /** A cluster's jobs as recorded in the store: those that wait or run, and those that ended in the last ten minutes. */
-import { textOfKey } from '../../cluster/names.ts'
+import { textOfKey } from '../../cluster/on-store.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'

@@ -2,8 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { pieceXdr } from '../../cluster/member-types.ts'
-import { clusterKeys } from '../../cluster/names.ts'
-import { put, unchanged } from '../../cluster/steps.ts'
+import { clusterKeys, put, unchanged } from '../../cluster/on-store.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'

@@ -1,6 +1,6 @@
 /** The operator's view of services: where they run, and where they should run. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { doIf, put, unchanged } from '../../cluster/steps.ts'
+import { doIf, put, unchanged } from '../../cluster/on-store.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { prefixEnd } from '../../store/protocol/bytes.ts'

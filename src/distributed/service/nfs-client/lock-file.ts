@@ -6,8 +6,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
 import { type LeaseOptions, Leases } from '../../store/lease/leases.ts'
-import { LOCK_CALLERS, LOCKS } from '../nfs/file-locks.ts'
-import { storedCallersXdr, storedLockXdr } from '../nfs/locks-types.ts'
+import { LOCK_CALLERS, LOCKS, storedCallersXdr, storedLockXdr } from '../nfs/locks.ts'
 
 /**
  * Timeout for a lock to be granted, in ms. A server failover takes ten seconds, and changes in progress must finish.

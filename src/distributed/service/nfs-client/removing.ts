@@ -1,7 +1,6 @@
 /** Removes a directory recursively. */
 
-import { fromWireName } from '../nfs/protocol/names.ts'
-import { Ftype3, type NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
+import { Ftype3, fromWireName, type NfsFh3 } from '../nfs/protocol.ts'
 import { isStatus } from './failure.ts'
 import type { Volume } from './volume.ts'
 

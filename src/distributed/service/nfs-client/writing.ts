@@ -3,8 +3,8 @@
  * the verifier shows that the server restarted in between, data that it may have lost is resent.
  */
 import { StackError } from '../../../stack/base/errors.ts'
-import { XdrOpaque } from '../../rpc/xdr/opaque.ts'
-import { type NfsFh3, StableHow } from '../nfs/protocol/nfs3-types.ts'
+import { XdrOpaque } from '../../rpc/xdr/index.ts'
+import { type NfsFh3, StableHow } from '../nfs/protocol.ts'
 import type { Volume } from './volume.ts'
 
 /** Maximum WRITEs in flight per file. */

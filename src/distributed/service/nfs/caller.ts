@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:fs'
 import { fileCalls, hasCode, type Identity } from '../../../stack/host/file-calls.ts'
-import type { RpcPrincipal } from '../../rpc/principal.ts'
+import type { RpcPrincipal } from '../../rpc/index.ts'
 
 /** Which users are mapped to the user `nobody`: root, all, or none. */
 export type Squash = 'root' | 'all' | 'none'

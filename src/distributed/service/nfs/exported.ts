@@ -13,7 +13,7 @@ import {
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Identity, OWN_IDENTITY } from '../../../stack/host/file-calls.ts'
 import { isOwnUserNamespace } from '../../../stack/host/privilege.ts'
-import type { RpcPrincipal } from '../../rpc/principal.ts'
+import type { RpcPrincipal } from '../../rpc/index.ts'
 import { callerIdentity, canActAsOthers, type Squash } from './caller.ts'
 import { isKeySecret, KEY_FILE, keyIn } from './export-key.ts'
 import { exportIdOf, HandleMaker, nameHint } from './handle.ts'

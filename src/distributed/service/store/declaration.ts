@@ -8,7 +8,7 @@ import { directoryOption, portOption, size, wholeNumber } from '../../../node/se
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { RAFT_RULE, STORE_PORT } from '../../store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
-import type { StoreServer } from '../../store/server/server.ts'
+import type { StoreServer } from '../../store/types.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'
 
 const STORE_NAME_MAX = 63

@@ -3,7 +3,7 @@
  */
 import { GARBAGE_ARGS, RpcStatusError } from '../../rpc/index.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
-import { XdrError } from '../../rpc/xdr/error.ts'
+import { XdrError } from '../../rpc/xdr/index.ts'
 import { type Change, CommandKind, commandXdr } from './store-types.ts'
 
 const xdr = new XdrBytes()

@@ -3,8 +3,7 @@
  * script injects.
  */
 import type { Clock } from '../../../stack/base/time.ts'
-import { driverControl } from '../../../stack/driver/driver-control.ts'
-import { completeChecksum } from '../../../stack/module/impair-packet.ts'
+import { driverControl } from '../../../stack/driver/index.ts'
 import {
   allocb,
   type DriverInfo,
@@ -29,6 +28,7 @@ import {
   readMessage,
   Stream,
 } from '../../../stack/streams/index.ts'
+import { completeChecksum } from '../../../stack/streams/mblk/complete-checksum.ts'
 
 /** The capabilities of a link with offload. */
 const OFFLOAD_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6

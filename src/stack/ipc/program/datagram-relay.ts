@@ -1,5 +1,5 @@
 /** The relay's UDP sockets: one on the node for each of the program's. */
-import { DatagramSocket } from '../../socket/dgram.ts'
+import { DatagramSocket } from '../../socket/index.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, nodeDown, post } from './answers.ts'
 import {

@@ -1,5 +1,5 @@
 /** The relay's TCP listeners: one on the node for each of the program's servers. */
-import { OPEN_LISTENER, Server } from '../../socket/net-server.ts'
+import { OPEN_LISTENER, Server } from '../../socket/net-classes.ts'
 import { TcpListener, type TcpListenOptions } from '../../socket/tcp-endpoint.ts'
 import type { IpcClient } from '../interface.ts'
 import type { PortListenOptions } from '../protocol.ts'

@@ -4,9 +4,9 @@
  */
 import kernelDgram from 'node:dgram'
 import kernelNet from 'node:net'
-import { createSocket, type DatagramSocket } from '../../socket/dgram.ts'
+import { createSocket, type DatagramSocket } from '../../socket/index.ts'
 import { netOn } from '../../socket/net.ts'
-import { relay } from '../../socket/relay.ts'
+import { relay } from '../../socket/relaying.ts'
 import type { IpcClient } from '../interface.ts'
 import type { AddressAndPort } from './messages.ts'
 

@@ -9,7 +9,7 @@ import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../../node/plumbin
 import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { writeError } from '../../../stack/host/write-error.ts'
-import type { CaptureTotals } from '../../../stack/module/capture/capture-recording.ts'
+import type { CaptureTotals } from '../../../stack/module/capture.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -88,7 +88,7 @@ const KERNEL_SNAPLEN_MAX = 65_535
 async function captureKernel(invocation: Invocation, file: string): Promise<CaptureTotals> {
   const { args, out, signal } = invocation
   if (args.string('at') !== undefined) throw new UsageError('--at is for nodes: the kernel has one joint')
-  const { startKernelCapture } = await import('../../../stack/driver/kernel-capture.ts')
+  const { startKernelCapture } = await import('../../../stack/driver/index.ts')
   const writable = sinkOf(invocation, file)
   const [count, filter] = [args.number('count'), args.string('filter')]
   const capture = startKernelCapture({

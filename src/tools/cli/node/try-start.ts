@@ -15,7 +15,7 @@ import { prepareFile, trialCode } from '../../../node/modules/module-loader.ts'
 import { Node } from '../../../node/node.ts'
 import { kernelPlaceOf } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { makeCaptureModule } from '../../../stack/module/capture/capture.ts'
+import { makeCaptureModule } from '../../../stack/module/capture.ts'
 import type { DryRun, NodeCommandsPart } from './node-commands-part.ts'
 
 /** Packet memory of a node that gets no packets, in bytes. */

@@ -6,7 +6,7 @@ import type { NodeConfig } from '../../../../node/config/config.ts'
 import { isSameButModules } from '../../../../node/links/link-modules.ts'
 import { takeOver } from '../../../../node/take-over.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
-import type { TlsTrust } from '../../../trust/tls/enable.ts'
+import type { TlsTrust } from '../../../trust/tls.ts'
 import { withDefaultRules } from '../../trust/trust-rules.ts'
 import type { ManagedNode } from './node-parts.ts'
 

@@ -4,7 +4,7 @@ import type { ConfiguredParts } from '../../../../node/apply-settings.ts'
 import { linkState } from '../../../../node/links/link-status.ts'
 import { fallenOn } from '../../../../stack/streams/fallen.ts'
 import { callTallies, type ServiceCalls } from '../../../../stack/transport/call-tally.ts'
-import { type Health, type RecentCrashes, SERVICES_MAX } from '../../../service/centre/protocol/messages.ts'
+import { type Health, type RecentCrashes, SERVICES_MAX } from '../../../service/centre/protocol.ts'
 import type { Crash, Keeping } from './image.ts'
 import type { ManagedNode } from './node-parts.ts'
 

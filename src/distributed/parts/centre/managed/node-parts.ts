@@ -3,7 +3,7 @@
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import type { ChangingNode } from '../../../../node/take-over.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
-import type { NodeFile, RecentCrashes } from '../../../service/centre/protocol/messages.ts'
+import type { NodeFile, RecentCrashes } from '../../../service/centre/protocol.ts'
 
 /** The members of `Node` that a follower uses. */
 export interface ManagedNode extends ChangingNode, SocketHost {

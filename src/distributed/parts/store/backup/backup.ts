@@ -8,7 +8,7 @@ import { BoltFault } from '../../../service/etcd/bolt-reader.ts'
 import { SnapshotReader } from '../../../service/etcd/snapshot-reader.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { peopleOf } from '../../../store/client/people.ts'
-import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../store/journal/files.ts'
+import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../store/journal/on-disk.ts'
 import { prefixEnd } from '../../../store/protocol/bytes.ts'
 import {
   KEY_BYTES,
@@ -17,8 +17,7 @@ import {
   type Range,
   VALUE_BYTES,
 } from '../../../store/protocol/store-types.ts'
-import { openStore } from '../../../store/server/open.ts'
-import { readSurvivor } from '../../../store/server/restored.ts'
+import { openStore, readSurvivor } from '../../../store/server.ts'
 
 export type SavedKey = Pick<KeyValue, 'key' | 'value' | 'lease'>
 

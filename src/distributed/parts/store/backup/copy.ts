@@ -7,6 +7,7 @@ import { ACTIVE_KEY, CANDIDATES, LOADING_KEY, STORE_IS_LOADING } from '../../../
 import { StoreClient } from '../../../store/client/client.ts'
 import { changePeople, peopleOf } from '../../../store/client/people.ts'
 import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
+import { weightOf } from '../../../store/protocol/limits.ts'
 import { StoreRefusal } from '../../../store/protocol/refusal.ts'
 import {
   CompareTarget,
@@ -18,7 +19,6 @@ import {
   type PeopleRecords,
   type StoreV1Client,
 } from '../../../store/protocol/store-types.ts'
-import { weightOf } from '../../../store/protocol/weight.ts'
 import { allKeys, type Backup, type BackupSource, type SavedKey } from './backup.ts'
 
 /** Show progress once a copy takes longer than this many ms. */

@@ -9,11 +9,11 @@ import type { Random } from '../../../../stack/base/prng.ts'
 import type { SocketHost } from '../../../rpc/index.ts'
 import { RpcError } from '../../../rpc/index.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
-import type { Transaction } from '../../../store/client/transaction.ts'
 import { commitTogether } from '../../../store/commit/together.ts'
 import { Fence, Leases } from '../../../store/lease/index.ts'
 import { StoreRefusal } from '../../../store/protocol/refusal.ts'
 import { CompareTarget, Comparison, OperationKind } from '../../../store/protocol/store-types.ts'
+import type { Transaction } from '../../../store/types.ts'
 
 /** State shared by all clients: unique numbers, and resources that leases protect. */
 export class Shared {

@@ -10,7 +10,7 @@ import {
   string,
   uint32,
   uint64,
-} from '../../protobuf/fields.ts'
+} from '../../protobuf/index.ts'
 import { header, plainResponse } from './kv.ts'
 import { method } from './method.ts'
 

@@ -11,7 +11,7 @@ import {
   messageType,
   repeated,
   uint64,
-} from '../../protobuf/fields.ts'
+} from '../../protobuf/index.ts'
 import { method } from './method.ts'
 
 export const responseHeader = messageType('etcdserverpb.ResponseHeader', {

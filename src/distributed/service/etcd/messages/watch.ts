@@ -9,7 +9,7 @@ import {
   messageType,
   repeated,
   string,
-} from '../../protobuf/fields.ts'
+} from '../../protobuf/index.ts'
 import { event, header } from './kv.ts'
 import { method } from './method.ts'
 

@@ -3,7 +3,7 @@
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { OperationKind, type Txn } from '../../../../distributed/store/protocol/store-types.ts'
 import { StoreService } from '../../../../distributed/store/server/service.ts'
-import { Store } from '../../../../distributed/store/server/store.ts'
+import { Store } from '../../../../distributed/store/server.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import { timersOf } from '../../../../stack/machine/timers.ts'
 import type { OneCall } from '../../../bench/harness/loads.ts'

@@ -1,7 +1,7 @@
 /** One end of `bench tls`. Started by `tls.ts` with its options as the only argument. */
 
-import { HeldCredentials } from '../../../../distributed/trust/certificates/held-credentials.ts'
-import { enableTrust, TlsTrust } from '../../../../distributed/trust/tls/enable.ts'
+import { HeldCredentials } from '../../../../distributed/trust/certificates.ts'
+import { enableTrust, TlsTrust } from '../../../../distributed/trust/tls.ts'
 import { Meter, type Window } from '../../../bench/end/meter.ts'
 import { openStack, type StackOptions } from '../../../bench/end/stack.ts'
 import { flight, type LoadSeconds, turns, warmUp } from '../../../bench/harness/loads.ts'

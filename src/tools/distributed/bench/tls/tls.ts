@@ -3,13 +3,13 @@
  * a TUN device.
  */
 
-import { certificatesPem } from '../../../../distributed/trust/certificates/certificate.ts'
 import {
+  certificatesPem,
   certifiedKeyOf,
   issueKey,
   makeAuthority,
   makeRoot,
-} from '../../../../distributed/trust/certificates/issue.ts'
+} from '../../../../distributed/trust/certificates.ts'
 import { HostRandom } from '../../../../stack/base/host-random.ts'
 import type { Used } from '../../../bench/end/meter.ts'
 import { type Arm, limitMsOf } from '../../../bench/harness/harness.ts'

@@ -1,12 +1,12 @@
 /** `putnext cluster status` and `watch`: members that share work. */
 
-import { Cluster } from '../../../../distributed/cluster/cluster.ts'
 import {
+  Cluster,
   type ClusterReport,
   describeCluster,
   type MemberReport,
-} from '../../../../distributed/cluster/describe.ts'
-import { CLUSTERS, clusterKeys, textOfKey } from '../../../../distributed/cluster/names.ts'
+} from '../../../../distributed/cluster/inspect.ts'
+import { CLUSTERS, clusterKeys, textOfKey } from '../../../../distributed/cluster/on-store.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { keyBytes, prefixEnd } from '../../../../distributed/store/protocol/bytes.ts'

@@ -1,9 +1,7 @@
 /** The commands of `putnext config` that only read. */
 import { stringify } from 'yaml'
-import { shortId } from '../../../../distributed/service/centre/config/approvals.ts'
-import { valueText } from '../../../../distributed/service/centre/config/changes.ts'
-import type { QUERIES } from '../../../../distributed/service/centre/config/queries.ts'
-import { parseKey } from '../../../../distributed/service/centre/config/tree.ts'
+import { parseKey, shortId, valueText } from '../../../../distributed/service/centre/config.ts'
+import type { QUERIES } from '../../../../distributed/service/centre/types.ts'
 import { nodeSchema } from '../../../../node/config/schema.ts'
 import { defaultAt } from '../../../../node/config/schema-keys.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'

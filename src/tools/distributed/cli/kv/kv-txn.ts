@@ -1,6 +1,6 @@
 /** `putnext kv txn`: atomically compares and changes keys in a node's store. */
 import { keyOf, storedValue } from '../../../../distributed/store/protocol/bytes.ts'
-import { EVERYTHING } from '../../../../distributed/store/protocol/requests.ts'
+import { EVERYTHING } from '../../../../distributed/store/protocol/limits.ts'
 import {
   type Compare,
   CompareTarget,

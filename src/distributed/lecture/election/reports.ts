@@ -1,0 +1,4 @@
+/** What nodes report of an election, put in order and in words. */
+export { type StepDocument, stepDocument, stepText } from './step-reports.ts'
+export { ElectionTimeline } from './timeline.ts'
+export { NOBODY } from './votes.ts'

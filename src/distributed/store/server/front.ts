@@ -1,0 +1,6 @@
+/** What a member gives to a service that answers for it in another protocol. */
+export { gathering } from '../client/gathered.ts'
+export { isTemporary } from '../client/sent-changes.ts'
+export { leaseTime } from './leases-by-id.ts'
+export { ELECTION_MS } from './replica.ts'
+export { rangeTest } from './watches.ts'

@@ -1,0 +1,12 @@
+/** The types that other folders use without the code behind them. */
+export type { MemberAddress } from './client/leader-link.ts'
+export type { Transaction } from './client/transaction.ts'
+export type { People } from './people/people.ts'
+export type { Permit, StoreCaller } from './people/permit.ts'
+export type { KeySpan } from './people/rights.ts'
+export type { Members } from './raft/raft-types.ts'
+export type { LeaseLogged, LeaseTimed } from './server/leases-by-id.ts'
+export type { StoreServer } from './server/server.ts'
+export type { Store } from './server/store.ts'
+export type { Watch } from './server/watches.ts'
+export type { History, KeyRevision } from './state/history.ts'

@@ -1,0 +1,6 @@
+/** What a node needs to run its services on the kernel's sockets. */
+export { KernelListening } from './listening.ts'
+export type { SocketLoop } from './loop.ts'
+export { KernelSockets } from './sockets.ts'
+export { tcpDriver } from './tcp-driver.ts'
+export { udpDriver } from './udp-driver.ts'
