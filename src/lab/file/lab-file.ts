@@ -7,6 +7,7 @@ import { ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
 import { checkOwnServices } from '../../node/services/check-own-services.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
+import { isLongAndFast } from '../inproc/inproc-wiring.ts'
 import type { Complaint } from './complaints.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
@@ -55,7 +56,14 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   )
   const { nodes, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
-  const topology = { ...expanded, nodes, ...(events && { events }) }
+  const lengthensLinks =
+    mode === 'sim' && events?.some(({ action, options }) => action === 'impair' && isLongAndFast(options))
+  const topology = {
+    ...expanded,
+    nodes,
+    ...(events && { events }),
+    ...(lengthensLinks && { lengthensLinks }),
+  }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const placed = {
     ...topology,

@@ -127,6 +127,8 @@ export interface Topology {
   readonly uplink?: string
   /** Events for mode `sim`, in the order of the file; absent for none. */
   readonly events?: readonly LabEvent[]
+  /** Set in mode `sim` if an event of the file makes a link so long that the nodes need more memory. */
+  readonly lengthensLinks?: true
 }
 
 /** Whether the lab runs in one process, without namespaces or node processes. */

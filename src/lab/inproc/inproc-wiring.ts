@@ -50,15 +50,19 @@ export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, n
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
 }
 
+/** The rate for which a link without `rate` gets memory, in bits per second. */
+const USUAL_RATE = 1e9
+
 /** Whether a full link holds more data than the smallest arena has room for. */
-function isLongAndFast({ impair }: LabLink): boolean {
+export function isLongAndFast(impair: LabLink['impair']): boolean {
   const { out, in: back } = parseImpairOptions(impair)
-  return [out, back].some(({ rate, delay }) => (rate * delay) / 8e6 > ARENA_BYTES_MIN / 8)
+  return [out, back].some(({ rate, delay }) => ((rate || USUAL_RATE) * delay) / 8e6 > ARENA_BYTES_MIN / 8)
 }
 
 /** Arena size per node. Most simulations get the minimum, since each restarted node allocates a new arena. */
-function arenaBytes({ nodes, links, mode }: Topology): number {
-  const share = mode === 'sim' && !links.some(isLongAndFast) ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
+function arenaBytes({ nodes, links, mode, lengthensLinks }: Topology): number {
+  const isSmall = mode === 'sim' && !lengthensLinks && !links.some(({ impair }) => isLongAndFast(impair))
+  const share = isSmall ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
   return Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share))
 }
 
