@@ -3,8 +3,8 @@
 import type { LabPart } from '../../../lab/part.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { placeWithTicket } from '../trust/ticket/ticket-place.ts'
+import { auditInLab } from './in-lab.ts'
 import { auditInNode } from './in-node.ts'
-import { auditInLab } from './lab.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {

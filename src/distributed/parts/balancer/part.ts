@@ -4,7 +4,7 @@ import type { LabPart } from '../../../lab/part.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
 import type { BalancerService, BalancerStatus } from '../../service/balancer/service.ts'
 import type { FarmRequest } from './control-farm.ts'
-import { balancerInLab } from './lab.ts'
+import { balancerInLab } from './in-lab.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {

@@ -6,8 +6,8 @@ import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
 import { CENTRE_EVENTS } from './events.ts'
+import { centreInLab } from './in-lab.ts'
 import { centreInNode } from './in-node.ts'
-import { centreInLab } from './lab.ts'
 import { centreSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {

@@ -8,7 +8,7 @@ import { member } from '../../service/member/declaration.ts'
 import { programs } from '../../service/moving/declaration.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { CLUSTER_EVENTS } from './events.ts'
-import { clusterInLab } from './lab.ts'
+import { clusterInLab } from './in-lab.ts'
 import { type ClusterConfig, clusterSchema, inCluster, type StoreLocation } from './options.ts'
 import { shareStores } from './shared-stores.ts'
 

@@ -3,7 +3,7 @@
 import type { LabPart } from '../../../lab/part.ts'
 import { consoleService } from '../../service/console/declaration.ts'
 import { powerSchema } from '../../service/power/options.ts'
-import { powerInLab } from './lab.ts'
+import { powerInLab } from './in-lab.ts'
 
 declare module '../../../node/config/schema.ts' {
   interface PartKeys {

@@ -25,7 +25,7 @@ import {
   writeAuthority,
   writeKeyHolder,
 } from '../../trust/certificates.ts'
-import { servedAddresses } from '../balancer/lab.ts'
+import { servedAddresses } from '../balancer/in-lab.ts'
 import type { TrustConfig } from './options.ts'
 
 export class LabAuthority {
