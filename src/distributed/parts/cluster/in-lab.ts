@@ -5,7 +5,7 @@ import type { InLab } from '../../../lab/part.ts'
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { portNumber } from '../../../node/services/options.ts'
-import { clusterName, STORES_MAX } from './options.ts'
+import { clusterName, STORES_MAX } from '../../service/cluster-options.ts'
 
 const labClusterSchema = v.pipe(
   v.strictObject({

@@ -2,6 +2,12 @@
 
 import type { LabPart } from '../../../lab/part.ts'
 import type { Member } from '../../cluster/member.ts'
+import {
+  type ClusterConfig,
+  clusterSchema,
+  inCluster,
+  type StoreLocation,
+} from '../../service/cluster-options.ts'
 import { jobs } from '../../service/jobs/declaration.ts'
 import { mapreduce } from '../../service/mapreduce/declaration.ts'
 import { member } from '../../service/member/declaration.ts'
@@ -9,7 +15,6 @@ import { programs } from '../../service/moving/declaration.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { CLUSTER_EVENTS } from './events.ts'
 import { clusterInLab } from './in-lab.ts'
-import { type ClusterConfig, clusterSchema, inCluster, type StoreLocation } from './options.ts'
 import { shareStores } from './shared-stores.ts'
 
 declare module '../../../node/config/schema.ts' {

@@ -9,7 +9,7 @@ import { formatAddress, isMulticast, isUnspecified, parseAddress } from '../../.
 import { StackError } from '../../../stack/base/errors.ts'
 import { splitHostPort } from '../../../stack/base/hosts.ts'
 import { HOPS_MAX } from '../../../stack/transport/next-hops.ts'
-import { locateStore, optionalStore } from '../../parts/cluster/options.ts'
+import { locateStore, optionalStore } from '../cluster-options.ts'
 import { names } from '../naming/declaration.ts'
 import type { BalancedProtocol, FarmConfig } from './balanced-farm.ts'
 import type { Check } from './checks.ts'

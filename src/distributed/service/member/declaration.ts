@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { declareService } from '../../../node/services/declaration.ts'
 import { serviceOptions, wholeNumber } from '../../../node/services/options.ts'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from '../../cluster/limits.ts'
-import { clusterName, locateStore, storeKeys } from '../../parts/cluster/options.ts'
+import { clusterName, locateStore, storeKeys } from '../cluster-options.ts'
 
 export const member = declareService({
   options: serviceOptions('Member of a cluster, whose members share work: true, or a map of options', {

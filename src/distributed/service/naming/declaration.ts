@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { declareService } from '../../../node/services/declaration.ts'
 import { byName, portNumber, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
-import { locateStore, storeKeys } from '../../parts/cluster/options.ts'
+import { locateStore, storeKeys } from '../cluster-options.ts'
 import { isServiceName } from './instance.ts'
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 

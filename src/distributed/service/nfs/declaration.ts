@@ -12,7 +12,7 @@ import {
   wholeNumber,
 } from '../../../node/services/options.ts'
 import { parsePrefix } from '../../../stack/base/address.ts'
-import { locateStore, optionalStore, storeKeys } from '../../parts/cluster/options.ts'
+import { locateStore, optionalStore, storeKeys } from '../cluster-options.ts'
 import { NFS_PORT } from './port.ts'
 import type { NfsConfig } from './start.ts'
 

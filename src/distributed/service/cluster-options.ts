@@ -1,10 +1,10 @@
 /** The `cluster` key of a node file, and the options that point a service at a store other than the cluster's. */
 
 import * as v from 'valibot'
-import { configured, type ServicesConfig } from '../../../node/config/services.ts'
-import { ipAddress, portNumber, portOption } from '../../../node/services/options.ts'
-import { NAME_BYTES } from '../../cluster/member-types.ts'
-import { STORE_PORT } from '../../store/protocol/port.ts'
+import { configured, type ServicesConfig } from '../../node/config/services.ts'
+import { ipAddress, portNumber, portOption } from '../../node/services/options.ts'
+import { NAME_BYTES } from '../cluster/member-types.ts'
+import { STORE_PORT } from '../store/protocol/port.ts'
 
 /** Addresses of the nodes that have a store, and its port. */
 export interface StoreLocation {
