@@ -125,6 +125,8 @@ const MAY_USE_TESTING = ['', 'tools/bench', 'tools/cli']
 
 /** The programs among the tools import this, to get the parts. */
 const WITH_PARTS = 'src/with-parts.ts'
+/** Lists what a part may add to all kinds of labs. */
+const LAB_FACETS = 'src/lab/part.ts'
 
 /** Further packages that tests may use: the runner, its helpers and Node itself. */
 const TEST_PACKAGES = ['vitest', 'fast-check', 'ipaddr.js', '@valibot/to-json-schema']
@@ -174,6 +176,7 @@ function judge(from, specifier) {
   }
   if (to.folder === from.folder || from.folder === '') return null
   if (to.path === WITH_PARTS && from.folder.startsWith('tools/')) return null
+  if (from.path === LAB_FACETS && to.folder === 'lab/sim') return null
   if (to.folder === '' && from.isTest) return null
   if (to.folder === '') return `imports ${to.path}, which re-exports folders above ${from.folder}`
   if (ALLOWED[from.folder]?.includes(to.folder)) return null

@@ -1,7 +1,7 @@
 /** Sets up the processes of each `bench copies` arm and collects their figures for a load. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { EndOptions, EndUsed } from '../end/end.ts'
+import type { EndOptions, EndUsed } from '../end/end-types.ts'
 import type { Way } from '../end/message-program.ts'
 import { readCalls } from '../end/meter.ts'
 import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { EndUsed } from '../end/end.ts'
+import type { EndUsed } from '../end/end-types.ts'
 import { type BenchFigure, FIGURES } from '../harness/figures.ts'
 import { describeMachine } from '../harness/machine.ts'
 import { runOf } from '../report/run.ts'

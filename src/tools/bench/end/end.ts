@@ -14,74 +14,18 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { type CopyHow, copyModule } from '../copies/copy-module.ts'
-import { flight, type LoadSeconds } from '../harness/loads.ts'
+import { copyModule } from '../copies/copy-module.ts'
+import { flight } from '../harness/loads.ts'
 import { answerQuestions } from '../harness/questions.ts'
 import { quantile } from '../harness/statistics.ts'
-import { type CallKind, openCalls, serveCalls } from '../http/calls.ts'
-import { type MeasuredProgram, SendingProgram, type Way } from './message-program.ts'
-import { Meter, type Used, type Window } from './meter.ts'
+import { openCalls, serveCalls } from '../http/calls.ts'
+import type { EndOptions, EndQuestion, EndUsed } from './end-types.ts'
+import { type MeasuredProgram, SendingProgram } from './message-program.ts'
+import { Meter } from './meter.ts'
 import { FRAME_PART_BYTES } from './pattern.ts'
 import { type NetModule, serveSockets, serveStreams } from './services.ts'
 import { SocketProgram } from './socket-program.ts'
-import { type BenchStack, openStack, type StackOptions } from './stack.ts'
-
-export interface EndOptions {
-  /** Options for the process's own stack. If unset, the process uses kernel sockets or attaches to a port. */
-  readonly stack?: StackOptions
-  /** IPC port. With `stack`, this process serves it; otherwise it attaches to another process's port. */
-  readonly port?: { readonly path: string; readonly isMapped: boolean }
-  /** The kind of calls to serve or make. @param address - listen address on kernel sockets; null for a client */
-  readonly calls?: { readonly kind: CallKind; readonly address: string | null }
-  /** A program that sends. */
-  readonly program?: {
-    readonly by: 'messages' | 'sockets'
-    /** Address of the other end. */
-    readonly peer: string
-    /** Maps each service's usual port to its actual port on the peer. */
-    readonly ports?: Readonly<Record<string, number>>
-    /** Mode of a "copy" module pushed on each connection. Default: no module. */
-    readonly head?: CopyHow
-    /** Resend the same buffer, to measure the data path instead of the CPU caches. */
-    readonly isRepeated?: boolean
-    /** Also receive data from other senders. */
-    readonly isServer?: boolean
-  }
-}
-
-export type EndQuestion =
-  | ({
-      readonly ask: 'send'
-      /** The window is extended until so many bytes have arrived; 1 by default. */
-      readonly leastBytes?: number
-      readonly bytes: number
-      readonly way?: Way
-      readonly connections?: number
-    } & Window)
-  | ({ readonly ask: 'pingpong' } & Window)
-  | { readonly ask: 'check' }
-  /** Resources that the process uses during the window, whatever it is doing. */
-  | ({ readonly ask: 'watch' } & Window)
-  /** Bytes that were copied in user space, by place. */
-  | { readonly ask: 'copies' }
-  | ({
-      readonly ask: 'flight'
-      readonly address: string
-      readonly inFlight: number
-    } & LoadSeconds)
-
-/** Result of a `send` and of a `watch`. */
-export interface EndUsed extends Used {
-  /** Number of packets the device read and wrote. Null if there is no device. */
-  readonly packets: number | null
-  /** Byte count per connection. */
-  readonly each: readonly number[]
-}
-
-export interface EndCopies {
-  readonly stack: number
-  readonly edge: number
-}
+import { type BenchStack, openStack } from './stack.ts'
 
 /** Memory size of a stack that other processes map. */
 const SHARED_BYTES = 64 * 1024 * 1024

@@ -1,7 +1,7 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
-import type { EndCopies, EndUsed } from '../end/end.ts'
+import type { EndCopies, EndUsed } from '../end/end-types.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
 import { type Arm, type LoadTimes, limitMsOf } from '../harness/harness.ts'
 import {

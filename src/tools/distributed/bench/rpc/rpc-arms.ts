@@ -1,7 +1,7 @@
 /** The arms of the `bench rpc` scenarios: clients and servers in different namespaces. */
 
 import { existsSync } from 'node:fs'
-import type { EndCopies } from '../../../bench/end/end.ts'
+import type { EndCopies } from '../../../bench/end/end-types.ts'
 import { type Arm, type LoadTimes, limitMsOf } from '../../../bench/harness/harness.ts'
 import type { FlightResult, TurnsResult } from '../../../bench/harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../../../bench/harness/network.ts'
