@@ -25,6 +25,8 @@ export interface ActionRules {
   readonly lastsMs?: number
   /** The action is performed by a program on the target nodes. */
   readonly isProgram?: boolean
+  /** The page of a simulated lab may play this program. Never set it for one that takes a file. */
+  readonly isOnPage?: boolean
   /** The action behind which messages list it. Default: the one before it in its part, or the last of all. */
   readonly after?: LabAction
   /** Checks the nodes of an action that takes `node` or `nodes`. @throws RangeError */
@@ -75,12 +77,13 @@ const OWN: LabActions = {
     options: { error: /^\d+(?:\.\d+)?%$/, stall: /^\d+(?:\.\d+)?(?:ms|s|min)$/, full: /^yes$/ },
     undo: 'disk',
   },
-  ping: { targets: PAIR, options: { every: ANY }, undo: 'stop-ping', isProgram: true },
-  'stop-ping': { targets: PAIR },
+  ping: { targets: PAIR, options: { every: ANY }, undo: 'stop-ping', isProgram: true, isOnPage: true },
+  'stop-ping': { targets: PAIR, isOnPage: true },
   iperf: {
     targets: PAIR,
     lastsMs: 1_000,
     isProgram: true,
+    isOnPage: true,
     checkNodes([, server]) {
       if (!server!.services['iperf'])
         throw new RangeError(`iperf: ${server!.name} has no server for it; write "services: [iperf]" there`)

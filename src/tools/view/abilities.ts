@@ -1,15 +1,16 @@
 /** The actions that each kind of lab offers. */
 
+import { labActions } from '../../lab/file/actions.ts'
 import type { LabMode } from '../../lab/file/topology.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 const FAULTS = ['cut', 'join', 'impair', 'clear', 'partition', 'heal', 'kill', 'start', 'stop', 'restart']
 const PAUSES = ['pause', 'continue']
 
-export const ACTIONS_OF: Readonly<Record<LabMode, readonly string[]>> = {
-  inproc: [...FAULTS, ...PAUSES],
-  netns: [...FAULTS, ...PAUSES, 'power-off'],
-  sim: [...FAULTS, ...PAUSES, 'power-off', 'ping', 'stop-ping', 'call', 'stop-call', 'iperf'],
+export function actionsOf(mode: LabMode): readonly string[] {
+  if (mode === 'inproc') return [...FAULTS, ...PAUSES]
+  const programs = [...labActions()].flatMap(([action, { isOnPage }]) => (isOnPage ? action : []))
+  return [...FAULTS, ...PAUSES, 'power-off', ...(mode === 'sim' ? programs : [])]
 }
 
 const needsVirtualTime = (what: string): StackError =>
@@ -18,12 +19,12 @@ const needsVirtualTime = (what: string): StackError =>
 /** Other events of a lab file are refused, since some load code. @throws StackError `ERR_NOT_SUPPORTED` */
 export function checkHappening(mode: LabMode, what: string): void {
   const [action = '', ...words] = what.trim().split(/\s+/)
-  if (!ACTIONS_OF.sim.includes(action))
+  if (!actionsOf('sim').includes(action))
     throw new StackError('ERR_NOT_SUPPORTED', `the page has no action "${action}"`, {
-      hint: `it has ${ACTIONS_OF[mode].join(', ')}; other events belong in the lab file`,
+      hint: `it has ${actionsOf(mode).join(', ')}; other events belong in the lab file`,
     })
   if (mode === 'sim') return
-  if (!ACTIONS_OF[mode].includes(action)) throw needsVirtualTime(`"${action}" in this lab`)
+  if (!actionsOf(mode).includes(action)) throw needsVirtualTime(`"${action}" in this lab`)
   if (words.some(word => word.startsWith('for='))) throw needsVirtualTime('"for="')
 }
 

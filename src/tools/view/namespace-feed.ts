@@ -10,7 +10,7 @@ import type { ControlClient } from '../../node/control/client.ts'
 import type { EntrySink, FindingEntry, Outline, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { EntryMerger } from '../timeline/merge.ts'
-import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { causeFault } from './fault-command.ts'
 import type { Feed } from './feed.ts'
 import { JournalFaults } from './journal-faults.ts'
@@ -47,7 +47,7 @@ export class NamespaceFeed implements Feed {
     this.outline = outlineOf(lab.topology)
     this.controls = {
       ...portControls(this.clientOf, node => this.followers.get(node)?.lookAtPlumbing()),
-      abilities: () => ({ actions: ACTIONS_OF.netns, canPlumb: true, pace: null }),
+      abilities: () => ({ actions: actionsOf('netns'), canPlumb: true, pace: null }),
       happen: async what => {
         checkHappening('netns', what)
         await causeFault(this.lab, what)

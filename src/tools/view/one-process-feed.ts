@@ -5,7 +5,7 @@ import { askLab, labClient } from '../../lab/lab-client.ts'
 import type { LabDirectory } from '../../lab/lab-directory.ts'
 import type { LabNews } from '../../lab/lab-port.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import type { Feed } from './feed.ts'
 import { labNodeClient } from './lab-clients.ts'
 import { outlineOf } from './outline.ts'
@@ -25,7 +25,7 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
         node => labNodeClient(directory, topology, node),
         node => send('/look', node),
       ),
-      abilities: () => ({ actions: ACTIONS_OF[mode], canPlumb: true, pace }),
+      abilities: () => ({ actions: actionsOf(mode), canPlumb: true, pace }),
       async happen(what) {
         checkHappening(mode, what)
         await askLab(directory, what)

@@ -5,7 +5,7 @@ import type { InprocLab } from '../../lab/inproc/inproc-lab.ts'
 import type { LiveLab } from '../../lab/lab-port.ts'
 import { changeStream } from '../../node/plumbing/joints.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { ACTIONS_OF, checkHappening, refusePace } from './abilities.ts'
+import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { captureOn, streamChangeOf } from './service/page-joints.ts'
 import type { LabControls, PageJoint } from './service/shown.ts'
 
@@ -35,7 +35,7 @@ export class OwnControls implements LabControls {
   }
 
   abilities(): ReturnType<LabControls['abilities']> {
-    return { actions: ACTIONS_OF[this.mode], canPlumb: true, pace: this.pace }
+    return { actions: actionsOf(this.mode), canPlumb: true, pace: this.pace }
   }
 
   async happen(what: string): Promise<void> {

@@ -9,11 +9,12 @@ export const RPC_EVENTS: LabActions = {
     options: { every: /^/, at: /^/ },
     undo: 'stop-call',
     isProgram: true,
+    isOnPage: true,
     after: 'stop-ping',
     check({ options: { at } }) {
       if (at !== undefined && parseAddress(at) === null)
         throw new RangeError(`"${at}" is not an address: write "at=10.77.2.100"`)
     },
   },
-  'stop-call': { targets: ['node', 2] },
+  'stop-call': { targets: ['node', 2], isOnPage: true },
 }
