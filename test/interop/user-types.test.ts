@@ -41,6 +41,13 @@ export const ofConfig: (keyof NodeConfig)[] = ['cluster', 'centre', 'trust', 'au
 const typesOf = (version: number): string =>
   join(ROOT, version === 20 ? 'node_modules/@types/node' : `build/peers/node_modules/types-node-${version}`)
 
+const OF_PARTS_IN_LABS = `
+import type { InprocLab, LabNode } from 'putnext/lab'
+
+export const ofLabNode: (keyof LabNode)[] = ['cluster', 'centre', 'trust', 'allowAfterJoin', 'audit', 'power']
+export const ofLab: (keyof InprocLab)[] = ['authority']
+`
+
 function makeProject(types: string): string {
   const project = mkdtempSync(join(tmpdir(), 'putnext-types-'))
   onTestFinished(() => rmSync(project, { recursive: true, force: true }))
@@ -48,7 +55,7 @@ function makeProject(types: string): string {
   symlinkSync(ROOT, join(project, 'node_modules/putnext'))
   symlinkSync(types, join(project, 'node_modules/@types/node'))
   const imports = ENTRY_POINTS.map((name, index) => `export * as entry${index} from '${name}'\n`)
-  writeFileSync(join(project, 'program.mts'), imports.join('') + USES + OF_PARTS)
+  writeFileSync(join(project, 'program.mts'), imports.join('') + USES + OF_PARTS + OF_PARTS_IN_LABS)
   return project
 }
 

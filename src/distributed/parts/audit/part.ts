@@ -21,6 +21,7 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
+export type * from './in-lab.ts'
 export type * from './in-node.ts'
 
 export const auditPart: LabPart = {

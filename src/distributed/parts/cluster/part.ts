@@ -60,6 +60,8 @@ declare module '../../../node/node.ts' {
   }
 }
 
+export type * from './in-lab.ts'
+
 export const clusterPart: LabPart = {
   name: 'cluster',
   order: 80,

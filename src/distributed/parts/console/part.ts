@@ -17,6 +17,8 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+export type * from './in-lab.ts'
+
 export const consolePart: LabPart = {
   name: 'console',
   order: 110,

@@ -12,6 +12,8 @@ declare module '../../../lab/inproc/inproc-lab.ts' {
   }
 }
 
+export type * from './lab-trust.ts'
+
 const trustKey = (keysBefore: string, text: string) => ({
   keys: { trust: v.pipe(labTrustSchema, v.description(text)) },
   keysBefore,

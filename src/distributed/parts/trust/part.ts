@@ -32,6 +32,7 @@ declare module '../../../node/control/client.ts' {
   }
 }
 
+export type * from './in-lab.ts'
 export type * from './in-node.ts'
 
 export const trustPart: LabPart = {
