@@ -32,10 +32,14 @@ export const asNodes = (socket: Socket, server: Server): [net.Socket, net.Server
 
 /** The parts add these members, and a program must see them. */
 const OF_PARTS = `
-import type { NodeConfig, ServiceContext } from 'putnext/node'
+import type { Node as WholeNode, NodeConfig, NodeOptions, NodeStatus, ServiceContext } from 'putnext/node'
 
 export const ofContext: (keyof ServiceContext)[] = ['store', 'cluster', 'centres', 'packageKeys', 'loadSelfView']
 export const ofConfig: (keyof NodeConfig)[] = ['cluster', 'centre', 'trust', 'audit', 'power']
+export const ofNode: (keyof WholeNode)[] = ['audit', 'follower', 'certificateProblem', 'authority', 'announced']
+export const ofServices: (keyof WholeNode)[] = ['member', 'names', 'balancer', 'boot', 'election']
+export const ofOptions: (keyof NodeOptions)[] = ['keeper']
+export const ofStatus: (keyof NodeStatus)[] = ['certificateProblem', 'fullDisks', 'storeHasNoLeader', 'centre']
 `
 
 const typesOf = (version: number): string =>
