@@ -8,6 +8,8 @@ import { until } from '../../../../test/support/until.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 
 const SCRIPT = '"$0" "$1" "$2" far 22 | { cat; echo " end"; }'
+/** Size of the greeting and of the request for `far`. */
+const ASKED_BYTES = 3 + 10
 
 /** @returns once the request is granted */
 async function start() {
@@ -29,13 +31,9 @@ async function start() {
     far.destroy()
     child.stdin.destroy()
   })
-  for (const reply of [
-    [5, 0],
-    [5, 0, 0, 1, 0, 0, 0, 0, 0, 0],
-  ]) {
-    await once(far, 'data')
-    far.write(Uint8Array.from(reply))
-  }
+  // The greeting and the request may arrive in one piece, or in two.
+  await until(() => far.read(ASKED_BYTES) !== null)
+  far.write(Uint8Array.of(5, 0, 5, 0, 0, 1, 0, 0, 0, 0, 0, 0))
   const got = { text: '' }
   child.stdout.on('data', bytes => (got.text += bytes))
   return { child, far, got, exit }
