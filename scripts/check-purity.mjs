@@ -29,6 +29,9 @@ export const SIMULATIONS = [
   'src/distributed/parts/lecture/players.ts',
   'src/distributed/parts/rpc/lab-calls.ts',
   'src/distributed/parts/store/players.ts',
+  'src/distributed/service/centre/config/tree.ts',
+  'src/distributed/trust/signatures/minisign.ts',
+  'src/distributed/trust/signatures/signed-files.ts',
 ]
 
 /** Not cores: tests, the helpers of tests, and what a simulated machine stands in for. */
