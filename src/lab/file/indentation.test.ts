@@ -38,8 +38,8 @@ describe('lab and node files: entries that are not indented', () => {
       '6:9: modules: must be a list of files, or {trusted: [KEY], files: [FILE]}, but is empty',
       `9:7: links: ${EMPTY}`,
     ])
-    expect(ofNode('services:', '  store:', '  directory: x')).toContain(
-      '5:3: services.directory: "store" above it is empty: indent what belongs to it',
+    expect(ofNode('services:', '  files:', '  directory: x')).toContain(
+      '5:3: services.directory: "files" above it is empty: indent what belongs to it',
     )
   })
 
@@ -68,7 +68,6 @@ describe('lab and node files: common typing mistakes get their correction', () =
     ['nodes:\n  - a\n  - b', '4:3: nodes: must be a mapping, not a list: write each entry as "a:"'],
     ['nodes:\n  a:\n    - mtu: 1400', 'nodes.a: must be a mapping, not a list: write each entry as "mtu:"'],
     ['nodes:\n  - name: a', 'write each entry as "a:"'],
-    ['nodes: {a: {services: {names: {store: bop}}}, bob: }', 'did you mean "bob"?'],
     ['nodes: {a: {mtu: -5}}', 'must be at least 1280, not -5'],
     ['nodes: {a: {kind: swich}}', 'did you mean "switch"?'],
     ['nodes: {al: , bob: }\nlinks: [al -- bop]', 'did you mean "bob"?'],

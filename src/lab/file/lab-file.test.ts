@@ -1,11 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { toJsonSchema } from '@valibot/to-json-schema'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
 import { parseLab, readLab } from './lab-file.ts'
-import { labSchema } from './schema.ts'
 import type { Topology } from './topology.ts'
 
 const EXAMPLES = new URL('../../../docs/examples/labs/', import.meta.url).pathname
@@ -28,24 +26,6 @@ describe('lab/lab-file: paths', () => {
     const text = 'version: 1\nname: l\nnodes: {a: {services: {files: {directory: www, port: 8080}}}}\n'
     const lab = parseLab('l.yaml', text, { directory: '/srv/labs' })
     expect(lab.nodes[0]!.services).toEqual({ files: { directory: '/srv/labs/www', port: 8_080 } })
-  })
-
-  it('so are those that a node exports by NFS', () => {
-    const services = '{nfs: {exports: {data: {directory: share}, all: {directory: /data}}}}'
-    const text = `version: 1\nname: l\nnodes: {a: {services: ${services}}}\n`
-    const lab = parseLab('l.yaml', text, { directory: '/srv/labs' })
-    expect(lab.nodes[0]!.services).toEqual({
-      nfs: { exports: { data: { directory: '/srv/labs/share' }, all: { directory: '/data' } } },
-    })
-  })
-
-  it('a balancer may have several farms', () => {
-    const farms = [80, 81].map(port => ({ address: '10.0.0.9', port, backends: ['10.0.0.2'] }))
-    const lab = parseLab(
-      'l.yaml',
-      `version: 1\nname: l\nnodes: {a: {services: {balancer: ${JSON.stringify(farms)}}}}\n`,
-    )
-    expect(lab.nodes[0]!.services).toEqual({ balancer: farms })
   })
 })
 
@@ -366,24 +346,6 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     const text = `${HEAD}nodes: {a: , b: }\nlinks: [a -- b]\nevents:\n  - ${event}\n`
     expect(() => parseLab('f', text)).toThrow(message)
     expect(() => parseLab('f', text)).toThrow(/^f:\d+:\d+: events\[0\]/)
-  })
-})
-
-/** JSON Schema for editors: like ours it refuses unknown keys, and lets those through that start with x-. */
-function withExtensions(schema: unknown): unknown {
-  if (Array.isArray(schema)) return schema.map(withExtensions)
-  if (typeof schema !== 'object' || schema === null) return schema
-  const entries = Object.entries(schema).map(([key, value]) => [key, withExtensions(value)] as const)
-  const closed = (schema as { additionalProperties?: unknown }).additionalProperties === false
-  return Object.fromEntries(closed ? [...entries, ['patternProperties', { '^x-': {} }]] : entries)
-}
-
-describe('lab/schema', () => {
-  it('the committed JSON Schema is the one of the code (npx vitest run src/lab -u writes it anew)', async () => {
-    const schema = withExtensions(toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }))
-    await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
-      '../../../docs/reference/lab.schema.json',
-    )
   })
 })
 

@@ -287,7 +287,7 @@ describe('cli/plumb', () => {
     [
       'plumb n1 push w0 nosuchmod',
       1,
-      `hint: known: bypass, capture, ether, filter, impair, integrity, null${HAS_LAYER ? ', rpcmod' : ''}\n`,
+      `hint: known: bypass, capture, ether, filter, impair, ${HAS_LAYER ? 'integrity, null, rpcmod' : 'null'}\n`,
     ],
     ['plumb n1 set w0 loss=1%', 1, 'w0 has no module with settings'],
     ['plumb n1 set TCP ecn=1', 1, 'did you mean "tcp"?'],

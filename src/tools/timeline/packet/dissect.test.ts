@@ -1,9 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { dissect } from './dissect.ts'
 import { PacketHead } from './head.ts'
-import { procedureNames } from './programs.ts'
 
 /** Packets of Linux that tcpdump captured: the summary, which agrees with that of tshark, the size and the head. */
 const CAPTURED: readonly (readonly [string, number, string])[] = [
@@ -112,23 +110,5 @@ describe('timeline/packet/dissect', () => {
       }),
       { numRuns: 1_000 },
     )
-  })
-
-  it('knows every procedure of the .x files by its name', () => {
-    const root = new URL('../../../', import.meta.url)
-    const text = readdirSync(root, { recursive: true, encoding: 'utf8' })
-      .filter(path => path.endsWith('.x'))
-      .map(path => readFileSync(new URL(path, root), 'utf8'))
-      .join('\n')
-    const programs = [...text.matchAll(/^program (.*?)^\} = (\w+);/gms)]
-    expect(programs.length).toBeGreaterThan(10)
-    for (const [, versions, program] of programs)
-      for (const [, procedures, version] of versions!.matchAll(/(.*?)\} = (\d+);/gs))
-        for (const [, name, number] of procedures!.matchAll(/(\w+)\([^)]*\) = (\d+);/g)) {
-          const { procedure } = procedureNames(Number(program), Number(version), Number(number))
-          expect(name!.replace('BCAST', 'CALLIT')).toMatch(
-            new RegExp(`${procedure.replaceAll(' ', '_')}$`, 'i'),
-          )
-        }
   })
 })
