@@ -1,4 +1,4 @@
-/** What parts make of their keys in a lab file: fields of the lab's nodes, and from those, keys of node files. */
+/** Parts turn their keys in a lab file into fields of its nodes, and those into keys of node files. */
 import type { NodeConfig, NodeConfigInput } from '../../node/config/schema.ts'
 import { givenParts, type Part } from '../../node/given-parts.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'
