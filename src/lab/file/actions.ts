@@ -2,17 +2,25 @@
  * The actions of lab events and their syntax. A part declares its own in `events`. Those below are played by
  * `InprocLab.play`, or by the simulation if they need virtual time.
  */
-import { fromParts, type Part } from '../../node/given-parts.ts'
-import type { InprocLab } from '../inproc/inproc-lab.ts'
-import type { LabEvent, LabNode, Topology } from './topology.ts'
 
-export type LabAction = string
+import { fromParts, type Part } from '../../node/given-parts.ts'
+import type { Node } from '../../node/node.ts'
+import type { LabAction, LabEvent, LabNode, Topology } from './topology.ts'
+
+/** A lab in one process, as an event sees it. */
+interface EventLab {
+  readonly topology: Topology
+  /** Names of the running nodes. */
+  readonly names: readonly string[]
+  /** @throws StackError `ERR_NOT_FOUND` */
+  node(name: string): Node
+}
 
 /**
  * Plays an event. Virtual time stands still until it is done, so it only begins what takes time on a node.
  * @param say - prints a line among those of the lab
  */
-export type PlayEvent = (event: LabEvent, lab: InprocLab, say: (text: string) => void) => unknown
+export type PlayEvent = (event: LabEvent, lab: EventLab, say: (text: string) => void) => unknown
 
 export interface ActionRules {
   /** Kind and number of its targets. For `nodes` and `groups` the number is a minimum. */

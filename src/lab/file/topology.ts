@@ -2,7 +2,6 @@
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import type { SigningConfig } from '../../node/modules/code-source.ts'
-import type { LabAction } from './actions.ts'
 import type { GivenNumbers } from './numbers.ts'
 import type { ImpairInput } from './schema.ts'
 
@@ -97,7 +96,8 @@ export interface LabLink {
   readonly modules?: readonly (string | Readonly<Record<string, unknown>>)[]
 }
 
-export type { LabAction }
+/** The name of an action, such as `cut`. */
+export type LabAction = string
 
 /** An event in the file, as `at 5s: cut n1--n2`. */
 export interface LabEvent {

@@ -30,6 +30,12 @@ const TIMEOUT_MS = 10_000
 const INTERVAL_SECONDS = 1
 const NOTHING = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
 
+declare module './player.ts' {
+  interface PlayerReports {
+    readonly iperf: readonly IperfReport[]
+  }
+}
+
 export class LabIperf extends Player {
   override readonly order = 20
   override readonly endingTurn = 1

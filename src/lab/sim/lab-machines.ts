@@ -5,9 +5,9 @@ import type { LabEvent } from '../file/topology.ts'
 import type { VirtualMachine } from './machine.ts'
 import { skewClock, spoilDisk } from './machine-faults.ts'
 import type { Platter } from './platter.ts'
-import { Player, type Plays, type Stage } from './player.ts'
+import { Player, type Plays, type SimStage } from './player.ts'
 
-export async function diskOfKilled({ lab, world }: Stage, name: string): Promise<VirtualMachine['disk']> {
+export async function diskOfKilled({ lab, world }: SimStage, name: string): Promise<VirtualMachine['disk']> {
   await lab.killNode(name)
   return world.machine(name).disk
 }

@@ -1,39 +1,19 @@
 /** Pings and other repeated requests between the nodes of a simulated lab, and their results. */
 
-import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTimeMs } from '../file/events.ts'
 import { asRouted } from '../file/switched.ts'
 import type { LabEvent } from '../file/topology.ts'
-import type { Stage } from './player.ts'
+import type { SimStage } from './player.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'
+import {
+  type Companion,
+  type LabRequests,
+  type Requester,
+  TIMEOUT_MS,
+  type TrafficReport,
+} from './requests.ts'
 
-export interface TrafficReport {
-  /** `ping`, or a kind that a player adds. */
-  readonly kind: string
-  readonly from: string
-  readonly to: string
-  readonly sent: number
-  readonly answered: number
-  /** Mean time of the answered requests, in virtual time. */
-  readonly meanMs: number
-  readonly maxMs: number
-}
-
-/** Sends the requests of one flow. */
-export interface Requester {
-  /** @returns whether an answer came within {@link TIMEOUT_MS} */
-  ask(node: Node, sequence: number): Promise<boolean>
-  close?(): void
-}
-
-/** A program that ends together with the requests. */
-interface Companion {
-  run(): Promise<void>
-  end(): Promise<void>
-}
-
-export const TIMEOUT_MS = 1_000
 const EVERY = '1s'
 const PING_BYTES = 56
 
@@ -63,13 +43,13 @@ class Flow {
   /** The time at which its `for=` ends, in ms; null without one, and after it. */
   endsMs: number | null = null
   readonly requester: Requester
-  private readonly stage: Stage
+  private readonly stage: SimStage
   private sumMs = 0
   private unanswered = 0
   /** The fate of the request that ended last; null before the first. */
   private wasAnswered: boolean | null = null
 
-  constructor(stage: Stage, kind: string, from: string, to: string, requester: Requester) {
+  constructor(stage: SimStage, kind: string, from: string, to: string, requester: Requester) {
     this.stage = stage
     this.kind = kind
     this.from = from
@@ -99,14 +79,13 @@ class Flow {
   }
 }
 
-export class LabTraffic extends Player {
+export class LabTraffic extends Player implements LabRequests {
   override readonly order = 10
   override readonly endingTurn = 2
   readonly plays: Plays = {
     ping: event => this.begin('ping', event),
     'stop-ping': event => this.stop('ping', event),
   }
-  /** The kinds of requests. A player may add one when it is made. */
   readonly kinds = new Map([['ping', pinger]])
   private readonly flows: Flow[] = []
   /** The flows that events began. */

@@ -24,7 +24,7 @@ import { keepPace } from './lab-pace.ts'
 import { LabTraffic } from './lab-traffic.ts'
 import { START_WALL_MS } from './machine.ts'
 import { faultEnd } from './machine-faults.ts'
-import { type Player, type PlayerReports, type SimPart, type Stage, timed } from './player.ts'
+import { type Player, type PlayerReports, type SimPart, type SimStage, timed } from './player.ts'
 import { World } from './world.ts'
 
 export interface SimulationOptions {
@@ -144,7 +144,7 @@ export interface SimulationPlace {
 }
 
 /** A started lab, initially at time zero. */
-export class Simulation implements LiveLab, Stage {
+export class Simulation implements LiveLab, SimStage {
   readonly topology: Topology
   readonly world: World
   lab!: InprocLab
@@ -178,7 +178,7 @@ export class Simulation implements LiveLab, Stage {
   private constructor(
     topology: Topology,
     { world, say, mayPlay = () => true }: SimulationPlace,
-    players: readonly (new (stage: Stage) => Player)[],
+    players: readonly (new (stage: SimStage) => Player)[],
   ) {
     this.mayPlay = mayPlay
     this.say = say

@@ -1,19 +1,17 @@
-/** What plays events in virtual time, and reports their results. */
+/** Players play events in virtual time, and report their results. */
 
 import type { Part } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
 import type { Random } from '../../stack/base/prng.ts'
-import type { LabAction } from '../file/actions.ts'
 import { cidrAddress } from '../file/addressing.ts'
-import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
+import { type LabAction, type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
 import type { InprocLab } from '../inproc/inproc-lab.ts'
-import type { IperfReport } from './lab-iperf.ts'
-import type { LabTraffic, TrafficReport } from './lab-traffic.ts'
+import type { LabRequests, TrafficReport } from './requests.ts'
 import type { World } from './world.ts'
 
 export interface SimPart extends Part {
   /** Loads its players. Each simulation makes one of each, before its nodes start. */
-  players?(): Promise<readonly (new (stage: Stage) => Player)[]>
+  players?(): Promise<readonly (new (stage: SimStage) => Player)[]>
   /** Services that every simulated node has, unless its file says otherwise. */
   readonly simServices?: LabNode['services']
   /** The events of a node's log that a simulation prints, as `NODE VERB: TEXT`. */
@@ -21,21 +19,20 @@ export interface SimPart extends Part {
 }
 
 /** The simulation, as its players see it. */
-export interface Stage {
+export interface SimStage {
   readonly topology: Topology
   readonly world: World
   /** There once the nodes have started. */
   readonly lab: InprocLab
-  readonly traffic: LabTraffic
+  readonly traffic: LabRequests
   /** For faults. */
   readonly random: Random
   readonly say: (text: string) => void
 }
 
-/** The fields of a simulation's report that players give. Those of parts add their own. */
+/** The fields of a simulation's report that players give. The others add their own. */
 export interface PlayerReports {
   readonly traffic: readonly TrafficReport[]
-  readonly iperf: readonly IperfReport[]
 }
 
 export interface ResultLine {
@@ -51,10 +48,10 @@ export abstract class Player {
   readonly order: number = 100
   /** Its turn to {@link end}, lowest first. */
   readonly endingTurn: number = 0
-  protected readonly stage: Stage
+  protected readonly stage: SimStage
   protected readonly world: World
 
-  constructor(stage: Stage) {
+  constructor(stage: SimStage) {
     this.stage = stage
     this.world = stage.world
   }
@@ -76,7 +73,7 @@ export abstract class Player {
   /** Sums up the run on the timeline. */
   summary?(): readonly ResultLine[]
   report?(): Partial<PlayerReports>
-  /** What `lab up` prints at the end. */
+  /** The lines that `lab up` prints at the end. */
   lines?(): readonly ResultLine[]
 
   protected get lab(): InprocLab {

@@ -18,8 +18,8 @@ export class LabOperator extends Player {
     const [key, value] = set.split(/=(.*)/s) as [string, string]
     const change = `${set} for ${target}`
     this.send(node, targets[1]!, { target, values: [[key, readWord(value)]] }).then(
-      answer => this.tell(node, key, `sets ${change}: ${answerText(answer)}`),
-      error => this.tell(node, key, `cannot set ${change}: ${(error as Error).message}`),
+      answer => this.announce(node, key, `sets ${change}: ${answerText(answer)}`),
+      error => this.announce(node, key, `cannot set ${change}: ${(error as Error).message}`),
     )
   }
 
@@ -35,7 +35,7 @@ export class LabOperator extends Player {
     }
   }
 
-  private tell({ name, runtime }: Node, key: string, text: string): void {
+  private announce({ name, runtime }: Node, key: string, text: string): void {
     runtime.watcher?.mark({ kind: 'service', key, text })
     this.say(`${name} ${text}`)
   }

@@ -41,7 +41,7 @@ export class LabFallacies extends Player {
   /** Whether a program that timed out is still running and holding its port. */
   private isStuck = false
 
-  private readonly tell = (text: string): void => {
+  private readonly announce = (text: string): void => {
     this.say(text)
     markProgram(this.lab, this.player, `reports: ${text}`)
   }
@@ -62,12 +62,14 @@ export class LabFallacies extends Player {
       nodes: names.map(name => this.lab.node(name)),
       addresses: names.map(name => this.addressOf(name)),
       ...(times === undefined ? {} : { times: Number(times) }),
-      say: this.tell,
+      say: this.announce,
       names: (store, node) => new Names(store, node.runtime),
     })
-    this.tell(`the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`)
+    this.announce(
+      `the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`,
+    )
     const first = await this.play('the naive program', naive, scene)
-    this.tell(`our program does not: ${remedy}`)
+    this.announce(`our program does not: ${remedy}`)
     const second = await this.play('our program', ours, scene)
     this.reported.push({ that, sentence, naive: first, ours: second })
   }
@@ -88,11 +90,11 @@ export class LabFallacies extends Player {
         )
       })
       const ending = await Promise.race([act(place), late, ...dead])
-      this.tell(`${who} ${ending.text}`)
+      this.announce(`${who} ${ending.text}`)
       return ending
     } catch (error) {
       const isUnanswered = error instanceof RpcError && error.outcome !== 'answered'
-      this.tell(
+      this.announce(
         `${who} did not get to its end: ${isUnanswered ? 'no answer came' : (error as Error).message}`,
       )
       return null

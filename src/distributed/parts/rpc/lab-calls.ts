@@ -1,6 +1,7 @@
 /** RPC calls between the nodes of a simulated lab. */
-import { type Requester, TIMEOUT_MS } from '../../../lab/sim/lab-traffic.ts'
-import { Player, type Plays, type Stage } from '../../../lab/sim/player.ts'
+
+import { Player, type Plays, type SimStage } from '../../../lab/sim/player.ts'
+import { type Requester, TIMEOUT_MS } from '../../../lab/sim/requests.ts'
 import type { Node } from '../../../node/node.ts'
 import { RpcClient } from '../../rpc/client.ts'
 import { nullProcedure } from '../../rpc/client-call.ts'
@@ -35,7 +36,7 @@ export class LabCalls extends Player {
     'stop-call': event => this.stage.traffic.stop('call', event),
   }
 
-  constructor(stage: Stage) {
+  constructor(stage: SimStage) {
     super(stage)
     stage.traffic.kinds.set('call', caller)
   }
