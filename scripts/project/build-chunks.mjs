@@ -2,7 +2,8 @@
 // few; but a command should load little that it does not use. A bundler's own rule, one file for each set of users, gives a thousand.
 // This starts from those, and joins them as long as no user has to load much more than it needs.
 //
-// A user is an input of the build or the target of an `import()`. Users are numbered, and a set of them is an array of bits.
+// A user is an input of the build, the target of an `import()`, or a run: several of those that one process loads one after the
+// other. Users are numbered, and a set of them is an array of bits.
 
 /**
  * @typedef {object} SourceModule
@@ -40,8 +41,18 @@ function membersOf(users) {
   return members
 }
 
+/** @param {readonly boolean[]} belongs for each user @returns {Users} */
+function usersWhere(belongs) {
+  const users = new Int32Array(Math.ceil(belongs.length / 32))
+  for (const [user, is] of belongs.entries())
+    if (is) users[user >> 5] = Number(users[user >> 5]) | (1 << user)
+  return users
+}
+
 /** @param {Users} a @param {Users} b */
 const either = (a, b) => a.map((word, at) => word | Number(b[at]))
+/** @param {Users} a @param {Users} b */
+const both = (a, b) => a.map((word, at) => word & Number(b[at]))
 /** @param {Users} a @param {Users} b */
 const without = (a, b) => a.map((word, at) => word & ~Number(b[at]))
 /** @param {Users} all @param {Users} some */
@@ -95,10 +106,7 @@ function exactChunks(graph, loads) {
   /** @type {Map<string, Chunk>} */
   const byModule = new Map()
   for (const [id, { bytes, isCostly, isAlone }] of graph) {
-    const users = new Int32Array(Math.ceil(loads.length / 32))
-    loads.forEach((loaded, user) => {
-      if (loaded.has(id)) users[user >> 5] = Number(users[user >> 5]) | (1 << user)
-    })
+    const users = usersWhere(loads.map(loaded => loaded.has(id)))
     const key = isAlone ? id : users.join()
     /** @type {Chunk} */
     const empty = {
@@ -163,7 +171,7 @@ function tryJoin(kept, joined, spare) {
     for (const user of membersOf(some)) left[user] = Number(left[user]) - bytes
   }
   // A user that loaded both saves a file.
-  charge(without(kept.users, without(kept.users, joined.users)), -FILE_BYTES)
+  charge(both(kept.users, joined.users), -FILE_BYTES)
   const growing = new Set([kept, joined])
   for (const chunk of growing) {
     if (!includes(chunk.users, users) && chunk.isCostly) return false
@@ -196,16 +204,35 @@ function partnersOf(chunk, chunks) {
 }
 
 /**
+ * Joins the chunks that the same urgent users load, which costs these nothing. It comes first, while the others can still afford it.
+ * @param {Set<Chunk>} chunks @param {Users} urgent @param {Float64Array} spare
+ */
+function joinAlike(chunks, urgent, spare) {
+  const keys = new Map([...chunks].map(chunk => [chunk, both(chunk.users, urgent).join()]))
+  for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes)) {
+    if (chunk.isAlone || countCommon(chunk.users, urgent) === 0) continue
+    const alike = new Set([...chunks].filter(other => keys.get(other) === keys.get(chunk)))
+    if (partnersOf(chunk, alike).some(other => tryJoin(other, chunk, spare))) chunks.delete(chunk)
+  }
+}
+
+/**
  * @param {ModuleGraph} graph without circles of imports
  * @param {readonly string[]} inputs
  * @param {readonly string[]} urgent the first modules of the users whose start matters most
+ * @param {readonly (readonly string[])[]} runs the first modules of the users in each run; all runs are urgent
  * @returns {string[][]} the modules of each chunk, except for those that are alone. The chunks have no circles either.
  */
-export function planChunks(graph, inputs, urgent) {
+export function planChunks(graph, inputs, urgent, runs = []) {
   const starts = [...new Set([...inputs, ...[...graph.values()].flatMap(one => one.lazyImports)])]
   const loads = findLoads(graph, inputs, starts)
-  const chunks = exactChunks(graph, loads)
-  const spare = Float64Array.from(starts, start => SPARE_BYTES[urgent.includes(start) ? 'urgent' : 'other'])
+  const ofRuns = runs.map(run => new Set(run.flatMap(start => [...(loads[starts.indexOf(start)] ?? [])])))
+  const chunks = exactChunks(graph, [...loads, ...ofRuns])
+  const isUrgent = [...starts.map(start => urgent.includes(start)), ...runs.map(() => true)]
+  const spare = Float64Array.from(isUrgent, is => SPARE_BYTES[is ? 'urgent' : 'other'])
+  joinAlike(chunks, usersWhere(isUrgent), spare)
+  // The files that an urgent user has saved so far buy no bytes: it would spend them all.
+  for (const [user, is] of isUrgent.entries()) if (is) spare[user] = SPARE_BYTES.urgent
   for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes))
     if (!chunk.isAlone && partnersOf(chunk, chunks).some(other => tryJoin(other, chunk, spare)))
       chunks.delete(chunk)

@@ -1,16 +1,26 @@
 // Compiles src/ to dist/ in one run of the bundler. Every program, thread and user's module shares this one copy of the code.
 
-import { chmodSync } from 'node:fs'
-import { basename, isAbsolute, join, relative } from 'node:path'
+import { chmodSync, readFileSync } from 'node:fs'
+import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { build } from 'rolldown'
 import { bindNames } from './build-bind.mjs'
 import { planChunks } from './build-chunks.mjs'
-import { buildInputs, PROGRAMS, URGENT } from './build-inputs.mjs'
+import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS } from './build-inputs.mjs'
 
 /** @typedef {import('./build-chunks.mjs').SourceModule} SourceModule */
 
+/**
+ * Packages whose code lies in the chunks, each with the file of its licence. Nearly every node reads its configuration with them;
+ * as packages, `yaml` is 74 files to load, and most of `valibot` is not used.
+ */
+const BUNDLED = new Map([
+  ['valibot', 'LICENSE.md'],
+  ['yaml', 'LICENSE'],
+])
+/** @param {string} id @returns {string | undefined} the name of the bundled package that has this file */
+const packageOf = id => [...BUNDLED.keys()].find(name => id.includes(join(sep, 'node_modules', name, sep)))
 /** Modules of Node that cost next to nothing to load. */
-const CHEAP = /^node:(buffer|events|fs|module|os|path|timers\/promises|url|util|util\/types)$/
+const CHEAP = /^(node:)?(buffer|events|fs|module|os|path|process|timers\/promises|url|util|util\/types)$/
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
 /**
@@ -37,7 +47,7 @@ function readGraph(bundler, inputs, programs) {
     const imports = (own?.importedIds ?? []).filter(one => !CHEAP.test(one))
     const lazyImports = (own?.dynamicallyImportedIds ?? []).filter(isAbsolute)
     const isProgram = programs.includes(id)
-    const isPackage = own === null && /^(?!node:|\0)/.test(id)
+    const isPackage = own === null ? /^(?!node:|\0)/.test(id) : packageOf(id) !== undefined
     graph.set(id, {
       bytes: own?.code?.length ?? BUILTIN_BYTES,
       imports,
@@ -58,14 +68,12 @@ function readGraph(bundler, inputs, programs) {
  */
 function nameChunks(graph, inputs, sources) {
   const bytesOf = (/** @type {string} */ id) => graph.get(id)?.bytes ?? 0
+  const idsOf = (/** @type {readonly string[]} */ paths) => paths.map(path => join(sources, '..', path))
   return new Map(
-    planChunks(
-      graph,
-      inputs,
-      URGENT.map(path => join(sources, '..', path)),
-    ).flatMap(modules => {
+    planChunks(graph, inputs, idsOf(URGENT), URGENT_RUNS.map(idsOf)).flatMap(modules => {
       const largest = modules.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a))
-      const name = relative(sources, largest).replace(/\.ts$/, '').replace(/[/\\]/g, '.')
+      const path = relative(packageOf(largest) ? join(sources, '../node_modules') : sources, largest)
+      const name = path.replace(/\.\w+$/, '').replace(/[/\\]/g, '.')
       return modules.map(id => [id, name])
     }),
   )
@@ -89,6 +97,15 @@ function dropGoBetweens(files) {
       file.code = file.code.replace(LAZILY_IMPORTED, name => targets.get(name) ?? name)
 }
 
+/** Puts the licences of the packages in a chunk behind its code, so that source maps hold. @param {import('rolldown').OutputChunk} file @param {string} root */
+function addLicences(file, root) {
+  for (const [name, licence] of BUNDLED) {
+    if (!file.moduleIds.some(id => packageOf(id) === name)) continue
+    const text = readFileSync(join(root, 'node_modules', name, licence), 'utf8')
+    file.code = file.code.replace(/(?=\/\/# sourceMappingURL=\S+\s*$)|$/, () => `/*! ${name}\n${text}*/\n`)
+  }
+}
+
 /** @param {string} root of the package, ending in a slash */
 export async function buildCode(root) {
   const sources = join(root, 'src')
@@ -103,8 +120,8 @@ export async function buildCode(root) {
     cwd: root,
     input,
     platform: 'node',
-    // Packages stay what they are, except for the bundler's own helper for `using`.
-    external: id => !isAbsolute(id) && !/^(\.|\0|@oxc-project\/)/.test(id),
+    // Other packages stay what they are, except for the bundler's own helper for `using`.
+    external: id => !isAbsolute(id) && !BUNDLED.has(id) && !/^(\.|\0|@oxc-project\/)/.test(id),
     preserveEntrySignatures: 'allow-extension',
     transform: { target: 'es2023' },
     // V8 loads and checks an imported constant at each use, and headers are read and written with hundreds of them.
@@ -123,8 +140,11 @@ export async function buildCode(root) {
         },
         generateBundle(_, files) {
           dropGoBetweens(files)
-          for (const file of Object.values(files))
-            if (file.type === 'chunk' && !file.isEntry) file.code = bindNames(file.code)
+          for (const file of Object.values(files)) {
+            if (file.type !== 'chunk') continue
+            if (!file.isEntry) file.code = bindNames(file.code)
+            addLicences(file, root)
+          }
         },
       },
     ],

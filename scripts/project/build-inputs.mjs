@@ -47,6 +47,19 @@ export const URGENT = [
   'src/stack/ipc/program/preload.ts',
 ]
 
+const NODE_RUN = [
+  'src/tools/cli/run-process.ts',
+  'src/tools/cli/node/node-run.ts',
+  'src/stack/host/process-log.ts',
+  'src/node/guard/node-guard.ts',
+]
+
+/**
+ * All that `putnext node run` imports on its way to a node with a device: one of a lab, and one with a hand-written file.
+ * `scripts/time-start` shows what an `import()` costs that is missing here.
+ */
+export const URGENT_RUNS = [NODE_RUN, [...NODE_RUN, 'src/node/config/config.ts']]
+
 /** Hooks that Node loads in the thread of its module loader. */
 const HOOKS = {
   'course/exercise-hooks': 'src/tools/distributed/course/exercise-hooks.ts',

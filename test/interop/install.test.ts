@@ -93,7 +93,7 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
       const own = join(project, 'node_modules/putnext')
       expect(existsSync(join(own, 'build')), 'the binary that a clone has built').toBe(false)
 
-      expect(fetched()).toContain(way === 'git' ? 'rolldown' : 'yaml')
+      expect(fetched()).toContain(way === 'git' ? 'rolldown' : 'valibot')
       expect(fetched().filter(name => TEST_PACKAGES.includes(name))).toEqual([])
 
       // Only npm needs the machine's network.

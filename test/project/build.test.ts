@@ -5,7 +5,8 @@ import { join, posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { bindNames } from '../../scripts/project/build-bind.mjs'
 import { planChunks } from '../../scripts/project/build-chunks.mjs'
-import { buildInputs, PROGRAMS, URGENT } from '../../scripts/project/build-inputs.mjs'
+import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS } from '../../scripts/project/build-inputs.mjs'
+import { sourcesOf } from '../../scripts/project/loaded-code.mjs'
 import { filesUnder } from '../../scripts/project/source-text.mjs'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
@@ -15,7 +16,7 @@ const reason = existsSync(join(ROOT, 'dist/index.js')) ? '' : 'dist is not built
 
 describe('the inputs of the build', () => {
   it('are all sources', () => {
-    const paths = [...Object.values(buildInputs(`${ROOT}/`)), ...URGENT]
+    const paths = [...Object.values(buildInputs(`${ROOT}/`)), ...URGENT, ...URGENT_RUNS.flat()]
     expect(paths.filter(path => !existsSync(join(ROOT, path)))).toEqual([])
   })
 
@@ -63,7 +64,10 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
   })
 
   it('can load every file that it imports later, whatever else shares that file', () => {
-    const lazy = filesUnder(ROOT, 'dist', /\.js$/).flatMap(path => importsOf(path, /\bimport\("(\..*?)"\)/g))
+    // What the program of a processor imports is that program.
+    const lazy = filesUnder(ROOT, 'dist', /\.js$/)
+      .filter(path => path !== 'dist/node/processors/thread.js')
+      .flatMap(path => importsOf(path, /\bimport\("(\..*?)"\)/g))
     expect(lazy.length).toBeGreaterThan(100)
     const others = Object.keys(buildInputs(`${ROOT}/`)).map(name => `dist/${name}.js`)
     const programs = Object.keys(PROGRAMS).map(name => `dist/${name}.js`)
@@ -78,21 +82,38 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
       Object.entries(await import(join(ROOT, path)))
         .map(([key, value]) => (typeof value === 'function' ? `${key} ${value.name}` : key))
         .sort()
-    for (const entry of Object.values<{ default?: string; types: string }>(JSON.parse(read('package.json')).exports))
+    for (const entry of Object.values<{ default?: string; types: string }>(
+      JSON.parse(read('package.json')).exports,
+    ))
       if (entry.default !== undefined)
         expect(await describe(entry.default)).toEqual(
           await describe(entry.types.replace(/dist(.*)d\.ts$/, 'src$1ts')),
         )
   })
 
-  it.each(['inet/index', 'streams/index', 'cli/run-process', 'ipc/program/preload'])(
-    'loads no package for %s',
-    name => {
+  const packagesIn = (path: string): string[] =>
+    sourcesOf(join(ROOT, path)).flatMap(source => /node_modules\/([^/]+)/.exec(source)?.[1] ?? [])
+
+  // The command loads the parts, whose schemas need valibot.
+  it.each([['inet/index'], ['streams/index'], ['ipc/program/preload'], ['cli/run-process', 'valibot']])(
+    'loads no package without need for %s',
+    (name, ...needed) => {
       const loaded = loadedBy(`dist/${name}.js`)
       expect(loaded.length).toBeGreaterThan(1)
       expect(loaded.filter(one => !/^(dist\/|node:)/.test(one))).toEqual([])
+      expect(loaded.flatMap(packagesIn)).toEqual(needed)
     },
   )
+
+  it('has the licence of a package in each file with its code', () => {
+    const found = filesUnder(ROOT, 'dist', /\.js$/).flatMap(path =>
+      [...new Set(packagesIn(path))].map(name => {
+        expect(read(path), path).toMatch(new RegExp(`^/\\*! ${name}\n[^*]*Copyright`, 'm'))
+        return name
+      }),
+    )
+    expect(new Set(found)).toEqual(new Set(['valibot', 'yaml']))
+  })
 
   it('has source maps that lead to the line of an error', () => {
     const program = `import { Stream } from 'putnext/streams'; Stream.open(null, { name: 'x' })`
@@ -123,7 +144,7 @@ describe('the names of a chunk', () => {
 describe('the plan of chunks', () => {
   type Sketch = { imports?: string[]; bytes?: number; isCostly?: boolean }
   /** Names in capitals are inputs, which share no file. */
-  function plan(sketches: Record<string, Sketch>, urgent: string[] = []): string[] {
+  function plan(sketches: Record<string, Sketch>, urgent: string[] = [], runs: string[][] = []): string[] {
     const inputs = Object.keys(sketches).filter(name => /^[A-Z]/.test(name))
     const graph = new Map(
       Object.entries(sketches).map(([name, sketch]) => [
@@ -138,7 +159,7 @@ describe('the plan of chunks', () => {
         },
       ]),
     )
-    return planChunks(graph, inputs, urgent)
+    return planChunks(graph, inputs, urgent, runs)
       .map(modules => modules.sort().join('+'))
       .sort()
   }
@@ -150,6 +171,12 @@ describe('the plan of chunks', () => {
 
   it('spares an urgent user a large module', () => {
     expect(plan({ ...USERS, extra: { bytes: 100_000 } }, ['A'])).toEqual(['extra', 'shared'])
+  })
+
+  it('spares a run what none of its users needs, but not what one of them does', () => {
+    const sketches = { ...USERS, extra: { bytes: 100_000 } }
+    expect(plan(sketches, [], [['A']])).toEqual(['extra', 'shared'])
+    expect(plan(sketches, [], [['A', 'B']])).toEqual(['extra+shared'])
   })
 
   it('spares every user a costly module, also behind another one', () => {

@@ -99,7 +99,6 @@ describe('the repository', () => {
       'asn1js',
       'modern-tar',
       'valibot',
-      'yaml',
     ])
   })
 

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { configured, type ServicesConfig } from '../../node/config/services.ts'
 import { ipAddress, portNumber, portOption } from '../../node/services/options.ts'
-import { NAME_BYTES } from '../cluster/member-types.ts'
+import { NAME_BYTES_MAX } from '../cluster/limits.ts'
 import { STORE_PORT } from '../store/protocol/port.ts'
 
 /** Addresses of the nodes that have a store, and its port. */
@@ -27,7 +27,7 @@ export const clusterName = v.pipe(
   v.string(),
   v.nonEmpty('must be a name'),
   v.check(text => !text.includes('/'), 'has no slash'),
-  v.check(text => Buffer.byteLength(text) <= NAME_BYTES, `has at most ${NAME_BYTES} bytes`),
+  v.check(text => Buffer.byteLength(text) <= NAME_BYTES_MAX, `has at most ${NAME_BYTES_MAX} bytes`),
 )
 
 const addressList = v.pipe(v.array(ipAddress), v.minLength(1), v.maxLength(STORES_MAX))

@@ -93,11 +93,4 @@ describe.skipIf(!compiled)(`cli as a process${why}`, () => {
     expect(stdout).toContain('putnext')
     expect(stderr).toBe('')
   })
-
-  it('starts fast: help loads neither YAML nor the stack', () => {
-    const traced = spawnSync('sh', ['-c', `NODE_DEBUG=esm "${process.execPath}" "${MAIN}" --help 2>&1`], {
-      encoding: 'utf8',
-    })
-    expect(traced.stdout).not.toMatch(/node_modules\/(yaml|valibot)/)
-  })
 })

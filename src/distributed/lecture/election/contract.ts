@@ -1,4 +1,3 @@
-/** The protocol and the settings of an election, without its server. */
-export { ElectionV1Client, MEMBERS, type Progress, type Step } from './election-types.ts'
+/** The settings of an election, without its stubs and its server. */
 export { RULES } from './rules.ts'
-export { ELECTION_PORT, PATIENCE_MS } from './settings.ts'
+export { ELECTION_PORT, MEMBERS_MAX, PATIENCE_MS } from './settings.ts'

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
 import { byName, ipAddress, portOption, wholeNumber } from '../../../node/services/options.ts'
-import { ELECTION_PORT, MEMBERS, PATIENCE_MS, RULES } from '../../lecture/election/contract.ts'
+import { ELECTION_PORT, MEMBERS_MAX, PATIENCE_MS, RULES } from '../../lecture/election/contract.ts'
 
 const PATIENCE = 'must be 100 to 60000 milliseconds'
 const NAME_MAX = 63
@@ -17,8 +17,8 @@ const settings = v.pipe(
     members: v.pipe(
       byName(v.pipe(v.string(), v.nonEmpty('a member has a name'), v.maxLength(NAME_MAX)), ipAddress),
       v.check(
-        members => Object.keys(members).length <= MEMBERS && Object.keys(members).length > 0,
-        `must be 1 to ${MEMBERS} members`,
+        members => Object.keys(members).length <= MEMBERS_MAX && Object.keys(members).length > 0,
+        `must be 1 to ${MEMBERS_MAX} members`,
       ),
       v.description('Up to 30 members by name, with their addresses, in the same order on each node'),
     ),

@@ -4,8 +4,7 @@ import * as v from 'valibot'
 import { addressOrPrefix } from '../../../node/services/address-list.ts'
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
 import { directoryOption, portOption, size, wholeNumber } from '../../../node/services/options.ts'
-import { SUBMITTERS } from './jobs-types.ts'
-import { JOBS_PORT } from './limits.ts'
+import { JOBS_PORT, SUBMITTERS_MAX } from './limits.ts'
 import type { JobsConfig } from './start.ts'
 
 const options = v.pipe(
@@ -33,7 +32,7 @@ const options = v.pipe(
           ),
           submitters: v.pipe(
             v.optional(
-              v.pipe(v.array(addressOrPrefix), v.maxLength(SUBMITTERS, `at most ${SUBMITTERS}`)),
+              v.pipe(v.array(addressOrPrefix), v.maxLength(SUBMITTERS_MAX, `at most ${SUBMITTERS_MAX}`)),
               [],
             ),
             v.description(

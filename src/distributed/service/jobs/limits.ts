@@ -1,4 +1,5 @@
 /** Size limits and retention times for jobs. */
+import type { SUBMITTERS } from './jobs-types.ts'
 
 export const JOBS_PORT = 7_383
 
@@ -38,3 +39,5 @@ export const FILE_IDLE_MS = 600_000
 export const WAIT_MS_MAX = 5_000
 /** Maximum pieces of a file in flight, sent or requested. */
 export const PIECES_UNDER_WAY = 8
+/** As in jobs.x, for the declaration, which loads no stubs. */
+export const SUBMITTERS_MAX: typeof SUBMITTERS = 64

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { declareService } from '../../../node/services/declaration.ts'
 import { byName, portNumber } from '../../../node/services/options.ts'
-import { isServiceName } from '../naming/instance.ts'
+import { isServiceName } from '../naming/declaration.ts'
 import type { ProgramConfig, ProgramsConfig } from './start.ts'
 
 const PROGRAMS_MAX = 64

@@ -2,7 +2,8 @@
 
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { KeyValue } from '../../store/protocol/store-types.ts'
-import { type Instance, isLabel, readInstance } from './instance.ts'
+import { type Instance, readInstance } from './instance.ts'
+import { isLabel } from './limits.ts'
 
 /** Prefix of all keys: an instance is at name/SERVICE/INSTANCE. */
 export const PREFIX = 'name/'

@@ -4,8 +4,9 @@ import * as v from 'valibot'
 import { declareService } from '../../../node/services/declaration.ts'
 import { byName, portNumber, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
 import { locateStore, storeKeys } from '../cluster-options.ts'
-import { isServiceName } from './instance.ts'
-import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
+import { isServiceName, TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
+
+export { isServiceName }
 
 const ANNOUNCE_MAX = 64
 const announced = v.pipe(

@@ -2,6 +2,7 @@
 import { parseAddress } from '../../../stack/base/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { isLabel, isServiceName, SERVICE_LETTERS_MAX } from './limits.ts'
 import { ADDRESSES, type Health, storedXdr, TEXT_BYTES, TEXTS } from './naming-types.ts'
 
 /** Health of an instance: `leaving` finishes its current work, and gets no new work. */
@@ -30,16 +31,8 @@ export interface Instance {
 export type InstanceFields = Omit<Instance, 'number'>
 
 const HEALTHS: readonly InstanceHealth[] = ['well', 'ill', 'leaving']
-const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
-/** Maximum length of a service name. One less than a DNS label, because `web` also appears as `_web`. */
-const SERVICE_LETTERS_MAX = 62
 const WORD_MAX = 65_535
 const TEXT_NAME = /^[\x20-\x3c\x3e-\x7e]{1,63}$/
-
-export const isLabel = (text: unknown): text is string => typeof text === 'string' && LABEL.test(text)
-
-/** Whether a service can be registered under this name. */
-export const isServiceName = (text: string): boolean => isLabel(text) && text.length <= SERVICE_LETTERS_MAX
 
 function refuse(what: string, hint?: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', what, hint === undefined ? {} : { hint })

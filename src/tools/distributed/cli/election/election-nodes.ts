@@ -2,12 +2,12 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { ELECTION_PORT } from '../../../../distributed/lecture/election/contract.ts'
 import {
-  ELECTION_PORT,
   ElectionV1Client,
   type Progress,
   type Step,
-} from '../../../../distributed/lecture/election/contract.ts'
+} from '../../../../distributed/lecture/election/election-types.ts'
 import {
   ElectionTimeline,
   NOBODY,

@@ -1,0 +1,39 @@
+/** How much code a command loads. `scripts/time-start` prints the figures of a node. */
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { loadedCode } from '../../scripts/project/loaded-code.mjs'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { ROOT } from './tree.ts'
+
+const reason = existsSync(join(ROOT, 'dist/index.js')) ? '' : 'dist is not built'
+const LIMIT_MS = 60_000
+const STACK = 'src/stack/inet/stack.ts'
+const isYaml = (path: string): boolean => path.includes('node_modules/yaml/')
+
+describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { timeout: LIMIT_MS }, () => {
+  it('is bounded for a node with one link and echo', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'putnext-start-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const file = join(folder, 'n1.yaml')
+    // A wire needs no root, and the same code as a TUN device.
+    writeFileSync(
+      file,
+      'version: 1\nname: n1\nlinks: [{name: w0, driver: wire, wire: w}]\nservices: [echo]\n',
+    )
+    const { files, bytes, lines, sources } = await loadedCode(['node', 'run', file])
+    expect(sources).toContain(STACK)
+    expect(sources.some(isYaml)).toBe(true)
+    expect(lines).toBeLessThan(64_000)
+    expect(bytes).toBeLessThan(1_750_000)
+    expect(files).toBeLessThan(45)
+  })
+
+  it('has neither YAML nor the Internet protocols for the help', async () => {
+    const { sources } = await loadedCode(['--help'])
+    expect(sources).toContain('src/tools/cli/help.ts')
+    expect(sources).not.toContain(STACK)
+    expect(sources.filter(isYaml)).toEqual([])
+  })
+})
