@@ -179,8 +179,6 @@ export interface ServiceInfo<
   readonly belongsToNetwork?: boolean
   /** How a lab file interprets options, by option path. In a path, `*` matches any key, and lists are traversed. The empty path is the service's entry itself. */
   readonly inLab?: Readonly<Record<string, LabMeaning>>
-  /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
-  readonly usesClusterStore?: boolean
   /** Whether the service forwards packets. If so, a lab enables forwarding on its node. */
   readonly forwards?: boolean
   /** Whether the service opens its TCP ports on UDP too. If so, `kernel: true` applies to both. */

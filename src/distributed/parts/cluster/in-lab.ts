@@ -62,9 +62,12 @@ export const clusterInLab: InLab = {
   inNodeFile: ({ cluster }) => cluster && { cluster },
   // The users of a store need it, and the path to it, to remove their entries (such as names and service state).
   endingTurn({ services, cluster }) {
+    // A user's own service may use the cluster's store, too.
+    const usesCluster = declaredServices().some(
+      ([name, info]) => (info.usesClusterStore || name === 'own') && services[name],
+    )
     const usesStore =
-      (cluster !== undefined &&
-        declaredServices().some(([name, info]) => info.usesClusterStore && services[name])) ||
+      (cluster !== undefined && usesCluster) ||
       Object.values(services).some(service => typeof service === 'object' && Object.hasOwn(service, 'store'))
     if (!usesStore) return 2
     // A node that also hosts a store ends later, since other nodes may depend on it.

@@ -48,6 +48,8 @@ declare module '../../../node/services/declaration.ts' {
     readonly cluster?: ClusterConfig | undefined
   }
   interface ServiceInfo<Options> {
+    /** Whether the service uses the cluster's store by default. If so, a lab stops its node before the store's nodes. */
+    readonly usesClusterStore?: boolean
     /** Fills in the service's options from the `cluster` key of the node file. */
     inCluster?(options: NoInfer<Options>, cluster: ClusterConfig): NoInfer<Options>
   }

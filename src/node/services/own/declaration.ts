@@ -57,7 +57,6 @@ export const own = declareService({
   options,
   required: ['a module', 'NAME: MODULE'],
   inLab: { '*': 'module', '*.module': 'module' },
-  usesClusterStore: true,
   describe: Object.keys,
   underTrust: { hosted: Object.keys },
   split: all => Object.fromEntries(Object.entries(all).map(([name, given]) => [name, { [name]: given }])),
