@@ -3,6 +3,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { resetSocket } from '../../stack/base/reset-socket.ts'
 import { connect } from '../../stack/socket/net.ts'
 import { relay } from '../../stack/socket/relaying.ts'
+import { configured } from '../config/services.ts'
 import type { Node } from '../node.ts'
 import { ownAddress } from './live-addresses.ts'
 
@@ -31,15 +32,10 @@ export function forwardConnection(socket: Socket, node: Node | null, port: numbe
   void relay(socket, connect(node, { host: publishedHost(node, port), port }))
 }
 
-/**
- * The address to forward a port to: the virtual address if the node balances a farm on that port, else the node's own
- * address, which also reaches wildcard listeners. Skips direct-return farms, whose backends do not reply to the
- * balancer.
- */
+/** The address to forward a port to: a service's own, or else the node's, which also reaches wildcard listeners. */
 export function publishedHost(node: Pick<Node, 'config' | 'network'>, port: number): string {
-  const { balancer } = node.config.services
-  const farm = balancer?.farms.find(
-    ({ mode, ports, protocol }) => mode !== 'direct' && protocol !== 'udp' && ports.includes(port),
+  const [address] = configured(node.config.services).flatMap(
+    ({ info, options }) => info.addressFor?.(options, port) ?? [],
   )
-  return farm?.address ?? ownAddress(node) ?? '127.0.0.1'
+  return address ?? ownAddress(node) ?? '127.0.0.1'
 }

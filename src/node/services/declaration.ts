@@ -9,7 +9,6 @@ import type { StreamNetwork } from '../../stack/socket/connections.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { Audit } from '../../stack/transport/audit.ts'
 import type { CodeGate } from '../modules/code-source.ts'
-import type { PacketBalancer } from '../network/packet-balancer.ts'
 import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {
@@ -45,7 +44,6 @@ export interface ServiceNetwork extends StreamNetwork {
   describe(): unknown
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
-  balance?(): Promise<PacketBalancer>
 }
 
 /** A user's file or package, after loading. */
@@ -210,6 +208,8 @@ export interface ServiceInfo<
   change?(options: NoInfer<Options>, running: NoInfer<Running>): void
   readonly underTrust?: ServiceTrust<NoInfer<Options>>
   ports?(options: NoInfer<Options>): readonly ServicePort[]
+  /** The address at which the service takes connections to a TCP port, if that is not the node's own. */
+  addressFor?(options: NoInfer<Options>, port: number): string | undefined
   /** Details that `putnext node status` shows in addition to its ports. */
   describe?(options: NoInfer<Options>): readonly string[]
   check?(options: NoInfer<Options>, node: NodeOutline): OptionProblem | null

@@ -102,31 +102,10 @@ export const byName = ((key: v.GenericSchema<string>, value: v.GenericSchema, me
   return { ...record, '~run': run }
 }) as typeof v.record
 
-const LABELS_MAX = 32
-const LABEL = /^[A-Za-z0-9][\w.-]{0,62}$/
-const LABEL_FORM = 'must be 1 to 63 letters, digits and _ . -'
-
-const label = v.pipe(v.string(LABEL_FORM), v.regex(LABEL, LABEL_FORM))
-
-export const labelsSchema = v.pipe(
-  byName(
-    label,
-    v.pipe(v.union([v.string(), v.number(), v.boolean()], LABEL_FORM), v.transform(String), label),
-    'must be a map, as {role: web}',
-  ),
-  v.check(labels => Object.keys(labels).length <= LABELS_MAX, `at most ${LABELS_MAX} labels`),
-  v.description('Labels by which groups of the centre select the node, as {role: web, site: berlin}'),
-)
-
 const NODE_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,30}[a-z0-9])?$/
 
 export const nodeName = v.pipe(
   v.string(),
   v.regex(NODE_NAME, 'a name has 1 to 32 lower-case letters, digits, and dots or dashes inside'),
   v.description('1 to 32 lower-case letters, digits, and dots or dashes inside'),
-)
-
-export const certificateGroup = v.pipe(
-  v.string(),
-  v.regex(/^\w[\w.@+-]{0,63}$/, 'a group has 1 to 64 letters, digits and _ . @ + -'),
 )

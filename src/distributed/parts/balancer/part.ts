@@ -1,6 +1,7 @@
 /** The load balancer. */
 
 import type { LabPart } from '../../../lab/part.ts'
+import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
 import type { BalancerService, BalancerStatus } from '../../service/balancer/service.ts'
 import type { FarmRequest } from './control-farm.ts'
@@ -24,6 +25,12 @@ declare module '../../../node/node.ts' {
   interface Node {
     /** The node's load balancer service; null if none is configured. */
     readonly balancer: BalancerService | null
+  }
+}
+
+declare module '../../../node/services/declaration.ts' {
+  interface ServiceNetwork {
+    balance?(): Promise<PacketBalancer>
   }
 }
 

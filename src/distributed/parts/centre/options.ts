@@ -1,9 +1,8 @@
 /** The key `centre` of node files, and the parts of it that lab files share. */
 import * as v from 'valibot'
 import { signedEntries } from '../../../node/config/modules.ts'
-import { labelsSchema, wholeNumber } from '../../../node/services/options.ts'
-
-export { labelsSchema }
+import { wholeNumber } from '../../../node/services/options.ts'
+import { labelsSchema } from '../../service/label-options.ts'
 
 const CENTRES_MAX = 16
 const ADDRESS_FORM = 'must be an address or a name, as 10.77.1.1, centre.example or [fd00::1]:7390'

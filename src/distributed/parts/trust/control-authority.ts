@@ -3,12 +3,13 @@
 import * as v from 'valibot'
 import type { ControlContext } from '../../../node/control/context.ts'
 import type { RouteHandler } from '../../../node/control/control-part.ts'
-import { certificateGroup, nodeName } from '../../../node/services/options.ts'
+import { nodeName } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { JoinRequest } from '../../service/authority/client.ts'
 import { canonicalSubject } from '../../service/authority/policy.ts'
 import { REVOCATION_REASONS } from '../../service/authority/settings.ts'
 import type { AuthorityService } from '../../service/authority/types.ts'
+import { certificateGroup } from '../../service/label-options.ts'
 
 const CODE_MS_MAX = 7 * 86_400_000
 const BY = 'the control port'

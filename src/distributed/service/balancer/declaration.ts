@@ -293,6 +293,10 @@ export const balancer = declareService({
   describe: ({ farms }) => [...new Set(farms.map(({ address }) => `balancer of ${address}`))],
   inLab: { store: 'node', backends: 'node', 'backends.address': 'node' },
   forwards: true,
+  // With direct return, the backends do not reply to the balancer.
+  addressFor: ({ farms }, port) =>
+    farms.find(({ mode, ports, protocol }) => mode !== 'direct' && protocol !== 'udp' && ports.includes(port))
+      ?.address,
   needsOneProcessor: 'a balancer keeps all its flows in one table',
   // Not `broken`: a good upgrade breaks connections too, when it restarts a backend.
   errorRate: {

@@ -2,18 +2,11 @@
 import { isIPv4 } from 'node:net'
 import * as v from 'valibot'
 import { declareService, type RunningService, type ServicePort } from '../../../node/services/declaration.ts'
-import {
-  byName,
-  certificateGroup,
-  directoryOption,
-  labelsSchema,
-  nodeName,
-  portOption,
-  timeOption,
-} from '../../../node/services/options.ts'
+import { byName, directoryOption, nodeName, portOption, timeOption } from '../../../node/services/options.ts'
 import { DHCP_SERVER_PORT } from '../../../stack/base/dhcp.ts'
 import { isHostMac, parseMac } from '../../../stack/base/mac.ts'
 import { admitsPlainText } from '../../../stack/socket/trusted.ts'
+import { certificateGroup, labelsSchema } from '../label-options.ts'
 import { BOOT_PORT } from './contract.ts'
 import type { BootService } from './service.ts'
 import { type BootConfig, bootProblem, PXE_PORT, subnetsOf, TFTP_PORT, wordPrefixOf } from './settings.ts'
