@@ -2,7 +2,7 @@
 
 import type { NodeConfig } from './config/config.ts'
 import { checkFilter } from './config/filter.ts'
-import type { ConfigPart } from './config/schema.ts'
+import type { NodeFilePart } from './config/schema.ts'
 import { givenParts } from './given-parts.ts'
 import { checkModules } from './modules/check-modules.ts'
 
@@ -18,7 +18,7 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   ])
   if (config.filter !== undefined) await checkFilter(config.filter, directory)
   await checkModules(config.modules, pushes, directory, config.signing)
-  const warnings = givenParts<ConfigPart>().flatMap(part => part.warnings?.(config) ?? [])
+  const warnings = givenParts<NodeFilePart>().flatMap(part => part.warnings?.(config) ?? [])
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('./links/wireguard-link.ts')

@@ -1,4 +1,4 @@
-import type { ConfigPart } from './config/schema.ts'
+import type { NodeFilePart } from './config/schema.ts'
 import type { ServicesPart } from './config/services.ts'
 import type { ClientPart } from './control/client.ts'
 import type { ControlPart } from './control/control-part.ts'
@@ -13,7 +13,7 @@ import type { StepsPart } from './steps.ts'
 
 /** All that a part may add to a node. */
 export interface NodePart
-  extends ConfigPart,
+  extends NodeFilePart,
     EffectsPart,
     ServicesPart,
     HooksPart,

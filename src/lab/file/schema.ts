@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { filterSchema } from '../../node/config/filter.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { processorsSchema } from '../../node/config/processors.ts'
-import { type ConfigPart, dnsSchema, type KeySet, withKeys } from '../../node/config/schema.ts'
+import { dnsSchema, type KeySet, type NodeFilePart, withKeys } from '../../node/config/schema.ts'
 import { fromParts, givenParts } from '../../node/given-parts.ts'
 import { byName } from '../../node/services/options.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
@@ -15,7 +15,7 @@ import { isCidr } from './addressing.ts'
  * A part adds the types of these keys to {@link LabInput} and {@link NodeInput}. A key of node files that it does not
  * declare here is a key of a lab's nodes, too: see {@link passedKeys}.
  */
-export interface LabKeysPart extends ConfigPart {
+export interface LabKeysPart extends NodeFilePart {
   /** Keys at the top level of lab files. */
   readonly labKeys?: KeySet
   /** Keys on the nodes of lab files. */

@@ -5,7 +5,7 @@ import { givenParts } from '../given-parts.ts'
 import type { NodeOutline } from '../services/declaration.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
 import { checkProcessors } from './processors.ts'
-import type { ConfigPart } from './schema.ts'
+import type { NodeFilePart } from './schema.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
 import { configured, type ServiceName, servicePlaces } from './services.ts'
 
@@ -45,7 +45,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   }
   checkNetwork(config, say)
   checkProcessors(config, say)
-  for (const part of givenParts<ConfigPart>()) part.check?.(config, say)
+  for (const part of givenParts<NodeFilePart>()) part.check?.(config, say)
   return found.concat(switchLinks(config), servicePorts(config.services, config), declaredProblems(config))
 }
 

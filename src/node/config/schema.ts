@@ -431,8 +431,8 @@ export interface KeySet {
   readonly keysBefore?: string
 }
 
-/** What a part adds to node files. */
-export interface ConfigPart extends Part, KeySet {
+/** The keys and checks that a part adds to node files. */
+export interface NodeFilePart extends Part, KeySet {
   /** Fills in the values that follow from other keys, before the checks. */
   complete?(config: NodeConfig): NodeConfig
   /** Reports mistakes that no single value shows. It is called for every file, also one without the part's keys. */
@@ -458,11 +458,14 @@ export function withKeys<Own extends v.ObjectEntries>(own: Own, sets: readonly K
 }
 
 const withPartKeys = <Own extends v.ObjectEntries>(own: Own) =>
-  withKeys(own, givenParts<ConfigPart>()) as Own & PartEntries
+  withKeys(own, givenParts<NodeFilePart>()) as Own & PartEntries
 
 /** Generic, because the type {@link NodeConfig} is derived from its result. */
 const completed = <Config>(config: Config): Config =>
-  givenParts<ConfigPart>().reduce((all, part) => part.complete?.(all) ?? all, config as NodeConfig) as Config
+  givenParts<NodeFilePart>().reduce(
+    (all, part) => part.complete?.(all) ?? all,
+    config as NodeConfig,
+  ) as Config
 
 export const nodeSchema = fromParts(() => {
   const services = v.optional(servicesSchema(), {})

@@ -1,4 +1,4 @@
-/** What a service needs from the packet side of a stack; `stack/inet/balancer/balancer.ts` implements it. */
+/** The interface that a service needs from the packet side of a stack; `stack/inet/balancer/balancer.ts` implements it. */
 import type { SharedFlow } from '../../stack/inet/balancer/sharing.ts'
 
 /** A backend, as the packet side sees it. */

@@ -1,4 +1,4 @@
-/** What a part does around the services of a node. */
+/** The hooks through which a part acts around the services of a node. */
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { NodeConfig } from '../config/config.ts'

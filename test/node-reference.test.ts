@@ -1,6 +1,6 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import { expect, it } from 'vitest'
-import { declaredServices } from '../config/services.ts'
+import { declaredServices } from '../src/node/config/services.ts'
 
 type Schema = ReturnType<typeof toJsonSchema>
 

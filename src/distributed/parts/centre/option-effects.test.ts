@@ -1,15 +1,15 @@
 /** No option of a node file escapes the declaration of what it may do. */
 import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
-import { nodeFileOf, OWN_KEYS } from '../../distributed/service/centre/config/node-file.ts'
-import type { TreePath } from '../../distributed/service/centre/config/tree.ts'
-import { isDriver } from '../../stack/streams/module.ts'
-import { LAZY_MODULES } from '../modules/builtin-modules.ts'
-import { Node } from '../node.ts'
-import { optionsWith, withoutSecrets } from '../services/option-effects.ts'
-import { checkNodeConfig } from './config.ts'
-import { nodeSchema } from './schema.ts'
-import { declaredServices } from './services.ts'
+import { checkNodeConfig } from '../../../node/config/config.ts'
+import { nodeSchema } from '../../../node/config/schema.ts'
+import { declaredServices } from '../../../node/config/services.ts'
+import { LAZY_MODULES } from '../../../node/modules/builtin-modules.ts'
+import { Node } from '../../../node/node.ts'
+import { optionsWith, withoutSecrets } from '../../../node/services/option-effects.ts'
+import { isDriver } from '../../../stack/streams/module.ts'
+import { nodeFileOf, OWN_KEYS } from '../../service/centre/config/node-file.ts'
+import type { TreePath } from '../../service/centre/config/tree.ts'
 
 interface Form {
   readonly type: string
