@@ -1,5 +1,7 @@
+/** The reference of node files is generated from the schemas of the core and of all parts. */
 import { toJsonSchema } from '@valibot/to-json-schema'
 import { expect, it } from 'vitest'
+import { nodeSchema } from '../src/node/config/schema.ts'
 import { declaredServices } from '../src/node/config/services.ts'
 
 type Schema = ReturnType<typeof toJsonSchema>
@@ -49,10 +51,15 @@ it('the manual has each service and its options (-u writes it anew)', async () =
     '# Services\n\nThe keys under `services` of a [node file](node-config.md), in the order in which a ' +
     'node starts them. Defaults are in parentheses. This page is generated from the declarations of the ' +
     'services.'
-  await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(
-    '../../../docs/reference/services.md',
-  )
+  await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot('../docs/reference/services.md')
 })
 
 const descriptionOf = (schema: object): string | undefined =>
   (schema as { pipe: { description?: string }[] }).pipe.findLast(step => step.description)?.description
+
+it('the committed JSON Schema is the one of the code (-u writes it anew)', async () => {
+  const schema = toJsonSchema(nodeSchema(), { errorMode: 'ignore', typeMode: 'input' })
+  await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
+    '../docs/reference/node.schema.json',
+  )
+})

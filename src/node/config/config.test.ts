@@ -1,9 +1,7 @@
 import { readFileSync } from 'node:fs'
-import { toJsonSchema } from '@valibot/to-json-schema'
 import { describe, expect, it } from 'vitest'
 import { StackError } from '../../stack/base/errors.ts'
 import { checkNodeConfig, parseNodeConfig, readNodeConfig } from './config.ts'
-import { nodeSchema } from './schema.ts'
 import { servicesText } from './services.ts'
 import { ConfigError } from './yaml-reader.ts'
 
@@ -17,11 +15,6 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
     'an unknown key, with a guess',
     `${HEAD}fowarding: true\n`,
     ['3:1: fowarding: unknown key "fowarding"; did you mean "forwarding"?'],
-  ],
-  [
-    'the interface of a store that is not there',
-    `${HEAD}services: [etcd]\n`,
-    ['3:12: services.etcd: it is the interface of a store: add {store: {directory: PATH}}'],
   ],
   ['a key twice', `${HEAD}seed: 1\nseed: 2\n`, ['4:1: keys must be unique: "seed" is here already']],
   [
@@ -188,21 +181,8 @@ describe('node/config', () => {
       discard: { udp: 99, tcp: 99 },
       chargen: { udp: null, tcp: null },
       files: null,
-      nfs: null,
       iperf: null,
-      rpcbind: null,
-      store: null,
-      etcd: null,
-      witness: null,
-      member: null,
-      names: null,
-      balancer: null,
-      dns: null,
-      jobs: null,
-      programs: null,
       own: null,
-      mapreduce: null,
-      election: null,
     })
     expect(config.limits).toEqual({ reassemblyTimeout: 30_000 })
     expect(config.forwarding).toBe(false)
@@ -217,7 +197,7 @@ describe('node/config', () => {
 
   it('services: one protocol alone, the file server, iperf; and what people read of it', () => {
     const { services } = parseNodeConfig(
-      `${HEAD}services: {echo: {udp: true}, discard: {tcp: 9009, udp: 9}, chargen: true, files: {directory: ./www}, iperf: true, rpcbind: true, store: {directory: ./data}, etcd: {port: 2380}, witness: {directory: ./votes}, member: {cluster: shop, store: 10.0.0.2}, names: {store: 10.0.0.2}, dns: true}\n`,
+      `${HEAD}services: {echo: {udp: true}, discard: {tcp: 9009, udp: 9}, chargen: true, files: {directory: ./www}, iperf: true}\n`,
       'n.yaml',
     )
     expect(services).toMatchObject({
@@ -231,24 +211,11 @@ describe('node/config', () => {
         hidden: false,
         symlinks: 'inside',
       },
-      nfs: null,
       iperf: 5_201,
-      rpcbind: { port: 111, changes: 'local' },
-      store: { directory: './data', port: 7_379 },
-      etcd: { port: 2_380, maxRequestBytes: 1_572_864, maxTxnOps: 128 },
-      witness: { directory: './votes', port: 7_382 },
-      election: null,
-      member: { cluster: 'shop', store: ['10.0.0.2'], port: 7_379, heartbeatMs: 500 },
-      jobs: null,
-      programs: null,
       own: null,
-      names: { store: ['10.0.0.2'], port: 7_379, ttlMs: 10_000, announce: {} },
-      balancer: null,
-      dns: { domain: 'lan', port: 53, ttl: 5, forward: [] },
-      mapreduce: null,
     })
     expect(servicesText(services)).toBe(
-      'echo 7/udp, discard 9/udp, discard 9009/tcp, chargen 19/tcp+udp, files 80/tcp, iperf 5201/tcp, rpcbind 111/tcp+udp, witness 7382/tcp, store 7379/tcp, etcd 2380/tcp, dns 53/tcp+udp, names, member of shop',
+      'echo 7/udp, discard 9/udp, discard 9009/tcp, chargen 19/tcp+udp, files 80/tcp, iperf 5201/tcp',
     )
   })
 
@@ -257,97 +224,19 @@ describe('node/config', () => {
     ['services: {iperf: {port: 0}}', 'services.iperf.port: must be 1 to 65535'],
     ['dns: {servers: [n1]}', 'dns.servers[0]: must be an address, as 10.77.1.1 or fd77:1::1'],
     ['dns: {search: ["a b"]}', 'dns.search[0]: must be a domain, as lab.example'],
-    [
-      'services: {store: {directory: d, replicated: true, electionMs: 1e9}}',
-      'services.store.electionMs: must be a whole number of milliseconds, 10 to 60000',
-    ],
-    ['services: [nfs]', 'nfs needs an export: write services as {nfs: {exports: {NAME: {directory: PATH}}}}'],
-    ['services: {nfs: {exports: {}}}', 'services.nfs.exports: must have an export'],
-    ['services: {nfs: {exports: {a/b: {directory: .}}}}', 'must be letters, digits'],
-    ['services: {nfs: {exports: {a: {directory: ., hosts: [me]}}}}', 'must be an address or a prefix'],
-    [
-      'services: {nfs: {exports: {a: {directory: ., snapshots: {every: 1w}}}}}',
-      'must be a time from 1s to 20d',
-    ],
-    ['services: {member: {cluster: a/b}}', 'services.member.cluster: has no slash'],
-    ['services: {member: {cluster: shop, store: keeper}}', 'services.member.store: must be an address'],
-    ['services: [mapreduce]', 'services.mapreduce: it works for a cluster: add {member: true}'],
-    ['services: [balancer]', 'balancer needs an address'],
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80, backends: [10.0.0.1]}}',
-      'services.balancer: it passes on packets for others: add {forwarding: true}',
-    ],
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80}}',
-      'services.balancer: needs backends: [ADDRESS], or service: NAME',
-    ],
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80, mode: direct, backends: ["10.0.0.1:81"]}}',
-      'services.balancer: with {mode: direct}, backends have the port that clients ask for',
-    ],
-    [
-      'services: {balancer: {address: "fd00::9", port: 80, backends: ["FD00:0::1", "[fd00::1]:80"]}}',
-      'services.balancer: a backend is there twice: to give it more than others, write {address: ADDRESS, weight: 2}',
-    ],
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80, backends: [10.0.0.9]}}',
-      'services.balancer: the address of the farm is none of its backends',
-    ],
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80, backends: ["fd00::1"]}}',
-      'services.balancer: with tcp and udp, backends are IPv4 if the address is, else IPv6',
-    ],
-    ...['{tcp: 7}', '{}', '[tcp]', 'ping'].map(check => [
-      `services: {balancer: {address: 10.0.0.9, port: 80, check: ${check}}}`,
-      'services.balancer.check: must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',
-    ]),
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80, check: {rpc: nfs}}}',
-      'services.balancer.check.rpc: must be a whole number',
-    ],
-    [
-      'services: {balancer: {address: 10.0.0.9, port: 80, check: {http: health}}}',
-      'services.balancer.check.http: must be a path, as /health',
-    ],
-    ['services: {jobs: {directory: d}}', 'services.jobs: the jobs are those of a cluster: add {member:'],
-    [
-      'services: {member: {cluster: c}, jobs: {directory: d, cpus: 0}}',
-      'services.jobs.cpus: must be a whole number',
-    ],
-    [
-      'services: {member: {cluster: c}, jobs: {directory: d, submitters: [everybody]}}',
-      'services.jobs.submitters[0]: must be an address, or a prefix',
-    ],
-    ['services: {programs: {web: web.mjs}}', 'services.programs: clients find them by name: add {names:'],
-    ['services: {names: {store: 10.0.0.1}, programs: {Web_1: web.mjs}}', 'has 1 to 62 lower-case letters'],
-    [
-      `services: {names: {store: 10.0.0.1, announce: {${'a'.repeat(63)}: 7}}}`,
-      'a service has 1 to 62 lower-case letters',
-    ],
-    ['services: [jobs]', 'jobs needs a directory: write services as {jobs: {directory: PATH}}'],
-    ['services: [member]', 'services.member: it needs a cluster: add cluster: {name: NAME'],
-    ['cluster: {store: keeper}', 'cluster.store: must be an address'],
-    ['services: {rpcbind: {changes: all}}', 'services.rpcbind'],
     ['services: {files: {port: 80}}', 'services.files.directory: the key directory is missing'],
     ['services: {files: {directory: www, symlinks: some}}', 'services.files.symlinks'],
     ['services: {echo: {tcp: 70000}}', 'services.echo'],
-    ['services: {election: {members: {n7: 10.0.0.7}}}', 'services.election.members: n1 is not among them'],
-    ['services: {election: {members: {n1: here}}}', 'services.election.members.n1: must be an address'],
-    [
-      'services: {election: {members: {n1: 10.0.0.1}, nominates: n2}}',
-      'nominates a name that is not a member',
-    ],
-    ['services: [election]', 'election needs members'],
   ])('%s is refused', (text, problem) => {
     expect(problemsOf(`${HEAD}${text}\n`).join('\n')).toContain(problem)
   })
 
   it('services as a list, as in lab files', () => {
-    const list = parseNodeConfig(`${HEAD}services: [echo, iperf, rpcbind]\n`, 'n.yaml')
-    const map = parseNodeConfig(`${HEAD}services: {echo: true, iperf: true, rpcbind: true}\n`, 'n.yaml')
+    const list = parseNodeConfig(`${HEAD}services: [echo, iperf]\n`, 'n.yaml')
+    const map = parseNodeConfig(`${HEAD}services: {echo: true, iperf: true}\n`, 'n.yaml')
     expect(list.services).toEqual(map.services)
-    expect(servicesText(list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp, rpcbind 111/tcp+udp')
-    const empty = parseNodeConfig(`${HEAD}services: {echo: {}, iperf: {}, rpcbind: {}}\n`, 'n.yaml')
+    expect(servicesText(list.services)).toBe('echo 7/tcp+udp, iperf 5201/tcp')
+    const empty = parseNodeConfig(`${HEAD}services: {echo: {}, iperf: {}}\n`, 'n.yaml')
     expect(empty.services).toEqual(list.services)
   })
 
@@ -378,12 +267,5 @@ describe('node/config', () => {
     const manual = readFileSync(new URL('../../../docs/reference/node-config.md', import.meta.url), 'utf8')
     const example = /^```yaml\n([\s\S]*?)^```/m.exec(manual)?.[1] ?? ''
     expect(parseNodeConfig(example, 'node-config.md').links).toHaveLength(1)
-  })
-
-  it('the committed JSON Schema is the one of the code (npx vitest run src/node -u writes it anew)', async () => {
-    const schema = toJsonSchema(nodeSchema(), { errorMode: 'ignore', typeMode: 'input' })
-    await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
-      '../../../docs/reference/node.schema.json',
-    )
   })
 })

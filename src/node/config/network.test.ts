@@ -19,11 +19,6 @@ const addresses = (count: number): object => ({
   links: [link({ addresses: many(count, n => `10.1.${n}/8`) })],
 })
 const via = (...gateways: string[]): object => ({ routes: gateways.map(via => ({ to: 'default', via })) })
-const farms = (...all: object[]): object => ({
-  forwarding: true,
-  services: { balancer: all.map(farm => ({ address: '10.0.0.9', port: 80, check: 'none', ...farm })) },
-})
-const backends = (net: number): object => ({ port: net, backends: many(400, n => `10.${net}.${n}`) })
 
 const whole = (part: object): object => ({
   version: 1,
@@ -53,9 +48,6 @@ describe('node/config-network', () => {
     ['is a group', via('224.0.0.2')],
     ['such a route', via('10.0.0.2', '10.0.0.2')],
     ['such a route', { routes: [{ to: '10.0.0.7/24', link: 'w0' }] }],
-    ['come from naming', farms({ service: 'web' })],
-    ['balanced twice', farms({ backends: ['10.0.0.2'] }, { backends: ['10.0.0.3'] })],
-    ['1200 backends', farms(backends(1), backends(2), backends(3))],
     ['must be 2 to', { limits: { reassemblyDatagrams: 1 } }],
   ])('refuses what the start would refuse: %s', async (message, part) => {
     expect(() => checkNodeConfig(whole(part))).toThrow(message)
