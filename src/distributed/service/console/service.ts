@@ -1,12 +1,12 @@
 /** The service `console`: admits clients, and passes each to the thing that it asks for. */
 
-import { isListed } from '../../../node/services/address-list.ts'
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { terminalShim } from '../../../stack/host/terminal.ts'
 import type { StreamListener, StreamSocket } from '../../../stack/socket/connections.ts'
 import { type PeerIdentity, trustOf } from '../../../stack/transport/trust.ts'
+import { isListed } from '../address-list.ts'
 import { ConsoleClient } from './client.ts'
 import type { ConsoleConfig } from './options.ts'
 import type { ConsoleClientMessage } from './protocol.ts'

@@ -1,7 +1,7 @@
 /** Decides which submitters may run programs on a node. */
 
-import { isListed } from '../../../node/services/address-list.ts'
 import { isLoopback, parseAddress } from '../../../stack/base/address.ts'
+import { isListed } from '../address-list.ts'
 
 /**
  * @param submitters - allowed addresses and prefixes; if empty, only the cluster's members
