@@ -1,4 +1,4 @@
-import type { LabPart } from '../lab/part.ts'
+import type { LabPart } from '../lab/types.ts'
 import type { CommandsPart } from './cli/command.ts'
 import type { NodeCommandsPart } from './cli/node/node-commands-part.ts'
 

@@ -4,8 +4,13 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { filterSchema } from '../../node/config/filter.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
-import { processorsSchema } from '../../node/config/processors.ts'
-import { dnsSchema, type KeySet, type NodeFilePart, withKeys } from '../../node/config/schema.ts'
+import {
+  dnsSchema,
+  type KeySet,
+  type NodeFilePart,
+  processorsSchema,
+  withKeys,
+} from '../../node/config/schema.ts'
 import { fromParts, givenParts } from '../../node/given-parts.ts'
 import { byName } from '../../node/services/options.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'

@@ -1,12 +1,15 @@
 /** Throughput tests between nodes of a simulated lab, against their iperf servers. */
 
 import type { Node } from '../../node/node.ts'
-import { runClient } from '../../node/services/iperf/client.ts'
-import { iperfPort } from '../../node/services/iperf/declaration.ts'
-import type { EndLine } from '../../node/services/iperf/lines.ts'
-import { TCP_BLOCK_BYTES, type TestParameters } from '../../node/services/iperf/parameters.ts'
+import {
+  type EndLine,
+  iperfPort,
+  runClient,
+  TCP_BLOCK_BYTES,
+  TcpNetwork,
+  type TestParameters,
+} from '../../node/services/iperf/index.ts'
 import { endSum } from '../../node/services/iperf/report.ts'
-import { TcpNetwork } from '../../node/services/iperf/tcp-network.ts'
 import { rulesOf } from '../file/actions.ts'
 import { runtimeEnd } from './lab-programs.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'

@@ -17,6 +17,8 @@ import type { KeyPath } from './schema-keys.ts'
 import { servicesSchema } from './services.ts'
 import { tcpSchema } from './tcp.ts'
 
+export { processorsSchema }
+
 export const LINKS_MAX = 64
 const HOSTS_MAX = 4_096
 const SERVERS_MAX = 8

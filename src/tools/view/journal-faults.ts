@@ -1,10 +1,10 @@
 /** Finds the faults of a lab in namespaces: in its journal, which every command writes, and in its processes. */
 import { statSync } from 'node:fs'
 import { optionTexts } from '../../lab/file/events.ts'
-import { IMPAIR_FAULT } from '../../lab/file/impairments.ts'
 import { findLink, type Topology } from '../../lab/file/topology.ts'
+import { IMPAIR_FAULT } from '../../lab/for-views.ts'
 import { type JournalEntry, type ProcessRecord, readJournal } from '../../lab/journal.ts'
-import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/link-faults.ts'
+import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/faults.ts'
 import { isAlive, isPaused } from '../../lab/netns/marks.ts'
 import type { FaultEntry } from '../../node/watch/entries.ts'
 

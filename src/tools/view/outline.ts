@@ -2,7 +2,7 @@
 import { cidrAddress } from '../../lab/file/addressing.ts'
 import { optionTexts } from '../../lab/file/events.ts'
 import { isInOneProcess, type LabLink, type LinkEnd, nodeOf, type Topology } from '../../lab/file/topology.ts'
-import { type PlannedWire, wireLinkName, wiresOf } from '../../lab/inproc/inproc-wiring.ts'
+import { type PlannedWire, wireLinkName, wiresOf } from '../../lab/for-views.ts'
 import type { Outline } from '../../node/watch/entries.ts'
 
 export function outlineOf(topology: Topology): Outline {

@@ -2,12 +2,11 @@
 
 import type { LabMode } from '../../lab/file/topology.ts'
 import type { InprocLab } from '../../lab/inproc/inproc-lab.ts'
-import type { LiveLab } from '../../lab/lab-port.ts'
+import type { LiveLab } from '../../lab/types.ts'
 import { changeStream } from '../../node/plumbing/joints.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
-import { captureOn, streamChangeOf } from './service/page-joints.ts'
-import type { LabControls, PageJoint } from './service/shown.ts'
+import { captureOn, type LabControls, type PageJoint, streamChangeOf } from './service/index.ts'
 
 export class OwnControls implements LabControls {
   private readonly mode: LabMode

@@ -1,7 +1,6 @@
 /** What the audit log adds to a `Node`. It opens after trust has started, and closes after the services. */
 import type { Node } from '../../../node/node.ts'
-import type { NodePart } from '../../../node/part.ts'
-import type { NodeStart } from '../../../node/steps.ts'
+import type { NodePart, NodeStart } from '../../../node/types.ts'
 import { credentialsOf } from '../trust/in-node.ts'
 import type { NodeAudit } from './node-audit.ts'
 

@@ -1,6 +1,6 @@
 /** The audit log. */
 
-import type { LabPart } from '../../../lab/part.ts'
+import type { LabPart } from '../../../lab/types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { placeWithTicket } from '../trust/ticket/ticket-place.ts'
 import { auditInLab } from './in-lab.ts'

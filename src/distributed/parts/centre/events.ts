@@ -1,5 +1,5 @@
 /** The lab event of an operator's change at a centre. */
-import type { LabActions } from '../../../lab/file/actions.ts'
+import type { LabActions } from '../../../lab/types.ts'
 
 export const CENTRE_EVENTS: LabActions = {
   configure: {

@@ -1,5 +1,5 @@
 /** Lab events: programs that share work in a cluster. */
-import type { LabActions } from '../../../lab/file/actions.ts'
+import type { LabActions } from '../../../lab/types.ts'
 
 export const CLUSTER_EVENTS: LabActions = {
   work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true, after: 'count' },

@@ -1,6 +1,6 @@
 /** Elections in a simulated lab, step by step. */
 
-import { Player, type PlayerReports, type Plays } from '../../../lab/sim/player.ts'
+import { Player, type PlayerReports, type Plays } from '../../../lab/sim/for-players.ts'
 import type { Node } from '../../../node/node.ts'
 import { type StepDocument, stepDocument, stepText } from '../../lecture/election/reports.ts'
 

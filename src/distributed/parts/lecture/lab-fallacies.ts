@@ -4,8 +4,14 @@
  */
 
 import type { LabEvent } from '../../../lab/file/topology.ts'
-import { markProgram, runtimeEnd } from '../../../lab/sim/lab-programs.ts'
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
+import {
+  markProgram,
+  Player,
+  type PlayerReports,
+  type Plays,
+  type ResultLine,
+  runtimeEnd,
+} from '../../../lab/sim/for-players.ts'
 import { fallacies } from '../../lecture/fallacies/fallacies.ts'
 import type { Ending, Scene } from '../../lecture/types.ts'
 import { RpcError } from '../../rpc/index.ts'

@@ -1,5 +1,5 @@
 /** Services by name, and the DNS server. */
-import type { LabPart } from '../../../lab/part.ts'
+import type { LabPart } from '../../../lab/types.ts'
 import type { Names } from '../../service/naming/client.ts'
 import { names } from '../../service/naming/declaration.ts'
 import { dns } from '../../service/naming/dns/declaration.ts'

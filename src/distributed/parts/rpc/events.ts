@@ -1,6 +1,6 @@
 /** Lab events: calls to the rpcbind of a node. */
 
-import type { LabActions } from '../../../lab/file/actions.ts'
+import type { LabActions } from '../../../lab/types.ts'
 import { parseAddress } from '../../../stack/base/address.ts'
 
 export const RPC_EVENTS: LabActions = {

@@ -1,6 +1,6 @@
 /** Remote procedure calls and rpcbind. */
 
-import type { LabPart } from '../../../lab/part.ts'
+import type { LabPart } from '../../../lab/types.ts'
 import { rpcmod } from '../../rpc/rpcmod.ts'
 import { rpcbind } from '../../service/rpcbind/declaration.ts'
 import type { RpcOptions } from './control-rpc.ts'

@@ -1,6 +1,6 @@
 /** Lab events: programs that use stores, and damage to a store's log. */
 
-import type { LabActions } from '../../../lab/file/actions.ts'
+import type { LabActions } from '../../../lab/types.ts'
 import { didYouMean, suggestion } from '../../../stack/base/did-you-mean.ts'
 
 /** Protocols of `commit`. The first is the default. */

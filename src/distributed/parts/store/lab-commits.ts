@@ -1,7 +1,12 @@
 /** Transactions across the stores of a simulated lab, and their outcome on each node. */
 
-import { markProgram } from '../../../lab/sim/lab-programs.ts'
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/sim/player.ts'
+import {
+  markProgram,
+  Player,
+  type PlayerReports,
+  type Plays,
+  type ResultLine,
+} from '../../../lab/sim/for-players.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { commitAmong, commitTogether, type Share } from '../../store/commit/together.ts'
 import { COMMIT_PROTOCOLS } from './events.ts'

@@ -1,6 +1,6 @@
 /** Bit rot on a disk, in data that is not read until a node restarts. */
 import { posix } from 'node:path'
-import type { Inode, Platter } from '../../../lab/sim/platter.ts'
+import type { Inode, Platter } from '../../../lab/sim/hardware.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { isOfJournal, MARK, markIn, readHeader, scanRecords, takeWhole } from '../../store/journal/on-disk.ts'
 import { MembersFound } from '../../store/server/begin-again.ts'

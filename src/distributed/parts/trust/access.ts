@@ -2,7 +2,7 @@
 
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { configured, portsOf } from '../../../node/config/services.ts'
-import { ANYONE, listeningPorts, type PortAccess } from '../../../node/control/port-access.ts'
+import { ANYONE, listeningPorts, type PortAccess } from '../../../node/control/for-parts.ts'
 import type { Node } from '../../../node/node.ts'
 import type { ServiceInfo } from '../../../node/services/declaration.ts'
 import { kernelAddressOf } from '../../../node/services/kernel-options.ts'

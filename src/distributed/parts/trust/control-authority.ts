@@ -1,9 +1,8 @@
 /** Control requests for a node that is an authority, and for one that joins an authority. */
 
 import * as v from 'valibot'
-import type { ControlContext } from '../../../node/control/context.ts'
-import type { RouteHandler } from '../../../node/control/control-part.ts'
 import { nodeName } from '../../../node/services/options.ts'
+import type { ControlContext, RouteHandler } from '../../../node/types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { JoinRequest } from '../../service/authority/client.ts'
 import { canonicalSubject } from '../../service/authority/policy.ts'

@@ -1,10 +1,8 @@
 /** What trust adds to a `Node`. Every node loads this file, so the steps import their work. */
+
+import { gauge, type MetricFamily, processorTask } from '../../../node/for-parts.ts'
 import type { Node } from '../../../node/node.ts'
-import type { NodePart } from '../../../node/part.ts'
-import type { ProcessorSteps } from '../../../node/processors/program-tasks.ts'
-import { processorTask } from '../../../node/processors/tasks.ts'
-import { gauge, type MetricFamily } from '../../../node/status/metrics.ts'
-import type { NodeStart } from '../../../node/steps.ts'
+import type { NodePart, NodeStart, ProcessorSteps } from '../../../node/types.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { authority } from '../../service/authority/declaration.ts'

@@ -1,6 +1,6 @@
 /** Certificates, TLS, signed code and the authority. */
 
-import type { LabPart } from '../../../lab/part.ts'
+import type { LabPart } from '../../../lab/types.ts'
 import { authority } from '../../service/authority/declaration.ts'
 import { readKeyWord } from '../../trust/signatures/key-word.ts'
 import type { SignedCode } from '../../trust/signed-modules.ts'

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { hostOfUrl } from '../../../node/services/http1/client.ts'
+import { hostOfUrl } from '../../../node/services/http1/index.ts'
 import { isLoopback, parseAddress } from '../../../stack/base/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isLocalhost } from '../../../stack/base/hosts.ts'

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import type { ServicesConfig } from '../../../node/config/services.ts'
-import type { ProgramNode } from '../../../node/processors/program-tasks.ts'
+import type { ProgramNode } from '../../../node/types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'

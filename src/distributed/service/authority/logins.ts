@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import * as v from 'valibot'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
-import type { WebReply, WebRequest } from '../../../node/services/http1/server.ts'
+import type { WebReply, WebRequest } from '../../../node/services/http1/index.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseJson } from '../../../stack/base/json.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'

@@ -7,7 +7,7 @@ import {
   type WebReply,
   type WebRequest,
   WebServer,
-} from '../../../node/services/http1/server.ts'
+} from '../../../node/services/http1/index.ts'
 import { KERNEL_ADDRESS } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'

@@ -1,7 +1,7 @@
 /** etcd's JSON gateway: each gRPC method as a POST over HTTP/1.1. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http'
-import { admitRequest } from '../../../node/services/admission.ts'
+import { admitRequest } from '../../../node/services/limits.ts'
 import { parseJson } from '../../../stack/base/json.ts'
 import type { Pacer, Steps } from '../../../stack/base/steps.ts'
 import { peerOf } from '../../../stack/socket/net-socket.ts'

@@ -1,6 +1,6 @@
 /** Serves a store through the etcd API: gRPC, and JSON over HTTP/1.1, on one port. */
 import type { Server } from 'node:http'
-import { type LimitReporter, ServiceLimit } from '../../../node/services/service-limit.ts'
+import { type LimitReporter, ServiceLimit } from '../../../node/services/limits.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { Pacer } from '../../../stack/base/steps.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'

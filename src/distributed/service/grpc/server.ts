@@ -1,6 +1,6 @@
 /** A gRPC server over HTTP/2 connections. */
 
-import { msUntilReconnect, refusalText } from '../../../node/services/admission.ts'
+import { msUntilReconnect, refusalText } from '../../../node/services/limits.ts'
 import { Pacer } from '../../../stack/base/steps.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

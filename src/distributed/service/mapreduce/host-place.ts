@@ -3,7 +3,7 @@
 import { appendFile, open, readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import type { CodeGate } from '../../../node/modules/code-source.ts'
+import type { CodeGate } from '../../../node/types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { VerifiedModule } from '../../trust/signed-modules.ts'
 import { makeFolder, publishFolder } from './host-output.ts'

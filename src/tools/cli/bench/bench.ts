@@ -1,10 +1,7 @@
 /** `putnext bench`: runs a measurement and prints its report. */
 
 import { replaceFile } from '../../../stack/host/replace-file.ts'
-import { moduleCost } from '../../bench/copies/module-cost.ts'
-import { runOf } from '../../bench/report/run.ts'
-import { type BenchReport, isCopies } from '../../bench/report/saved.ts'
-import { runText } from '../../bench/report/tables.ts'
+import { type BenchReport, isCopies, moduleCost, runOf, runText } from '../../bench/report/index.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 

@@ -4,15 +4,17 @@ import { type LabTarget, resolveLabLink, resolveLabNode } from '../../../lab/fil
 import { isInOneProcess } from '../../../lab/file/topology.ts'
 import { askLab } from '../../../lab/lab-client.ts'
 import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
-import { setLink, setPartition } from '../../../lab/netns/link-faults.ts'
-import { clearImpairment, impairLink } from '../../../lab/netns/live-impairments.ts'
 import {
+  clearImpairment,
   continueNode,
+  impairLink,
   killNode,
   pauseNode,
   powerOffNode,
+  setLink,
+  setPartition,
   startAgain,
-} from '../../../lab/netns/node-faults.ts'
+} from '../../../lab/netns/faults.ts'
 import { runInLab } from '../../../lab/netns/privileges.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
 import { reportIfSlow } from '../../../lab/waiting.ts'

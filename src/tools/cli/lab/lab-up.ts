@@ -1,14 +1,17 @@
+import {
+  bringUp,
+  checkModuleFiles,
+  namespacesOf,
+  previewChange,
+  reconfigure,
+  trialConfigs,
+} from '../../../lab/bring-up.ts'
 import { checkOwnOptions, readLab } from '../../../lab/file/lab-file.ts'
-import { checkModuleFiles } from '../../../lab/file/module-files.ts'
-import { trialConfigs } from '../../../lab/file/node-check.ts'
 import type { Topology } from '../../../lab/file/topology.ts'
 import { LabDirectory } from '../../../lab/lab-directory.ts'
-import { namespacesOf } from '../../../lab/netns/namespaces.ts'
 import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
-import { previewChange, reconfigure } from '../../../lab/netns/reconfigure.ts'
-import { bringUp } from '../../../lab/netns/up.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
-import type { IperfReport } from '../../../lab/sim/lab-iperf.ts'
+import type { IperfReport } from '../../../lab/sim/for-players.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { isHealthy, labStatus } from '../../../lab/status.ts'
 import { counted } from '../../../stack/base/counted.ts'

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, relative, resolve } from 'node:path'
-import { findsPutnext } from '../../../node/modules/own-package.ts'
+import { findsPutnext } from '../../../node/modules/index.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { writeError } from '../../../stack/host/write-error.ts'

@@ -5,7 +5,7 @@
 import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
-import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../../node/plumbing/capture-headers.ts'
+import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../../node/control/formats.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { writeError } from '../../../stack/host/write-error.ts'

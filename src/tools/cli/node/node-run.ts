@@ -13,8 +13,7 @@ import {
   stateDirectory,
 } from '../../../node/control/state-dir.ts'
 import { givenParts } from '../../../node/given-parts.ts'
-import { collectLessOften } from '../../../node/loop/collect-less.ts'
-import { compileSooner } from '../../../node/loop/compile-sooner.ts'
+import { collectLessOften, compileSooner } from '../../../node/loop/tuning.ts'
 import {
   type LifeOutcome,
   type NodePlan,

@@ -2,10 +2,10 @@
 
 import { resolve } from 'node:path'
 import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
-import type { PlumbingRequest } from '../../../node/control/requests.ts'
 import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import type { InstanceView, StreamView } from '../../../node/plumbing/plumbing.ts'
+import type { PlumbingRequest } from '../../../node/types.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { jsonProblem, parseJson, readWord } from '../../../stack/base/json.ts'

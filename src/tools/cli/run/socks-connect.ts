@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import { connect } from 'node:net'
-import { connectSocks } from '../../../node/services/socks/socks5.ts'
+import { connectSocks } from '../../../node/services/socks/index.ts'
 import { onOrderlyEnd } from '../../../stack/socket/relaying.ts'
 
 const [port, host = '', toPort] = process.argv.slice(2)

@@ -1,8 +1,7 @@
 /** `putnext tcp script`: commands as lines of JSON on stdin, an answer for each on stdout, in virtual time. */
 
 import { once } from 'node:events'
-import { COMMANDS } from '../../../lab/sim/script/commands.ts'
-import { LINE_MAX, Session } from '../../../lab/sim/script/session.ts'
+import { COMMANDS, LINE_MAX, Session } from '../../../lab/sim/script/index.ts'
 import type { CommandRun } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'

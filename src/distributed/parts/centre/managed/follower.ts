@@ -4,9 +4,9 @@
  */
 
 import { configured } from '../../../../node/config/services.ts'
+import { takeOver } from '../../../../node/live-changes.ts'
 import { ownAddress } from '../../../../node/network/live-addresses.ts'
-import type { NodeStart } from '../../../../node/steps.ts'
-import { takeOver } from '../../../../node/take-over.ts'
+import type { NodeStart } from '../../../../node/types.ts'
 import { backoff, pause } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'

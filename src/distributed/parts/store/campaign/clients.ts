@@ -1,6 +1,6 @@
 /** Programs on the nodes of a simulated lab, which use its stores until they are asked to finish. */
 
-import type { RecordedClient, Recorder } from '../../../../lab/sim/checkers/recorder.ts'
+import type { RecordedClient, Recorder } from '../../../../lab/sim/checkers/index.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
 import type { SocketHost } from '../../../rpc/index.ts'

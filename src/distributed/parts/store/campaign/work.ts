@@ -2,8 +2,7 @@
  * The operations that a campaign's clients perform on stores. Each is recorded in the history, for `judge.ts` to check.
  */
 
-import type { Intent, RecordedClient, Recorder } from '../../../../lab/sim/checkers/recorder.ts'
-import type { Step } from '../../../../lab/sim/checkers/serializable.ts'
+import type { Intent, RecordedClient, Recorder, Step } from '../../../../lab/sim/checkers/index.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
 import type { SocketHost } from '../../../rpc/index.ts'

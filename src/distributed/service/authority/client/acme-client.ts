@@ -1,8 +1,7 @@
 /** The client's side of ACME (RFC 8555): accounts with an external binding, and orders. It answers no challenges. */
 import type { KeyObject } from 'node:crypto'
 import * as v from 'valibot'
-import { type WebCall, type WebResponse, webCall } from '../../../../node/services/http1/client.ts'
-import { httpField } from '../../../../node/services/http1/http-head.ts'
+import { httpField, type WebCall, type WebResponse, webCall } from '../../../../node/services/http1/index.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { parseJson } from '../../../../stack/base/json.ts'

@@ -2,7 +2,7 @@
 import type { KeyObject } from 'node:crypto'
 import { isIPv6 } from 'node:net'
 import * as v from 'valibot'
-import { httpField } from '../../../../node/services/http1/http-head.ts'
+import { httpField } from '../../../../node/services/http1/index.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { makeRequest } from '../../../trust/certificates/request.ts'
 import { type Certificate, isPem, type KeyHolder } from '../../../trust/certificates.ts'

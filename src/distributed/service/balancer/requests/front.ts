@@ -2,7 +2,7 @@
  * Balances requests instead of packets: listens at the virtual address, and talks to backends over its own connections.
  */
 
-import { ServiceLimit } from '../../../../node/services/service-limit.ts'
+import { ServiceLimit } from '../../../../node/services/limits.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'

@@ -1,15 +1,21 @@
 /** Forwards queries that this server cannot answer, and caches the answers for their TTL. */
 
-import { FLAG, HEADER_BYTES } from '../../../../node/dns/constants.ts'
-import { withOpt } from '../../../../node/dns/edns.ts'
-import { askServers, type Inquiry, type ServerAddress } from '../../../../node/dns/exchange.ts'
-import { DnsQuestion, LOWER } from '../../../../node/dns/question.ts'
-import { aged, shortestTtl } from '../../../../node/dns/ttl.ts'
+import {
+  aged,
+  askServers,
+  DnsQuestion,
+  type Inquiry,
+  LOWER,
+  type ServerAddress,
+  shortestTtl,
+  withOpt,
+} from '../../../../node/dns/index.ts'
+import { FLAG, HEADER_BYTES } from '../../../../node/dns/names.ts'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 
-export type { ServerAddress } from '../../../../node/dns/exchange.ts'
+export type { ServerAddress } from '../../../../node/dns/index.ts'
 
 /** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */
 const ASKED_MAX = 256

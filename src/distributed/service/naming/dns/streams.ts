@@ -1,6 +1,6 @@
 /** DNS over TCP: RFC 7766. Each message has its length in front. A connection is answered query by query, in order. */
 
-import { ServiceLimit } from '../../../../node/services/service-limit.ts'
+import { ServiceLimit } from '../../../../node/services/limits.ts'
 import { u16 } from '../../../../stack/base/bytes.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'

@@ -15,13 +15,13 @@ import { allocb, HEADROOM_BYTES } from '../../../../stack/streams/mblk/index.ts'
 import { putnext } from '../../../../stack/streams/putnext.ts'
 import { Runtime } from '../../../../stack/streams/runtime.ts'
 import { Stream } from '../../../../stack/streams/stream.ts'
-import type { Arm } from '../../../bench/harness/harness.ts'
 import {
+  type Arm,
   type Measured,
   reportScenarios,
   type ScenarioOptions,
   type SuiteReport,
-} from '../../../bench/harness/scenario-run.ts'
+} from '../../../bench/harness/index.ts'
 import { measureGrowth } from './farm-growth.ts'
 
 const ROUNDS = 5

@@ -12,7 +12,7 @@ import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { MemberAddress } from '../../../../distributed/store/types.ts'
 import { kernelHost } from '../../../../stack/kernel/index.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
-import type { OneCall } from '../../../bench/harness/loads.ts'
+import type { OneCall } from '../../../bench/end/index.ts'
 import { putter } from '../store/store-local.ts'
 
 const VALUE_BYTES = 256

@@ -1,8 +1,7 @@
 /** Runs dnsperf(1), the standard load generator for DNS servers. */
 import { StackError } from '../../../../stack/base/errors.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
-import { type LoadTimes, PATIENCE_MS } from '../../../bench/harness/harness.ts'
-import { outputIn, type PeerSite } from '../../../bench/harness/peers.ts'
+import { type LoadTimes, outputIn, PATIENCE_MS, type PeerSite } from '../../../bench/harness/index.ts'
 
 /** @throws StackError `ERR_NOT_FOUND`, with installation instructions, if dnsperf is missing */
 export function requireDnsperf(): void {

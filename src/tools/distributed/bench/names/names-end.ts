@@ -6,7 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Names, type Registration } from '../../../../distributed/service/naming/client.ts'
 import { connectStore } from '../../../../distributed/store/client/remote.ts'
-import { openStack, type StackOptions } from '../../../bench/end/stack.ts'
+import { openStack, type StackOptions } from '../../../bench/end/index.ts'
 import { answerQuestions } from '../../../bench/harness/questions.ts'
 
 export interface NamesEndOptions {

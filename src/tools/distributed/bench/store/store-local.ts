@@ -6,7 +6,7 @@ import { StoreService } from '../../../../distributed/store/server/service.ts'
 import { Store } from '../../../../distributed/store/server.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import { timersOf } from '../../../../stack/machine/timers.ts'
-import type { OneCall } from '../../../bench/harness/loads.ts'
+import type { OneCall } from '../../../bench/end/index.ts'
 
 const filledWith = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0x78)
 const VALUE = filledWith(100)

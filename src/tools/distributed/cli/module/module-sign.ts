@@ -22,9 +22,9 @@ import {
   sha256,
 } from '../../../../distributed/trust/signatures.ts'
 import { locateBeside, prepareImport } from '../../../../distributed/trust/signed-modules.ts'
-import type { CodeSource } from '../../../../node/modules/code-source.ts'
 import { importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
+import type { CodeSource } from '../../../../node/types.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFile } from '../../../../stack/host/replace-file.ts'

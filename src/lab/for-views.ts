@@ -1,0 +1,5 @@
+/** What a view needs to know of a lab's wires, events and faults. */
+export { labActions } from './file/actions.ts'
+export { IMPAIR_FAULT } from './file/impairments.ts'
+export { PlumbingTurns } from './file/plumbing-turns.ts'
+export { type PlannedWire, wireLinkName, wiresOf } from './inproc/inproc-wiring.ts'

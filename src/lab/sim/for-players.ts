@@ -1,0 +1,6 @@
+/** What a part plays its events of a simulated lab with. */
+export type { IperfReport } from './lab-iperf.ts'
+export { diskOfKilled } from './lab-machines.ts'
+export * from './lab-programs.ts'
+export { Player, type PlayerReports, type Plays, type ResultLine, type SimStage } from './player.ts'
+export { type Requester, TIMEOUT_MS } from './requests.ts'

@@ -1,0 +1,3 @@
+/** To change the settings of a node that runs. */
+export { applySettings, type ConfiguredParts, hasKey } from './apply-settings.ts'
+export { type ChangingNode, takeOver } from './take-over.ts'

@@ -1,0 +1,3 @@
+/** To watch a node, from its own process or from another. */
+export { NodeWatch, type WatchedNode } from './node-watch.ts'
+export { requestWatch, takeWatchRequests } from './watch-request.ts'

@@ -1,0 +1,5 @@
+/** The budgets and limits within which events and packets are tapped. */
+export { BUDGETS } from './event-tap.ts'
+export { FairBudget } from './fair-budget.ts'
+export { flowOf, HIDDEN, PACKET_FLOWS } from './packet-flow.ts'
+export { HEAD_BYTES } from './packet-ring.ts'

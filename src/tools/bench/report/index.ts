@@ -1,0 +1,8 @@
+/** The results of benchmarks: to save, show and compare them. */
+export type { CopiesResult } from '../copies/copies-result.ts'
+export { moduleCost } from '../copies/module-cost.ts'
+export { compareRuns, comparisonText } from './compare.ts'
+export { copiesPage } from './copies-page.ts'
+export { runOf } from './run.ts'
+export { type BenchReport, isCopies, reportIn } from './saved.ts'
+export { runText } from './tables.ts'
