@@ -1,4 +1,4 @@
-/** What a view needs to know of a lab's wires, events and faults. */
+/** A lab's wires, events and faults, for the views that show them. */
 export { labActions } from './file/actions.ts'
 export { IMPAIR_FAULT } from './file/impairments.ts'
 export { PlumbingTurns } from './file/plumbing-turns.ts'

@@ -1,4 +1,4 @@
-/** What a part plays its events of a simulated lab with. */
+/** The tools with which a part plays its events of a simulated lab. */
 export type { IperfReport } from './lab-iperf.ts'
 export { diskOfKilled } from './lab-machines.ts'
 export * from './lab-programs.ts'

@@ -1,4 +1,4 @@
-/** What the process at one end of a benchmark is made of. */
+/** The stack, the loads and the meter of the process at one end of a benchmark. */
 
 export * from '../harness/loads.ts'
 export type { EndCopies } from './end-types.ts'

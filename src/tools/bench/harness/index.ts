@@ -1,4 +1,4 @@
-/** What a benchmark sets up, runs and sums up its arms with. */
+/** The tools with which a benchmark sets up, runs and sums up its arms. */
 export { type Arm, type ArmProcess, type LoadTimes, limitMsOf, PATIENCE_MS, warmed } from './harness.ts'
 export {
   ensurePair,
