@@ -72,7 +72,7 @@ function nameChunks(graph, inputs, sources) {
   return new Map(
     planChunks(graph, inputs, idsOf(URGENT), URGENT_RUNS.map(idsOf)).flatMap(modules => {
       const largest = modules.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a))
-      const path = relative(packageOf(largest) ? join(sources, '../node_modules') : sources, largest)
+      const path = packageOf(largest) ? largest.replace(/^.*node_modules./, '') : relative(sources, largest)
       const name = path.replace(/\.\w+$/, '').replace(/[/\\]/g, '.')
       return modules.map(id => [id, name])
     }),
