@@ -4,6 +4,7 @@
 import { posix } from 'node:path'
 import { findCircles } from './project/circles.mjs'
 import { checkDoors } from './project/doors.mjs'
+import { checkPartsGiven } from './project/parts-given.mjs'
 import { codeOnly, filesUnder, importsOf, isMain, readSource, report } from './project/source-text.mjs'
 
 /** @param {string} floor @param {string} names @returns {string[]} */
@@ -123,8 +124,8 @@ const PACKAGES = {
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
 const MAY_USE_TESTING = ['', 'tools/bench', 'tools/cli']
 
-/** The programs among the tools import this, to get the parts. */
-const WITH_PARTS = 'src/with-parts.ts'
+/** Programs and commands among the tools import these, to get the parts. */
+const WITH_PARTS = ['src/with-parts.ts', 'src/with-node-parts.ts', 'src/client-parts.ts']
 /** Lists what a part may add to all kinds of labs. */
 const LAB_FACETS = 'src/lab/part.ts'
 
@@ -175,7 +176,7 @@ function judge(from, specifier) {
     return `imports ${to.path}, which is for tests`
   }
   if (to.folder === from.folder || from.folder === '') return null
-  if (to.path === WITH_PARTS && from.folder.startsWith('tools/')) return null
+  if (WITH_PARTS.includes(to.path) && from.folder.startsWith('tools/')) return null
   if (from.path === LAB_FACETS && to.folder === 'lab/sim') return null
   if (to.folder === '' && from.isTest) return null
   if (to.folder === '') return `imports ${to.path}, which re-exports folders above ${from.folder}`
@@ -231,7 +232,10 @@ export function checkLayers(root) {
       found.push(`${path}: does more than re-export`)
     return found
   })
-  return { files: files.length, problems: [...problems, ...checkDoors(root, files), ...findCircles(files)] }
+  return {
+    files: files.length,
+    problems: [...problems, ...checkDoors(root, files), ...findCircles(files), ...checkPartsGiven(files)],
+  }
 }
 
 if (isMain(import.meta.url)) {

@@ -1,4 +1,4 @@
-/** The list of parts, one line each. A node, a lab and the command have what these declare, beside the core. */
+/** The list of parts, one line each. Nodes and labs have what these declare, beside the core. */
 export { auditPart } from './distributed/parts/audit/part.ts'
 export { balancerPart } from './distributed/parts/balancer/part.ts'
 export { bootPart } from './distributed/parts/boot/part.ts'
@@ -11,5 +11,4 @@ export { nfsPart } from './distributed/parts/nfs/part.ts'
 export { rpcPart } from './distributed/parts/rpc/part.ts'
 export { storePart } from './distributed/parts/store/part.ts'
 export { trustPart } from './distributed/parts/trust/part.ts'
-export { distributedTools } from './tools/distributed/part.ts'
 export { pagePart } from './tools/view/part.ts'

@@ -1,8 +1,3 @@
-/** Gives this thread's nodes, labs and commands their parts. Entry points and programs import it for that effect. */
-import { giveParts } from './node/given-parts.ts'
-import * as parts from './parts.ts'
-
-// So that the declarations of the entry points lead to the members that the parts add to the core's types.
-export type * from './parts.ts'
-
-giveParts(Object.values(parts))
+/** Gives this thread all parts. Entry points and programs import it for that effect. */
+import './client-parts.ts'
+import './with-node-parts.ts'

@@ -28,7 +28,7 @@ const BUILTIN_BYTES = 40_000
  * are never loaded without need. Any other module may be: it must only define things.
  */
 const HAS_EFFECTS =
-  /^node:(cluster|test)$|\b(tools.cli.commands|host.shared-clock|host.testing.requirements|ipc.program.answers|processors.thread|with-parts)\.ts$/
+  /^node:(cluster|test)$|\b(tools.cli.commands|host.shared-clock|host.testing.requirements|ipc.program.answers|processors.thread|with-parts|with-node-parts|client-parts)\.ts$/
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
 const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g

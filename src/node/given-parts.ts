@@ -11,26 +11,35 @@ export interface Part {
 
 const LAST = Number.MAX_SAFE_INTEGER
 
-let given: readonly Part[] | null = null
-const waiting: (() => void)[] = []
-
-export function giveParts(parts: readonly Part[]): void {
-  if (given !== null) throw new Error('the parts are given already')
-  given = parts.toSorted((a, b) => (a.order ?? LAST) - (b.order ?? LAST))
-  for (const call of waiting.splice(0)) call()
+/** @param file - gives the list to a program that imports it */
+function partList(file: string) {
+  let given: readonly Part[] | null = null
+  const waiting: (() => void)[] = []
+  /** Must not be called while a module loads, since the parts may load later. */
+  const get = <Facet extends Part>(): readonly Facet[] => {
+    if (given === null) throw new Error(`no parts are given: import ${file} in this program`)
+    return given as readonly Facet[]
+  }
+  return {
+    get,
+    give(parts: readonly Part[]): void {
+      if (given !== null) throw new Error('the parts are given already')
+      given = parts.toSorted((a, b) => (a.order ?? LAST) - (b.order ?? LAST))
+      for (const call of waiting.splice(0)) call()
+    },
+    /** For a class that gets members from the parts: they must be there before its first use. Calls at once if it can. */
+    when<Facet extends Part>(use: (parts: readonly Facet[]) => void): void {
+      if (given === null) waiting.push(() => use(get()))
+      else use(get())
+    },
+  }
 }
 
-/** For a class that gets members from the parts: they must be there before its first use. Calls at once if it can. */
-export function whenGiven<Facet extends Part>(use: (parts: readonly Facet[]) => void): void {
-  if (given === null) waiting.push(() => use(givenParts()))
-  else use(givenParts())
-}
+/** The parts of nodes and labs. */
+export const { give: giveParts, get: givenParts, when: whenGiven } = partList('with-node-parts.ts')
 
-/** Must not be called while a module loads, since the parts may load later. */
-export function givenParts<Facet extends Part>(): readonly Facet[] {
-  if (given === null) throw new Error('no parts are given: import with-parts.ts in this program')
-  return given as readonly Facet[]
-}
+/** The parts of commands and of `ControlClient`. They are few and small, so that a command that runs no node starts fast. */
+export const clientParts = partList('client-parts.ts')
 
 /** Returns a function that makes a table or schema from the parts at its first call, and keeps it. */
 export function fromParts<Facet extends Part, Made>(make: (parts: readonly Facet[]) => Made): () => Made {

@@ -1,6 +1,5 @@
 import type { NodeFilePart } from './config/schema.ts'
 import type { ServicesPart } from './config/services.ts'
-import type { ClientPart } from './control/client.ts'
 import type { ControlPart } from './control/control-part.ts'
 import type { BuiltinModulesPart } from './modules/builtin-modules.ts'
 import type { CodePart } from './modules/code-source.ts'
@@ -18,7 +17,6 @@ export interface NodePart
     ServicesPart,
     HooksPart,
     ControlPart,
-    ClientPart,
     CodePart,
     ProcessPart,
     StepsPart<Node>,

@@ -177,6 +177,19 @@ describe('scripts/check-layers', () => {
     expect(judged({ [path]: source })).toEqual([])
   })
 
+  it('finds a command that would read the parts of nodes before they are given', () => {
+    const files = {
+      'src/tools/cli/run-process.ts': `await import('./a.ts')`,
+      'src/tools/cli/a.ts': `import { b } from '../../node/b.ts'`,
+      'src/node/b.ts': `import { givenParts } from './given-parts.ts'`,
+    }
+    expect(judged(files)).toEqual([
+      'src/tools/cli/a.ts: import with-node-parts.ts, since src/node/b.ts reads the parts',
+    ])
+    files['src/tools/cli/a.ts'] += `\nimport '../../with-node-parts.ts'`
+    expect(judged(files)).toEqual([])
+  })
+
   it.each([
     ['values', `import { b } from './b.ts'`, `import { a } from './a.ts'`],
     ['types', `import type { B } from './b.ts'`, `import type { A } from './a.ts'`],

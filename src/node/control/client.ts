@@ -7,7 +7,7 @@ import { ERROR_CODES, type ErrorCode, StackError } from '../../stack/base/errors
 import { isListening } from '../../stack/host/socket-file.ts'
 import type { CaptureTotals } from '../../stack/module/capture.ts'
 import type { NodeConfigInput } from '../config/config.ts'
-import { givenParts, type Part, whenGiven } from '../given-parts.ts'
+import { clientParts, type Part } from '../given-parts.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { EchoResult, PartCounters } from '../network/network.ts'
 import type { NodeStatus } from '../node.ts'
@@ -295,7 +295,7 @@ export class ControlClient {
 
   private async changeHeaders(call: ControlCall): Promise<Record<string, string>> {
     const headers = {}
-    for (const part of givenParts<ClientPart>())
+    for (const part of clientParts.get<ClientPart>())
       Object.assign(headers, await part.changeHeaders?.(this, this.env, call))
     return headers
   }
@@ -372,7 +372,7 @@ export class ControlClient {
   }
 }
 
-whenGiven((parts: readonly ClientPart[]) => {
+clientParts.when((parts: readonly ClientPart[]) => {
   for (const [name, value] of parts.flatMap(({ clientMethods = {} }) => Object.entries(clientMethods)))
     Object.defineProperty(ControlClient.prototype, name, { value, writable: true, configurable: true })
 })

@@ -1,6 +1,6 @@
 /** The core's commands, and the table that joins them with those of the parts. It imports no command's code. */
 
-import { givenParts } from '../../node/given-parts.ts'
+import { clientParts } from '../../node/given-parts.ts'
 import { BENCH_COMMANDS } from './bench/bench-commands.ts'
 import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
 import type { CommandSpec, CommandsPart } from './command.ts'
@@ -68,7 +68,7 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
 /** Loads the commands of all parts too. */
 export async function wholeProgram(): Promise<Required<CliProgram>> {
   const all = [...CORE_COMMANDS]
-  for (const part of givenParts<CommandsPart>())
+  for (const part of clientParts.get<CommandsPart>())
     for (const command of (await part.commands?.()) ?? []) {
       const at = all.findIndex(({ name }) => name === command.before)
       all.splice(at < 0 ? all.length : at, 0, command)

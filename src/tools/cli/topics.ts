@@ -1,5 +1,5 @@
 /** The headings under which the help and the manual list the commands. */
-import { fromParts } from '../../node/given-parts.ts'
+import { clientParts } from '../../node/given-parts.ts'
 import type { CommandSpec, CommandsPart, Topic } from './command.ts'
 
 const FIRST: readonly Topic[] = [
@@ -27,8 +27,8 @@ const LAST: readonly Topic[] = [
 ]
 
 /** The topics of the parts stand between the core's first and last ones. */
-export const allTopics = fromParts((parts: readonly CommandsPart[]): readonly Topic[] => {
-  const added = parts.flatMap(part => part.topics ?? [])
+export function allTopics(): readonly Topic[] {
+  const added = clientParts.get<CommandsPart>().flatMap(part => part.topics ?? [])
   const extended = (topic: Topic): Topic => ({
     ...topic,
     words: [
@@ -39,7 +39,7 @@ export const allTopics = fromParts((parts: readonly CommandsPart[]): readonly To
   })
   const isNew = ({ title }: Topic): boolean => ![...FIRST, ...LAST].some(topic => topic.title === title)
   return [...FIRST.map(extended), ...added.filter(isNew), ...LAST.map(extended)]
-})
+}
 
 /** The command that is this word, or all that begin with it. */
 export const commandsOf = (word: string, commands: readonly CommandSpec[]): CommandSpec[] =>

@@ -2,7 +2,6 @@
 
 import type { LabPart } from '../../../lab/types.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { placeWithTicket } from '../trust/ticket/ticket-place.ts'
 import { auditInLab } from './in-lab.ts'
 import { auditInNode } from './in-node.ts'
 import { auditSchema } from './options.ts'
@@ -50,12 +49,5 @@ export const auditPart: LabPart = {
   ],
   aroundChange: ({ audit }, request, body, run) =>
     audit === null ? run() : audit.control(request, body, run),
-  async changeHeaders(client, env, call) {
-    // Looked up for each request, since the ticket may change during a long command.
-    const place = placeWithTicket(env)
-    return place === null
-      ? {}
-      : (await import('./control-signing.ts')).signedHeaders(client, place.ticket, call)
-  },
   ...auditInLab,
 }

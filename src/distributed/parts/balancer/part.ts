@@ -3,21 +3,12 @@
 import type { LabPart } from '../../../lab/types.ts'
 import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
-import type { BalancerService, BalancerStatus } from '../../service/balancer/service.ts'
-import type { FarmRequest } from './control-farm.ts'
+import type { BalancerService } from '../../service/balancer/service.ts'
 import { balancerInLab } from './in-lab.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
     balancer: typeof balancer
-  }
-}
-
-declare module '../../../node/control/client.ts' {
-  interface ControlClient {
-    /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
-    farm(): Promise<BalancerStatus>
-    changeFarm(request: FarmRequest): Promise<BalancerStatus>
   }
 }
 
@@ -65,13 +56,5 @@ export const balancerPart: LabPart = {
       load: async () => (await import('./control-farm.ts')).changeRoute,
     },
   ],
-  clientMethods: {
-    farm() {
-      return this.json('GET', '/farm')
-    },
-    changeFarm(request) {
-      return this.json('POST', '/farm', request)
-    },
-  },
   ...balancerInLab,
 }

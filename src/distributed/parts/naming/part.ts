@@ -11,13 +11,6 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-declare module '../../../node/control/client.ts' {
-  interface ControlClient {
-    /** Resolves once the services that the node announces can be found by others. */
-    announced(): Promise<{ announced: boolean }>
-  }
-}
-
 declare module '../../../node/node.ts' {
   interface Node {
     /** Services by name; null if the configuration has no `services.names`. */
@@ -52,11 +45,6 @@ export const namingPart: LabPart = {
       },
     },
   ],
-  clientMethods: {
-    announced() {
-      return this.json('GET', '/names/announced')
-    },
-  },
   untilServing: ({ services: { names } }, control) =>
     typeof names === 'object' && 'announce' in names ? control.announced() : undefined,
 }

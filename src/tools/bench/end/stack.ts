@@ -3,6 +3,7 @@
  * services.
  */
 
+import '../../../with-node-parts.ts'
 import { NodeLoop } from '../../../node/loop/loop.ts'
 import { registerBuiltinModules } from '../../../node/modules/index.ts'
 import { formatMac, macOfName } from '../../../stack/base/mac.ts'

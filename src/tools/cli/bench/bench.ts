@@ -1,5 +1,6 @@
 /** `putnext bench`: runs a measurement and prints its report. */
 
+import '../../../with-node-parts.ts'
 import { replaceFile } from '../../../stack/host/replace-file.ts'
 import { type BenchReport, isCopies, moduleCost, runOf, runText } from '../../bench/report/index.ts'
 import type { CommandRun } from '../command.ts'

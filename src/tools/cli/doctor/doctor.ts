@@ -1,10 +1,11 @@
 /** `putnext doctor`: checks each prerequisite of a node and suggests a fix for any that is missing. */
 
+import '../../../with-node-parts.ts'
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { declaredServices } from '../../../node/config/services.ts'
 import { stateDirectory } from '../../../node/control/state-dir.ts'
-import { givenParts } from '../../../node/given-parts.ts'
+import { clientParts } from '../../../node/given-parts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
@@ -85,7 +86,7 @@ export const doctor: CommandRun = async invocation => {
   const code = verdict(checks)
   const can = { netns: probe.kind === 'opened', inproc: true }
   const more = await Promise.all(
-    givenParts<NodeCommandsPart>().flatMap(part => part.doctor?.(invocation) ?? []),
+    clientParts.get<NodeCommandsPart>().flatMap(part => part.doctor?.(invocation) ?? []),
   )
   out.report(Object.assign({ checks, can }, ...more.map(({ fields }) => fields)), () => {
     const width = Math.max(...checks.map(({ name }) => name.length))

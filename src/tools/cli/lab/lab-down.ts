@@ -1,4 +1,5 @@
 /** `lab down` and `lab prune`. */
+import '../../../with-node-parts.ts'
 import { setTimeout as delay } from 'node:timers/promises'
 import { labNameOf } from '../../../lab/file/targets.ts'
 import { readJournal, summarize } from '../../../lab/journal.ts'

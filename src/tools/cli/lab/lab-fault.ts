@@ -1,5 +1,6 @@
 /** `lab fault`: applies a fault to a link, to a node, or between groups of nodes. */
 
+import '../../../with-node-parts.ts'
 import { type LabTarget, resolveLabLink, resolveLabNode } from '../../../lab/file/targets.ts'
 import { isInOneProcess } from '../../../lab/file/topology.ts'
 import { askLab } from '../../../lab/lab-client.ts'

@@ -1,4 +1,5 @@
 /** `lab new`, `lab draw`, `lab ping`: write a starter lab file, draw a lab, and show which nodes reach each other. */
+import '../../../with-node-parts.ts'
 import { existsSync } from 'node:fs'
 import { readLab } from '../../../lab/file/lab-file.ts'
 import { labNameOf } from '../../../lab/file/targets.ts'

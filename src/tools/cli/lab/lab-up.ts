@@ -1,3 +1,4 @@
+import '../../../with-node-parts.ts'
 import {
   bringUp,
   checkModuleFiles,

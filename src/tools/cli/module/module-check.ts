@@ -1,5 +1,6 @@
 /** `putnext module check`: the compliance suite on a module file. */
 
+import '../../../with-node-parts.ts'
 import { runInNewContext } from 'node:vm'
 import { loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'

@@ -1,5 +1,6 @@
 /** `putnext node run`: runs a node and its control port, and manages the process's lifecycle. */
 
+import '../../../with-node-parts.ts'
 import { closeSync, writeSync } from 'node:fs'
 import type { Server } from 'node:net'
 import { dirname } from 'node:path'

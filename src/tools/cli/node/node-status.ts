@@ -1,10 +1,11 @@
 /** `putnext node status` and `putnext node stop`. */
 
+import '../../../with-node-parts.ts'
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../../node/control/client.ts'
 import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
-import { givenParts } from '../../../node/given-parts.ts'
+import { clientParts } from '../../../node/given-parts.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -55,7 +56,7 @@ async function statusLines(status: NodeStatus): Promise<string[]> {
 
 async function textOfParts(status: NodeStatus): Promise<StatusText> {
   const texts = await Promise.all(
-    givenParts<NodeCommandsPart>().flatMap(part => part.statusText?.(status) ?? []),
+    clientParts.get<NodeCommandsPart>().flatMap(part => part.statusText?.(status) ?? []),
   )
   return { warnings: texts.flatMap(text => text.warnings), lines: texts.flatMap(text => text.lines) }
 }

@@ -7,7 +7,7 @@ import { World } from '../../../lab/sim/world.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { configured } from '../../../node/config/services.ts'
 import { checkNodeFiles } from '../../../node/dry-run.ts'
-import { givenParts } from '../../../node/given-parts.ts'
+import { clientParts } from '../../../node/given-parts.ts'
 import { isGiven, kernelSideMistakes, withContext } from '../../../node/links/index.ts'
 import { prepareFile, trialCode } from '../../../node/modules/module-loader.ts'
 import { Node } from '../../../node/node.ts'
@@ -65,7 +65,7 @@ async function checkApp(module: string, directory: string, signing: NodeConfig['
 /** @returns warnings @throws StackError as starting the node would */
 export async function tryStart(config: NodeConfig, directory: string): Promise<string[]> {
   const parts: DryRun[] = []
-  for (const part of givenParts<NodeCommandsPart>())
+  for (const part of clientParts.get<NodeCommandsPart>())
     if (part.dryRun !== undefined) parts.push(await part.dryRun(parts.at(-1)?.config ?? config))
   const alone = onItsOwn(parts.at(-1)?.config ?? config)
   const { name, services, signing } = alone

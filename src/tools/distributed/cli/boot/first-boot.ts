@@ -1,4 +1,5 @@
 /** The first run of `putnext node boot`: reads the options of a machine that is no node yet. */
+import '../../../../with-node-parts.ts'
 import { bootServiceUrl } from '../../../../distributed/parts/boot/boot-answer.ts'
 import type { Enrolment } from '../../../../distributed/parts/boot/enrol.ts'
 import { bootLink, cardMac, firstBoot } from '../../../../distributed/parts/boot/first-boot.ts'

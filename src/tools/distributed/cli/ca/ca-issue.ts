@@ -1,4 +1,5 @@
 /** `putnext ca issue`. */
+import '../../../../with-node-parts.ts'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseRequest } from '../../../../distributed/trust/certificates/request.ts'

@@ -1,5 +1,6 @@
 /** The commands of `putnext config` that change something. */
 
+import '../../../../with-node-parts.ts'
 import * as v from 'valibot'
 import {
   documentSchema,

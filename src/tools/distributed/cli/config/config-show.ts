@@ -1,4 +1,5 @@
 /** The commands of `putnext config` that only read. */
+import '../../../../with-node-parts.ts'
 import { stringify } from 'yaml'
 import { parseKey, shortId, valueText } from '../../../../distributed/service/centre/config.ts'
 import type { QUERIES } from '../../../../distributed/service/centre/types.ts'

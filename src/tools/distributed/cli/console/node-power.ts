@@ -1,4 +1,5 @@
 /** `putnext node power`. */
+import '../../../../with-node-parts.ts'
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { POWER_REQUESTS, type PowerRequest } from '../../../../distributed/service/power/options.ts'

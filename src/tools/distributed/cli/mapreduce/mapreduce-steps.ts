@@ -1,4 +1,5 @@
 /** Checks the user's map and reduce steps before a job begins. */
+import '../../../../with-node-parts.ts'
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'

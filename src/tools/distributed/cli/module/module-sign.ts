@@ -1,5 +1,6 @@
 /** `putnext module sign` and `putnext module verify`. */
 
+import '../../../../with-node-parts.ts'
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'

@@ -1,4 +1,5 @@
 /** What the centre and the audit log add to `--dry-run`. */
+import '../../../../with-node-parts.ts'
 import { openImages } from '../../../../distributed/parts/centre/managed/keeper.ts'
 import { packagesIn } from '../../../../distributed/service/centre/config/node-file.ts'
 import type { NodeConfig } from '../../../../node/config/config.ts'

@@ -1,4 +1,5 @@
 /** `putnext sim run LAB`, `sim replay`, `sim shrink`: campaigns of faults over a simulated lab. */
+import '../../../../with-node-parts.ts'
 import { setImmediate } from 'node:timers/promises'
 import { drawFaults } from '../../../../distributed/parts/store/campaign/faults.ts'
 import { type CampaignResult, runCampaign } from '../../../../distributed/parts/store/campaign/run.ts'

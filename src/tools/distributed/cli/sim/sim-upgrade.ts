@@ -1,5 +1,6 @@
 /** `putnext sim run bad-upgrade` and `good-upgrade`. */
 
+import '../../../../with-node-parts.ts'
 import { runUpgrade } from '../../../../distributed/parts/centre/upgrade/run.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import type { Invocation } from '../../../cli/command.ts'

@@ -1,5 +1,6 @@
 /** `putnext upgrade pack`. */
 
+import '../../../../with-node-parts.ts'
 import { randomUUID } from 'node:crypto'
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, parse, relative } from 'node:path'

@@ -1,4 +1,5 @@
 /** `putnext upgrade start`, `status`, `stop`, `undo`, `approve`, `history` and `remove`. */
+import '../../../../with-node-parts.ts'
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { proposalIn, shortId } from '../../../../distributed/service/centre/config.ts'

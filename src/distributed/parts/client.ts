@@ -1,0 +1,49 @@
+/** The layer's half of `ControlClient`: the methods for its routes, and the signatures that an audit log wants. */
+import type { ClientPart } from '../../node/control/client.ts'
+import type { BalancerStatus } from '../service/balancer/service.ts'
+import type { FarmRequest } from './balancer/control-farm.ts'
+import type { RpcOptions } from './rpc/control-rpc.ts'
+import type { RpcCallLine } from './rpc/rpc-calls.ts'
+import { placeWithTicket } from './trust/ticket/ticket-place.ts'
+
+declare module '../../node/control/client.ts' {
+  interface ControlClient {
+    /** Makes remote calls one after the other; a failed call is yielded, not thrown. */
+    rpc(
+      options: RpcOptions & { serverName?: string | undefined },
+      signal?: AbortSignal,
+    ): AsyncGenerator<RpcCallLine>
+    /** Resolves once the services that the node announces can be found by others. */
+    announced(): Promise<{ announced: boolean }>
+    /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
+    farm(): Promise<BalancerStatus>
+    changeFarm(request: FarmRequest): Promise<BalancerStatus>
+  }
+}
+
+export const distributedClient: ClientPart = {
+  name: 'distributed client',
+  clientMethods: {
+    rpc({ serverName, ...options }, signal) {
+      // Not in the body, where a node of 0.3.0 would refuse it.
+      const query = serverName === undefined ? '' : `?${new URLSearchParams({ serverName })}`
+      return this.follow('POST', `/rpc${query}`, options, signal)
+    },
+    announced() {
+      return this.json('GET', '/names/announced')
+    },
+    farm() {
+      return this.json('GET', '/farm')
+    },
+    changeFarm(request) {
+      return this.json('POST', '/farm', request)
+    },
+  },
+  async changeHeaders(client, env, call) {
+    // Looked up for each request, since the ticket may change during a long command.
+    const place = placeWithTicket(env)
+    return place === null
+      ? {}
+      : (await import('./audit/control-signing.ts')).signedHeaders(client, place.ticket, call)
+  },
+}
