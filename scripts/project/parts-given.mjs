@@ -1,19 +1,19 @@
-// A command loads the parts of nodes only if it needs them. This finds the commands that need them and do not load them.
+// A command loads the parts of nodes only if it needs them. This finds the commands and programs that need them and do not load them.
 
 import { posix } from 'node:path'
+import { PROGRAMS } from './build-inputs.mjs'
 
-const COMMAND = 'src/tools/cli/run-process.ts'
 const GIVES = /^src\/with-(node-)?parts\.ts$/
 const READS = /^import \{[^}]*\b(givenParts|fromParts|whenGiven)\b[^}]*\} from/m
 
 /**
  * @param {readonly (import('./circles.mjs').SourceFile & { source: string })[]} files
- * @returns {string[]} a problem for each file that reads the parts, and that the command can reach before they are given
+ * @returns {string[]} a problem for each file that reads the parts, and that a program can reach before they are given
  */
 export function checkPartsGiven(files) {
   const byPath = new Map(files.map(file => [file.path, file]))
   /** The last file among the tools on the way to each file. */
-  const reached = new Map([[COMMAND, COMMAND]])
+  const reached = new Map(Object.values(PROGRAMS).map(path => [path, path]))
   const problems = []
   for (const [path, tool] of reached) {
     const { source = '', imports = [] } = byPath.get(path) ?? {}
