@@ -59,10 +59,8 @@ beforeAll(() => {
       filter: from => !/\/(distributed|node_modules|released)$/.test(from),
     })
   for (const path of ['node_modules', 'build', 'prebuilds']) symlinkSync(PACKAGE_ROOT + path, at(path))
-  writeFileSync(
-    at('src/parts.ts'),
-    readFileSync(at('src/parts.ts'), 'utf8').replace(/^.*distributed.*\n/gm, ''),
-  )
+  for (const list of [at('src/parts.ts'), at('src/client-parts.ts')])
+    writeFileSync(list, readFileSync(list, 'utf8').replace(/^.*distributed.*\n/gm, ''))
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)
   expect(node('scripts/build')).toEqual({ status: 0, text: 'build: compiling TypeScript to dist/\n' })
