@@ -23,6 +23,7 @@ export const PURE_FOLDERS = [
 export const SIMULATIONS = [
   'src/lab/sim/world.ts',
   'src/lab/sim/lab.ts',
+  'src/node/modules/module-loader.ts',
   'src/parts.ts',
   'src/distributed/parts/centre/lab-operator.ts',
   'src/distributed/parts/cluster/players.ts',

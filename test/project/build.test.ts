@@ -94,14 +94,13 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
   const packagesIn = (path: string): string[] =>
     sourcesOf(join(ROOT, path)).flatMap(source => /node_modules\/([^/]+)/.exec(source)?.[1] ?? [])
 
-  // The command loads the parts, whose schemas need valibot.
-  it.each([['inet/index'], ['streams/index'], ['ipc/program/preload'], ['cli/run-process', 'valibot']])(
-    'loads no package without need for %s',
-    (name, ...needed) => {
+  it.each(['inet/index', 'streams/index', 'cli/run-process', 'ipc/program/preload'])(
+    'loads no package for %s',
+    name => {
       const loaded = loadedBy(`dist/${name}.js`)
       expect(loaded.length).toBeGreaterThan(1)
       expect(loaded.filter(one => !/^(dist\/|node:)/.test(one))).toEqual([])
-      expect(loaded.flatMap(packagesIn)).toEqual(needed)
+      expect(loaded.flatMap(packagesIn)).toEqual([])
     },
   )
 

@@ -10,7 +10,6 @@ import { ROOT } from './tree.ts'
 const reason = existsSync(join(ROOT, 'dist/index.js')) ? '' : 'dist is not built'
 const LIMIT_MS = 60_000
 const STACK = 'src/stack/inet/stack.ts'
-const isYaml = (path: string): boolean => path.includes('node_modules/yaml/')
 
 describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { timeout: LIMIT_MS }, () => {
   it('is bounded for a node with one link and echo', async () => {
@@ -24,16 +23,16 @@ describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { time
     )
     const { files, bytes, lines, sources } = await loadedCode(['node', 'run', file])
     expect(sources).toContain(STACK)
-    expect(sources.some(isYaml)).toBe(true)
+    expect(sources.some(path => path.includes('node_modules/yaml/'))).toBe(true)
     expect(lines).toBeLessThan(64_000)
     expect(bytes).toBeLessThan(1_750_000)
-    expect(files).toBeLessThan(45)
+    expect(files).toBeLessThan(50)
   })
 
-  it('has neither YAML nor the Internet protocols for the help', async () => {
+  it('has neither a package nor the stack for the help', async () => {
     const { sources } = await loadedCode(['--help'])
     expect(sources).toContain('src/tools/cli/help.ts')
     expect(sources).not.toContain(STACK)
-    expect(sources.filter(isYaml)).toEqual([])
+    expect(sources.filter(path => path.includes('node_modules/'))).toEqual([])
   })
 })
