@@ -45,7 +45,7 @@ export interface LifeOutcome {
 }
 
 /** The process that `node run` runs in. */
-export interface NodeProcess {
+export interface LifeProcess {
   readonly env: Readonly<Record<string, string | undefined>>
   /** Ends the node in order. */
   readonly signal: AbortSignal
@@ -56,12 +56,12 @@ export interface NodeProcess {
 }
 
 /** Resolves when the node has ended for good. */
-export type RunNode = (plan: NodePlan, process: NodeProcess) => Promise<LifeOutcome>
+export type RunNode = (plan: NodePlan, process: LifeProcess) => Promise<LifeOutcome>
 
 /** A part that runs some nodes of `node run` in its own way. Its functions return null for all others. */
 export interface ProcessPart extends Part {
   /** For a process that the part has started itself. `text` replaces the node's file. */
-  joinParent?(env: NodeProcess['env']): Promise<{ readonly text: string; readonly run: RunNode } | null>
+  joinParent?(env: LifeProcess['env']): Promise<{ readonly text: string; readonly run: RunNode } | null>
   runnerOf?(config: NodeConfig): Promise<RunNode | null>
 }
 

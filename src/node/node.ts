@@ -57,7 +57,7 @@ import { RunningServices } from './services/running-services.ts'
 import { EventLog } from './status/event-log.ts'
 import { nodeMetrics, stackFamilies } from './status/node-metrics.ts'
 import { nodeStatus } from './status/node-status.ts'
-import { addMembers, type NodeStart, runSteps, type StepsPart, stepsAt } from './steps.ts'
+import { addMembers, runSteps, type StartContext, type StepsPart, stepsAt } from './steps.ts'
 
 export type { LinkStatus } from './links/link-status.ts'
 export type { CloseReport, NodeOptions, NodeStatus }
@@ -158,7 +158,7 @@ export class Node {
     return node
   }
 
-  /** The steps of the start. Their order carries guarantees; those of the parts come at the places that `Steps` names. */
+  /** The steps of the start. Their order carries guarantees; those of the parts come at the places that `NodeSteps` names. */
   private async setUp(options: NodeOptions & StartHooks<Node>): Promise<void> {
     const { config, runtime, machine } = this
     const { directory, signal, follows } = options
@@ -182,7 +182,7 @@ export class Node {
     // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()
     const startServices = (): Promise<void> => this.startServices(signal)
-    const start: NodeStart = { ...this.parts, options, version: VERSION, machine, startServices }
+    const start: StartContext = { ...this.parts, options, version: VERSION, machine, startServices }
     for (const step of stepsAt('beforeServices', this, start)) await step
     const [instead] = stepsAt('insteadOfServices', this, start)
     await (instead ?? startServices())

@@ -1,4 +1,4 @@
-/** What a part adds to a `Node`: steps at named places of its start and end, members, and facts about its state. */
+/** A part's additions to a `Node`: steps at named places of its start and end, members, and facts about its state. */
 import type { Machine } from '../stack/machine/machine.ts'
 import type { ConfiguredParts } from './apply-settings.ts'
 import { givenParts, type Part, whenGiven } from './given-parts.ts'
@@ -6,7 +6,7 @@ import type { NodeOptions, NodeStatus } from './node-types.ts'
 import type { MetricFamily } from './status/metrics.ts'
 
 /** The insides of a node that the steps of its start may use. */
-export interface NodeStart extends ConfiguredParts {
+export interface StartContext extends ConfiguredParts {
   readonly options: NodeOptions
   readonly version: string
   readonly machine: Machine
@@ -21,13 +21,13 @@ type Work = Promise<void> | undefined
  * The places, in the order in which `Node.setUp` and `Node.end` reach them. Further processors have only those of the
  * end, and so has a node whose start fails early.
  */
-export interface Steps<Node> {
+export interface NodeSteps<Node> {
   /** Filter, links and routes are there. */
-  beforeServices?(node: Node, start: NodeStart): Work
+  beforeServices?(node: Node, start: StartContext): Work
   /** The first part that returns a promise decides when the services start, and calls `start.startServices`. */
-  insteadOfServices?(node: Node, start: NodeStart): Work
+  insteadOfServices?(node: Node, start: StartContext): Work
   /** Programs in other processes cannot connect yet. */
-  afterServices?(node: Node, start: NodeStart): Work
+  afterServices?(node: Node, start: StartContext): Work
   started?(node: Node): void
   /** `Node.serving` waits for it. */
   serving?(node: Node): Work
@@ -38,7 +38,7 @@ export interface Steps<Node> {
 }
 
 export interface StepsPart<Node> extends Part {
-  readonly steps?: Steps<Node>
+  readonly steps?: NodeSteps<Node>
   /** Methods, getters and initial values of fields. The part also adds their types to the interface `Node`. */
   readonly members?: Partial<Node> & ThisType<Node>
   /** Its fields of `GET /status`. */
@@ -47,8 +47,8 @@ export interface StepsPart<Node> extends Part {
   gauges?(node: Node): MetricFamily[]
 }
 
-type Place = keyof Steps<unknown>
-type ArgumentsAt<At extends Place> = Parameters<NonNullable<Steps<unknown>[At]>>
+type Place = keyof NodeSteps<unknown>
+type ArgumentsAt<At extends Place> = Parameters<NonNullable<NodeSteps<unknown>[At]>>
 
 /** Begins the step of each part in turn, and yields those for which the caller must wait before the next. */
 export function* stepsAt<At extends Place>(place: At, ...given: ArgumentsAt<At>): Generator<Promise<void>> {

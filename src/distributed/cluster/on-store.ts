@@ -1,4 +1,4 @@
-/** What services use to keep their state in the cluster's store. */
+/** The means by which services keep their state in the cluster's store. */
 export { Mirror, type Mirrored } from './mirror.ts'
 export { CLUSTERS, clusterKeys, textOfKey } from './names.ts'
 export type { Piece } from './piece.ts'

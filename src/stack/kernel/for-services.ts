@@ -1,4 +1,4 @@
-/** What a node needs to run its services on the kernel's sockets. */
+/** The kernel's sockets, for the services of a node. */
 export { KernelListening } from './listening.ts'
 export type { SocketLoop } from './loop.ts'
 export { KernelSockets } from './sockets.ts'

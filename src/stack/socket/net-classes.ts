@@ -1,4 +1,4 @@
-/** What lies behind `net`, for code that gives servers to programs. */
+/** The classes behind `net`, for code that gives servers to programs. */
 export { putBehindNode } from './behind-node.ts'
 export { OPEN_LISTENER, Server } from './net-server.ts'
 export type { JsStream } from './net-stream-base.ts'

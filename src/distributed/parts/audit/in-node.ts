@@ -1,6 +1,6 @@
-/** What the audit log adds to a `Node`. It opens after trust has started, and closes after the services. */
+/** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
 import type { Node } from '../../../node/node.ts'
-import type { NodePart, NodeStart } from '../../../node/types.ts'
+import type { NodePart, StartContext } from '../../../node/types.ts'
 import { credentialsOf } from '../trust/in-node.ts'
 import type { NodeAudit } from './node-audit.ts'
 
@@ -11,7 +11,7 @@ declare module '../../../node/node.ts' {
   }
 }
 
-async function openLog(node: Node, { directory, modules }: NodeStart): Promise<void> {
+async function openLog(node: Node, { directory, modules }: StartContext): Promise<void> {
   const { NodeAudit } = await import('./node-audit.ts')
   node.audit = await NodeAudit.start(node, node.config.audit!, credentialsOf(node.runtime)!, directory)
   await modules.recordLoads()

@@ -1,8 +1,8 @@
-/** What the centre adds to a `Node`: the follower of a managed one, and the metrics of a centre. */
+/** The centre in a `Node`: the follower of a managed one, and the metrics of a centre. */
 
 import { gauge, type MetricFamily } from '../../../node/for-parts.ts'
 import type { Node } from '../../../node/node.ts'
-import type { NodePart, NodeStart } from '../../../node/types.ts'
+import type { NodePart, StartContext } from '../../../node/types.ts'
 import { CallTally, callTallies } from '../../../stack/transport/call-tally.ts'
 import { centre as centreService } from '../../service/centre/declaration.ts'
 import { NODE_TROUBLES } from '../../service/centre/protocol/overview.ts'
@@ -27,7 +27,7 @@ declare module '../../../node/node-types.ts' {
   }
 }
 
-async function openFollower(node: Node, start: NodeStart): Promise<void> {
+async function openFollower(node: Node, start: StartContext): Promise<void> {
   const { CentreFollower } = await import('./managed/follower.ts')
   node.follower = await CentreFollower.open(node, start, start.options.keeper)
 }

@@ -1,4 +1,4 @@
-/** What the store adds to the status and the metrics of a node. */
+/** The store's entries in the status and the metrics of a node. */
 
 import { gauge } from '../../../node/for-parts.ts'
 import type { Node } from '../../../node/node.ts'

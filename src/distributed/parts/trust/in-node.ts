@@ -1,8 +1,8 @@
-/** What trust adds to a `Node`. Every node loads this file, so the steps import their work. */
+/** Trust in a `Node`. Every node loads this file, so the steps import their work. */
 
 import { gauge, type MetricFamily, processorTask } from '../../../node/for-parts.ts'
 import type { Node } from '../../../node/node.ts'
-import type { NodePart, NodeStart, ProcessorSteps } from '../../../node/types.ts'
+import type { NodePart, ProcessorSteps, StartContext } from '../../../node/types.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { authority } from '../../service/authority/declaration.ts'
@@ -29,14 +29,14 @@ declare module '../../../node/node-types.ts' {
 export const credentialsOf = (runtime: Runtime): HeldCredentials | null =>
   ((trustOf(runtime) as TlsTrust | null)?.credentials as HeldCredentials | undefined) ?? null
 
-async function trust(node: Node, { machine, directory }: NodeStart): Promise<void> {
+async function trust(node: Node, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
   const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
   const credentials = startTrust(node, node.config.trust!, machine, directory)
   node.certificateProblem = () => certificateProblemOf(credentials)
 }
 
-async function renewal(node: Node, { machine, directory }: NodeStart): Promise<void> {
+async function renewal(node: Node, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
   await (await import('./start-renewal.ts')).startRenewal(node, machine, directory)
 }

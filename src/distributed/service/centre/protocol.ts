@@ -1,4 +1,4 @@
-/** What the centre, its nodes and its operators say to each other. */
+/** The messages between the centre, its nodes and its operators. */
 export type { CentrePlace } from './protocol/centre-types.ts'
 export {
   type Assignment,

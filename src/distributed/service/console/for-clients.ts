@@ -1,4 +1,4 @@
-/** What a client needs to find a console and talk to it. */
+/** A console's options and protocol, for its clients. */
 export { CONSOLE_PORT, type ConsolePlace, consoleOptions, shellAdvice } from './options.ts'
 export {
   CONSOLE_NAME,

@@ -1,4 +1,4 @@
-/** What a command needs to submit jobs and follow them. */
+/** Submits jobs and follows them, for commands. */
 export { type JobOptions, Jobs, type Printed } from './client.ts'
 export { exitCodeOf, hasJobEnded, stateOf } from './job.ts'
 export { type KnownJob, type Task, TaskState } from './jobs-types.ts'

@@ -1,3 +1,3 @@
-/** What a request may hold, and what it weighs. */
+/** The limits and the weight of a request. */
 export { EVERYTHING } from './requests.ts'
 export { weightOf, weightOfResult } from './weight.ts'

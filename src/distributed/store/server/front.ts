@@ -1,4 +1,4 @@
-/** What a member gives to a service that answers for it in another protocol. */
+/** A member's interface for a service that answers for it in another protocol. */
 export { gathering } from '../client/gathered.ts'
 export { isTemporary } from '../client/sent-changes.ts'
 export { leaseTime } from './leases-by-id.ts'

@@ -1,4 +1,4 @@
-/** What the declarations of benchmarks share. */
+/** Options and helpers that the declarations of benchmarks share. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 import type { Measure } from './bench.ts'
 

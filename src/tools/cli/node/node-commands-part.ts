@@ -1,4 +1,4 @@
-/** What parts add to the commands that check and show nodes. */
+/** The additions of parts to the commands that check and show nodes. */
 import type { NodeConfig } from '../../../node/config/config.ts'
 import type { Part } from '../../../node/given-parts.ts'
 import type { NodeStatus } from '../../../node/types.ts'

@@ -17,8 +17,8 @@ import { givenParts } from '../../../node/given-parts.ts'
 import { collectLessOften, compileSooner } from '../../../node/loop/tuning.ts'
 import {
   type LifeOutcome,
+  type LifeProcess,
   type NodePlan,
-  type NodeProcess,
   type ProcessPart,
   runLife,
 } from '../../../node/node-life.ts'
@@ -69,7 +69,7 @@ export const nodeRun: CommandRun = async invocation => {
   const state = stateDirectory(host.env)
   if (control !== null && dirname(control) === state) await removeStaleSockets(state)
   const plan = { file, config, control, events, published: published(args) }
-  const own: NodeProcess = {
+  const own: LifeProcess = {
     env: host.env,
     signal,
     outputFlags: [
@@ -95,7 +95,7 @@ async function firstOf<T>(
   return null
 }
 
-function runAlone(plan: NodePlan, { signal, onReady }: NodeProcess): Promise<LifeOutcome> {
+function runAlone(plan: NodePlan, { signal, onReady }: LifeProcess): Promise<LifeOutcome> {
   const servers: Server[] = []
   return runLife(plan, {
     signal,

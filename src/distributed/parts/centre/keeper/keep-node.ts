@@ -11,8 +11,8 @@ import { KEEPER_VARIABLE } from '../../../../node/keeper-variable.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
 import {
   type LifeOutcome,
+  type LifeProcess,
   type NodePlan,
-  type NodeProcess,
   type RunNode,
   runLife,
 } from '../../../../node/node-life.ts'
@@ -35,7 +35,7 @@ type Forward = (socket: Socket, port: number) => void
 export const keepNode: RunNode = (plan, own) => new ProcessKeeper(plan, own).run()
 
 class ProcessKeeper {
-  private readonly own: NodeProcess
+  private readonly own: LifeProcess
   private readonly plan: NodePlan
   private readonly folder: string
   /** Null once the first life was ready. */
@@ -46,7 +46,7 @@ class ProcessKeeper {
   /** Ends the keeper with an error that no image has caused. */
   private readonly fatal = new AbortController()
 
-  constructor(plan: NodePlan, own: NodeProcess) {
+  constructor(plan: NodePlan, own: LifeProcess) {
     this.own = own
     this.plan = plan
     this.folder = imagesFolder(plan.config, dirname(plan.file))

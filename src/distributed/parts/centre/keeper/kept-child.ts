@@ -7,7 +7,7 @@ import { dirname } from 'node:path'
 import { KEEPER_VARIABLE } from '../../../../node/keeper-variable.ts'
 import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/network/publish.ts'
 import type { Node } from '../../../../node/node.ts'
-import { type LifeOutcome, type NodePlan, type NodeProcess, runLife } from '../../../../node/node-life.ts'
+import { type LifeOutcome, type LifeProcess, type NodePlan, runLife } from '../../../../node/node-life.ts'
 import { resetSocket } from '../../../../stack/base/reset-socket.ts'
 import { tryShim } from '../../../../stack/host/shim.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
@@ -44,7 +44,7 @@ class KeptChild {
     forwardConnection(socket, this.node, port)
   }
 
-  async run(plan: NodePlan, { signal }: NodeProcess): Promise<LifeOutcome> {
+  async run(plan: NodePlan, { signal }: LifeProcess): Promise<LifeOutcome> {
     try {
       const images = await openImages(plan.config, dirname(plan.file), new HostDisk(null))
       images.onChange = () => void send({ putnext: 'trial', id: trialOf(images) })

@@ -6,7 +6,7 @@
 import { configured } from '../../../../node/config/services.ts'
 import { takeOver } from '../../../../node/live-changes.ts'
 import { ownAddress } from '../../../../node/network/live-addresses.ts'
-import type { NodeStart } from '../../../../node/types.ts'
+import type { StartContext } from '../../../../node/types.ts'
 import { backoff, pause } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
@@ -40,7 +40,7 @@ const reasonOf = (error: unknown): string => shortened(error instanceof Error ? 
 export class CentreFollower implements NodeFollower {
   readonly serving: Promise<void>
   private readonly node: ManagedNode
-  private readonly parts: NodeStart
+  private readonly parts: StartContext
   private keeper: Keeping
   private readonly settings: CentreConfig
   private readonly host: SocketHost
@@ -61,7 +61,7 @@ export class CentreFollower implements NodeFollower {
   })
   private readonly trial = new Timer(() => this.overdue())
 
-  private constructor(node: ManagedNode, parts: NodeStart, keeper: Keeping, host: SocketHost) {
+  private constructor(node: ManagedNode, parts: StartContext, keeper: Keeping, host: SocketHost) {
     this.node = node
     this.parts = parts
     this.keeper = keeper
@@ -77,7 +77,7 @@ export class CentreFollower implements NodeFollower {
   /** Also starts the services if the centre may depend on them. @throws StackError */
   static async open(
     node: ManagedNode,
-    parts: NodeStart,
+    parts: StartContext,
     keeper: Keeping | undefined,
   ): Promise<CentreFollower> {
     if (keeper === undefined)

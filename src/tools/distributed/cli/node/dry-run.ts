@@ -1,4 +1,4 @@
-/** What the centre and the audit log add to `--dry-run`. */
+/** The checks of the centre and the audit log in `--dry-run`. */
 import '../../../../with-node-parts.ts'
 import { openImages } from '../../../../distributed/parts/centre/managed/keeper.ts'
 import { packagesIn } from '../../../../distributed/service/centre/config/node-file.ts'

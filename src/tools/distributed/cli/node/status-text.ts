@@ -1,4 +1,4 @@
-/** What certificates, the store and the centre add to `putnext node status`. */
+/** The lines on certificates, the store and the centre in `putnext node status`. */
 import type { NodeStatus } from '../../../../node/types.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import type { StatusText } from '../../../cli/node/node-commands-part.ts'
