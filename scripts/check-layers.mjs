@@ -137,7 +137,7 @@ const INDEX_STATEMENT = /^export\s+(type\s+)?(\*(\s+as\s+\w+)?|\{[^}]*\})\s+from
 
 /**
  * @typedef {object} Place
- * @property {string} path from the root, as src/inet/ip/input.ts
+ * @property {string} path from the root, as src/stack/inet/ip/ip.ts
  * @property {string} folder a key of {@link ALLOWED} if there is one; empty for the files at the top of src
  * @property {boolean} isTest
  * @property {boolean} isTesting stands in a folder named testing: helpers and compliance suites for tests

@@ -126,6 +126,7 @@ describe('service/files: methods and names', () => {
     const { headers, body } = await ask('/sub/')
     expect(headers['content-type']).toBe('text/html; charset=utf-8')
     expect(body).toContain('<a href="./a%20b%26%3Cc%3E.html">a b&amp;&lt;c&gt;.html</a>')
+    expect(body).toContain('<a href="../">../</a>')
     const top = (await ask('/')).body
     expect(top).toContain('href="./in.txt"')
     expect(top).not.toMatch(/out\.txt|outdir|\.hidden/)

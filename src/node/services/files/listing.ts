@@ -60,7 +60,7 @@ export function listingPage(
   cut: boolean,
 ): string {
   const title = escapeHtml(`/${names.map(name => `${name}/`).join('')}`)
-  const up = names.length === 0 ? [] : ['<tr><td><a href="../../node/">../</a></td><td></td><td></td></tr>']
+  const up = names.length === 0 ? [] : ['<tr><td><a href="../">../</a></td><td></td><td></td></tr>']
   const rows = entries.map(({ name, directory, bytes, modifiedMs }) => {
     const slash = directory ? '/' : ''
     const link = `<a href="./${encodeURIComponent(name)}${slash}">${escapeHtml(name)}${slash}</a>`
