@@ -1,6 +1,5 @@
 /** `putnext node status` and `putnext node stop`. */
 
-import '../../../with-node-parts.ts'
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../../node/control/client.ts'
@@ -31,6 +30,7 @@ export const nodeStatus: CommandRun = async invocation => {
 
 async function statusLines(status: NodeStatus): Promise<string[]> {
   // The declarations of all services take longer to load than the rest of this command.
+  await import('../../../with-node-parts.ts')
   const { servicesText } = await import('../../../node/config/services.ts')
   const { name, version, pid, uptimeSeconds, arena, services } = status
   const { warnings, lines } = await textOfParts(status)
