@@ -43,7 +43,6 @@ export const URGENT = [
   'src/tools/cli/node/node-status.ts',
   'src/tools/cli/node/ping.ts',
   'src/tools/cli/run-process.ts',
-  'src/node/control/changes.ts',
   'src/stack/ipc/program/preload.ts',
 ]
 

@@ -23,6 +23,8 @@ import { Journal, type JournalEntry, type ProcessRecord, readJournal, summarize 
 import { isAlive } from './netns/marks.ts'
 
 const JOURNAL = 'journal'
+/** Added to the path of a node's control socket: the folder of the certificate that it got by joining. */
+const JOINED_SUFFIX = '.joined'
 const TOPOLOGY = 'lab.json'
 const NAMESPACES = 'netns'
 const HOSTS = 'hosts'
@@ -164,11 +166,14 @@ export class LabDirectory {
     for (const file of [2 * link, 2 * link + 1]) rmSync(join(this.memory, String(file)), { force: true })
   }
 
-  /** Removes the files of a node that is gone: all that are called `NODE.*`, also those of parts. */
+  /** Removes the files of a node that is gone. */
   removeNode(node: string): void {
-    for (const name of this.exists ? readdirSync(this.path) : [])
-      if (name.startsWith(`${node}.`) && name !== TOPOLOGY)
-        rmSync(join(this.path, name), { recursive: true, force: true })
+    const { control, ipc } = this.sockets(node)
+    const { resolv } = this.namesOf(node)
+    const { certificate, key } = this.trustFiles(node)
+    for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), this.log(node)])
+      rmSync(path, { force: true })
+    rmSync(control + JOINED_SUFFIX, { recursive: true, force: true })
   }
 
   get hasMemory(): boolean {

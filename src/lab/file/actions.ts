@@ -5,7 +5,7 @@
 
 import { fromParts, type Part } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
-import type { LabAction, LabEvent, LabNode, Topology } from './topology.ts'
+import type { LabAction, LabEvent, LabNode, PartActions, Topology } from './topology.ts'
 
 /** A lab in one process, as an event sees it. */
 interface EventLab {
@@ -45,7 +45,7 @@ export interface ActionRules {
   load?(): Promise<PlayEvent>
 }
 
-export type LabActions = Readonly<Record<LabAction, ActionRules>>
+export type LabActions<Name extends string = string> = Readonly<Record<Name, ActionRules>>
 
 export interface EventsPart extends Part {
   /** Its events of labs, by the name of their action. */
@@ -58,7 +58,7 @@ const PAIR = ['node', 2] as const
 /** Matches any value. For options that `events.ts` checks itself, with its own message. */
 const ANY = /^/
 
-const OWN: LabActions = {
+const OWN: LabActions<PartActions['core']> = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
   join: { targets: LINK },
   // Takes the options of the `impair` module.
@@ -119,7 +119,7 @@ export const labActions = fromParts((parts: readonly EventsPart[]): ReadonlyMap<
       rows.splice(at++, 0, [action, rules])
     }
   }
-  return new Map(rows)
+  return new Map(rows as [LabAction, ActionRules][])
 })
 
 /** The rules of an action that exists. */

@@ -22,7 +22,8 @@ export function readTimeMs(text: string): number | null {
 export function readEvent(when: string, what: string, topology: Topology): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
   if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
-  const [action = '', ...words] = what.trim().split(/\s+/)
+  const [first = '', ...words] = what.trim().split(/\s+/)
+  const action = first as LabAction
   if (!labActions().has(action))
     throw new RangeError(`nothing is called "${action}"; ${didYouMean(action, [...labActions().keys()])}`)
   const named = words.filter(word => !word.includes('='))

@@ -96,8 +96,33 @@ export interface LabLink {
   readonly modules?: readonly (string | Readonly<Record<string, unknown>>)[]
 }
 
-/** The name of an action, such as `cut`. */
-export type LabAction = string
+/** The names of the actions of events, by the part that has them. */
+export interface PartActions {
+  core:
+    | 'cut'
+    | 'join'
+    | 'impair'
+    | 'clear'
+    | 'partition'
+    | 'heal'
+    | 'kill'
+    | 'stop'
+    | 'start'
+    | 'restart'
+    | 'power-off'
+    | 'backup'
+    | 'restore'
+    | 'pause'
+    | 'continue'
+    | 'clock'
+    | 'disk'
+    | 'ping'
+    | 'stop-ping'
+    | 'iperf'
+    | 'reload'
+}
+
+export type LabAction = PartActions[keyof PartActions]
 
 /** An event in the file, as `at 5s: cut n1--n2`. */
 export interface LabEvent {

@@ -4,7 +4,7 @@ import type { Part } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
 import type { Random } from '../../stack/base/prng.ts'
 import { cidrAddress } from '../file/addressing.ts'
-import { type LabAction, type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
+import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
 import type { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LabRequests, TrafficReport } from './requests.ts'
 import type { World } from './world.ts'
@@ -40,7 +40,7 @@ export interface ResultLine {
   readonly isProblem: boolean
 }
 
-export type Plays = Readonly<Record<LabAction, (event: LabEvent) => unknown>>
+export type Plays = Readonly<Record<string, (event: LabEvent) => unknown>>
 
 /** The members are in the order in which a simulation uses them. */
 export abstract class Player {

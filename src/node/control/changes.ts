@@ -1,4 +1,7 @@
-/** The handlers of the control port's POST requests and upgrades. */
+/**
+ * The handlers of the control port's POST requests and upgrades. They load at the start: Node remembers a failed import,
+ * so one shortage of descriptors would disable them for good.
+ */
 import type { Duplex } from 'node:stream'
 import { checkNodeConfig } from '../config/config.ts'
 import { givenParts } from '../given-parts.ts'

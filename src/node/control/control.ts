@@ -13,6 +13,7 @@ import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import { givenParts } from '../given-parts.ts'
 import type { Node } from '../node.ts'
 import { Captures } from '../plumbing/captures.ts'
+import { UPGRADES } from './changes.ts'
 import { checkRequest } from './check-request.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './connections.ts'
 import type { ControlPart, ControlRoute } from './control-part.ts'
@@ -192,11 +193,9 @@ export class ControlPort {
     const begin = async (): Promise<void> => {
       if (this.connections.isRefused(socket)) throw new PortFull()
       const url = urlOf(request)
-      const run = (await import('./changes.ts')).UPGRADES.get(url.pathname)
+      const run = UPGRADES.get(url.pathname)
       if (run === undefined)
         throw new StackError('ERR_NOT_FOUND', `there is nothing to upgrade to at ${url.pathname}`)
-      // No handler would hear of a client that left while the handlers were loaded.
-      if (socket.destroyed || socket.readableEnded) return void socket.destroy()
       await this.change(request, '', () => run(this.node, url, socket))
     }
     begin().catch(error => {

@@ -7,16 +7,15 @@ import { copyTotals } from '../plumbing/copy-totals.ts'
 import type { ReadingTopic } from '../processors/readings.ts'
 import { METRICS_CONTENT_TYPE } from '../services/metrics/declaration.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
-import type { PostedPath } from './changes.ts'
+import { POSTS, type PostedPath } from './changes.ts'
 import type { ControlContext } from './context.ts'
 import type { ControlPart, ControlRoute } from './control-part.ts'
 
-/** Many nodes are only read, so the handlers of changes are loaded with the first one. */
 const posted = (path: PostedPath, summary: string): ControlRoute => ({
   method: 'POST',
   path,
   summary,
-  load: async () => (await import('./changes.ts')).POSTS[path],
+  ...POSTS[path],
 })
 
 const OWN_ROUTES: readonly ControlRoute[] = [

@@ -8,6 +8,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { type CodeGate, type CodeSource, signatures } from './code-source.ts'
+import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
 import { type Reloaded, replaceInstances, trySuccessors } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
@@ -60,7 +61,6 @@ export class OwnModules {
   /** Checks and imports a file. Its modules are not in use yet. */
   async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
     const { runtime } = this
-    const { loadModuleFile } = await import('./module-loader.ts')
     const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(
       error => {
         const reason = error.message.replaceAll(file, basename(file))

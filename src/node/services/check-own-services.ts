@@ -4,6 +4,7 @@ import type { BaseIssue, GenericSchema } from 'valibot'
 import type { Contradiction } from '../config/meaning.ts'
 import type { ServicesConfig } from '../config/services.ts'
 import type { SigningConfig } from '../modules/code-source.ts'
+import { importFile, noModuleFile, trialCode } from '../modules/module-loader.ts'
 import { findModuleFile } from '../modules/module-path.ts'
 
 /**
@@ -17,7 +18,6 @@ export async function checkOwnServices(
 ): Promise<Contradiction[]> {
   const found: Contradiction[] = []
   for (const [name, given] of Object.entries(own ?? {})) {
-    const { importFile, noModuleFile, trialCode } = await import('../modules/module-loader.ts')
     const entry = ['services', 'own', name]
     if (findModuleFile(given.module, directory) === null) {
       const { message, hint } = noModuleFile(given.module, directory)

@@ -11,6 +11,7 @@ import { gateOf } from '../../stack/transport/gate.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { givenParts } from '../given-parts.ts'
 import type { CodeGate } from '../modules/code-source.ts'
+import { importFile } from '../modules/module-loader.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from './declaration.ts'
@@ -234,10 +235,7 @@ export class RunningServices {
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
       addresses: () => currentAddresses(node),
-      importFile: file =>
-        this.still(async () =>
-          (await import('../modules/module-loader.ts')).importFile(file, directory, this.signedCode),
-        ),
+      importFile: file => this.still(() => importFile(file, directory, this.signedCode)),
       signedCode: this.signedCode,
       machineSockets: async () =>
         (await import('../network/machine-sockets.ts')).machineSockets(node.runtime),

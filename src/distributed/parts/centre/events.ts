@@ -1,7 +1,13 @@
 /** The lab event of an operator's change at a centre. */
-import type { LabActions } from '../../../lab/types.ts'
+import type { LabActions, PartActions } from '../../../lab/types.ts'
 
-export const CENTRE_EVENTS: LabActions = {
+declare module '../../../lab/file/topology.ts' {
+  interface PartActions {
+    centre: 'configure'
+  }
+}
+
+export const CENTRE_EVENTS: LabActions<PartActions['centre']> = {
   configure: {
     targets: ['node', 2],
     options: { target: /./, set: /^[^=]+=./ },

@@ -49,6 +49,7 @@ declare module '../../../node/services/option-effects.ts' {
   }
 }
 
+export type * from './events.ts'
 export type * from './in-lab.ts'
 export type * from './in-node.ts'
 

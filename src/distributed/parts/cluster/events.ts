@@ -1,7 +1,13 @@
 /** Lab events: programs that share work in a cluster. */
-import type { LabActions } from '../../../lab/types.ts'
+import type { LabActions, PartActions } from '../../../lab/types.ts'
 
-export const CLUSTER_EVENTS: LabActions = {
+declare module '../../../lab/file/topology.ts' {
+  interface PartActions {
+    cluster: 'work' | 'wordcount'
+  }
+}
+
+export const CLUSTER_EVENTS: LabActions<PartActions['cluster']> = {
   work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true, after: 'count' },
   wordcount: {
     targets: ['nodes', 2],

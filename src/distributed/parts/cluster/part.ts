@@ -62,6 +62,7 @@ declare module '../../../node/node.ts' {
   }
 }
 
+export type * from './events.ts'
 export type * from './in-lab.ts'
 
 export const clusterPart: LabPart = {

@@ -1,5 +1,5 @@
 /** Lab events: elections, and the stories that simulated labs can play. */
-import type { LabActions } from '../../../lab/types.ts'
+import type { LabActions, PartActions } from '../../../lab/types.ts'
 
 /** The fallacies of distributed computing that the lab event `believe` can play, each with the roles of its nodes. */
 export const FALLACIES = {
@@ -30,7 +30,13 @@ export type AttackName = (typeof ATTACKS)[number]
 /** Maximum calls, guesses or changes per story. */
 const TIMES_MAX = 10_000
 
-export const LECTURE_EVENTS: LabActions = {
+declare module '../../../lab/file/topology.ts' {
+  interface PartActions {
+    lecture: 'elect' | 'believe' | 'attack'
+  }
+}
+
+export const LECTURE_EVENTS: LabActions<PartActions['lecture']> = {
   elect: { targets: ['node', 1], isProgram: true, after: 'commit' },
   believe: {
     targets: ['nodes', 2],

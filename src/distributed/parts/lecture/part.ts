@@ -18,6 +18,8 @@ declare module '../../../node/node.ts' {
   }
 }
 
+export type * from './events.ts'
+
 export const lecturePart: LabPart = {
   name: 'lecture',
   order: 50,

@@ -1,9 +1,15 @@
 /** Lab events: calls to the rpcbind of a node. */
 
-import type { LabActions } from '../../../lab/types.ts'
+import type { LabActions, PartActions } from '../../../lab/types.ts'
 import { parseAddress } from '../../../stack/base/address.ts'
 
-export const RPC_EVENTS: LabActions = {
+declare module '../../../lab/file/topology.ts' {
+  interface PartActions {
+    rpc: 'call' | 'stop-call'
+  }
+}
+
+export const RPC_EVENTS: LabActions<PartActions['rpc']> = {
   call: {
     targets: ['node', 2],
     options: { every: /^/, at: /^/ },

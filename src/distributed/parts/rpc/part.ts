@@ -11,6 +11,8 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+export type * from './events.ts'
+
 export const rpcPart: LabPart = {
   name: 'rpc',
   order: 30,

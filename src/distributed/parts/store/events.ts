@@ -1,12 +1,18 @@
 /** Lab events: programs that use stores, and damage to a store's log. */
 
-import type { LabActions } from '../../../lab/types.ts'
+import type { LabActions, PartActions } from '../../../lab/types.ts'
 import { didYouMean, suggestion } from '../../../stack/base/did-you-mean.ts'
 
 /** Protocols of `commit`. The first is the default. */
 export const COMMIT_PROTOCOLS = ['two-phase', 'e3pc', 'three-phase'] as const
 
-export const STORE_EVENTS: LabActions = {
+declare module '../../../lab/file/topology.ts' {
+  interface PartActions {
+    store: 'rot' | 'hold' | 'commit' | 'found' | 'count'
+  }
+}
+
+export const STORE_EVENTS: LabActions<PartActions['store']> = {
   rot: { targets: ['node', 1], undo: 'start', after: 'power-off' },
   hold: {
     targets: ['node', 2],

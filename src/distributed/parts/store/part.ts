@@ -16,6 +16,7 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
+export type * from './events.ts'
 export type * from './in-node.ts'
 
 export const storePart: LabPart = {
