@@ -102,14 +102,20 @@ const BUILTINS = {
 }
 
 /**
- * npm packages, by folder. The stack has none. Services check what peers send.
+ * npm packages, by folder. Services check what peers send.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const PACKAGES = {
+  'stack/driver': ['@noble/hashes'],
   node: ['yaml', 'valibot'],
   'node/services': ['valibot'],
   lab: ['yaml', 'valibot'],
-  'distributed/trust': ['@peculiar/asn1-csr', '@peculiar/asn1-schema', '@peculiar/asn1-x509'],
+  'distributed/trust': [
+    '@noble/hashes',
+    '@peculiar/asn1-csr',
+    '@peculiar/asn1-schema',
+    '@peculiar/asn1-x509',
+  ],
   'distributed/service': ['modern-tar', 'valibot'],
   'distributed/parts': ['yaml', 'valibot'],
   // The build puts these into the page's one script.

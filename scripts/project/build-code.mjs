@@ -10,10 +10,11 @@ import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS } from './build-inputs.mjs'
 /** @typedef {import('./build-chunks.mjs').SourceModule} SourceModule */
 
 /**
- * Packages whose code lies in the chunks, each with the file of its licence. Nearly every node reads its configuration with them;
- * as packages, `yaml` is 74 files to load, and most of `valibot` is not used.
+ * Packages whose code lies in the chunks, each with the file of its licence. As a package, `yaml` is 74 files to load, and most
+ * of the other two is not used.
  */
 const BUNDLED = new Map([
+  ['@noble/hashes', 'LICENSE'],
   ['valibot', 'LICENSE.md'],
   ['yaml', 'LICENSE'],
 ])
@@ -121,7 +122,10 @@ export async function buildCode(root) {
     input,
     platform: 'node',
     // Other packages stay what they are, except for the bundler's own helper for `using`.
-    external: id => !isAbsolute(id) && !BUNDLED.has(id) && !/^(\.|\0|@oxc-project\/)/.test(id),
+    external: id =>
+      !isAbsolute(id) &&
+      !packageOf(join(sep, 'node_modules', id, sep)) &&
+      !/^(\.|\0|@oxc-project\/)/.test(id),
     preserveEntrySignatures: 'allow-extension',
     transform: { target: 'es2023' },
     // V8 loads and checks an imported constant at each use, and headers are read and written with hundreds of them.

@@ -92,7 +92,9 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
   })
 
   const packagesIn = (path: string): string[] =>
-    sourcesOf(join(ROOT, path)).flatMap(source => /node_modules\/([^/]+)/.exec(source)?.[1] ?? [])
+    sourcesOf(join(ROOT, path)).flatMap(
+      source => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? [],
+    )
 
   it.each(['inet/index', 'streams/index', 'cli/run-process', 'ipc/program/preload'])(
     'loads no package for %s',
@@ -111,7 +113,7 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
         return name
       }),
     )
-    expect(new Set(found)).toEqual(new Set(['valibot', 'yaml']))
+    expect(new Set(found)).toEqual(new Set(['@noble/hashes', 'valibot', 'yaml']))
   })
 
   it('has source maps that lead to the line of an error', () => {

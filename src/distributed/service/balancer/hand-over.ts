@@ -11,6 +11,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
 import { Leases } from '../../store/lease/leases.ts'
 import { leaseMarkName } from '../../store/lease/marks.ts'
+import { takeTurns } from '../../store/lease/turns.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
 
 /** Format version of a stored page of connections, in its first four bytes. */
@@ -68,29 +69,23 @@ export class HandOver {
     this.ended = this.run()
   }
 
-  private async run(): Promise<void> {
+  private run(): Promise<void> {
     const { signal } = this.closing
     const { addresses, onEvent, ttlMs } = this.options
     const leases = new Leases(this.store, this.time)
-    while (!signal.aborted) {
-      try {
-        const lease = await leases.acquire(`farm/${addresses.join(',')}`, { ttlMs, signal })
-        try {
-          await this.serve(lease)
-        } finally {
-          // Always release the lease: it is renewed automatically, so a leaked one would never expire.
-          await lease.release().catch(() => {})
-        }
-      } catch (error) {
-        if (signal.aborted) return
+    return takeTurns(this.time, {
+      isOver: () => signal.aborted,
+      acquire: () => leases.acquire(`farm/${addresses.join(',')}`, { ttlMs, signal }),
+      serve: lease => this.serve(lease),
+      onTrouble(error) {
         onEvent(
           'warn',
           'farm.no-store',
           `no turn to serve ${addresses.join(', ')}: ${(error as Error).message}`,
         )
-        await delay(this.time, RETRY_MS)
-      }
-    }
+        return RETRY_MS
+      },
+    })
   }
 
   private async serve(lease: Lease): Promise<void> {

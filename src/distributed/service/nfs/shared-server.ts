@@ -5,12 +5,12 @@
  */
 
 import { anyAborted } from '../../../stack/base/again.ts'
-import { delay } from '../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { type Lease, Leases } from '../../store/lease/index.ts'
+import { takeTurns } from '../../store/lease/turns.ts'
 import { NfsFailure } from './failure.ts'
 import { FileLocks } from './file-locks.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
@@ -54,23 +54,18 @@ export class SharedNfsServer {
     await this.running
   }
 
-  private async run(): Promise<void> {
+  private run(): Promise<void> {
     const { host, store, options } = this
-    const { signal } = this.ending
     const leases = new Leases(store, host.runtime)
-    while (!signal.aborted)
-      try {
-        const lease = await this.turn(leases)
-        try {
-          await this.serve(lease)
-        } finally {
-          await lease.release().catch(() => {})
-        }
-      } catch (error) {
-        if (signal.aborted) return
+    return takeTurns(host.runtime, {
+      isOver: () => this.ending.signal.aborted,
+      acquire: () => this.turn(leases),
+      serve: lease => this.serve(lease),
+      onTrouble(error) {
         options.onTrouble(error)
-        await delay(host.runtime, RETRY_MS)
-      }
+        return RETRY_MS
+      },
+    })
   }
 
   private async turn(leases: Leases): Promise<Lease> {

@@ -1,6 +1,4 @@
-import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { blake2b } from './blake2b.ts'
 import { compareVersions } from './claims.ts'
 import { makeSignature } from './minisign.ts'
 import { formatSecretKey, newSigningKey, parseSecretKey } from './secret-key.ts'
@@ -14,13 +12,6 @@ const verify = (text: string, bytes: Uint8Array = content, name = 'a.mjs') =>
   verifyContent(name, bytes, `${name}.minisig`, Buffer.from(text, 'latin1'), [key])
 
 describe('trust/signatures: formats', () => {
-  it('RFC 7693: agrees with the BLAKE2b-512 of OpenSSL', () => {
-    for (const length of [0, 3, 74, 128]) {
-      const message = Buffer.alloc(length, 'abcde')
-      expect(blake2b(message, 64)).toEqual(createHash('blake2b512').update(message).digest())
-    }
-  })
-
   it('accepts a signature with either line end', () => {
     expect(verify(signature).claims.version).toBe('2')
     expect(verify(signature.replaceAll('\n', '\r\n')).claims.version).toBe('2')

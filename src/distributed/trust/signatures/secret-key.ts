@@ -1,7 +1,7 @@
 /** Secret keys in the format of minisign: plain, or masked with a stream that scrypt derives from a password. */
 import { createPrivateKey, generateKeyPairSync, randomBytes, scryptSync } from 'node:crypto'
+import { blake2b } from '@noble/hashes/blake2.js'
 import { StackError } from '../../../stack/base/errors.ts'
-import { blake2b } from './blake2b.ts'
 import { decodeBase64, ED25519, KEY_ID_BYTES, linesOf, UNTRUSTED } from './key-word.ts'
 import { rawPublicKey, type SigningKey } from './minisign.ts'
 
@@ -50,7 +50,9 @@ function mask(bytes: Buffer, password: string): void {
 }
 
 const checksumOf = (bytes: Buffer): Buffer =>
-  blake2b(Buffer.concat([bytes.subarray(0, KDF), bytes.subarray(SECRET, CHECKSUM)]), 32)
+  Buffer.from(
+    blake2b(Buffer.concat([bytes.subarray(0, KDF), bytes.subarray(SECRET, CHECKSUM)]), { dkLen: 32 }),
+  )
 
 /** @param password - null for a key without one */
 export function formatSecretKey({ id, key }: SigningKey, password: string | null, cost = FULL_COST): string {

@@ -1,7 +1,5 @@
-import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { blake2s } from './blake2s.ts'
-import { encrypt, extendNonce, hchacha20, KeyPair, NOTHING, parseKey } from './primitives.ts'
+import { encrypt, extendNonce, hchacha20, KeyPair, mac, parseKey } from './primitives.ts'
 import { ReplayWindow, WINDOW_MESSAGES } from './replay.ts'
 
 const hex = (bytes: Uint8Array | null): string => Buffer.from(bytes!).toString('hex')
@@ -9,29 +7,8 @@ const bytesOf = (text: string): Buffer => Buffer.from(text, 'hex')
 const counting = (length: number, first = 0): Uint8Array => Uint8Array.from({ length }, (_, i) => first + i)
 
 describe('wireguard/primitives', () => {
-  it("BLAKE2s without a key agrees with OpenSSL's, around the ends of blocks", () => {
-    for (const length of [0, 1, 63, 64, 65, 128, 200])
-      expect(hex(blake2s(NOTHING, counting(length), 32))).toBe(
-        createHash('blake2s256').update(counting(length)).digest('hex'),
-      )
-  })
-
-  it('RFC 7693 appendix E: BLAKE2s passes the self-test, with keys and short digests', () => {
-    const sequence = (length: number): Uint8Array => {
-      let [a, b] = [Math.imul(0xdead4bad, length), 1]
-      return Uint8Array.from({ length }, () => {
-        ;[a, b] = [b, (a + b) | 0]
-        return b >>> 24
-      })
-    }
-    const digests = [16, 20, 28, 32].flatMap(size =>
-      [0, 3, 64, 65, 255, 1_024].flatMap(length =>
-        [NOTHING, sequence(size)].map(key => blake2s(key, sequence(length), size)),
-      ),
-    )
-    expect(hex(blake2s(NOTHING, Buffer.concat(digests), 32))).toBe(
-      '6a411f08ce25adcdfb02aba641451cec53c598b24f4fc787fbdc88797f4c1dfe',
-    )
+  it("the MAC is BLAKE2s with a key and 16 bytes, as Python's hashlib computes it", () => {
+    expect(hex(mac(counting(32), counting(116)))).toBe('072e94ffbfc684bd8ab2a1b9dade2fd5')
   })
 
   it('draft-irtf-cfrg-xchacha §2.2.1 and §A.3.1: HChaCha20 and XChaCha20-Poly1305', () => {

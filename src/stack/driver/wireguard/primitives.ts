@@ -9,8 +9,8 @@ import {
   diffieHellman,
   type KeyObject,
 } from 'node:crypto'
+import { blake2s } from '@noble/hashes/blake2.js'
 import { i32le, putI32le } from '../../base/bytes.ts'
-import { blake2s } from './blake2s.ts'
 
 export const KEY_BYTES = 32
 export const TAG_BYTES = 16
@@ -27,7 +27,8 @@ export function hash(first: Uint8Array, second: Uint8Array): Uint8Array {
   return createHash('blake2s256').update(first).update(second).digest()
 }
 
-export const mac = (key: Uint8Array, data: Uint8Array): Uint8Array => blake2s(key, data, TAG_BYTES)
+/** `node:crypto` has no BLAKE2s with a key. */
+export const mac = (key: Uint8Array, data: Uint8Array): Uint8Array => blake2s(data, { key, dkLen: TAG_BYTES })
 
 /** HKDF (RFC 5869) with BLAKE2s. @returns three keys, of which most callers need the first one or two */
 export function deriveKeys(key: Uint8Array, input: Uint8Array): [Uint8Array, Uint8Array, Uint8Array] {

@@ -1,13 +1,13 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
 
 import { Again, anyAborted, within } from '../../../../stack/base/again.ts'
-import { delay } from '../../../../stack/base/delay.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import type { Lease } from '../../../store/lease/lease.ts'
 import { Leases } from '../../../store/lease/leases.ts'
 import { leaseMarkName } from '../../../store/lease/marks.ts'
+import { takeTurns } from '../../../store/lease/turns.ts'
 import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
 import type { CentrePlace } from '../protocol/centre-types.ts'
 import { ACTIVE_KEY, LEASE_NAME, LOADING_KEY, STORE_IS_LOADING } from './keys.ts'
@@ -89,23 +89,26 @@ export class Succession {
     this.reader.in(PAUSE_MS)
   }
 
-  private async run(): Promise<void> {
+  private run(): Promise<void> {
     const { runtime, store, leaseMs } = this.options
     const { signal } = this.stopped
-    while (!signal.aborted && runtime.gone === null)
-      try {
+    return takeTurns(runtime, {
+      isOver: () => signal.aborted || runtime.gone !== null,
+      acquire: async () => {
         if ((await store.get(CENTRE_MARK)) === null) await store.put(CENTRE_MARK, '{"format":1}')
         const acquired = new Leases(store, runtime).acquire(LEASE_NAME, { ttlMs: leaseMs, signal })
         this.acquiring = acquired.catch(() => {})
-        await this.serve(await acquired)
-      } catch (error) {
-        if (signal.aborted) return
+        return acquired
+      },
+      serve: lease => this.serve(lease),
+      onTrouble: error => {
         const { message, hint } = error as Error & { readonly hint?: string }
         if (message !== this.failure?.message)
           runtime.event('warn', 'centre.not-active', hint === undefined ? message : `${message} (${hint})`)
         this.failure = error as Error
-        await delay(runtime, isAway(error) || error === STORE_IS_LOADING ? PAUSE_MS : BROKEN_MS)
-      }
+        return isAway(error) || error === STORE_IS_LOADING ? PAUSE_MS : BROKEN_MS
+      },
+    })
   }
 
   private async serve(lease: Lease): Promise<void> {
@@ -143,7 +146,6 @@ export class Succession {
       if (!lease.signal.aborted) throw error
     } finally {
       this.held = null
-      await lease.release().catch(() => {})
     }
   }
 

@@ -97,31 +97,19 @@ function showChain(invocation: Invocation, chain: readonly Certificate[], server
 }
 
 function fieldsOf(one: Certificate): unknown {
-  const {
-    subject,
-    issuer,
-    serial,
-    fingerprint,
-    fromMs,
-    untilMs,
-    dnsNames,
-    addresses,
-    isAuthority,
-    purposes,
-  } = one
   return {
-    subject: subject.text,
-    issuer: issuer.text,
-    serial,
-    fingerprint,
-    fromMs,
-    untilMs,
-    dnsNames,
-    addresses,
-    isAuthority,
-    purposes,
+    subject: one.subject.text,
+    issuer: one.issuer.text,
+    serial: one.serial,
+    fingerprint: one.fingerprint,
+    fromMs: one.fromMs,
+    untilMs: one.untilMs,
+    dnsNames: one.dnsNames,
+    addresses: one.addresses,
+    isAuthority: one.isAuthority,
+    purposes: one.purposes,
     key: keyText(one.publicKey),
-    identity: isAuthority ? null : identityOf(one),
+    identity: one.isAuthority ? null : identityOf(one),
   }
 }
 
