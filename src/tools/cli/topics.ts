@@ -26,8 +26,13 @@ const LAST: readonly Topic[] = [
   { title: 'Shell', words: ['completion'] },
 ]
 
+let topics: readonly Topic[] | undefined
+
+/** Always the same objects, so that callers can compare them. */
+export const allTopics = (): readonly Topic[] => (topics ??= joinTopics())
+
 /** The topics of the parts stand between the core's first and last ones. */
-export function allTopics(): readonly Topic[] {
+function joinTopics(): readonly Topic[] {
   const added = clientParts.get<CommandsPart>().flatMap(part => part.topics ?? [])
   const extended = (topic: Topic): Topic => ({
     ...topic,
