@@ -1,6 +1,6 @@
 /*
  * Writes a TCP super-segment as ordinary packets, for a device without offload. One header is adjusted for each
- * segment; the payload stays where it is. src/inet/ip/segmentation.ts makes the same packets for other links.
+ * segment; the payload stays where it is. src/stack/streams/mblk/segmentation.ts does so for other links.
  */
 #include "exchange.h"
 
