@@ -8,7 +8,7 @@ import {
   FarmWorld as Ethernet,
   serverAddress,
   VIRTUAL,
-} from '../../src/tools/distributed/bench/farm/farm-world.ts'
+} from '../../src/tools/distributed/bench/balancer/farm-world.ts'
 
 export { serverAddress, VIRTUAL }
 

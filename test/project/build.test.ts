@@ -64,7 +64,7 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
   })
 
   it('can load every file that it imports later, whatever else shares that file', () => {
-    // What the program of a processor imports is that program.
+    // A processor's entry file imports its program, which runs only in a worker thread.
     const lazy = filesUnder(ROOT, 'dist', /\.js$/)
       .filter(path => path !== 'dist/node/processors/thread.js')
       .flatMap(path => importsOf(path, /\bimport\("(\..*?)"\)/g))

@@ -334,7 +334,7 @@ export const labSchema = fromParts((parts: readonly LabKeysPart[]) => {
   return v.strictObject(withKeys({ ...labEntries, nodes, ...linksAndEvents }, atTop))
 })
 
-/** Whether a part has this key at the top level of lab files, and not on their nodes. */
+/** Returns true if a part has this key at the top level of lab files, and not on their nodes. */
 export const isLabWide = (key: string): boolean =>
   givenParts<LabKeysPart>().some(part => has(part.labKeys, key) && !has(part.labNodeKeys, key))
 

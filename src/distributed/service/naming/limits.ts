@@ -9,5 +9,5 @@ export const SERVICE_LETTERS_MAX = 62
 
 export const isLabel = (text: unknown): text is string => typeof text === 'string' && LABEL.test(text)
 
-/** Whether a service can be registered under this name. */
+/** Returns true if a service can be registered under this name. */
 export const isServiceName = (text: string): boolean => isLabel(text) && text.length <= SERVICE_LETTERS_MAX

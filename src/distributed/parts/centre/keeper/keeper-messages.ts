@@ -28,7 +28,7 @@ export type KeptMessage =
   | { readonly putnext: 'failed'; readonly reason: string }
 
 /**
- * Whether a life may say `ready`. False for one that ends before its services have started or failed, as one that
+ * Returns true if the node may report `ready`. Returns false if it ends before its services have started or failed, as when it
  * restarts for a package.
  */
 export function hasCaughtUp(node: Node): boolean {

@@ -81,7 +81,7 @@ const benchFarm: CommandSpec = {
     { command: 'bench farm', text: 'anywhere, in a minute' },
     { command: 'bench farm capacity', text: 'one scenario' },
   ],
-  load: measuring(() => import('../../bench/farm/farm.ts')),
+  load: measuring(() => import('../../bench/balancer/farm.ts')),
 }
 
 const benchCentre: CommandSpec = {
