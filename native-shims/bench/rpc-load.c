@@ -143,7 +143,8 @@ static int turns(const struct options *o) {
   if (samples == NULL) fail("memory");
   size_t count = 0;
   double begin = now_seconds() + o->warmup, end = begin + o->seconds;
-  for (double t = 0; t < end && !stopped;) {
+  // On a busy machine one call may outlast the warm-up and the measurement.
+  for (double t = 0; (t < end || count == 0) && !stopped;) {
     double sent = now_seconds();
     if (!null_call(client)) call_failed(client);
     t = now_seconds();
@@ -169,10 +170,10 @@ struct caller {
 
 static void *call_in_turns(void *argument) {
   struct caller *c = argument;
-  for (double t = now_seconds(); t < c->end && !stopped;) {
+  for (double t = 0; t < c->end && !stopped;) {
     if (!null_call(c->client)) call_failed(c->client);
     t = now_seconds();
-    c->count += t >= c->begin && t < c->end;
+    c->count += t >= c->begin;
   }
   return NULL;
 }
@@ -182,18 +183,19 @@ static void *fetch_in_turns(void *argument) {
   struct caller *c = argument;
   struct blob blob = {0, malloc(BLOB_MAX)};
   if (blob.bytes == NULL) fail("memory");
-  for (double t = now_seconds(); t < c->end && !stopped;) {
+  for (double t = 0; t < c->end && !stopped;) {
     if (clnt_call(c->client, PROC_BLOB, (xdrproc_t)xdr_u_int, &c->bytes, (xdrproc_t)xdr_blob, &blob, patience) != RPC_SUCCESS)
       call_failed(c->client);
     t = now_seconds();
-    c->count += t >= c->begin && t < c->end;
+    c->count += t >= c->begin;
   }
   free(blob.bytes);
   return NULL;
 }
 
-// Each caller on a connection of its own. Returns the calls that were answered while it was measured.
-static uint64_t together(const struct options *o, unsigned connections, void *(*run)(void *)) {
+// Each caller on a connection of its own. Returns the calls that were answered after the warm-up, and in `seconds` how long
+// they took. The last call of each caller counts: on a busy machine it may be the only one.
+static uint64_t together(const struct options *o, unsigned connections, void *(*run)(void *), double *seconds) {
   static struct caller callers[CONNECTIONS_MAX];
   for (unsigned i = 0; i < connections; i++) callers[i].client = dial(o);
   double begin = now_seconds() + o->warmup;
@@ -208,19 +210,22 @@ static uint64_t together(const struct options *o, unsigned connections, void *(*
     pthread_join(callers[i].thread, NULL);
     count += callers[i].count;
   }
+  *seconds = now_seconds() - begin;
   return count;
 }
 
 static int many(const struct options *o) {
-  uint64_t count = together(o, o->connections ? o->connections : 32, call_in_turns);
-  printf("{\"mode\":\"many\",\"count\":%llu,\"perSecond\":%.0f}\n", (unsigned long long)count, (double)count / o->seconds);
+  double seconds;
+  uint64_t count = together(o, o->connections ? o->connections : 32, call_in_turns, &seconds);
+  printf("{\"mode\":\"many\",\"count\":%llu,\"perSecond\":%.0f}\n", (unsigned long long)count, (double)count / seconds);
   return 0;
 }
 
 static int bulk(const struct options *o) {
-  uint64_t count = together(o, o->connections ? o->connections : 1, fetch_in_turns);
+  double seconds;
+  uint64_t count = together(o, o->connections ? o->connections : 1, fetch_in_turns, &seconds);
   printf("{\"mode\":\"bulk\",\"count\":%llu,\"gbitPerSecond\":%.3f}\n", (unsigned long long)count,
-         (double)count * o->bytes * 8e-9 / o->seconds);
+         (double)count * o->bytes * 8e-9 / seconds);
   return 0;
 }
 

@@ -64,11 +64,13 @@ int main(int argc, char **argv) {
     check(sqlite3_step(put), "put");
     check(sqlite3_reset(put), "put");
     double t = now_seconds();
-    count += t >= begin && t < end;
+    // The commit that outlasts the period counts, and so does its time: on a busy disk it may be the only one.
+    count += t >= begin;
     if (t >= end) break;
   }
+  double seconds = now_seconds() - begin;
   sqlite3_finalize(put);
   sqlite3_close(db);
-  printf("{\"count\":%llu,\"perSecond\":%.1f}\n", (unsigned long long)count, (double)count / o.seconds);
+  printf("{\"count\":%llu,\"perSecond\":%.1f}\n", (unsigned long long)count, count == 0 ? 0 : (double)count / seconds);
   return 0;
 }
