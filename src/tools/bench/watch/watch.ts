@@ -4,7 +4,7 @@
  * processor at the same time, and then change roles.
  */
 import { readFileSync } from 'node:fs'
-import { setInterval } from 'node:timers/promises'
+import { setInterval, setTimeout } from 'node:timers/promises'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Arm, type LoadTimes, warmed } from '../harness/harness.ts'
@@ -23,6 +23,8 @@ const RATE = 'datagrams/s of processor time'
 const SHARE = '% of its twin'
 /** `putnext view` asks a busy node for its plumbing once a second, and this one has half a processor. */
 const LOOK_MS = 2_000
+/** How long after the load its entries may still come. */
+const LATE_MS = 30_000
 
 const SCENARIO: BenchScenario = {
   name: 'echo',
@@ -99,6 +101,8 @@ async function whileWatched<T>(client: ControlClient, load: () => Promise<T>): P
   try {
     await watch.askPlumbing()
     const result = await load()
+    for (const end = performance.now() + LATE_MS; missing.size > 0 && performance.now() < end; )
+      await setTimeout(10)
     if (missing.size > 0)
       throw new StackError('ERR_HOST', `the watch sent no ${[...missing].join(' and no ')}`)
     return result
