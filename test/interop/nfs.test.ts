@@ -87,20 +87,18 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
     titled('tshark knows every call and finds nothing malformed', !hasTshark ? 'no tshark' : ''),
     async () => {
       const file = path('calls.pcapng')
-      const capture = spawn(
-        process.execPath,
-        [MAIN, 'capture', 'nfspeers/n1', '-w', file, '--seconds', '6'],
-        {
-          env,
-          stdio: ['ignore', 'ignore', 'pipe'],
-        },
-      )
+      const capture = spawn(process.execPath, [MAIN, 'capture', 'nfspeers/n1', '-w', file], {
+        env,
+        stdio: ['ignore', 'ignore', 'pipe'],
+      })
       const ended = once(capture, 'exit')
-      await until(() => existsSync(file), 'the capture')
+      // The file is there before the capture begins.
+      expect(String(await once(capture.stderr, 'data'))).toContain('capturing')
       writeFileSync(path('small'), 'x'.repeat(3_000))
       run('nfs-cp', path('small'), `${URL_OF_DATA}/small`)
       run('nfs-cat', `${URL_OF_DATA}/small`)
       run('nfs-ls', '-R', URL_OF_DATA)
+      capture.kill('SIGINT')
       await ended
       // The client has any port below 1024, and some belong to other protocols.
       const options = ['-r', file, '-d', 'tcp.port==2049,rpc']

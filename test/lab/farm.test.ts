@@ -113,6 +113,18 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
     return text.trim().split(' ')
   }
 
+  /** Asks until each of `servers` has answered: the balancer passes over one that a busy machine holds up. No other may answer. */
+  const hearFrom = async (servers: readonly string[]): Promise<void> => {
+    const heard = new Set<string>()
+    await until(() => {
+      const answers = ask(60)
+      expect(answers).toHaveLength(60)
+      expect(servers).toEqual(expect.arrayContaining(answers))
+      for (const name of answers) heard.add(name)
+      return heard.size === servers.length
+    }, `an answer from each of ${servers}`)
+  }
+
   /** As the guide has it, but for the port, which files have here. */
   const startList = (node: string): void => {
     const [, program] = /^```js\n(\/\/ node list\.mjs[\s\S]*?)^```/m.exec(readFileSync(GUIDE, 'utf8'))!
@@ -198,9 +210,7 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
         return farms[0]!.backends.filter(({ state }: BackendView) => state === 'well').length === count
       }
       await until(() => serving(4), 'all are well')
-      const answers = ask(60)
-      expect(answers).toHaveLength(60)
-      expect(new Set(answers)).toEqual(new Set(SERVERS))
+      await hearFrom(SERVERS)
       const waiters = spawn('ip', ['netns', 'exec', 'pnfarm-client', process.execPath, '-e', WAITERS])
       programs.push(waiters)
       let told = ''
@@ -214,7 +224,7 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
       const sum = (counts: readonly number[]): number => counts.reduce((all, each) => all + each, 0)
       await connected
       await until(async () => sum(await held()) === WAITING, 'all of them wait')
-      const [lost] = await held()
+      const [lost, ...kept] = await held()
       await killNode(lab, 's1')
       expect(ask(30)).toHaveLength(30)
       await until(() => serving(3), 'one is known to be dead')
@@ -222,8 +232,9 @@ describe.skipIf(reason !== '')(titled('a farm in namespaces', reason), () => {
       expect(told).toBe('ECONNRESET\n'.repeat(lost!))
       waiters.stdin.end('go\n')
       await until(() => told.split('\n').length > WAITING, 'the others have their answers')
-      expect(new Set(told.trim().split('\n').slice(lost))).toEqual(new Set(SERVERS.slice(1)))
-      expect(new Set(ask(60))).toEqual(new Set(SERVERS.slice(1)))
+      const answerers = told.trim().split('\n').slice(lost)
+      expect(SERVERS.slice(1).map(name => answerers.filter(one => one === name).length)).toEqual(kept)
+      await hearFrom(SERVERS.slice(1))
     },
   )
 })

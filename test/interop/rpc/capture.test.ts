@@ -47,6 +47,7 @@ const VALUE: Everything = {
 }
 
 let programs: EveryTypePrograms
+let onlyRpc: readonly string[]
 let directory: string
 let file: string
 let site: TcpSite
@@ -86,9 +87,17 @@ async function record(transport: 'tcp' | 'udp', family: 4 | 6, fragmentBytes = F
 /** Else tshark takes a client for another protocol when its random port is one of that protocol's. */
 const BY_CONTENT = ['udp', 'tcp'].flatMap(name => ['-o', `${name}.try_heuristic_first:TRUE`])
 
+/** Options that leave the guessing to RPC. A random xid may look like another protocol, such as RTCP, which then takes the next calls too. */
+function withoutOtherGuesses(): string[] {
+  const { stdout } = spawnSync('tshark', ['-G', 'heuristic-decodes'], { encoding: 'utf8' })
+  const guessing = [...stdout.matchAll(/^(?:udp|tcp)\t(?!rpc\t)(\S+)\tT/gm)]
+  expect(guessing.length).toBeGreaterThan(0)
+  return guessing.flatMap(([, name]) => ['--disable-protocol', name!])
+}
+
 /** @returns the lines of tshark's answer */
 function tshark(...args: readonly string[]): string[] {
-  const { stdout, stderr } = spawnSync('tshark', ['-n', '-r', file, ...BY_CONTENT, ...args], {
+  const { stdout, stderr } = spawnSync('tshark', ['-n', '-r', file, ...BY_CONTENT, ...onlyRpc, ...args], {
     encoding: 'utf8',
     maxBuffer: 256 * 1024 * 1024,
   })
@@ -119,6 +128,7 @@ const WAYS = [
 describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', reason), () => {
   beforeAll(() => {
     programs = new EveryTypePrograms()
+    onlyRpc = withoutOtherGuesses()
   })
   afterAll(() => programs?.close())
   beforeEach(() => {
