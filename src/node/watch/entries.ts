@@ -3,6 +3,7 @@
  * `Timeline` is made from them. `us` is the time in µs on a clock that all nodes share.
  */
 import type { Mark } from '../../stack/base/mark.ts'
+import type { TcpSample } from '../../stack/base/tcp-sample.ts'
 
 export interface OutlineNode {
   readonly name: string
@@ -64,6 +65,25 @@ export interface CountsEntry extends NodeEntry {
   readonly lost: number
   /** Bytes that wait now. */
   readonly queued: number
+}
+
+/** A sample of one end of a TCP connection, sent about ten times a second while it changes or has data to deliver. */
+export interface ConnectionEntry extends NodeEntry, TcpSample {
+  readonly type: 'connection'
+}
+
+/** The queue in front of a rate, in the direction in which `node` sends. It is sent when it has changed. */
+export interface QueueEntry extends NodeEntry {
+  readonly type: 'queue'
+  /** The link's name in the outline, or the node's interface on it. */
+  readonly link: string
+  /** The rate in bit/s; the mean if it follows a trace. */
+  readonly rate: number
+  /** Bytes that wait for the rate now, without those that are only delayed. */
+  readonly queued: number
+  /** Totals: bytes that have passed, and packets that the queue has dropped or marked. A change may reset them. */
+  readonly bytes: number
+  readonly dropped: number
 }
 
 export interface PlumbingQueue {
@@ -131,7 +151,7 @@ export interface FindingEntry {
 /** Entries that stand on the timeline. */
 export type EventEntry = PacketEntry | MarkEntry | GapEntry | FaultEntry | FindingEntry
 
-export type TimelineEntry = EventEntry | CountsEntry | PlumbingEntry
+export type TimelineEntry = EventEntry | CountsEntry | PlumbingEntry | ConnectionEntry | QueueEntry
 
 /** Takes entries. Those of one node come in their order. */
 export type EntrySink = (entries: readonly TimelineEntry[]) => void

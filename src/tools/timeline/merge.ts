@@ -15,6 +15,8 @@ const ADDRESSES_KEPT = 4_096
 const NODES_MAX = 1_024
 
 /** The entries of one node. */
+const SAMPLES: ReadonlySet<TimelineEntry['type']> = new Set(['counts', 'connection', 'queue'])
+
 interface Reporter {
   readonly lane: number
   /** Its oldest and newest entries that wait. */
@@ -81,12 +83,12 @@ export class EntryMerger {
   }
 
   private enqueue(entry: TimelineEntry): void {
-    const name = 'node' in entry && entry.type !== 'counts' ? entry.node : ''
+    const name = 'node' in entry && !SAMPLES.has(entry.type) ? entry.node : ''
     const lane =
       this.nodes.texts.length < NODES_MAX ? this.nodes.numberOf(name) : Math.max(0, this.nodes.find(name))
     this.reporters[lane] ??= { lane, first: null, last: null, latestUs: entry.us, isBlocked: false }
     const reporter = this.reporters[lane]
-    // Faults, findings and counts have several sources, so only their stamps order them.
+    // Faults, findings and samples have several sources, so only their stamps order them.
     const us = lane === 0 ? entry.us : Math.max(entry.us, reporter.latestUs)
     const isSent = entry.type === 'packet' && entry.isSent
     const id = isSent ? this.addSending(entry, reporter, us) : -1

@@ -6,6 +6,7 @@
 import type { Outline, TimelineEntry } from '../../node/watch/entries.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { MARK_KINDS } from '../../stack/base/mark.ts'
+import { SACKS_MAX } from '../../stack/base/tcp-sample.ts'
 
 const FORMAT = 'putnext-recording'
 const VERSION = 1
@@ -51,6 +52,9 @@ const texts = listOf(text)
 const options = recordOf(either(text, time, flag))
 const counters = recordOf(time)
 const queue = shape({ bytes: count, full: flag, messages: count })
+const range: Guard = value => Array.isArray(value) && value.length === 2 && value.every(count)
+const counts = <Name extends string>(...names: Name[]): Record<Name, Guard> =>
+  Object.fromEntries(names.map(name => [name, count])) as Record<Name, Guard>
 const ofNode = { us: time, node: text }
 
 const isOutline = shape({
@@ -105,6 +109,20 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
     },
     gap: { ...ofNode, count },
     counts: { ...ofNode, link: text, packets: count, bytes: count, lost: count, queued: count },
+    connection: {
+      ...ofNode,
+      local: text,
+      remote: text,
+      state: text,
+      congestion: text,
+      owner: oneOf('stack', 'kernel'),
+      isSlowStart: flag,
+      isBufferFull: flag,
+      ...counts('mss', 'cwnd', 'ssthresh', 'peerWindow', 'ownWindow', 'rttUs', 'minRttUs', 'backoff'),
+      ...counts('sent', 'acked', 'received', 'retransmits', 'sacked', 'unsent', 'unread'),
+      sacks: optional(listOf(range, SACKS_MAX)),
+    },
+    queue: { ...ofNode, link: text, ...counts('rate', 'queued', 'bytes', 'dropped') },
     plumbing: {
       ...ofNode,
       more: count,
