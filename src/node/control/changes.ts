@@ -3,7 +3,7 @@
  * so one shortage of descriptors would disable them for good.
  */
 import type { Duplex } from 'node:stream'
-import { checkNodeConfig } from '../config/config.ts'
+import { validNodeConfig } from '../config/meaning.ts'
 import { givenParts } from '../given-parts.ts'
 import { isWireguard, loadWireguard } from '../links/links.ts'
 import type { Node } from '../node.ts'
@@ -85,7 +85,8 @@ async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
 
 async function postConfig({ node, body }: ControlContext): Promise<unknown> {
   const { config, reopen } = body as ConfigRequest
-  const checked = checkNodeConfig(config)
+  // Only the wording of mistakes needs the YAML parser, which a lab's node does not load otherwise.
+  const checked = validNodeConfig(config) ?? (await import('../config/config.ts')).checkNodeConfig(config)
   if (checked.links.some(isWireguard)) await loadWireguard()
   let taken: Promise<void> | undefined
   for (const part of givenParts<ControlPart>())

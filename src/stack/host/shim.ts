@@ -315,13 +315,17 @@ export function libcName(): 'glibc' | 'musl' {
   }
 }
 
+/** The result of {@link libcName}, which takes about 10 ms. */
+let libc: string | undefined
+
 /**
  * Yields candidate paths of the binary, best first. A clone's own build matches its sources; the prebuilt ones may not.
  * @param root - the package's directory, ending in a slash
  */
 export function* shimCandidates(root: string = PACKAGE_ROOT): Generator<string> {
   yield `${root}build/putnext.node`
-  yield `${root}prebuilds/linux-${process.arch}-${libcName()}/putnext.node`
+  libc ??= libcName()
+  yield `${root}prebuilds/linux-${process.arch}-${libc}/putnext.node`
 }
 
 /** Node's error for loading an addon under its permission model without `--allow-addons`. */
