@@ -3,6 +3,10 @@
 import { addressText, type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
 import { StackError } from '../../base/errors.ts'
 import { formatMac, type MacAddress, parseMac } from '../../base/mac.ts'
+import { parseBytes } from '../../base/size.ts'
+import { parseRate, parseTime, RATE_FORMS } from '../../base/units.ts'
+import { IMPAIR_KEYS, RIVALS } from './impair-keys.ts'
+import { type RateTrace, unpackTrace } from './rate-trace.ts'
 
 /** Impairments of one direction. Probabilities are from 0 to 1, times in microseconds. */
 export interface ImpairSettings {
@@ -12,6 +16,10 @@ export interface ImpairSettings {
   /** Whether a packet with a short delay may overtake one with a long delay. */
   readonly jitterReorder: boolean
   readonly loss: number
+  /** Mean number of packets that are lost in a row. 0 means that losses are independent. */
+  readonly lossBurst: number
+  /** Gilbert-Elliott loss: the probabilities of turning bad and good, and of loss in the bad and the good state. */
+  readonly gemodel: readonly [toBad: number, toGood: number, lossIfBad: number, lossIfGood: number] | null
   readonly duplicate: number
   /** Probability that a packet is held back until {@link gap} others have passed it, for at most 50 ms. */
   readonly reorder: number
@@ -20,10 +28,22 @@ export interface ImpairSettings {
   readonly corrupt: number
   /** Rate limit in bits per second. 0 means no limit. */
   readonly rate: number
+  /** Name of the trace that the rate follows. It is only shown: the module reads no file. */
+  readonly trace: string | null
+  readonly traceData: RateTrace | null
   /** Burst size in bytes before the rate limit applies. A single packet always fits. */
   readonly burst: number
   /** Most packets that wait in front of the rate. Further ones are dropped and counted. */
   readonly limit: number
+  /** Size of that queue if `limit` was written in bytes, or else 0. */
+  readonly queueBytes: number
+  /** Size of that queue if `limit` was written as a time, or else 0. */
+  readonly queueTime: number
+  readonly queue: 'droptail' | 'fq_codel'
+  /** Parameters of CoDel (RFC 8289). */
+  readonly target: number
+  readonly interval: number
+  readonly ecn: boolean
   /** Most bytes that wait or are on their way. Beyond `limit` packets, each counts as a block of 2 KiB at least. */
   readonly limitBytes: number
   readonly partition: boolean
@@ -47,13 +67,23 @@ export const NO_IMPAIRMENT: ImpairSettings = {
   jitter: 0,
   jitterReorder: false,
   loss: 0,
+  lossBurst: 0,
+  gemodel: null,
   duplicate: 0,
   reorder: 0,
   gap: 3,
   corrupt: 0,
   rate: 0,
+  trace: null,
+  traceData: null,
   burst: 0,
   limit: 1_000,
+  queueBytes: 0,
+  queueTime: 0,
+  queue: 'droptail',
+  target: 5_000,
+  interval: 100_000,
+  ecn: true,
   limitBytes: 64 * 1024 * 1024,
   partition: false,
 }
@@ -71,28 +101,21 @@ const TIME_MAX_US = 3_600_000_000
 const LIMIT_MAX = 100_000
 const FULL_PACKET_BYTES = 1_500
 const MATCH_MAX = 256
-const TIMES: Units = { us: 1, ms: 1_000, s: 1_000_000 }
-const RATES: Units = { bit: 1, kbit: 1e3, mbit: 1e6, gbit: 1e9 }
-const SIZES: Units = { b: 1, kb: 1e3, kib: 1024, mb: 1e6, mib: 1024 * 1024 }
 
-type Units = Readonly<Record<string, number>>
+type WrittenKey = keyof typeof IMPAIR_KEYS | 'traceData'
 /** Parses a written value into a setting. Returns undefined if it is invalid. */
-type Reader = (value: unknown) => number | boolean | undefined
+type Reader = (value: unknown) => ImpairSettings[WrittenKey] | undefined
 
 const inRange = (value: number, least: number, most: number): number | undefined =>
   value >= least && value <= most ? value : undefined
 
 /** Parses a number with a unit. A plain number is in `bare` units; a string must include its unit. */
 const quantity =
-  (units: Units, bare: number, most: number): Reader =>
+  (parse: (text: string) => number, bare: number, most: number): Reader =>
   value => {
     if (typeof value === 'number') return inRange(value * bare, 0, most)
     if (typeof value !== 'string') return undefined
-    const found = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(value.trim())
-    if (found === null) return undefined
-    const [, amount, name] = found
-    const unit = amount === '0' && name === '' ? 1 : units[name!.toLowerCase()]
-    return unit === undefined ? undefined : inRange(Number(amount) * unit, 0, most)
+    return value.trim() === '0' ? 0 : inRange(parse(value.trim().replace(/\s+/, ' ')), 0, most)
   }
 
 const probability: Reader = value => {
@@ -113,22 +136,57 @@ const whole =
 const flag: Reader = value =>
   typeof value === 'boolean' ? value : value === 'true' ? true : value === 'false' ? false : undefined
 
-const time = quantity(TIMES, 1_000, TIME_MAX_US)
-const size = quantity({ '': 1, ...SIZES }, 1, 2 ** 31)
+// Seconds are the largest unit: `10m` is a slip for `10ms` far more often than ten minutes.
+const time = quantity(
+  text => (/s/i.test(text) ? parseTime(text.toLowerCase(), 1) : Number.NaN),
+  1_000,
+  TIME_MAX_US,
+)
+const size = quantity(parseBytes, 1, 2 ** 31)
+const period: Reader = value => time(value) || undefined
+
+/** The defaults are netem's. */
+const gemodel: Reader = value => {
+  const shares = String(value)
+    .trim()
+    .split(/[\s,]+(?![\s%])/)
+    .map(probability)
+  if (shares.length > 4 || shares.includes(undefined)) return undefined
+  const [toBad = 0, toGood = 1 - toBad, lossIfBad = 1, lossIfGood = 0] = shares as number[]
+  return [toBad, toGood, lossIfBad, lossIfGood]
+}
+
+const queueKind: Reader = value =>
+  /^fq[-_]?codel$/i.test(String(value))
+    ? 'fq_codel'
+    : /^drop[-_]?tail$/i.test(String(value))
+      ? 'droptail'
+      : undefined
 
 /** For each key of {@link ImpairSettings}: its parser, and the expected format for error messages. */
-const READERS: Readonly<Record<keyof ImpairSettings, readonly [Reader, string]>> = {
+const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = {
   delay: [time, 'a time such as 10ms, up to an hour'],
   jitter: [time, 'a time such as 2ms, up to an hour'],
   jitterReorder: [flag, 'true or false'],
   loss: [probability, 'a share from 0% to 100%, such as 0.5%'],
+  lossBurst: [value => inRange(Number(String(value)), 1, 1e6), 'a number of packets from 1 to 1000000'],
+  gemodel: [gemodel, "one to four shares such as 1%,25%: netem's p, r, 1-h and 1-k"],
   duplicate: [probability, 'a share from 0% to 100%, such as 0.5%'],
   reorder: [probability, 'a share from 0% to 100%, such as 0.5%'],
   gap: [whole(1, 1_000), 'a number of packets from 1 to 1000'],
   corrupt: [probability, 'a share from 0% to 100%, such as 0.5%'],
-  rate: [quantity(RATES, 1, 1e12), 'bits a second such as 20mbit'],
+  rate: [quantity(parseRate, 1, 1e12), `bits a second such as ${RATE_FORMS}`],
+  trace: [value => (typeof value === 'string' ? value : undefined), 'the name of a file'],
+  traceData: [unpackTrace, 'a packed trace'],
   burst: [size, 'bytes such as 32kb'],
-  limit: [whole(1, LIMIT_MAX), `a number of packets from 1 to ${LIMIT_MAX}`],
+  limit: [
+    whole(1, LIMIT_MAX),
+    `a number of packets from 1 to ${LIMIT_MAX}, bytes such as 64kb, or a time such as 50ms`,
+  ],
+  queue: [queueKind, 'droptail or fq_codel'],
+  target: [period, 'a time such as 5ms'],
+  interval: [period, 'a time such as 100ms'],
+  ecn: [flag, 'true or false'],
   limitBytes: [size, 'bytes such as 512kb'],
   partition: [flag, 'true or false'],
 }
@@ -136,7 +194,10 @@ const READERS: Readonly<Record<keyof ImpairSettings, readonly [Reader, string]>>
 const TOP_KEYS = ['direction', 'match', 'from', 'seed', 'out', 'in', 'reset'] as const
 
 function bad(key: string, value: unknown, expected: string): StackError {
-  return new StackError('ERR_BAD_CONFIG', `impair: ${key}: ${JSON.stringify(value)} is not ${expected}`)
+  return new StackError(
+    'ERR_BAD_CONFIG',
+    `impair: ${key}: ${JSON.stringify(value)?.slice(0, 200)} is not ${expected}`,
+  )
 }
 
 function asRecord(key: string, value: unknown): Readonly<Record<string, unknown>> {
@@ -151,15 +212,20 @@ function readSettings(
   record: Readonly<Record<string, unknown>>,
   others: readonly string[],
 ): Partial<ImpairSettings> {
-  const found: Record<string, number | boolean> = {}
+  const found: Record<string, unknown> = {}
   for (const [key, value] of Object.entries(record)) {
     if (value === undefined || others.includes(key) || key.startsWith('x-')) continue
     if (!Object.hasOwn(READERS, key)) {
       throw new StackError('ERR_BAD_CONFIG', `impair: unknown key "${path}${key}"`, {
-        hint: `known: ${[...Object.keys(READERS), ...others].join(', ')}`,
+        hint: `known: ${[...Object.keys(IMPAIR_KEYS), ...others].join(', ')}`,
       })
     }
-    const [read, expected] = READERS[key as keyof ImpairSettings]
+    if (key === 'limit') {
+      found['queueBytes'] = (/b$/i.test(String(value)) && size(value)) || 0
+      found['queueTime'] = (typeof value === 'string' && time(value)) || 0
+      if (found['queueBytes'] !== 0 || found['queueTime'] !== 0) continue
+    }
+    const [read, expected] = READERS[key as WrittenKey]
     // Commands leave a number such as 0.10 or 1e6 as text.
     const setting = read(
       /^\d+(?:\.\d*0|(?:\.\d+)?e[+-]?\d+|\.0{6}\d+)$/i.test(String(value)) ? Number(value) : value,
@@ -212,10 +278,10 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
     throw bad('direction', direction, 'in, out or both')
   const common = readSettings('', record, TOP_KEYS)
   const side = (name: 'out' | 'in'): ImpairSettings =>
-    changed(before[name], {
-      ...(direction === name || direction === 'both' ? common : {}),
-      ...(record[name] === undefined ? {} : readSettings(`${name}.`, asRecord(name, record[name]), [])),
-    })
+    changed(before[name], [
+      direction === name || direction === 'both' ? common : {},
+      record[name] === undefined ? {} : readSettings(`${name}.`, asRecord(name, record[name]), []),
+    ])
   const seed = record['seed'] === undefined ? before.seed : whole(0, 2 ** 32 - 1)(record['seed'])
   if (seed === undefined) throw bad('seed', record['seed'], 'a whole number below 2^32')
   return {
@@ -229,36 +295,84 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
 }
 
 /** A queue that holds a round trip lets TCP fill the link. */
-function usualLimit({ rate, delay }: ImpairSettings): number {
-  const packets = Math.ceil((rate * 2 * delay) / (8e6 * FULL_PACKET_BYTES))
+function usualLimit({ rate, traceData, delay }: ImpairSettings): number {
+  const packets = Math.ceil(((traceData?.meanRate ?? rate) * 2 * delay) / (8e6 * FULL_PACKET_BYTES))
   return Math.min(LIMIT_MAX, Math.max(NO_IMPAIRMENT.limit, packets))
 }
 
+const refusal = (text: string): StackError => new StackError('ERR_BAD_CONFIG', `impair: ${text}`)
+const hasRate = ({ rate, traceData }: ImpairSettings): boolean => rate > 0 || traceData !== null
+const hasCodel = ({ queue }: ImpairSettings): boolean => queue === 'fq_codel'
+
+/** Settings that act only together with another, and the refusal if that is missing. */
+const NEEDS: readonly (readonly [keyof ImpairSettings, (settings: ImpairSettings) => boolean, string])[] = [
+  [
+    'trace',
+    ({ traceData }) => traceData !== null,
+    'a trace is read only for a lab file, a node file or "putnext lab fault"',
+  ],
+  ['lossBurst', ({ loss }) => loss > 0, 'lossBurst needs loss, such as 1%'],
+  ['queueBytes', hasRate, 'a limit in bytes needs a rate or a trace'],
+  ['queueTime', hasRate, 'a limit in time needs a rate or a trace'],
+  ['queue', hasRate, 'queue needs a rate or a trace'],
+  ['target', hasCodel, 'target needs the queue fq_codel'],
+  ['interval', hasCodel, 'interval needs the queue fq_codel'],
+  ['ecn', hasCodel, 'ecn needs the queue fq_codel'],
+]
+
+function overlaid(before: ImpairSettings, change: Partial<ImpairSettings>): ImpairSettings {
+  const after = { ...before }
+  if (change.trace !== undefined && change.trace !== before.trace) after.traceData = null
+  for (const key of Object.keys(change) as WrittenKey[])
+    for (const rival of (RIVALS[key] ?? []) as WrittenKey[]) {
+      if (change[key] && change[rival]) throw refusal(`${key} and ${rival} exclude each other; remove one`)
+      Object.assign(after, { [rival]: NO_IMPAIRMENT[rival] })
+    }
+  return { ...after, ...change }
+}
+
 /** `limit` follows the rate and the delay until the options name another. */
-function changed(before: ImpairSettings, change: Partial<ImpairSettings>): ImpairSettings {
-  const after = { ...before, ...change }
-  const isUsual = change.limit === undefined && before.limit === usualLimit(before)
-  return isUsual ? { ...after, limit: usualLimit(after) } : after
+function changed(before: ImpairSettings, changes: readonly Partial<ImpairSettings>[]): ImpairSettings {
+  const after = changes.reduce<ImpairSettings>(overlaid, before)
+  for (const [key, canAct, text] of NEEDS) {
+    if (canAct(after)) continue
+    if (after[key] !== 0 && after[key] !== null && changes.some(change => key in change)) throw refusal(text)
+    Object.assign(after, { [key]: NO_IMPAIRMENT[key] })
+  }
+  // At least one packet passes between two bursts.
+  if (after.lossBurst > 0 && after.loss > after.lossBurst / (after.lossBurst + 1) && after.loss < 1)
+    throw refusal(`a loss of ${percent(after.loss)} needs a longer lossBurst than ${after.lossBurst}`)
+  const isUsual = changes.every(({ limit }) => limit === undefined) && before.limit === usualLimit(before)
+  return isUsual || after.queueBytes + after.queueTime > 0 ? { ...after, limit: usualLimit(after) } : after
 }
 
 /** Whether packets pass unimpaired. */
 export function isHarmless(settings: ImpairSettings): boolean {
-  const { delay, jitter, loss, duplicate, reorder, corrupt, rate, partition } = settings
-  return delay + jitter + loss + duplicate + reorder + corrupt + rate === 0 && !partition
+  return settings.delay === 0 && !actsPerPacket(settings) && !settings.partition
 }
 
 /** Whether the effect differs from packet to packet, so that a super-packet must not be treated as a single packet. */
 export const actsPerPacket = (settings: ImpairSettings): boolean =>
-  actsByChance(settings) || settings.rate > 0
+  actsByChance(settings) || hasRate(settings)
 
-export function actsByChance({ jitter, loss, duplicate, reorder, corrupt }: ImpairSettings): boolean {
-  return jitter + loss + duplicate + reorder + corrupt > 0
+export function actsByChance({
+  jitter,
+  loss,
+  gemodel,
+  duplicate,
+  reorder,
+  corrupt,
+}: ImpairSettings): boolean {
+  return jitter + loss + duplicate + reorder + corrupt > 0 || gemodel !== null
 }
 
 const percent = (share: number): string => `${Number((100 * share).toPrecision(12))}%`
+const inMs = (us: number): string => `${us / 1_000}ms`
 const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = {
-  delay: us => `${us / 1_000}ms`,
-  jitter: us => `${us / 1_000}ms`,
+  delay: inMs,
+  jitter: inMs,
+  target: inMs,
+  interval: inMs,
   loss: percent,
   duplicate: percent,
   reorder: percent,
@@ -272,7 +386,7 @@ const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = 
  */
 export function withUnits(written: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const unitOf = (key: string, value: unknown): unknown => {
-    const name = key as keyof ImpairSettings
+    const name = key as WrittenKey
     const text = Object.hasOwn(TEXTS, key) && typeof value === 'number' && value !== 0 ? TEXTS[name] : null
     const setting = text == null ? undefined : READERS[name][0](value)
     return setting === undefined ? value : text!(setting as number)
@@ -283,15 +397,19 @@ export function withUnits(written: Readonly<Record<string, unknown>>): Record<st
 /** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */
 function describeSettings(settings: ImpairSettings): Record<string, unknown> {
   const usual = { ...NO_IMPAIRMENT, limit: usualLimit(settings) }
-  const named = Object.entries(settings).filter(
-    ([key, value]) => value !== usual[key as keyof ImpairSettings],
-  )
+  const { traceData: _, queueBytes, queueTime, ...plain } = settings
+  const limit = queueBytes > 0 ? `${queueBytes}b` : queueTime > 0 ? inMs(queueTime) : settings.limit
+  const named = Object.entries({
+    ...plain,
+    limit,
+    gemodel: settings.gemodel?.map(percent).join() ?? null,
+  }).filter(([key, value]) => value !== usual[key as keyof ImpairSettings])
   return Object.fromEntries(
     named.map(([key, value]) => [key, TEXTS[key as keyof ImpairSettings]?.(value as number) ?? value]),
   )
 }
 
-/** Converts options to a JSON value that {@link parseImpairOptions} reads back unchanged. */
+/** Converts options to a JSON value that {@link parseImpairOptions} reads back. A trace appears by its name only. */
 export function describeImpairOptions(options: ImpairOptions): Record<string, unknown> {
   return {
     direction: options.direction,
