@@ -23,6 +23,8 @@ export function poolOf(input: LabInput, name: PoolName): Pool {
 
 interface RawLink {
   readonly name: string | null
+  readonly segment?: string
+  readonly cost?: number | undefined
   readonly endpoints: readonly string[]
   readonly mtu: number | undefined
   readonly impair: ImpairInput | undefined
@@ -45,7 +47,7 @@ function rawLink(link: LinkInput, isNode: (name: string) => boolean): RawLink | 
   }
   if ('segment' in link)
     return { ...link, name: link.segment, endpoints: link.members, mtu: link.mtu, impair: link.impair }
-  return { ...link, name: null, mtu: link.mtu, impair: link.impair }
+  return { ...link, name: link.name ?? null, mtu: link.mtu, impair: link.impair }
 }
 
 /** @returns the links, each with its location in the file */
@@ -66,6 +68,8 @@ export function expandLinks(
       continue
     }
     const name = freeName(raw.name ?? raw.endpoints.map(nodeOfEnd).join('--'), names)
+    if (raw.name !== null && raw.name !== name && input.links.some(other => hasName(other, raw.name)))
+      complain(path, `another link is called ${raw.name}: give each its own name`)
     const free = (node: string, isFree: (n: number) => boolean): number =>
       numbers.give(`interfaces of ${node}`, [name], 0, isFree)
     const ends = raw.endpoints.map(text => readEndpoint(text, known, free, path, complain))
@@ -75,8 +79,8 @@ export function expandLinks(
       complain(path, 'a link joins different nodes')
       continue
     }
-    const isPair = raw.name === null
-    if (!isPair && RESERVED_INTERFACES.includes(raw.name)) {
+    const isPair = raw.segment === undefined
+    if (!isPair && RESERVED_INTERFACES.includes(name)) {
       complain([...path, 'segment'], `a segment is a bridge, and none can be called ${raw.name}`)
       continue
     }
@@ -98,6 +102,7 @@ export function expandLinks(
         complain,
       ),
       subnets,
+      ...(raw.cost === undefined ? {} : { cost: raw.cost }),
       mtu: raw.mtu ?? input.defaults?.link?.mtu ?? MTU_DEFAULT,
       impair: raw.impair ?? input.defaults?.link?.impair ?? null,
       ...(raw.modules === undefined ? {} : { modules: raw.modules }),
@@ -106,6 +111,9 @@ export function expandLinks(
   }
   return links
 }
+
+const hasName = (link: LinkInput, name: string | null): boolean =>
+  typeof link !== 'string' && 'name' in link && link.name === name
 
 const nodeOfEnd = (text: string): string => text.split(':')[0]!
 

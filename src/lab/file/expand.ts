@@ -23,6 +23,7 @@ import { attempt, type Complain, type Complaint, type LabKeyPath } from './compl
 import { dependencyCircle } from './dependencies.ts'
 import { readEvent } from './events.ts'
 import { expandLinks, linkSubnets, poolOf } from './expand-links.ts'
+import { expandRoutes } from './expand-routes.ts'
 import { type GivenNumbers, Numbers, stillNeeded } from './numbers.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { type LabInput, NODES_MAX, type NodeInput } from './schema.ts'
@@ -111,7 +112,8 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
       attempt(() => [readEvent(when, what, topology)], [], ['events', i, when], complain),
     ),
   )
-  return { topology: events.length === 0 ? topology : { ...topology, events }, complaints }
+  const routed = expandRoutes(input, topology, places, complain)
+  return { topology: events.length === 0 ? routed : { ...routed, events }, complaints }
 }
 
 /**
@@ -155,6 +157,7 @@ function expandNode(
     services,
     modules: node.modules ?? [],
     ...(node.autopush === undefined ? {} : { autopush: node.autopush }),
+    ...(node.tcp === undefined ? {} : { tcp: node.tcp }),
     ...(node.silent === undefined ? {} : { silent: node.silent }),
     ...(node.forward === undefined ? {} : { forward: node.forward }),
     ...(dns === undefined || node.kind === 'switch' ? {} : { dns }),

@@ -9,12 +9,14 @@ import {
   type KeySet,
   type NodeFilePart,
   processorsSchema,
+  tcpSchema,
   withKeys,
 } from '../../node/config/schema.ts'
 import { fromParts, givenParts } from '../../node/given-parts.ts'
 import { byName } from '../../node/services/options.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
 import { isCidr } from './addressing.ts'
+import { costSchema, routesSchema, routingSchema } from './routing-schema.ts'
 
 /**
  * A part adds the types of these keys to {@link LabInput} and {@link NodeInput}. A key of node files that it does not
@@ -180,6 +182,8 @@ const nodeEntries = {
     v.description('Checksums and segmentation are left to the device'),
   ),
   processors: processorsSchema,
+  routes: routesSchema,
+  tcp: v.optional(tcpSchema),
   services: v.optional(services),
   modules: v.pipe(
     v.optional(v.array(moduleSchema)),
@@ -231,6 +235,8 @@ const linkModules = v.pipe(
 
 const longLink = v.strictObject({
   endpoints: v.pipe(v.tuple([v.string(), v.string()]), v.description('The two ends, as n1 or n1:eth1')),
+  name: v.optional(name),
+  cost: costSchema,
   mtu: v.optional(mtu),
   impair: v.optional(impairSchema),
   modules: linkModules,
@@ -239,6 +245,7 @@ const longLink = v.strictObject({
 const segment = v.strictObject({
   segment: v.pipe(name, v.description('A shared medium: a bridge in the namespace LAB-fabric')),
   members: v.pipe(v.array(v.string()), v.description('Two nodes or more; a range such as n1..25 will do')),
+  cost: costSchema,
   mtu: v.optional(mtu),
   impair: v.optional(impairSchema),
   modules: linkModules,
@@ -267,6 +274,7 @@ const labEntries = {
     v.optional(name),
     v.description('A node whose namespace leads out: from there all nodes reach what this host reaches'),
   ),
+  routing: routingSchema,
   addressing: v.optional(
     v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),
   ),

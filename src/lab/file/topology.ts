@@ -54,6 +54,8 @@ export interface LabNode {
    * routers.
    */
   readonly dns?: NonNullable<NodeConfigInput['dns']>
+  /** Settings of the stack's TCP, as in a node file; absent for the defaults. */
+  readonly tcp?: NonNullable<NodeConfigInput['tcp']>
   /** Rules and settings of the packet filter; absent for none. */
   readonly filter?: { readonly rules: string; readonly connections?: number }
   /** Absolute path of the `.conf` file of its WireGuard link; absent for none. */
@@ -80,11 +82,15 @@ export interface LinkEnd {
   readonly interface: string
   /** Addresses such as `10.76.0.1/30`, one per family. */
   readonly addresses: readonly string[]
+  /** Only in a segment that stands for switches: the cost of this end's own link. */
+  readonly cost?: number
 }
 
 export interface LabLink {
-  /** `n1--n2`, or the segment's name. */
+  /** The name in the file, or else `n1--n2`. */
   readonly name: string
+  /** Its length for routes; absent for 1. */
+  readonly cost?: number
   /** `pair`: one veth pair; `segment`: a bridge in the fabric */
   readonly kind: 'pair' | 'segment'
   readonly ends: readonly LinkEnd[]
@@ -138,6 +144,30 @@ export interface LabEvent {
   readonly directory?: string
 }
 
+/** A route of a node. */
+export interface PlannedRoute {
+  readonly to: string
+  /** The neighbour's address; absent only on a tunnel. */
+  readonly via?: string
+  readonly device: string
+  readonly metric?: number
+}
+
+export interface LabRouting {
+  readonly mode: 'shortest' | 'none'
+  /** Time from a fault or repair until the routes change, in ms. */
+  readonly delayMs: number
+}
+
+/** The faults that routes lead around. */
+export interface LabOutage {
+  /** Links that are cut, in one direction or both. */
+  readonly down: readonly string[]
+  readonly partition: readonly (readonly string[])[] | null
+  /** Nodes that have ended. */
+  readonly dead: readonly string[]
+}
+
 export interface Topology {
   readonly name: string
   readonly seed: number
@@ -148,6 +178,12 @@ export interface Topology {
   readonly numbers?: GivenNumbers
   /** Whether links carry frames between the stacks. Absent if they carry packets, or a kernel forwards them. */
   readonly ethernet?: boolean
+  /** Absent for fixed routes along the shortest paths. */
+  readonly routing?: LabRouting
+  /** The routes that the file gives its nodes; absent for none. */
+  readonly routes?: readonly { readonly node: string; readonly route: PlannedRoute }[]
+  /** Set only on a copy from which the current routes are computed. */
+  readonly outage?: LabOutage
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
   /** Events for mode `sim`, in the order of the file; absent for none. */
@@ -161,17 +197,25 @@ export function isInOneProcess(topology: Topology | null): boolean {
   return topology !== null && topology.mode !== 'netns'
 }
 
-/** Finds a link by its name. Only if no link has that name, `b--a` means `a--b`, and `b--a-2` means `a--b-2`. */
+/**
+ * Finds a link by its name. Only if no link has that name, `b--a` means `a--b`, `b--a-2` means `a--b-2`, `a:eth1` means
+ * the link of that interface, and `a--b` the only link between the two.
+ */
 export function findLink({ links }: Topology, name: string): LabLink | undefined {
-  return links.find(link => link.name === name) ?? links.find(link => reversedName(link) === name)
+  const named = links.find(link => link.name === name) ?? links.find(link => reversedName(link) === name)
+  if (named !== undefined) return named
+  const found = links.filter(
+    link => pairNames(link).includes(name) || link.ends.some(end => `${end.node}:${end.interface}` === name),
+  )
+  return found.length === 1 ? found[0] : undefined
 }
 
-function reversedName({ kind, name, ends }: LabLink): string {
-  const reversed = ends
-    .map(end => end.node)
-    .reverse()
-    .join('--')
-  return kind === 'pair' ? reversed + name.slice(reversed.length) : name
+const pairNames = ({ kind, ends: [a, b] }: LabLink): string[] =>
+  kind === 'pair' ? [`${a?.node}--${b?.node}`, `${b?.node}--${a?.node}`] : []
+
+function reversedName(link: LabLink): string {
+  const [usual = '', reversed = ''] = pairNames(link)
+  return link.name.startsWith(usual) ? reversed + link.name.slice(usual.length) : link.name
 }
 
 /** @throws RangeError for a name that the lab does not have */
@@ -205,3 +249,6 @@ export const FABRIC = 'fabric'
 
 /** The TUN device of a stack node in its namespace. */
 export const TUN_DEVICE = 'tun0'
+
+/** The link of a stack with the key `wireguard`. */
+export const TUNNEL_LINK = 'wg0'

@@ -17,7 +17,7 @@ import type { KeyPath } from './schema-keys.ts'
 import { servicesSchema } from './services.ts'
 import { tcpSchema } from './tcp.ts'
 
-export { processorsSchema }
+export { processorsSchema, tcpSchema }
 
 export const LINKS_MAX = 64
 const HOSTS_MAX = 4_096
@@ -266,7 +266,7 @@ const wireguardLink = v.strictObject({
   ),
 })
 
-const route = v.strictObject({
+export const routeSchema = v.strictObject({
   to: destination,
   via: v.pipe(v.optional(address), described('Next hop; on the link itself if left out')),
   link: v.pipe(
@@ -390,7 +390,7 @@ const keysBeforeServices = {
     ),
     described('Where packets come from and go to'),
   ),
-  routes: v.optional(v.pipe(v.array(route), v.maxLength(ROUTES_MAX)), []),
+  routes: v.optional(v.pipe(v.array(routeSchema), v.maxLength(ROUTES_MAX)), []),
   hosts: v.pipe(
     v.optional(byName(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
     v.check(hosts => Object.keys(hosts).length <= HOSTS_MAX, `at most ${HOSTS_MAX} names`),
