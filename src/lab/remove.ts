@@ -5,6 +5,7 @@ import { StackError } from '../stack/base/errors.ts'
 import { namespaceIdentity, netnsPath } from '../stack/host/namespace.ts'
 import { type Shim, shimHint } from '../stack/host/shim.ts'
 import { endingTurn } from './file/dependencies.ts'
+import { namespaceName } from './file/topology.ts'
 import { type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import {
@@ -16,7 +17,7 @@ import {
   markedProcesses,
   processesInside,
 } from './netns/marks.ts'
-import { type NamespaceSite, ownNamespaces, removeNamespace } from './netns/namespaces.ts'
+import { type NamespaceSite, ownNamespaces, removeNamespaces } from './netns/namespaces.ts'
 import { isInside } from './netns/privileges.ts'
 import { removeUplink } from './netns/uplink.ts'
 import { reportIfSlow } from './waiting.ts'
@@ -109,8 +110,9 @@ export async function removeLab(
       { hint: 'run the command as the user who brought the lab up' },
     )
   }
-  const foreign =
-    site === null ? [] : [...summary.namespaces].reverse().filter(name => !removeNamespace(site, name))
+  const uplink = directory.readTopology()?.uplink
+  const connected = uplink && namespaceName(lab, uplink)
+  const foreign = site === null ? [] : removeNamespaces(site, summary.namespaces.toReversed(), connected)
   if (!outside && shim !== null) removeUplink(directory, shim)
   directory.remove()
   return { processes: count, namespaces: summary.namespaces.length - foreign.length, foreign }

@@ -9,6 +9,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
 import { isLongAndFast } from '../inproc/inproc-wiring.ts'
 import type { Complaint } from './complaints.ts'
+import { asCopy } from './copies.ts'
 import { expandLab } from './expand.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
@@ -30,6 +31,10 @@ export interface LabFileOptions {
   readonly mode?: string
   /** Overrides the file's seed. */
   readonly seed?: number
+  /** Overrides the file's name. The nodes of such a copy keep their data in folders of their own. */
+  readonly name?: string | undefined
+  /** Number that is added to each port of the host under `ports`. */
+  readonly portOffset?: number | undefined
   /** Base directory for paths in the file; the working directory by default. */
   readonly directory?: string
   /** Looks up the running lab of that name. Values that the file omits are kept from it. */
@@ -44,7 +49,8 @@ export interface LabFileOptions {
  */
 export function parseLab(name: string, text: string, options: LabFileOptions = {}): Topology {
   const file = new ConfigFile(name, text)
-  const { input, refuse } = inputOf(file)
+  const { input: written, refuse } = inputOf(file)
+  const input = asCopy(written, options.name, options.portOffset)
   const mode = labMode(options.mode ?? input.mode)
   const directory = options.directory ?? '.'
   const { links, complaints: ofLinks } = placeLinkModules(input, directory)

@@ -14,6 +14,8 @@ export interface LabReading {
   readonly complain: Complain
   /** Replaces a node's name with its address, or complains. Leaves an address as it is. */
   addressOf(text: string, path: LabKeyPath): string
+  /** Name of a node's own folder within a directory that the file names. */
+  folderOf(node: LabNode): string
 }
 
 /** Keys that are added to a node file, or that replace those that it has. */

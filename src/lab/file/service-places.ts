@@ -6,8 +6,8 @@ import type { LabMeaning, ServiceInfo } from '../../node/services/declaration.ts
 import { suggestion } from '../../stack/base/did-you-mean.ts'
 import { cidrAddress } from './addressing.ts'
 import type { Complain, LabKeyPath } from './complaints.ts'
+import type { CopyInput } from './copies.ts'
 import { placeParts } from './part-settings.ts'
-import type { LabInput } from './schema.ts'
 import type { LabNode, Topology } from './topology.ts'
 
 type Services = LabNode['services']
@@ -62,7 +62,7 @@ export function serviceFiles(node: LabNode): string[] {
  * since node files are written to another folder than the lab file.
  */
 export function placeServices(
-  input: LabInput,
+  input: CopyInput,
   { nodes, mode }: Topology,
   base: string,
   complain: Complain,
@@ -75,14 +75,15 @@ export function placeServices(
     else if (/^[a-z][^:]*$/i.test(text)) complain(path, `there is no node ${text}${suggestion(text, names)}`)
     return text
   }
+  const folderOf = ({ name }: LabNode): string => (input.isCopy ? `${name}.${input.name}` : name)
   const placed = nodes.map((given): LabNode => {
     const node = { ...given }
     node.services = replaceOptions(node, 'node', addressOf)
     node.services = replaceOptions(node, 'path', path => resolve(base, path))
     // In virtual time every node has a disk of its own.
     if (mode !== 'sim')
-      node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, node.name))
+      node.services = replaceOptions(node, 'own-folder', path => resolve(base, path, folderOf(node)))
     return node
   })
-  return placeParts(placed, { input, mode, directory: base, complain, addressOf })
+  return placeParts(placed, { input, mode, directory: base, complain, addressOf, folderOf })
 }

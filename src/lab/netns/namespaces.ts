@@ -239,7 +239,7 @@ export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
 
 /** Removes a piece, if it still exists. A namespace's processes must have ended first. */
 export function removePiece(site: NamespaceSite, piece: LabPiece): void {
-  if (piece.kind === 'namespace') removeNamespace(site, piece.name)
+  if (piece.kind === 'namespace') removeNamespaces(site, [piece.name], piece.name)
   else if (piece.kind === 'pair') removeLink(site, piece.ends[0]!.namespace, piece.ends[0]!.interface)
   else removeLink(site, piece.namespace, piece.name)
 }
@@ -293,14 +293,22 @@ function removeLinks(site: NamespaceSite, name: string): void {
 }
 
 /**
- * Removes a namespace that the journal names. Its links go at once; the namespace goes when its last process exits.
- * @returns false if the namespace is not this lab's and was left alone
+ * Removes namespaces that the journal names. The kernel then destroys all their links in one batch, whereas each
+ * request to delete a link waits for an RCU grace period.
+ * @param connected - the one with links to namespaces that stay. Those go at once, so that their names are free
+ * @returns the namespaces that are not this lab's and were left alone
  */
-export function removeNamespace(site: NamespaceSite, name: string): boolean {
-  const owner = ownerOf(site, name)
-  if (owner === 'gone') return true
-  if (owner === 'other') return false
-  if (owner === 'ours') unlessGone(() => removeLinks(site, name))
-  unlessGone(() => deleteNamespace(site.shim, name, site.directory))
-  return true
+export function removeNamespaces(
+  site: NamespaceSite,
+  names: readonly string[],
+  connected?: string,
+): string[] {
+  // Ask first: netlink has to wait while the kernel destroys a namespace.
+  const owners = new Map(names.map(name => [name, ownerOf(site, name)]))
+  if (connected !== undefined && owners.get(connected) === 'ours')
+    unlessGone(() => removeLinks(site, connected))
+  for (const [name, owner] of owners)
+    if (owner !== 'gone' && owner !== 'other')
+      unlessGone(() => deleteNamespace(site.shim, name, site.directory))
+  return names.filter(name => owners.get(name) === 'other')
 }

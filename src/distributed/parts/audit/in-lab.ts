@@ -24,7 +24,7 @@ const labAuditSchema = v.pipe(
 
 export const auditInLab: InLab = {
   labKeys: { keys: { audit: labAuditSchema }, keysBefore: 'addressing' },
-  placeInLab(nodes, { input: { audit }, mode, directory: base, complain }) {
+  placeInLab(nodes, { input: { audit }, mode, directory: base, complain, folderOf }) {
     if (audit === undefined) return nodes
     const signing = nodes.filter(({ kind, trust }) => kind === 'stack' && trust !== undefined)
     if (signing.length === 0)
@@ -34,7 +34,7 @@ export const auditInLab: InLab = {
       )
     return nodes.map(node => {
       const directory =
-        mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, node.name)
+        mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, folderOf(node))
       return signing.includes(node) ? { ...node, audit: { ...audit, directory } } : node
     })
   },

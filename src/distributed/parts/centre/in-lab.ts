@@ -70,7 +70,7 @@ export const centreInLab: InLab = {
 /** Gives each managed node the key `centre` of its node file. */
 function withCentreKeys(
   nodes: readonly LabNode[],
-  { input, directory: base, complain }: LabReading,
+  { input, directory: base, complain, folderOf }: LabReading,
 ): readonly LabNode[] {
   const given = input.centre ?? []
   const written: Partial<CentreSettings> =
@@ -95,7 +95,7 @@ function withCentreKeys(
       const isManaged =
         centres.length > 0 && node.kind === 'stack' && (isWanted ?? !centres.includes(node.name))
       if (isManaged) {
-        const folder = directory === undefined ? {} : { directory: resolve(base, directory, node.name) }
+        const folder = directory === undefined ? {} : { directory: resolve(base, directory, folderOf(node)) }
         return { ...node, centre: { address, labels: labels ?? {}, ...folder, ...keys, ...times } }
       }
       if (isWanted === true || labels !== undefined)

@@ -59,6 +59,13 @@ const up: CommandSpec = {
       summary: 'mode sim: N virtual seconds in each real one, until Ctrl-C; other commands reach the lab',
       fallback: 'to its end at once',
     },
+    name: {
+      type: 'string',
+      value: 'NAME',
+      summary: 'another name for the lab, to run one file twice',
+      fallback: 'the file',
+    },
+    'port-offset': { type: 'integer', value: 'N', min: 0, summary: 'add N to the host ports under "ports"' },
     reconfigure: {
       type: 'flag',
       summary: 'the file has changed: make a lab that is up like it, and leave alone what did not change',

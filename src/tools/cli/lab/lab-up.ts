@@ -33,6 +33,8 @@ export const labUp: CommandRun = async invocation => {
   const mode = args.string('mode')
   const seed = args.number('seed')
   const topology = readLab(file, {
+    name: args.string('name'),
+    portOffset: args.number('port-offset'),
     // Keep the running lab's addresses where the file does not specify any.
     running: name => new LabDirectory(name).readTopology(),
     // Skip warnings when this command was re-run inside the lab: the outer command has already printed them.

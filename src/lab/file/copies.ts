@@ -1,0 +1,26 @@
+/** A second lab from one file: it needs another name, and other ports of the host. */
+import { StackError } from '../../stack/base/errors.ts'
+import { isName, type LabInput } from './schema.ts'
+import type { PortOnHost } from './topology.ts'
+
+export interface CopyInput extends LabInput {
+  /** True if the name is not that of the file. */
+  readonly isCopy: boolean
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function asCopy(input: LabInput, name = input.name, portOffset = 0): CopyInput {
+  if (!isName(name))
+    throw new StackError('ERR_BAD_ARGUMENT', `"${name}" cannot be the name of a lab`, {
+      hint: 'a name has 1 to 15 lower-case letters, digits and inner dashes',
+    })
+  const moved = (at: PortOnHost): PortOnHost => {
+    if (at.port + portOffset <= 65_535) return { ...at, port: at.port + portOffset }
+    throw new StackError('ERR_BAD_ARGUMENT', `an offset of ${portOffset} moves port ${at.port} beyond 65535`)
+  }
+  const nodes = Object.entries(input.nodes).map(([key, node]) => [
+    key,
+    node?.ports === undefined ? node : { ...node, ports: node.ports.map(moved) },
+  ])
+  return { ...input, name, nodes: Object.fromEntries(nodes), isCopy: name !== input.name }
+}
