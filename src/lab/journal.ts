@@ -157,6 +157,8 @@ export interface JournalSummary {
   readonly allProcesses: readonly ProcessRecord[]
   /** Nodes that were ended on purpose and not started again. */
   readonly stopped: ReadonlySet<string>
+  /** Nodes that were paused on purpose. */
+  readonly paused: ReadonlySet<string>
   readonly up: boolean
   /** The latest of each kind of fault. */
   readonly faults: ReadonlyMap<string, unknown>
@@ -190,6 +192,7 @@ class Summary implements JournalSummary {
   readonly processes = new Map<string, ProcessRecord>()
   readonly allProcesses: ProcessRecord[] = []
   readonly stopped = new Set<string>()
+  readonly paused = new Set<string>()
   up = false
   readonly faults = new Map<string, unknown>()
   #lab = ''
@@ -237,10 +240,11 @@ class Summary implements JournalSummary {
       this.started.set(entry.node, entry.as)
       this.newInterfaces.delete(entry.node)
     } else if (entry.kind === 'left') {
-      for (const each of [this.started, this.newInterfaces, this.processes, this.stopped])
+      for (const each of [this.started, this.newInterfaces, this.processes, this.stopped, this.paused])
         each.delete(entry.node)
     } else if (entry.kind === 'process') {
       this.stopped.delete(entry.node)
+      this.paused.delete(entry.node)
       this.processes.delete(entry.node)
     } else if (entry.kind === 'pid') {
       const record = recordIn(entry)
@@ -248,5 +252,6 @@ class Summary implements JournalSummary {
       this.allProcesses.push(record)
     } else if (entry.kind === 'settled') this.newInterfaces.delete(entry.node)
     else if (entry.kind === 'stopped') this.stopped.add(entry.node)
+    else if (entry.kind === 'signalled') this.paused[entry.action === 'pause' ? 'add' : 'delete'](entry.node)
   }
 }

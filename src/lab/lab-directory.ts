@@ -10,7 +10,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { PORT_SUFFIX, stateDirectory } from '../node/control/state-dir.ts'
 import { StackError } from '../stack/base/errors.ts'
 import { NETNS_DIRECTORY } from '../stack/host/namespace.ts'
@@ -52,6 +52,11 @@ export class LabDirectory {
 
   log(node: string): string {
     return join(this.path, `${node}.log`)
+  }
+
+  /** A file in the folder of a kernel host, which only a host with programs has. */
+  hostFile(node: string, file: '' | 'run' | 'folder' | 'failures' | 'ready' | 'container' | 'pid'): string {
+    return resolve(this.path, `${node}.host`, file)
   }
 
   socket(node: string): string {
@@ -173,7 +178,8 @@ export class LabDirectory {
     const { certificate, key } = this.trustFiles(node)
     for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), this.log(node)])
       rmSync(path, { force: true })
-    rmSync(control + JOINED_SUFFIX, { recursive: true, force: true })
+    for (const path of [control + JOINED_SUFFIX, this.hostFile(node, '')])
+      rmSync(path, { recursive: true, force: true })
   }
 
   get hasMemory(): boolean {

@@ -8,9 +8,10 @@ import { checkOwnServices } from '../../node/services/check-own-services.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
 import { isLongAndFast } from '../inproc/inproc-wiring.ts'
-import type { Complaint } from './complaints.ts'
+import type { Complain, Complaint } from './complaints.ts'
 import { asCopy } from './copies.ts'
 import { expandLab } from './expand.ts'
+import { hostField } from './kernel-host.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
 import { passedIn } from './part-settings.ts'
@@ -71,14 +72,13 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...(lengthensLinks && { lengthensLinks }),
   }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
+  const complain: Complain = (path, message) => void complaints.push({ path, message })
   const placed = {
     ...topology,
-    nodes: placeServices(
-      input,
-      topology,
-      directory,
-      (path, message) => void complaints.push({ path, message }),
-    ),
+    nodes: placeServices(input, topology, directory, complain).map(node => ({
+      ...node,
+      ...hostField(node.name, input.nodes[node.name], directory, complain),
+    })),
   }
   refuse(complaints)
   // Node files can be built and checked only for a consistent lab.

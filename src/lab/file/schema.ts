@@ -16,6 +16,7 @@ import { fromParts, givenParts } from '../../node/given-parts.ts'
 import { byName } from '../../node/services/options.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
 import { isCidr } from './addressing.ts'
+import { hostEntries } from './kernel-host.ts'
 import { costSchema, routesSchema, routingSchema } from './routing-schema.ts'
 
 /**
@@ -217,6 +218,7 @@ const nodeEntries = {
     v.optional(v.array(v.string())),
     v.description('Commands run by sh in the namespace of a linux host when it is up'),
   ),
+  ...hostEntries,
   congestion: v.pipe(
     v.optional(v.string()),
     v.description("Congestion control of the kernel's TCP in the namespace, as reno"),

@@ -2,6 +2,7 @@
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import type { SigningConfig } from '../../node/types.ts'
+import type { HostSettings } from './kernel-host.ts'
 import type { GivenNumbers } from './numbers.ts'
 import type { ImpairInput } from './schema.ts'
 
@@ -71,6 +72,8 @@ export interface LabNode {
   /** Keys of parts that go into the node file as they are written; absent for none. */
   readonly passedOn?: Readonly<Record<string, unknown>>
   readonly exec: readonly string[]
+  /** Settings of a kernel host; absent for none. */
+  readonly host?: HostSettings
   readonly congestion: string | null
   readonly dependsOn: readonly Dependency[]
 }

@@ -4,8 +4,7 @@ import type { StdioOptions } from 'node:child_process'
 import { StackError } from '../../stack/base/errors.ts'
 import { runInForeground } from '../../stack/host/foreground.ts'
 import type { RunningLab } from '../running-lab.ts'
-import { withNodeView } from './namespace-view.ts'
-import { spawnInside } from './node-process.ts'
+import { spawnWithView } from './namespace-view.ts'
 
 export interface ExecOptions {
   readonly stdio?: StdioOptions
@@ -39,11 +38,9 @@ export async function execInNode(
   { stdio = 'inherit', env = {} }: ExecOptions = {},
 ): Promise<number> {
   const [asked] = command
-  const seen = { lab: lab.name, node, ...lab.directory.namesOf(node) }
-  const [program, ...args] = withNodeView(seen, command)
-  const { name } = lab.node(node)
+  const found = lab.node(node)
   try {
-    return await runInForeground(() => spawnInside(lab.place, name, program!, args, { stdio, env }), signal)
+    return await runInForeground(() => spawnWithView(lab.place, found, command, { stdio, env }), signal)
   } catch (cause) {
     const { code, syscall } = cause as NodeJS.ErrnoException
     if (syscall?.startsWith('spawn') !== true) throw cause

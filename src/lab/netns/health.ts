@@ -34,7 +34,7 @@ export function controlAnswers(socketPath: string): Promise<boolean> {
   })
 }
 
-function failed(place: LabPlace, node: LabNode, what: string): StackError {
+export function nodeFailure(place: LabPlace, node: LabNode, what: string): StackError {
   const tail = logTail(place.directory, node.name)
   return new StackError(
     'ERR_HOST',
@@ -57,8 +57,8 @@ export async function untilHealthy(
   while (!(await controlAnswers(place.directory.socket(node.name)))) {
     signal?.throwIfAborted()
     const end = started.ended()
-    if (end !== null) throw failed(place, node, `has ended (${end})`)
-    if (performance.now() > deadline) throw failed(place, node, 'does not answer on its control port')
+    if (end !== null) throw nodeFailure(place, node, `has ended (${end})`)
+    if (performance.now() > deadline) throw nodeFailure(place, node, 'does not answer on its control port')
     await delay(POLL_MS)
   }
   // Skip the address check on an Ethernet, where the namespace's kernel cannot reach the node.
@@ -72,5 +72,5 @@ export async function untilHealthy(
     signal,
   )
   signal?.throwIfAborted()
-  if (missing.length > 0) throw failed(place, node, `is not reached at ${missing.join(', ')}`)
+  if (missing.length > 0) throw nodeFailure(place, node, `is not reached at ${missing.join(', ')}`)
 }

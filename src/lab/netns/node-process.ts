@@ -1,7 +1,6 @@
 /** The processes of a lab in mode netns: nodes, commands in namespaces, the holder of a user namespace. */
 
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { givenParts, type Part } from '../../node/given-parts.ts'
@@ -20,10 +19,8 @@ import type { LabDirectory } from '../lab-directory.ts'
 import type { HostPorts } from './host-ports.ts'
 import { withLinkMemory } from './link-memory.ts'
 import { MARK_VARIABLE, recordOf } from './marks.ts'
-import { withNodeView } from './namespace-view.ts'
 import type { NamespaceSite } from './namespaces.ts'
 
-const EXEC_TIMEOUT_MS = 30_000
 const LOG_TAIL_LINES = 8
 
 /** The context for starting a process in a lab. */
@@ -86,7 +83,7 @@ export interface StartedNode {
   ended(): string | null
 }
 
-function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {
+export function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {
   return signal === null ? `exit code ${code}` : `signal ${signal}`
 }
 
@@ -158,44 +155,6 @@ export function logTail(directory: LabDirectory, node: string): string {
     return readFileSync(directory.log(node), 'utf8').trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')
   } catch {
     return ''
-  }
-}
-
-/**
- * Runs a kernel host's commands in order, writing their output to its log.
- * @throws StackError `ERR_HOST` at the first that fails
- */
-export async function runCommands(place: LabPlace, node: LabNode, signal?: AbortSignal): Promise<void> {
-  // Do not pass on our descriptors: a command may leave a daemon behind that would hold them open.
-  withholdDescriptors()
-  for (const command of node.exec) {
-    signal?.throwIfAborted()
-    const log = openSync(place.directory.log(node.name), 'a', 0o600)
-    let child: ChildProcess
-    try {
-      const seen = { lab: place.topology.name, node: node.name, ...place.directory.namesOf(node.name) }
-      const [program, ...args] = withNodeView(seen, ['/bin/sh', '-c', command])
-      child = spawnInside(place, node.name, program!, args, {
-        stdio: ['ignore', log, log],
-        timeout: EXEC_TIMEOUT_MS,
-      })
-    } finally {
-      closeSync(log)
-    }
-    const stop = (): boolean => child.kill('SIGTERM')
-    signal?.addEventListener('abort', stop, { once: true })
-    const [code, by] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null]
-    signal?.removeEventListener('abort', stop)
-    signal?.throwIfAborted()
-    if (code === 0) continue
-    const tail = logTail(place.directory, node.name)
-    throw new StackError(
-      'ERR_HOST',
-      `${node.name}: "${command}" ended with ${describeEnd(code, by)}\n${tail}`,
-      {
-        hint: 'a command that shall stay ends with &',
-      },
-    )
   }
 }
 

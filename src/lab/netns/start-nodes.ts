@@ -14,15 +14,9 @@ import { reportIfSlow } from '../waiting.ts'
 import { announceHost } from './announce.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
+import { runPrograms } from './hosts/programs.ts'
 import { untilServing } from './late-services.ts'
-import {
-  type LabPlace,
-  nodeStart,
-  prepareNode,
-  runCommands,
-  startNode,
-  takePartSteps,
-} from './node-process.ts'
+import { type LabPlace, nodeStart, prepareNode, startNode, takePartSteps } from './node-process.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -71,7 +65,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     if (node.exec.length > 0) progress.begin(node.name, `the commands of ${node.name}`)
     announceHost(place, node)
     await takePartSteps(place, node)
-    await runCommands(place, node, signal)
+    await runPrograms({ place, node, signal, timeoutMs: options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS })
     journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
     return "the kernel's stack"
   }

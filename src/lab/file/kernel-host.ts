@@ -1,0 +1,69 @@
+/** The keys that only kernel hosts have in a lab file. */
+import { resolve } from 'node:path'
+import * as v from 'valibot'
+import { byName } from '../../node/services/options.ts'
+import type { Complain } from './complaints.ts'
+
+export interface HostSettings {
+  readonly env?: Readonly<Record<string, string>>
+  readonly sysctls?: Readonly<Record<string, string>>
+  /** Absolute path of the folder in which the host's programs run. */
+  readonly workdir?: string
+  /** Shell command that succeeds once the host is ready. */
+  readonly ready?: string
+  readonly image?: string
+}
+
+const text = v.pipe(v.string(), v.regex(/^[^\0]*$/, 'must not contain a NUL'))
+const filled = v.pipe(text, v.nonEmpty('must not be empty'))
+const scalar = v.pipe(
+  v.union([text, v.number(), v.boolean()], 'must be text or a number'),
+  v.transform(value => String(value)),
+)
+const variable = v.pipe(v.string(), v.regex(/^[A-Za-z_]\w*$/, 'a variable has letters, digits and _'))
+const sysctl = v.pipe(
+  v.string(),
+  v.regex(
+    /^net([./][\w-]+)+$/,
+    'a host has only the settings under net., as net.ipv4.tcp_ecn; others would change the whole machine',
+  ),
+)
+
+export const hostEntries = {
+  env: v.pipe(v.optional(byName(variable, scalar)), v.description("Variables of a linux host's programs")),
+  sysctls: v.pipe(
+    v.optional(byName(sysctl, scalar)),
+    v.description("Settings of a linux host's network namespace, as {net.ipv4.tcp_ecn: 1}"),
+  ),
+  workdir: v.pipe(
+    v.optional(filled),
+    v.description("Folder of a linux host's programs, relative to the lab file; the caller's if left out"),
+  ),
+  ready: v.pipe(
+    v.optional(filled),
+    v.description('A command of sh that is repeated after exec until it succeeds; then the host is healthy'),
+  ),
+  image: v.pipe(
+    v.optional(v.pipe(v.string(), v.regex(/^\w[\w./:@-]*$/, 'must name an image, as localhost/web:1'))),
+    v.description("A local image of podman: the linux host's programs run in a container of it"),
+  ),
+}
+
+type HostInput = { readonly kind: string } & {
+  readonly [K in keyof HostSettings]?: HostSettings[K] | undefined
+}
+
+/** @returns the field `host` of a lab's node; none if the file has none of its keys */
+export function hostField(
+  name: string,
+  node: HostInput | null | undefined,
+  directory: string,
+  complain: Complain,
+): { readonly host?: HostSettings } {
+  const keys = (Object.keys(hostEntries) as (keyof HostSettings)[]).filter(key => node?.[key] !== undefined)
+  if (!node || keys.length === 0) return {}
+  if (node.kind !== 'linux')
+    for (const key of keys) complain(['nodes', name, key], `${key} is for nodes of kind linux`)
+  const host: HostSettings = Object.fromEntries(keys.map(key => [key, node[key]]))
+  return { host: host.workdir === undefined ? host : { ...host, workdir: resolve(directory, host.workdir) } }
+}

@@ -1,0 +1,144 @@
+/** Runs the commands of a kernel host, and decides whether the host is ready. */
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  appendFileSync,
+  closeSync,
+  existsSync,
+  openSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../../stack/base/errors.ts'
+import { statFields, withholdDescriptors } from '../../../stack/host/processes.ts'
+import type { LabNode } from '../../file/topology.ts'
+import { nodeFailure } from '../health.ts'
+import { spawnWithView } from '../namespace-view.ts'
+import { describeEnd, type LabPlace, logTail } from '../node-process.ts'
+import { makeOwnRun } from './own-run.ts'
+import { hostProblem, hostProcesses } from './state.ts'
+
+const EXEC_TIMEOUT_MS = 30_000
+const POLL_MS = 100
+/** Most polls for which a host is watched while its programs are busy. */
+const SETTLE_POLLS = 20
+
+const IN_BACKGROUND = /[^&\\]&\s*$/
+/** The answers of ip(8) and tc(8) when a command of an earlier start has done the work. */
+const DONE_BEFORE = /(File exists|already (assigned|exists)|Exclusivity flag).*$/
+
+/** Scripts that run the command `$1`. Descriptor 3 takes its output, also after a container's `exec` has returned. */
+const PLAIN = 'exec /bin/sh -c "$1" >&3 2>&3 3>&- 4>&-'
+/** A shell stays as the parent of the background program, and reports its failure on descriptor 4. */
+const WATCHED = `{ (
+  trap 'echo $? >&9' EXIT; eval "$1"; trap - EXIT; echo 0 >&9
+  wait $! || printf '"%s" ended with exit code %s\\n' "$1" $? >&8
+) 9>&1 8>&4 >&3 2>&3 3>&- 4>&- & } | { read code; exit \${code:-1}; }`
+
+export interface HostStart {
+  readonly place: LabPlace
+  readonly node: LabNode
+  /** Longest wait for `ready`, in ms. */
+  readonly timeoutMs: number
+  readonly signal: AbortSignal | undefined
+  /** True if the commands have run in this namespace before. */
+  readonly isAgain?: boolean
+}
+
+/** @param output - a descriptor, which this function closes */
+function startShell({ place, node }: HostStart, command: string, output: number): ChildProcess {
+  const { directory } = place
+  const failures = openSync(directory.hostFile(node.name, 'failures'), 'a')
+  try {
+    const words = ['/bin/sh', '-c', IN_BACKGROUND.test(command) ? WATCHED : PLAIN, '/bin/sh', command]
+    const cwd = readFileSync(directory.hostFile(node.name, 'folder'), 'utf8')
+    const stdio = ['ignore' as const, output, output, output, failures]
+    return spawnWithView(place, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
+  } finally {
+    closeSync(failures)
+    closeSync(output)
+  }
+}
+
+/** @returns null for success, `timeout`, or how the process has ended */
+async function failureOf(
+  child: ChildProcess,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<string | null> {
+  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs)
+  try {
+    const [code, by] = await once(child, 'exit', { signal })
+    return code === 0 ? null : child.killed ? 'timeout' : describeEnd(code, by)
+  } finally {
+    clearTimeout(timer)
+    child.kill()
+    signal?.throwIfAborted()
+  }
+}
+
+async function runCommand(start: HostStart, command: string): Promise<void> {
+  const { place, node, signal } = start
+  const log = place.directory.log(node.name)
+  const output = openSync(log, 'a', 0o600)
+  const { size } = statSync(log)
+  const end = await failureOf(startShell(start, command, output), EXEC_TIMEOUT_MS, signal)
+  if (end === null) return
+  const tail = logTail(place.directory, node.name)
+  const what = `${node.name}: "${command}"`
+  if (end === 'timeout')
+    throw new StackError('ERR_HOST', `${what} still runs after ${EXEC_TIMEOUT_MS / 1_000} s\n${tail}`, {
+      ...(!IN_BACKGROUND.test(command) && { hint: 'end the command of a server with &' }),
+    })
+  if (start.isAgain && statSync(log).size > size && DONE_BEFORE.test(tail)) return
+  throw new StackError('ERR_HOST', `${what} ended with ${end}\n${tail}`)
+}
+
+function checkBackground({ place, node, signal }: HostStart): void {
+  signal?.throwIfAborted()
+  const problem = hostProblem(place.directory, node.name)
+  if (problem !== null) throw nodeFailure(place, node, `is not healthy: ${problem}`)
+}
+
+/** A server that has started waits for clients. One that is still busy may be about to fail. */
+async function untilSettled({ place, node, signal }: HostStart): Promise<void> {
+  for (let polls = 0, idle = 0; polls < SETTLE_POLLS && idle < 2 && !signal?.aborted; polls++) {
+    await delay(POLL_MS)
+    idle = hostProcesses(place, node.name).every(({ pid }) => statFields(pid)?.[0] === 'S') ? idle + 1 : 0
+  }
+}
+
+async function untilReady(start: HostStart, ready: string): Promise<void> {
+  const { place, node, timeoutMs, signal } = start
+  const output = place.directory.hostFile(node.name, 'ready')
+  const deadline = performance.now() + timeoutMs
+  do {
+    const check = startShell(start, ready, openSync(output, 'w'))
+    if ((await failureOf(check, EXEC_TIMEOUT_MS, signal)) === null) return
+    await delay(POLL_MS)
+    checkBackground(start)
+  } while (performance.now() < deadline)
+  appendFileSync(place.directory.log(node.name), readFileSync(output))
+  throw nodeFailure(place, node, `is not ready: "${ready}" has not succeeded in ${timeoutMs / 1_000} s`)
+}
+
+/** Runs `exec` in order, then `ready`. @throws StackError `ERR_HOST` with the end of the host's log */
+export async function runPrograms(start: HostStart): Promise<void> {
+  const { directory } = start.place
+  const { name, exec, host } = start.node
+  if (exec.length === 0 && host?.ready === undefined) return
+  makeOwnRun(directory, name)
+  if (!start.isAgain || !existsSync(directory.hostFile(name, 'folder')))
+    writeFileSync(directory.hostFile(name, 'folder'), process.cwd())
+  // Do not pass on our descriptors: a command may leave a daemon behind that would hold them open.
+  withholdDescriptors()
+  for (const command of exec) {
+    checkBackground(start)
+    await runCommand(start, command)
+  }
+  if (host?.ready !== undefined) await untilReady(start, host.ready)
+  if (exec.some(command => IN_BACKGROUND.test(command))) await untilSettled(start)
+  checkBackground(start)
+}

@@ -1,0 +1,37 @@
+/** The state of a kernel host and of its programs. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { namespaceIdentity, namespaceOf, netnsPath } from '../../../stack/host/namespace.ts'
+import { namespaceName } from '../../file/topology.ts'
+import type { JournalSummary, ProcessRecord } from '../../journal.ts'
+import type { LabDirectory } from '../../lab-directory.ts'
+import { processesInside } from '../marks.ts'
+import type { LabPlace } from '../node-process.ts'
+
+export const hostNamespace = ({ site, topology }: LabPlace, node: string): string =>
+  netnsPath(namespaceName(topology.name, node), site.directory)
+
+/** `dead`: the host's start did not complete. */
+export function hostState(summary: JournalSummary, node: string): 'up' | 'paused' | 'stopped' | 'dead' {
+  if (summary.stopped.has(node)) return 'stopped'
+  if (summary.paused.has(node)) return 'paused'
+  return summary.started.has(node) ? 'up' : 'dead'
+}
+
+/** @returns the background commands that have failed since the host's start, or null */
+export function hostProblem(directory: LabDirectory, node: string): string | null {
+  const file = directory.hostFile(node, 'failures')
+  return (existsSync(file) && readFileSync(file, 'utf8').trim()) || null
+}
+
+/** The page and other commands visit a namespace with their main thread only. They are not programs of the host. */
+export function hostProcesses(place: LabPlace, node: string): ProcessRecord[] {
+  const identity = namespaceIdentity(hostNamespace(place, node))
+  return processesInside(new Set(identity === null ? [] : [identity])).filter(({ pid }) => {
+    try {
+      const thread = readdirSync(`/proc/${pid}/task`).find(id => Number(id) !== pid) ?? pid
+      return (namespaceOf(Number(thread)) ?? identity) === identity
+    } catch {
+      return false
+    }
+  })
+}
