@@ -59,6 +59,8 @@ export class LabWatch {
     const us = this.nowUs()
     sink([...this.standing.values()].map(fault => ({ ...fault, us })))
     if (this.sinks.size > 0) sink([...this.nodes.values()].flatMap(node => rolesOf(node, us)))
+    for (const watch of this.watches.values()) watch.repeat()
+    this.countsAtUs = 0
     this.sinks.add(sink)
     if (this.sinks.size === 1) for (const node of this.nodes.values()) this.started(node)
     return () => {

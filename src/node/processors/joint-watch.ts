@@ -1,6 +1,6 @@
 /** A watch of a node with several processors: each has a probe, and the first merges their readings. */
 import { sumCounters } from '../../stack/base/counters.ts'
-import type { EventEntry, PlumbingStream } from '../watch/entries.ts'
+import type { ConnectionEntry, EventEntry, PlumbingStream } from '../watch/entries.ts'
 import type { EventTap, TapOptions } from '../watch/event-tap.ts'
 import { hostNowUs } from '../watch/host-clock.ts'
 import type { LinkCounts } from '../watch/link-meter.ts'
@@ -52,6 +52,7 @@ export function serveWatches(share: NodeShare): void {
 interface OtherProbe {
   readonly index: number
   counts: ProbeReading['counts']
+  queues: ProbeReading['queues']
   look: SharedLook | undefined
   /** The tasks that it has not answered yet. It is not given the same again, so no calls pile up. */
   readonly pending: Set<object>
@@ -62,7 +63,7 @@ export class JointWatch implements OtherProbes {
   private readonly id: number
   private readonly others: readonly OtherProbe[]
   /** Events that are newer than the first processor's last reading. */
-  private held: EventEntry[] = []
+  private held: (EventEntry | ConnectionEntry)[] = []
   private releasedUs = Number.NEGATIVE_INFINITY
 
   constructor(share: NodeShare, id: number, { nowUs, promptSink: _, ...options }: TapOptions) {
@@ -72,6 +73,7 @@ export class JointWatch implements OtherProbes {
     this.others = Array.from({ length: processors.count - 1 }, (_, at) => ({
       index: at + 1,
       counts: new Map(),
+      queues: new Map(),
       look: undefined,
       pending: new Set(),
     }))
@@ -81,9 +83,10 @@ export class JointWatch implements OtherProbes {
 
   async read(own: ProbeReading): Promise<ProbeReading> {
     await this.ask(READ, async other => {
-      const { events, counts } = await this.share.processors.call(other.index, READ, this.id)
+      const { events, counts, queues } = await this.share.processors.call(other.index, READ, this.id)
       for (const event of events) this.held.push({ ...event, us: Math.max(event.us, this.releasedUs) })
       other.counts = counts
+      other.queues = queues
     })
     const all = [...own.events, ...this.held].sort((one, other) => one.us - other.us)
     this.held = all.filter(({ us }) => us > own.us)
@@ -91,7 +94,16 @@ export class JointWatch implements OtherProbes {
     const sum = (link: string, first: LinkCounts): LinkCounts =>
       sumCounters([first, ...this.others.flatMap(({ counts }) => counts.get(link) ?? [])])
     const counts = new Map([...own.counts].map(([link, first]) => [link, sum(link, first)]))
-    return { us: own.us, events: all.slice(0, all.length - this.held.length), counts }
+    const queues = new Map(
+      [...own.queues].map(([link, first]) => [
+        link,
+        {
+          ...sumCounters([first, ...this.others.flatMap(other => other.queues.get(link) ?? [])]),
+          rate: first.rate,
+        },
+      ]),
+    )
+    return { us: own.us, events: all.slice(0, all.length - this.held.length), counts, queues }
   }
 
   async look(own: PlumbingLook): Promise<PlumbingLook> {

@@ -70,14 +70,16 @@ export interface CountsEntry extends NodeEntry {
 /** A sample of one end of a TCP connection, sent about ten times a second while it changes or has data to deliver. */
 export interface ConnectionEntry extends NodeEntry, TcpSample {
   readonly type: 'connection'
+  /** True if the node has more connections than are sampled. */
+  readonly isPartial?: boolean
 }
 
 /** The queue in front of a rate, in the direction in which `node` sends. It is sent when it has changed. */
 export interface QueueEntry extends NodeEntry {
   readonly type: 'queue'
-  /** The link's name in the outline, or the node's interface on it. */
+  /** The node's interface. With ` (in)` after it, the queue has the packets that the node receives. */
   readonly link: string
-  /** The rate in bit/s; the mean if it follows a trace. */
+  /** The rate in bit/s; that of the last 500 ms if it follows a trace. */
   readonly rate: number
   /** Bytes that wait for the rate now, without those that are only delayed. */
   readonly queued: number

@@ -1,8 +1,10 @@
 /** Keeps the packets and marks of one stack in their order, as far as its budgets go, and counts the rest. */
 import { MARK_KINDS, type Mark } from '../../stack/base/mark.ts'
+import { TcpSampler } from '../../stack/inet/tcp/sampler.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import type { EntrySink, EventEntry, MarkEntry } from './entries.ts'
+import { ConnectionReports } from './connection-reports.ts'
+import type { ConnectionEntry, EntrySink, EventEntry, MarkEntry } from './entries.ts'
 import { type BudgetSize, FairBudget } from './fair-budget.ts'
 import { flowOf, HIDDEN, PACKET_FLOWS } from './packet-flow.ts'
 import { PacketRing } from './packet-ring.ts'
@@ -37,6 +39,8 @@ export class EventTap {
   readonly options: TapOptions
   private readonly packetBudget: FairBudget
   private readonly markBudget: FairBudget
+  private readonly sampler: TcpSampler | null
+  readonly reports: ConnectionReports
   private readonly ring: PacketRing
   /** Each waiting mark, with the number of waiting packets that came before it. */
   private marks: { readonly after: number; readonly entry: MarkEntry }[] = []
@@ -55,12 +59,15 @@ export class EventTap {
     this.options = options
     this.packetBudget = share(packets, PACKET_FLOWS)
     this.markBudget = share(marks, ROLE_FLOW + 1)
+    this.sampler = TcpSampler.of(runtime)
+    this.reports = new ConnectionReports(options.node, options.hiddenPort)
     this.ring = new PacketRing(promptSink === null ? packets.burst : 1, runtime.arena.memory)
   }
 
   /** @param mp - borrowed */
   packet(link: string, mp: Mblk, isSent: boolean): void {
     const flow = flowOf(mp, isSent, this.options.hiddenPort)
+    if (!isSent) this.sampler?.notice(mp)
     if (flow !== HIDDEN && this.admits(this.packetBudget, flow)) this.keep(link, mp, isSent)
   }
 
@@ -93,6 +100,10 @@ export class EventTap {
     if (promptSink === null)
       for (const budget of [this.packetBudget, this.markBudget]) budget.refill(runtime.clock.now())
     return entries
+  }
+
+  takeConnections(us: number): ConnectionEntry[] {
+    return this.sampler === null ? [] : this.reports.take(this.sampler.read(), us)
   }
 
   private admits(budget: FairBudget, flow: number): boolean {

@@ -1,10 +1,11 @@
-/** Watches one node for the timeline: its packets, marks, log, counts and plumbing. */
+/** Watches one node for the timeline: its packets, marks, log, counts, connections, queues and plumbing. */
 
 import { pushableModules } from '../plumbing/plumbing.ts'
 import type { CountsEntry, EntrySink, TimelineEntry } from './entries.ts'
 import type { EventTap, TapOptions } from './event-tap.ts'
 import type { LinkCounts } from './link-meter.ts'
 import type { PlumbingLook } from './plumbing-look.ts'
+import { QueueReports } from './rate-queues.ts'
 import { type ProbedStack, type ProbeReading, StackProbe } from './stack-probe.ts'
 
 /** Log events for which the protocol has a mark of its own, beside those of TLS. */
@@ -58,6 +59,7 @@ export class NodeWatch {
   private readonly tap: EventTap
   private readonly stopListening: () => void
   private reported: ReadonlyMap<string, LinkCounts> = new Map()
+  private readonly queues = new QueueReports()
   private reportedUs: number
   /** Null with one processor. */
   private readonly others: OtherProbes | null
@@ -103,6 +105,12 @@ export class NodeWatch {
     else void this.others.look(own).then(all => this.passPlumbing(all))
   }
 
+  /** Lets the next reports have the counts and connections that have not changed too, for a new reader. */
+  repeat(): void {
+    this.reported = new Map()
+    this.tap.reports.repeat()
+  }
+
   /** Entries that wait are dropped: call {@link report} first. */
   close(): void {
     if (this.isClosed) return
@@ -112,13 +120,13 @@ export class NodeWatch {
     this.probe.close(this.tap)
   }
 
-  private pass({ us, events, counts }: ProbeReading): void {
+  private pass({ us, events, counts, queues }: ProbeReading): void {
     const changed = [...counts]
       .filter(([link, now]) => !isSame(now, this.reported.get(link)))
       .map(([link, now]): CountsEntry => ({ type: 'counts', node: this.node.name, us, link, ...now }))
     this.reported = counts
     this.reportedUs = us
-    const entries: TimelineEntry[] = [...events, ...changed]
+    const entries: TimelineEntry[] = [...events, ...changed, ...this.queues.take(this.node.name, us, queues)]
     if (entries.length > 0) this.options.sink(entries)
   }
 

@@ -8,11 +8,12 @@ import {
   type StackWatcher,
   type Stream,
 } from '../../stack/streams/index.ts'
-import type { EventEntry } from './entries.ts'
+import type { ConnectionEntry, EventEntry } from './entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'
 import { lookAtPlumbing, type PlumbingLook } from './plumbing-look.ts'
 import { QueueMeter } from './queue-meter.ts'
+import { type RateQueue, rateQueuesOf } from './rate-queues.ts'
 
 export const WATCHES_MAX = 8
 /** Time for which messages and copies are counted after a look at the plumbing, in µs. */
@@ -29,8 +30,9 @@ export interface ProbedStack {
 export interface ProbeReading {
   /** The time up to which `events` are complete. */
   readonly us: number
-  readonly events: readonly EventEntry[]
+  readonly events: readonly (EventEntry | ConnectionEntry)[]
   readonly counts: ReadonlyMap<string, LinkCounts>
+  readonly queues: ReadonlyMap<string, RateQueue>
 }
 
 export class StackProbe implements StackWatcher {
@@ -85,7 +87,9 @@ export class StackProbe implements StackWatcher {
     for (const name of this.meters.keys()) if (!links.has(name)) this.meters.delete(name)
     this.lastLink = ''
     const counts = new Map([...links].map(([name, { stream }]) => [name, this.meterOf(name).read(stream)]))
-    return { events: tap.take(), counts, us: tap.options.nowUs() }
+    const events = tap.take()
+    const us = tap.options.nowUs()
+    return { events: [...events, ...tap.takeConnections(us)], counts, queues: rateQueuesOf(links), us }
   }
 
   /** Counting costs a busy stack 4 % of its packets. So it counts briefly after each look, and estimates the rest. */

@@ -43,3 +43,9 @@ export interface TcpSample {
 
 /** Most ranges in `sacks`. */
 export const SACKS_MAX = 4
+
+export interface TcpSamples {
+  readonly samples: readonly TcpSample[]
+  /** True if there are more connections than these. */
+  readonly isPartial: boolean
+}

@@ -14,9 +14,9 @@ const WAITING_MAX = 200_000
 const ADDRESSES_KEPT = 4_096
 const NODES_MAX = 1_024
 
-/** The entries of one node. */
 const SAMPLES: ReadonlySet<TimelineEntry['type']> = new Set(['counts', 'connection', 'queue'])
 
+/** The entries of one node. */
 interface Reporter {
   readonly lane: number
   /** Its oldest and newest entries that wait. */

@@ -120,6 +120,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       isBufferFull: flag,
       ...counts('mss', 'cwnd', 'ssthresh', 'peerWindow', 'ownWindow', 'rttUs', 'minRttUs', 'backoff'),
       ...counts('sent', 'acked', 'received', 'retransmits', 'sacked', 'unsent', 'unread'),
+      isPartial: optional(flag),
       sacks: optional(listOf(range, SACKS_MAX)),
     },
     queue: { ...ofNode, link: text, ...counts('rate', 'queued', 'bytes', 'dropped') },

@@ -1,5 +1,7 @@
 /** Says what limits a TCP connection over a span of samples. */
 import type { ConnectionEntry, Outline, QueueEntry } from '../../node/watch/entries.ts'
+import { bottleneckOf, meanOf, type QueueLoad } from './bottleneck.ts'
+import { bitsText, bytesText, usText } from './figures.ts'
 
 export type LimitCause =
   | 'rate'
@@ -33,6 +35,191 @@ export interface TcpLimit {
   readonly bottleneck: { readonly node: string; readonly link: string; readonly name: string } | null
 }
 
-export function limitOf(_: LimitEvidence): TcpLimit {
-  return { cause: 'unknown', text: 'There are too few samples.', rate: 0, bottleneck: null }
+/** The load from which a link counts as full. */
+const FULL = 0.85
+
+/** The busier direction of a connection. Either end may have no samples. */
+interface DataFlow {
+  readonly sender: readonly ConnectionEntry[]
+  readonly receiver: readonly ConnectionEntry[]
+  readonly rate: number
+  readonly queue: QueueLoad | undefined
+  /** True if the samples are a lab's, which reports each of its rates. */
+  readonly isLab: boolean
+}
+
+type LimitFinding = readonly [cause: LimitCause, text: string]
+
+const growthOf = (samples: readonly ConnectionEntry[], total: 'acked' | 'received' | 'retransmits'): number =>
+  Math.max(0, (samples.at(-1)?.[total] ?? 0) - (samples[0]?.[total] ?? 0))
+const pendingOf = (one?: ConnectionEntry): number => (one ? one.sent + one.unsent - one.acked : 0)
+const percent = (share: number): string => `${Number((share * 100).toPrecision(2))} %`
+const limits = (what: string, { rate }: DataFlow): string => `${what} limits it to ${bitsText(rate)}`
+const perTrip = ({ sender }: DataFlow, read: (one: ConnectionEntry) => number): string =>
+  `${bytesText(meanOf(sender, read))} in each round trip of ${usText(meanOf(sender, one => one.rttUs))}`
+
+export function limitOf({ own, peer = [], queues = [], outline }: LimitEvidence): TcpLimit {
+  const isSender =
+    growthOf(own, 'acked') + pendingOf(own.at(-1)) >= growthOf(own, 'received') + pendingOf(peer.at(-1))
+  const [sender, receiver] = isSender ? [whileSending(own), peer] : [whileSending(peer), own]
+  const timed = sender.length > 1 || receiver.length < 2 ? sender : receiver
+  const [first, last] = [timed[0], timed.at(-1)]
+  // SACKed bytes have arrived too. Without them, a hole that is filled would look like a burst.
+  const sacked = (last?.sacked ?? 0) - (first?.sacked ?? 0)
+  const bytes =
+    timed === sender ? Math.max(0, growthOf(sender, 'acked') + sacked) : growthOf(receiver, 'received')
+  const [fromUs, toUs] = [first?.us ?? 0, last?.us ?? 0]
+  const rate = toUs > fromUs ? Math.round((bytes * 8e6) / (toUs - fromUs)) : 0
+  const during = queues.filter(({ us }) => us >= fromUs && us <= toUs)
+  const queue = bottleneckOf(during, { from: sender[0]?.node, to: receiver[0]?.node, bytes }, outline)
+  const flow: DataFlow = { sender, receiver, rate, queue, isLab: (outline?.mode ?? 'node') !== 'node' }
+  const [cause, text] =
+    standstill(flow) ?? slowReader(flow) ?? (timed === sender ? atSender(flow) : atReceiver(flow))
+  const bottleneck = queue
+    ? { node: queue.samples[0]!.node, link: queue.samples[0]!.link, name: queue.name }
+    : null
+  return { cause, text: `${text}.`, rate, bottleneck }
+}
+
+/** Leaves out the idle time before and after a transfer. */
+function whileSending(samples: readonly ConnectionEntry[]): readonly ConnectionEntry[] {
+  const isActive = (one: ConnectionEntry, at: number): boolean =>
+    one.state !== 'CLOSED' && (pendingOf(one) > 1 || one.acked > (samples[at - 1] ?? one).acked + 1)
+  const active = samples.slice(samples.findIndex(isActive), samples.findLastIndex(isActive) + 1)
+  return active.length > 2 ? active : samples
+}
+
+function standstill({ sender, rate }: DataFlow): LimitFinding | null {
+  const last = sender.at(-1)
+  if (last?.state === 'SYN-SENT') return ['path', `It waits for ${last.remote} to answer its SYN`]
+  if (last === undefined || pendingOf(last) === 0) {
+    if (rate > 0) return null
+    return ['idle', last?.state === 'CLOSED' ? 'It has ended' : 'It is idle: there is nothing to send']
+  }
+  const stalledUs = last.us - sender.find(({ acked }) => acked === last.acked)!.us
+  const isLong = last.backoff > 3 || stalledUs >= Math.max(1e6, 4 * last.rttUs, (last.us - sender[0]!.us) / 3)
+  const waiting = `${bytesText(pendingOf(last))} wait`
+  if (last.peerWindow < last.mss)
+    return rate > 0
+      ? null
+      : ['window', `The peer's window is closed: its program does not read, and ${waiting}`]
+  if (isLong)
+    return [
+      'path',
+      `The path is cut or the peer is gone: ${waiting}, with no ACK for at least ${usText(stalledUs)}`,
+    ]
+  return rate > 0 ? null : ['unknown', `It is too early to say: ${waiting} for an ACK`]
+}
+
+function slowReader(flow: DataFlow): LimitFinding | null {
+  const { sender, receiver } = flow
+  const isUnread =
+    receiver.length > 1 && meanOf(receiver, one => one.unread > Math.max(one.ownWindow, one.mss)) > 0.6
+  const closed = sender.length > 1 ? meanOf(sender, one => one.unsent > 0 && one.peerWindow < one.mss) : 0
+  if (!isUnread && closed < 0.3) return null
+  const proof = isUnread
+    ? `leaves ${bytesText(meanOf(receiver, one => one.unread))} unread`
+    : `keeps it closed ${percent(closed)} of the time`
+  return ['window', `${limits("The peer's window", flow)}: the receiving program reads slowly, and ${proof}`]
+}
+
+function atReceiver(flow: DataFlow): LimitFinding {
+  if ((flow.queue?.load ?? 0) >= FULL) return linkRate(flow)
+  return [
+    'unknown',
+    `It receives ${bitsText(flow.rate)} and its program keeps up; only the sender's samples can say more`,
+  ]
+}
+
+function atSender(flow: DataFlow): LimitFinding {
+  const { sender, rate, queue } = flow
+  const isFull = queue !== undefined && queue.load >= FULL
+  // After the program's last write, an empty buffer says nothing about it.
+  const isDry = (one: ConnectionEntry): boolean =>
+    one.unsent < one.mss && one.sent - one.acked + one.mss <= one.cwnd && /^(EST|CLOSE-)/.test(one.state)
+  const starved = meanOf(sender, one => isDry(one) && !one.isBufferFull)
+  if (isFull && (starved < 0.3 || rate > FULL * queue.carried)) return linkRate(flow)
+  const fillsWindow = (one: ConnectionEntry): boolean =>
+    one.unsent > 0 &&
+    one.sacked === 0 &&
+    Math.max(one.sent - one.acked + one.mss, (rate * one.rttUs) / 8e6) >= 0.75 * one.peerWindow
+  if (starved >= 0.3)
+    return [
+      'program',
+      `${limits('The program', flow)}: ${percent(starved)} of the time, TCP has sent all that it wrote`,
+    ]
+  const hasQueue = meanOf(sender, one => one.rttUs > 1.25 * one.minRttUs + 3_000) > 0.6
+  if (hasQueue && !flow.isLab && queue === undefined) return unknownRate(flow)
+  if (meanOf(sender, fillsWindow) > 0.5)
+    return [
+      'window',
+      `${limits("The peer's window", flow)}: it allows ${perTrip(flow, one => one.peerWindow)}`,
+    ]
+  // A sender that paces keeps a part of its buffer unsent.
+  const fillsBuffer = (one: ConnectionEntry): boolean =>
+    one.isBufferFull && (isDry(one) || pendingOf(one) < one.cwnd)
+  if (meanOf(sender, fillsBuffer) > 0.5)
+    return ['send-buffer', `${limits('The send buffer', flow)}: it holds ${perTrip(flow, pendingOf)}`]
+  const unknown = `No link, loss or window explains its ${bitsText(rate)}: the processors may limit it`
+  return congestion(flow) ?? (hasQueue ? unknownRate(flow) : ['unknown', unknown])
+}
+
+/** Explains a congestion window that does not fill the link. */
+function congestion(flow: DataFlow): LimitFinding | null {
+  const { sender, queue } = flow
+  const last = sender.at(-1)!
+  const window = perTrip(flow, one => one.cwnd)
+  const losses = sender.filter((one, at) => one.retransmits > (sender[at - 1] ?? one).retransmits)
+  const drops = queue?.samples.filter((one, at, all) => one.dropped > (all[at - 1] ?? one).dropped) ?? []
+  if (losses.length > 0) {
+    // Moments count, not segments: one overflow after slow start outnumbers a minute of random losses.
+    const overflows = losses.filter(({ us, rttUs }) =>
+      drops.some(drop => Math.abs(us - drop.us) < 2 * rttUs + 200_000),
+    )
+    if (overflows.length >= losses.length / 2) return linkRate(flow)
+    const resent = growthOf(sender, 'retransmits')
+    const share = percent(resent / (resent + growthOf(sender, 'acked') / last.mss))
+    return [
+      'loss',
+      `${limits('Loss', flow)}: ${share} of its segments are sent again, and ${last.congestion} allows ${window}`,
+    ]
+  }
+  if (meanOf(sender, one => one.isSlowStart) > 0.5 && last.cwnd > sender[0]!.cwnd)
+    return [
+      'slow-start',
+      `${limits('Slow start', flow)}: the congestion window still grows, and allows ${window}`,
+    ]
+  if (
+    queue !== undefined &&
+    (last.congestion === 'bbr' ? queue.load > 0.6 : queue.samples.at(-1)!.dropped > last.retransmits / 2)
+  )
+    return linkRate(flow)
+  if (meanOf(sender, one => one.sent - one.acked > 0.7 * one.cwnd) < 0.5) return null
+  if (last.retransmits > 0)
+    return ['loss', `${limits('Earlier loss', flow)}: ${last.congestion} allows only ${window}`]
+  if (last.cwnd <= sender[0]!.cwnd) return null
+  return [
+    'slow-start',
+    `${limits('The congestion window', flow)}: it still grows after slow start, and allows ${window}`,
+  ]
+}
+
+function linkRate(flow: DataFlow): LimitFinding {
+  const { name, samples, carried, load } = flow.queue!
+  const [first, last] = [samples[0]!, samples.at(-1)!]
+  const shared = flow.rate < 0.7 * carried ? ' with other traffic' : ''
+  const dropped =
+    last.dropped > first.dropped ? `, which dropped or marked ${last.dropped - first.dropped}` : ''
+  const use =
+    load >= FULL ? `is full at ${bitsText(carried)}${shared}` : `reaches its ${bitsText(last.rate)} at times`
+  const wait = usText((meanOf(samples, one => one.queued) * 8e6) / carried)
+  return [
+    'rate',
+    `${limits("The link's rate", flow)}: ${name} ${use}, and packets wait ${wait} in its queue${dropped}`,
+  ]
+}
+
+function unknownRate(flow: DataFlow): LimitFinding {
+  const trips = `${usText(flow.sender.at(-1)!.minRttUs)} to ${usText(meanOf(flow.sender, one => one.rttUs))}`
+  return ['rate', `${limits("A link's rate probably", flow)}: the round trip has grown from ${trips}`]
 }

@@ -1,6 +1,6 @@
 /**
- * A program that writes the entries of a lab's kernels, a list on each line: their counts, and the packets of kernel
- * hosts. Its arguments are the lab and the state directory. It ends when its input does.
+ * A program that writes the entries of a lab's kernels, a list on each line: their counts and connections, and the
+ * packets of kernel hosts. Its arguments are the lab and the state directory. It ends when its input does.
  */
 
 import { RunningLab } from '../../lab/running-lab.ts'
@@ -9,6 +9,7 @@ import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { HostTap } from './host-tap.ts'
+import { kernelSampler } from './kernel-connections.ts'
 import { devicesOf, KernelCounts } from './kernel-counts.ts'
 import { VIEW_PORT } from './service/declaration.ts'
 
@@ -68,6 +69,7 @@ function tapHost(node: string): void {
 
 process.stdin.on('end', () => process.exit()).resume()
 process.stdout.on('error', () => process.exit())
+report(PACKETS_MS, kernelSampler(lab, hiddenPort))
 const counts = new KernelCounts(lab)
 report(COUNTS_MS, () => counts.read(hostNowUs()))
 for (const { name, kind } of nodes) if (kind === 'linux') tapHost(name)

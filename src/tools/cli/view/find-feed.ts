@@ -38,6 +38,27 @@ async function runningFeed(name: string, state: string): Promise<Feed> {
   return new NamespaceFeed(new RunningLab(name, loadShim(), state))
 }
 
+/** The feed of the lab that has the node NODE, or that of the node alone if no lab has it. */
+export async function feedAround(invocation: Invocation): Promise<{ feed: Feed; node: string }> {
+  const { args, host } = invocation
+  const [word, state] = [args.required('NODE'), stateDirectory(host.env)]
+  const inLabs = knownLabs(state).flatMap(lab => {
+    const directory = new LabDirectory(lab, state)
+    const nodes = (isThere(directory) && directory.readTopology()?.nodes) || []
+    return nodes.map(({ name }) => `${lab}/${name}`).filter(name => `/${name}`.endsWith(`/${word}`))
+  })
+  if (inLabs.length === 0 || (!word.includes('/') && knownNodes(host.env).includes(word))) {
+    const feed = await (await import('../../view/node-feed.ts')).nodeFeed(nodeClient(invocation))
+    return { feed, node: feed.outline.name }
+  }
+  if (inLabs.length > 1)
+    throw new StackError('ERR_NOT_FOUND', `more than one node is named ${word}`, {
+      hint: `say which: ${inLabs.join(', ')}`,
+    })
+  const [lab, node] = inLabs[0]!.split('/')
+  return { feed: await runningFeed(lab!, state), node: node! }
+}
+
 /** Reads a lab file for a run in this process. @returns its name alone if that lab is up, and no option asks for a run */
 async function readToRun(
   { args, out }: Invocation,

@@ -1,4 +1,4 @@
-/** Declarations of `view` and `lab record`; see {@link CommandSpec}. */
+/** Declarations of `view`, `connections` and `lab record`; see {@link CommandSpec}. */
 import type { CommandSpec, OptionSpec } from '../command.ts'
 import { PAGE_OPTIONS } from './page-options.ts'
 
@@ -91,4 +91,18 @@ export const LAB_RECORD: CommandSpec = {
   load: async () => (await import('./lab-record.ts')).labRecord,
 }
 
-export const VIEW_COMMANDS: readonly CommandSpec[] = [view]
+const connections: CommandSpec = {
+  name: 'connections',
+  summary: "list a node's TCP connections, and say what limits each",
+  description:
+    'Like "ss -ti", for a stack, the kernel beside it in a lab, or a kernel host. It watches the whole lab for a moment, so it sees both ends and the queues between them. ' +
+    'Listeners and TIME-WAIT are left out. See docs/reference/connections.md.',
+  arguments: [{ name: 'NODE', summary: 'a node, or a kernel host of a lab', names: 'nodes' }],
+  options: {
+    seconds: { type: 'number', value: 'N', min: 0.2, max: 60, summary: 'how long to watch', fallback: '2' },
+  },
+  examples: [{ command: 'connections pair/n1', text: 'the fastest first' }],
+  load: async () => (await import('./connections.ts')).connections,
+}
+
+export const VIEW_COMMANDS: readonly CommandSpec[] = [view, connections]

@@ -1,0 +1,67 @@
+/** Chooses the samples of connections that become entries. */
+import type { TcpSample, TcpSamples } from '../../stack/base/tcp-sample.ts'
+import type { ConnectionEntry } from './entries.ts'
+
+/** Most samples of open connections in one report. Half go to the busiest, half to those that have waited longest. */
+export const REPORTED_MAX = 32
+/** A connection that has moved fewer bytes than this is reported only after {@link QUIET_US}. */
+const BUSY_BYTES = 2_048
+const QUIET_US = 450_000
+
+const keyOf = ({ local, remote }: TcpSample): string => `${local} ${remote}`
+const totalOf = ({ sent, acked, received }: TcpSample): number => sent + acked + received
+
+export class ConnectionReports {
+  private readonly node: string
+  private readonly hidden: string
+  private readonly reported = new Map<string, ConnectionEntry>()
+
+  /** @param hiddenPort - connections from or to this port are left out */
+  constructor(node: string, hiddenPort: number) {
+    this.node = node
+    this.hidden = `:${hiddenPort}`
+  }
+
+  /** Lets idle connections be reported once more. */
+  repeat(): void {
+    this.reported.clear()
+  }
+
+  take({ samples, isPartial }: TcpSamples, us: number): ConnectionEntry[] {
+    const { node, hidden, reported } = this
+    const due = samples.flatMap(sample => {
+      const last = reported.get(keyOf(sample))
+      if (sample.local.endsWith(hidden) || sample.remote.endsWith(hidden) || !isDue(sample, last, us))
+        return []
+      return { sample, moved: totalOf(sample) - (last ? totalOf(last) : 0), lastUs: last?.us ?? -1 }
+    })
+    const isCrowded = isPartial || due.length > 4 * REPORTED_MAX
+    const busiest = due.sort((one, other) => other.moved - one.moved).splice(0, REPORTED_MAX / 2)
+    const oldest = due.sort((one, other) => one.lastUs - other.lastUs).slice(0, REPORTED_MAX / 2)
+    const entries = [...busiest, ...oldest].map(
+      ({ sample }): ConnectionEntry => ({
+        type: 'connection',
+        node,
+        us,
+        ...sample,
+        ...(isCrowded && { isPartial: true }),
+      }),
+    )
+    for (const entry of entries) reported.set(keyOf(entry), entry)
+    const states = new Map(samples.map(sample => [keyOf(sample), sample.state]))
+    for (const [key, last] of reported) {
+      // A connection that a partial list lacks may still be open.
+      const isClosed = states.has(key) ? states.get(key) === 'CLOSED' : !isPartial
+      if (isClosed || !states.has(key)) reported.delete(key)
+      if (isClosed && last.state !== 'CLOSED') entries.push({ ...last, us, state: 'CLOSED' })
+    }
+    return entries
+  }
+}
+
+function isDue(now: TcpSample, last: ConnectionEntry | undefined, us: number): boolean {
+  if (now.state !== last?.state || now.retransmits !== last.retransmits) return true
+  const moved = Math.abs(totalOf(now) - totalOf(last))
+  const isPending = now.sent + now.unsent > now.acked || now.unread !== last.unread
+  return moved >= BUSY_BYTES || (us - last.us >= QUIET_US && (moved > 0 || isPending))
+}

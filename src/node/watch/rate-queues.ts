@@ -1,0 +1,52 @@
+/** The queues in front of the rates of `impair`. */
+import type { Stream } from '../../stack/streams/stream.ts'
+import type { QueueEntry } from './entries.ts'
+
+export type RateQueue = Pick<QueueEntry, 'rate' | 'queued' | 'bytes' | 'dropped'>
+
+/** Follows an interface's name for the queue of the packets that it receives. */
+export const INBOUND = ' (in)'
+
+/** @param described - the result of `describe` of an `impair` @returns null if that side has no rate */
+export function rateQueueOf(
+  described: unknown,
+  counters: Readonly<Record<string, number>>,
+  side: 'in' | 'out',
+): RateQueue | null {
+  const { bottleneck } = described as { bottleneck?: Record<typeof side, { bytes: number; rate: number }> }
+  const { rate = 0, bytes: queued = 0 } = bottleneck?.[side] ?? {}
+  if (rate === 0 && queued === 0) return null
+  const count = (name: string): number => counters[`${side}-${name}`] ?? 0
+  const dropped = count('dropped-limit') + count('dropped-codel') + count('marked')
+  return { rate, queued, bytes: Math.max(0, count('bytes') - queued), dropped }
+}
+
+export function rateQueuesOf(
+  links: ReadonlyMap<string, { readonly stream: Stream }>,
+): Map<string, RateQueue> {
+  const queues = new Map<string, RateQueue>()
+  for (const [link, { stream }] of links)
+    for (const { info, state } of stream.isClosed ? [] : stream.instances().map(({ queue }) => queue))
+      for (const side of info.name === 'impair' ? (['in', 'out'] as const) : []) {
+        const queue = rateQueueOf(info.describe!(state), info.counters!(state), side)
+        if (queue !== null) queues.set(side === 'in' ? link + INBOUND : link, queue)
+      }
+  return queues
+}
+
+/** Turns a node's queues into entries when they change. One that is gone is reported as empty. */
+export class QueueReports {
+  private reported: ReadonlyMap<string, RateQueue> = new Map()
+
+  take(node: string, us: number, queues: ReadonlyMap<string, RateQueue>): QueueEntry[] {
+    const { reported } = this
+    this.reported = queues
+    return [...new Set([...reported.keys(), ...queues.keys()])].flatMap((link): QueueEntry[] => {
+      const last = reported.get(link)
+      const now = queues.get(link) ?? { ...last!, rate: 0, queued: 0 }
+      return now.bytes === last?.bytes && now.queued === last.queued
+        ? []
+        : [{ type: 'queue', node, us, link, ...now }]
+    })
+  }
+}

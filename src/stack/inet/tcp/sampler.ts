@@ -1,0 +1,172 @@
+/**
+ * Samples a stack's connections. It only reads them, and keeps their totals itself, so TCP pays nothing without it.
+ * Its work does not grow with their number.
+ */
+import { MAPPED_WORD } from '../../base/address.ts'
+import { i32 } from '../../base/bytes.ts'
+import { SACKS_MAX, type TcpSample, type TcpSamples } from '../../base/tcp-sample.ts'
+import { IPPROTO_TCP, IPV6_HEADER_SIZE } from '../../base/wire.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { nameText } from '../../transport/names.ts'
+import { CLOSED, stateName } from '../../transport/states.ts'
+import { localName, remoteName } from './names.ts'
+import { SACKED } from './recover/scoreboard.ts'
+import { ConnectionStream } from './stream/connection.ts'
+import { TcpControl } from './stream/module.ts'
+import type { ConnectionTable } from './tables/demux.ts'
+import { F_WANTS_ROOM, type Tcb } from './tcb.ts'
+
+/** Most connections that are followed. */
+export const FOLLOWED_MAX = 256
+/** Work for one reading: received packets whose connections are looked up, and buckets that are searched. */
+const PACKETS = 64
+const BUCKETS = 4_096
+/** TCP's control stream is among this many that a stack opens first. */
+const FIRST_STREAMS = 32
+
+/** A connection's last sample, with the values from which its totals go on. */
+interface Sampled {
+  readonly sample: TcpSample
+  readonly sndUna: number
+  readonly rcvNxt: number
+  readonly retransmits: number
+}
+
+export class TcpSampler {
+  private readonly table: ConnectionTable
+  /** In the order in which they last made progress. */
+  private readonly followed = new Set<Tcb>()
+  private readonly sampled = new WeakMap<Tcb, Sampled>()
+  private bucket = 0
+  private packetsLeft = PACKETS
+
+  private constructor(table: ConnectionTable) {
+    this.table = table
+  }
+
+  /** @returns null if the runtime has no TCP */
+  static of(runtime: Runtime): TcpSampler | null {
+    const state = runtime.streams.ends(FIRST_STREAMS).find(({ name }) => name === 'tcp')?.driverState
+    return state instanceof TcpControl ? new TcpSampler(state.transport.tcp.connections) : null
+  }
+
+  /** Finds the busy connections among many, and brief ones. @param mp - borrowed: a received packet of any kind */
+  notice(mp: Mblk): void {
+    if (this.packetsLeft === 0) return
+    this.packetsLeft--
+    const tcb = connectionOf(this.table, mp)
+    if (tcb === null) return
+    if (!this.sampled.has(tcb)) this.sample(tcb)
+    this.followed.add(tcb)
+    if (this.followed.size > FOLLOWED_MAX) this.followed.delete(this.followed.values().next().value!)
+  }
+
+  read(): TcpSamples {
+    const { table, followed } = this
+    const closed = [...followed].filter(({ state }) => state === CLOSED)
+    for (const tcb of closed) followed.delete(tcb)
+    const wanted = Math.min(table.size, FOLLOWED_MAX)
+    for (let left = BUCKETS; left > 0 && followed.size < wanted; left--)
+      for (let tcb = table.chainAt(this.bucket++); tcb !== null && followed.size < wanted; tcb = tcb.hashNext)
+        followed.add(tcb)
+    this.packetsLeft = PACKETS
+    return {
+      samples: [...closed, ...followed].map(tcb => this.sample(tcb)),
+      isPartial: followed.size < table.size,
+    }
+  }
+
+  private sample(tcb: Tcb): TcpSample {
+    const { sndUna, rcvNxt, flight } = tcb
+    const before = this.sampled.get(tcb)
+    const sample = sampleOf(tcb, before)
+    if (wasEstablished(tcb))
+      this.sampled.set(tcb, { sample, sndUna, rcvNxt, retransmits: flight?.retransmits ?? 0 })
+    if ((sndUna !== before?.sndUna || rcvNxt !== before.rcvNxt) && this.followed.delete(tcb))
+      this.followed.add(tcb)
+    return sample
+  }
+}
+
+const wasEstablished = ({ cwnd }: Tcb): boolean => cwnd > 0
+
+function connectionOf(table: ConnectionTable, { bytes, rptr: at, wptr }: Mblk): Tcb | null {
+  const isV4 = bytes[at]! >> 4 === 4
+  const tcpAt = at + (isV4 ? (bytes[at]! & 15) * 4 : IPV6_HEADER_SIZE)
+  if (tcpAt + 20 > wptr || bytes[at + (isV4 ? 9 : 6)] !== IPPROTO_TCP) return null
+  const ports = (i32(bytes, tcpAt) << 16) | (i32(bytes, tcpAt) >>> 16)
+  if (isV4)
+    return table.findTuple(
+      0,
+      0,
+      MAPPED_WORD,
+      i32(bytes, at + 12),
+      0,
+      0,
+      MAPPED_WORD,
+      i32(bytes, at + 16),
+      ports,
+    )
+  return table.findTuple(
+    i32(bytes, at + 8),
+    i32(bytes, at + 12),
+    i32(bytes, at + 16),
+    i32(bytes, at + 20),
+    i32(bytes, at + 24),
+    i32(bytes, at + 28),
+    i32(bytes, at + 32),
+    i32(bytes, at + 36),
+    ports,
+  )
+}
+
+function sampleOf(tcb: Tcb, before: Sampled | undefined): TcpSample {
+  const { flight, sndUna, rcvNxt, user } = tcb
+  const last = before?.sample
+  const acked = wasEstablished(tcb)
+    ? (last?.acked ?? 0) + ((sndUna - (before?.sndUna ?? tcb.firstAck)) >>> 0)
+    : 0
+  const inFlight = wasEstablished(tcb) ? (tcb.sndNxt - sndUna) | 0 : 0
+  // The count begins again with each flight record.
+  const [resent, known] = [flight?.retransmits ?? 0, before?.retransmits ?? 0]
+  const sacked = flight?.board.sackedBytes ?? 0
+  // Not `unread()`, which asks for a back-enable and so would change a simulation.
+  const isRead = user instanceof ConnectionStream && !user.silent && !user.stream.isResting
+  return {
+    local: last?.local ?? nameText(localName(tcb)),
+    remote: last?.remote ?? nameText(remoteName(tcb)),
+    owner: 'stack',
+    state: stateName(tcb.state),
+    congestion: tcb.settings.congestion,
+    isSlowStart: tcb.cwnd < tcb.ssthresh,
+    mss: tcb.sndMss,
+    cwnd: tcb.cwnd,
+    ssthresh: tcb.ssthresh === 0x7fffffff ? 0 : tcb.ssthresh,
+    peerWindow: tcb.sndWnd,
+    ownWindow: Math.max(0, (tcb.rcvAdv - rcvNxt) | 0),
+    rttUs: tcb.srtt,
+    minRttUs: tcb.minRtt,
+    sent: acked + inFlight,
+    acked,
+    received: (last?.received ?? 0) + ((rcvNxt - (before?.rcvNxt ?? rcvNxt)) >>> 0),
+    retransmits: (last?.retransmits ?? 0) + (resent < known ? resent : resent - known),
+    backoff: tcb.backoff,
+    sacked,
+    ...(sacked > 0 && { sacks: sacksOf(tcb, acked) }),
+    unsent: Math.max(0, (flight?.queue.bytes ?? 0) - inFlight),
+    unread: (tcb.intake?.bytes ?? 0) + (isRead ? (user.q.next?.forward.count ?? 0) : 0),
+    isBufferFull: (tcb.flags & F_WANTS_ROOM) !== 0,
+  }
+}
+
+function sacksOf({ flight, sndUna }: Tcb, acked: number): [number, number][] {
+  const { board } = flight!
+  const sacks: [number, number][] = []
+  for (let index = 0; index < board.count && sacks.length < SACKS_MAX; index++) {
+    const slot = board.slot(index)
+    const from = acked + ((board.seq(slot) - sndUna) | 0)
+    if ((board.flags(slot) & SACKED) !== 0) sacks.push([from, from + board.bytes(slot)])
+  }
+  return sacks
+}

@@ -1,0 +1,103 @@
+/** `putnext connections`: watches a node for a moment, with its lab, and lists its TCP connections. */
+import type { ConnectionEntry, QueueEntry, TimelineEntry } from '../../../node/watch/entries.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { groupsOf } from '../../timeline/bottleneck.ts'
+import { bitsText, bytesText, usText } from '../../timeline/figures.ts'
+import { limitOf, type TcpLimit } from '../../timeline/tcp-limit.ts'
+import type { Feed } from '../../view/feed.ts'
+import type { Invocation } from '../command.ts'
+import { tableText } from '../output.ts'
+import { feedAround } from './find-feed.ts'
+
+/** Longest wait for the node's first report, in ms. */
+const ANSWER_MS = 15_000
+/** Number of samples at which the watch ends early. */
+const SAMPLES_MAX = 200_000
+
+interface ListedConnection extends Omit<ConnectionEntry, 'type' | 'node' | 'us' | 'isPartial'> {
+  readonly rate: number
+  readonly limit: Pick<TcpLimit, 'cause' | 'text'> & { readonly link: string | null }
+}
+
+export async function connections(invocation: Invocation): Promise<void> {
+  const { feed, node } = await feedAround(invocation)
+  const entries = await collect(feed, node, invocation)
+  const queues = entries.filter(entry => entry.type === 'queue')
+  const samples = entries.filter(entry => entry.type === 'connection')
+  const ends = groupsOf(samples, one => `${one.local} ${one.remote}`)
+  const own = samples.filter(one => one.node === node)
+  const listed = [...groupsOf(own, one => `${one.local} ${one.remote}`).values()].map(
+    (own): ListedConnection => {
+      const { type, node, us, isPartial, ...last } = own.at(-1)!
+      const peer = ends.get(`${last.remote} ${last.local}`) ?? []
+      const { rate, cause, text, bottleneck } = limitOf({ own, peer, queues, outline: feed.outline })
+      return { ...last, rate, limit: { cause, text, link: (cause === 'rate' && bottleneck?.name) || null } }
+    },
+  )
+  listed.sort((one, other) => other.rate - one.rate)
+  const isPartial = own.some(one => one.isPartial)
+  invocation.out.report({ node, connections: listed, isPartial }, () =>
+    listed.length === 0 ? `${node} has no TCP connections` : textOf(listed),
+  )
+  if (isPartial) invocation.out.note(`${node} has many connections, so some may be missing here`)
+}
+
+async function collect(
+  feed: Feed,
+  node: string,
+  { args, out, signal }: Invocation,
+): Promise<TimelineEntry[]> {
+  const kept: (ConnectionEntry | QueueEntry)[] = []
+  const done = new AbortController()
+  let timer = setTimeout(() => done.abort(), ANSWER_MS)
+  // A stack's kernel reports counts even while the stack does not answer.
+  const isStack =
+    feed.outline.mode === 'netns' && feed.outline.nodes.some(one => one.name === node && one.kind !== 'linux')
+  let hasAnswered = false
+  const take = (entry: TimelineEntry): void => {
+    if (entry.type === 'finding' && entry.isProblem) out.warn(entry.text)
+    if ((entry.type === 'connection' || entry.type === 'queue') && kept.push(entry) >= SAMPLES_MAX)
+      done.abort()
+    if (hasAnswered || !('node' in entry) || entry.node !== node || (isStack && entry.type === 'counts'))
+      return
+    hasAnswered = true
+    clearTimeout(timer)
+    timer = setTimeout(() => done.abort(), (args.number('seconds') ?? 2) * 1_000)
+  }
+  await feed
+    .run(entries => entries.forEach(take), AbortSignal.any([signal, done.signal]))
+    .finally(() => clearTimeout(timer))
+  if (hasAnswered || signal.aborted) return kept
+  throw new StackError('ERR_TIMEOUT', `${node} does not answer`, {
+    hint: 'see whether it is stopped or paused: putnext lab status',
+  })
+}
+
+function textOf(listed: readonly ListedConnection[]): string {
+  const rows = listed.map(one => [
+    ...[
+      one.state,
+      one.local,
+      one.remote,
+      `${one.owner}/${one.congestion}`,
+      bitsText(one.rate),
+      usText(one.rttUs),
+    ],
+    ...[one.cwnd, one.peerWindow, one.sent - one.acked].map(bytesText),
+    `${one.retransmits}`,
+  ])
+  const heads = [
+    'STATE',
+    'LOCAL',
+    'PEER',
+    'TCP',
+    'RATE',
+    'RTT',
+    'CWND',
+    'PEER WINDOW',
+    'IN FLIGHT',
+    'RETRANS',
+  ]
+  const [head, ...lines] = tableText([heads, ...rows]).split('\n')
+  return [head, ...listed.map(({ limit }, at) => `${lines[at]}\n  ${limit.text}`)].join('\n')
+}

@@ -1,0 +1,48 @@
+/** The TCP connections of a lab's kernels: those of kernel hosts, and of programs beside a stack. */
+import { existsSync } from 'node:fs'
+import type { RunningLab } from '../../lab/running-lab.ts'
+import type { TimelineEntry } from '../../node/watch/entries.ts'
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { ConnectionReports } from '../../node/watch/taps.ts'
+import { kernelConnections } from '../../stack/host/tcp-diag.ts'
+
+/** The pause after a round is at least this many times its processor time. So a large lab is sampled less often. */
+const PAUSE_FACTOR = 10
+/** Failures in a row that become a finding. A namespace that is being replaced causes a few. */
+const FAILURES_REPORTED = 5
+
+/** @returns a function that gives the entries that are due */
+export function kernelSampler(lab: RunningLab, hiddenPort: number): () => TimelineEntry[] {
+  const hosts = lab.topology.nodes.map(({ name }) => ({
+    name,
+    reports: new ConnectionReports(name, hiddenPort),
+    failures: 0,
+  }))
+  const sample = (host: (typeof hosts)[number]): TimelineEntry[] => {
+    const path = lab.namespacePath(host.name)
+    try {
+      const samples = kernelConnections(lab.site.shim, path)
+      host.failures = 0
+      return host.reports.take(samples, hostNowUs())
+    } catch (error) {
+      if (!existsSync(path) || ++host.failures !== FAILURES_REPORTED) return []
+      return [
+        {
+          type: 'finding',
+          us: hostNowUs(),
+          text: `${host.name}: ${(error as Error).message}`,
+          isProblem: true,
+        },
+      ]
+    }
+  }
+  let nextUs = 0
+  return () => {
+    if (hostNowUs() < nextUs) return []
+    const before = process.cpuUsage()
+    const entries = hosts.flatMap(sample)
+    const { user, system } = process.cpuUsage(before)
+    nextUs = hostNowUs() + PAUSE_FACTOR * (user + system)
+    return entries
+  }
+}
