@@ -23,6 +23,7 @@ export interface ShownEvent {
   readonly from?: { readonly id: number; readonly lane: string }
   /** True for a sent packet that no node was seen to receive. */
   readonly isLost?: boolean
+  readonly isRetransmission?: boolean
   /** True for a finding that says that something is wrong. */
   readonly isProblem?: boolean
   /** The role that the node takes with this event: "leader". */
@@ -41,6 +42,8 @@ export interface EventFilter {
   readonly key?: string
   /** False hides TCP segments that only acknowledge. */
   readonly acks?: boolean
+  /** Numbers of the bulk transfers whose packets are shown. Each other one is one event. Absent to show all packets. */
+  readonly opened?: readonly number[]
 }
 
 export interface RowsQuestion extends EventFilter {
@@ -55,7 +58,27 @@ export interface RowsQuestion extends EventFilter {
 /** `beside`: no chain of messages leads from one of the two events to the other. */
 export type Relation = 'before' | 'after' | 'beside' | 'selected'
 
+export interface ShownTransfer {
+  readonly number: number
+  /** Sender and receiver: "web:80". */
+  readonly from: string
+  readonly to: string
+  readonly bytes: number
+  readonly seconds: number
+  readonly retransmissions: number
+  /** True if packets were not reported, so that there may be more retransmissions. */
+  readonly hasGaps: boolean
+}
+
+export interface OpenTransfer extends ShownTransfer {
+  /** Ids of its first shown packet, and of its next retransmission after the selected event. */
+  readonly firstId: number
+  readonly retransmissionId: number | null
+}
+
 export interface PlacedEvent extends ShownEvent {
+  /** The closed transfer for which this packet, its first one, stands. */
+  readonly transfer?: ShownTransfer
   /** No event of a row follows from another one of that row. The first row is 0. */
   readonly row: number
   readonly relation?: Relation
@@ -66,6 +89,8 @@ export interface RowsAnswer {
   readonly events: readonly PlacedEvent[]
   readonly hasEarlier: boolean
   readonly hasLater: boolean
+  /** The open transfers that pass the filter. */
+  readonly opened?: readonly OpenTransfer[]
 }
 
 export interface Cause {

@@ -64,6 +64,7 @@ export class Describer {
       ...(sender >= 0 && { from: { id: table.first + sender, lane: this.laneAt(sender) } }),
       ...(entry?.type === 'mark' && entry.role?.[1] != null && { role: entry.role[1] }),
       ...(this.isLost(place) && { isLost: true }),
+      ...(table.has(place, REPEATED) && { isRetransmission: true }),
       ...(entry?.type === 'finding' && { isProblem: entry.isProblem }),
     }
   }

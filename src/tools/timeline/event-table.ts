@@ -75,6 +75,8 @@ const makeColumns = (room: number) => ({
   /** Position of a packet's head, or of another event's JSON, among all bytes that were ever kept. */
   body: new Float64Array(room),
   bodyBytes: new Uint16Array(room),
+  /** Number of the bulk transfer to which a packet or a gap belongs; 0 for none. */
+  transfer: new Int32Array(room),
   // The rest is for packets.
   size: new Int32Array(room),
   /** The interface, among `texts`. */

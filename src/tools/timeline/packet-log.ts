@@ -18,12 +18,14 @@ import { ARP, type PacketHead } from './packet/head.ts'
 import { rpcStartOf } from './packet/rpc.ts'
 import { PacketEnds } from './packet-ends.ts'
 import { type FoundSending, Sendings } from './sendings.ts'
+import { Transfers } from './transfers.ts'
 
 /** Time after which a packet that has not arrived counts as lost, in µs. */
 const LOST_US = 1_000_000
 const CALLS_KEPT = 16_384
 
 export class PacketLog {
+  readonly transfers: Transfers
   private readonly table: EventTable
   private readonly ends: PacketEnds
   private readonly sendings: Sendings
@@ -37,6 +39,7 @@ export class PacketLog {
   constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
     this.table = table
     this.ends = new PacketEnds(table, lanes)
+    this.transfers = new Transfers(table, lanes)
     this.sendings = new Sendings(table)
     this.arrived = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())
@@ -76,11 +79,17 @@ export class PacketLog {
     if (head.isBareAck) table.setFlag(place, BARE_ACK)
     if (head.payloadBytes > 0 && !head.isIcmp) table.setFlag(place, HAS_PAYLOAD)
     this.tieToCall(place, head)
-    if (!entry.isSent) return this.tieToSending(place, head)
-    const owner = ends.sourceLane
+    if (entry.isSent) this.addSending(place, head, lane)
+    else this.tieToSending(place, head)
+    if (head.isTcp) this.transfers.addSegment(place, head)
+  }
+
+  private addSending(place: number, head: PacketHead, lane: number): void {
+    const { table } = this
+    const owner = this.ends.sourceLane
     table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
     const origin = table.has(place, PASSED_ON) ? this.latestFrom(lane, owner) : 0
-    if (origin > table.first) columns.origin[place] = table.first + place - origin
+    if (origin > table.first) table.columns.origin[place] = table.first + place - origin
     this.sendings.add(place, head)
   }
 

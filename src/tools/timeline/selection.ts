@@ -1,6 +1,7 @@
 /** Chooses the events that the page shows. A search may pass all events, so its loop reads only tables of numbers. */
-import type { EventFilter } from './answers.ts'
+import type { EventFilter, OpenTransfer, PlacedEvent } from './answers.ts'
 import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, GAP, PACKET, STRETCH } from './event-table.ts'
+import type { Transfers } from './transfers.ts'
 
 /** Bits that a subject has, and of which a kind needs one. A subject without any has not been looked at. */
 const ANY = 1
@@ -9,6 +10,10 @@ const KEY = 4
 
 export class Selection {
   private readonly table: EventTable
+  private readonly transfers: Transfers
+  private readonly opened: EventFilter['opened']
+  /** Results of {@link firstOf}, by transfer. */
+  private readonly firsts: number[] = []
   private readonly selected: number
   private readonly search: (subject: number) => void
   private readonly hiddenFlags: number
@@ -22,9 +27,17 @@ export class Selection {
    * @param lanes - their names by number
    * @param selected - a place that passes in any case
    */
-  constructor(table: EventTable, lanes: readonly string[], filter: EventFilter, selected: number) {
+  constructor(
+    table: EventTable,
+    transfers: Transfers,
+    lanes: readonly string[],
+    filter: EventFilter,
+    selected: number,
+  ) {
     const { kinds, nodes, connection, key, acks = true } = filter
     this.table = table
+    this.transfers = transfers
+    this.opened = filter.opened
     this.selected = selected
     this.hiddenFlags = acks ? 0 : BARE_ACK
     const wanted = nodes && new Set(nodes)
@@ -56,18 +69,57 @@ export class Selection {
     return places.slice(0, count)
   }
 
+  /** The closed transfer for which the event at a place stands, if any. */
+  transferAt(place: number): Pick<PlacedEvent, 'transfer'> {
+    const number = this.table.columns.transfer[place]!
+    const isRow = this.opened?.includes(number) === false && this.firstOf(number) === place
+    return isRow ? { transfer: this.transfers.show(number) } : {}
+  }
+
+  openTransfers(): OpenTransfer[] {
+    return (this.opened ?? [])
+      .filter(number => this.firstOf(number) >= 0)
+      .map(number => ({
+        ...this.transfers.show(number),
+        firstId: this.table.first + this.firstOf(number),
+        retransmissionId: this.transfers.retransmissionAfter(number, this.selected),
+      }))
+  }
+
   private scan(start: number, end: number, step: number, places: number[]): void {
-    const { selected, hiddenFlags, hasLane, needs, subjects } = this
+    const { transfer } = this.table.columns
+    for (let place = start; place !== end; place += step)
+      if (place === this.selected || (this.matches(place) && !this.isFolded(place, transfer[place]!)))
+        places.push(place)
+  }
+
+  private matches(place: number): boolean {
     const { kind, lane, subject, flags } = this.table.columns
-    for (let place = start; place !== end; place += step) {
-      const need = hasLane[lane[place]!] === 0 ? 0 : needs[kind[place]!]!
-      const number = subject[place]!
-      const matches =
-        need !== 0 &&
-        ((subjects[number]! || this.bitsOf(number)) & need) !== 0 &&
-        (flags[place]! & hiddenFlags) === 0
-      if (matches || place === selected) places.push(place)
-    }
+    const need = this.hasLane[lane[place]!] === 0 ? 0 : this.needs[kind[place]!]!
+    return (
+      need !== 0 && (this.bitsOf(subject[place]!) & need) !== 0 && (flags[place]! & this.hiddenFlags) === 0
+    )
+  }
+
+  /** True if the row of a closed transfer stands for the event. */
+  private isFolded(place: number, number: number): boolean {
+    const { opened } = this
+    if (number === 0 || opened === undefined) return false
+    // A gap may have held packets of any transfer, so all gaps show while one is open.
+    if (opened.length > 0 && (this.table.columns.kind[place] === GAP || opened.includes(number))) return false
+    const first = this.firstOf(number)
+    return first >= 0 && first !== place
+  }
+
+  /** The place of a transfer's first matching packet; -1 for none. */
+  private firstOf(number: number): number {
+    const known = this.firsts[number]
+    if (known !== undefined) return known
+    const { transfer, kind } = this.table.columns
+    let [place, last] = this.transfers.spanOf(number) ?? [0, -1]
+    while (place <= last && !(transfer[place] === number && kind[place] === PACKET && this.matches(place)))
+      place++
+    return (this.firsts[number] = place <= last ? place : -1)
   }
 
   private bitsOf(number: number): number {

@@ -88,7 +88,7 @@ export class Timeline {
     const most = Math.min(count, SHOWN_AROUND)
     const { names } = this.lanes
     const chosen = this.keptPlaceOf(selected)
-    const selection = new Selection(table, names, filter, chosen ?? -1)
+    const selection = new Selection(table, this.packets.transfers, names, filter, chosen ?? -1)
     const middle = this.placeOf(around) ?? table.length - 1
     const earlier = selection.collect(middle, -1, most + 1)
     const later = selection.collect(middle + 1, 1, most + 1)
@@ -98,11 +98,13 @@ export class Timeline {
     return {
       events: shown.map((place, at) => ({
         ...this.describer.show(place),
+        ...selection.transferAt(place),
         row: rows[at]!,
         ...(relations !== null && { relation: relations[at]! }),
       })),
       hasEarlier: earlier.length > most,
       hasLater: later.length > most,
+      ...(filter.opened && { opened: selection.openTransfers() }),
     }
   }
 
@@ -137,7 +139,8 @@ export class Timeline {
         return this.addMark(entry, lane)
       case 'gap':
         this.leftOut += entry.count
-        return void this.keep(entry.us, lane, 'gap', entry)
+        if (this.keep(entry.us, lane, 'gap', entry) >= 0) this.packets.transfers.addGap(this.table.length - 1)
+        return
       case 'counts':
         return this.samples.addCounts(entry)
       case 'plumbing':

@@ -1,7 +1,7 @@
 /** One event in the lanes. */
 import { Component, type VNode } from 'preact'
-import { LAB_LANE, type PlacedEvent, type ShownEvent } from '../../timeline/answers.ts'
-import { secondsText } from '../format.ts'
+import { LAB_LANE, type PlacedEvent, type ShownEvent, type ShownTransfer } from '../../timeline/answers.ts'
+import { bytesText, counted, secondsText } from '../format.ts'
 import type { CardRoom } from './grid.ts'
 import { KINDS, Sign } from './kinds.tsx'
 
@@ -20,8 +20,15 @@ export const laneText = (lane: string): string => (lane === LAB_LANE ? 'lab' : l
 const HARMFUL = /^(cut|impair|partition|kill|stop|restart|power-off|rot|pause|clock|disk|attack)\b/
 
 /** The colour of an event, where that of its kind would mislead. */
-export function toneOf({ kind, text, isLost, isProblem }: ShownEvent): 'bad' | 'calm' | undefined {
+export function toneOf({
+  kind,
+  text,
+  isLost,
+  isProblem,
+  isRetransmission,
+}: ShownEvent): 'bad' | 'again' | 'calm' | undefined {
   if (isLost || isProblem) return 'bad'
+  if (isRetransmission) return 'again'
   return kind === 'fault' && !HARMFUL.test(text) ? 'calm' : undefined
 }
 
@@ -35,6 +42,25 @@ export function Wording({ event }: { readonly event: ShownEvent }): VNode {
         {event.text}
       </span>
     </>
+  )
+}
+
+function transferTexts({ from, to, bytes, seconds, retransmissions, hasGaps }: ShownTransfer): string[] {
+  return [
+    `${from} → ${to}: ${bytesText(bytes)} in ${secondsText(seconds)}, `,
+    counted(retransmissions, 'retransmission'),
+    hasGaps ? ' seen; some packets were left out' : '',
+  ]
+}
+
+export function TransferWords({ transfer }: { readonly transfer: ShownTransfer }): VNode {
+  const [amount, again, gaps] = transferTexts(transfer)
+  return (
+    <span class="words">
+      {amount}
+      {transfer.retransmissions > 0 ? <mark>{again}</mark> : again}
+      {gaps}
+    </span>
   )
 }
 
@@ -52,16 +78,17 @@ export class Card extends Component<CardProps> {
   override shouldComponentUpdate({ event, ...place }: CardProps): boolean {
     const { props } = this
     return (
-      (['relation', 'isLost', 'text'] as const).some(key => event[key] !== props.event[key]) ||
+      (['relation', 'isLost', 'text', 'transfer'] as const).some(key => event[key] !== props.event[key]) ||
       Object.entries(place).some(([key, value]) => value !== props[key as keyof CardProps])
     )
   }
 
   override render({ event, line, column, room, isDot }: CardProps): VNode {
-    const { id, lane, kind, text, seconds, relation, from, isLost } = event
+    const { id, lane, kind, seconds, relation, from, isLost, transfer } = event
+    const text = transfer ? `${transferTexts(transfer).join('')}. A click or Enter opens it` : event.text
     const spoken = [
       `${laneText(lane)}, ${secondsText(seconds)}, ${kind}: ${text}`,
-      isLost && 'lost',
+      isLost && !transfer && 'lost',
       from !== undefined && kind !== 'packet' && `after a message from ${from.lane}`,
       relation !== undefined && RELATION_TEXTS[relation],
     ]
@@ -78,11 +105,12 @@ export class Card extends Component<CardProps> {
         data-id={id}
         data-room={room}
         data-kind={kind}
-        data-tone={toneOf(event)}
+        data-tone={transfer ? 'transfer' : toneOf(event)}
         data-role={event.role}
         data-relation={relation}
       >
-        {!isDot && <Wording event={event} />}
+        {transfer && <Sign path="m6 3 5 5-5 5" />}
+        {transfer ? <TransferWords transfer={transfer} /> : !isDot && <Wording event={event} />}
       </div>
     )
   }

@@ -22,8 +22,9 @@ export function lanesOf(
   return [...new Set([...known, ...busy])].filter(name => name !== LAB_LANE)
 }
 
-/** An event of the whole lab reaches across all lanes. A fault must stand above its effects, though no message orders them. */
-const standsAlone = ({ lane, kind }: PlacedEvent): boolean => lane === LAB_LANE || kind === 'fault'
+/** Transfers and events of the lab reach across all lanes. A fault stands above its effects, which no message orders. */
+const standsAlone = ({ lane, kind, transfer }: PlacedEvent): boolean =>
+  lane === LAB_LANE || kind === 'fault' || transfer !== undefined
 
 /** A line for each row, and for each event that stands alone. */
 export function linesOf(events: readonly PlacedEvent[]): PlacedEvent[][] {

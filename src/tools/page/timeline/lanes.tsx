@@ -5,12 +5,12 @@ import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { PlacedEvent, RowsAnswer } from '../../timeline/answers.ts'
 import { filter, lab, now } from '../state.ts'
 import { Arrows } from './arrows.tsx'
-import { Card, elementIdOf, laneText } from './card.tsx'
+import { Card, elementIdOf, laneText, toneOf } from './card.tsx'
 import { lanesOf, linesOf, roomOf, WORDY_MAX } from './grid.ts'
 import { useInView } from './in-view.ts'
 import { isPointedAt, isScrolledAway, loadAround } from './position.ts'
 import { Scrolling } from './scrolling.ts'
-import { choose } from './steps.ts'
+import { chooseAndOpen } from './transfers.tsx'
 
 /** Most lanes whose cards stay within them. */
 const ROOMY_MAX = 4
@@ -105,7 +105,7 @@ function More({ label, around }: { readonly label: string; readonly around: numb
 
 function chooseClicked({ target }: MouseEvent): void {
   const id = (target as Element).closest<HTMLElement>('[data-id]')?.dataset['id']
-  if (id !== undefined) choose(Number(id))
+  if (id !== undefined) chooseAndOpen(Number(id))
 }
 
 /** @param answer - with at least one event */
@@ -142,7 +142,6 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
       >
         <Heads lanes={lanes} step={step} />
         {hasEarlier && <More label="Earlier events" around={events[0]!.id} />}
-        {/* biome-ignore lint/a11y/useKeyWithClickEvents: `stepByKey` has the keys */}
         <div
           class="diagram"
           role="listbox"
@@ -151,6 +150,7 @@ export function Lanes({ answer }: { readonly answer: RowsAnswer }): VNode {
           aria-activedescendant={active && elementIdOf(active.id)}
           style={{ ...columnsOf(lanes), gridTemplateRows: `repeat(${lines.length}, var(--row, auto)) 1fr` }}
           onClick={chooseClicked}
+          onKeyDown={({ key }) => key === 'Enter' && active?.transfer && chooseAndOpen(active.id)}
         >
           <span class="gutter" aria-hidden="true" />
           <Lifelines lanes={lanes} step={step} />
@@ -197,14 +197,14 @@ function cardOf(
   line: number,
   { form, lanes, step }: { form: ReturnType<typeof formOf>; lanes: readonly string[]; step: number },
 ): VNode {
-  const lane = lanes.indexOf(event.lane)
+  const lane = event.transfer ? -1 : lanes.indexOf(event.lane)
   return (
     <Card
       key={event.id}
       event={event}
       line={line}
       column={lane < 0 ? 0 : lane + 2}
-      isDot={form === 'crowded' && lane >= 0 && (step > 1 || (event.kind === 'packet' && !event.isLost))}
+      isDot={form === 'crowded' && lane >= 0 && (step > 1 || (event.kind === 'packet' && !toneOf(event)))}
       room={form === 'narrow' ? roomOf(lane, lanes, inLine) : undefined}
     />
   )

@@ -7,6 +7,7 @@ import { Filters, isFiltered } from './filters.tsx'
 import { ALL_KINDS, KINDS } from './kinds.tsx'
 import { Lanes } from './lanes.tsx'
 import { follows, isScrolledAway, presentKinds, rows } from './position.ts'
+import { OpenTransfers } from './transfers.tsx'
 import { stepByKey, Transport } from './transport.tsx'
 
 function filterText(): string {
@@ -121,6 +122,7 @@ export function TimelinePanel(): VNode {
         )}
       </Transport>
       {(isUnfolded.value || !isPresenting.value) && <Filters />}
+      <OpenTransfers />
       <Diagram />
       <Legend />
     </section>

@@ -30,7 +30,12 @@ export const presentKinds = computed((): EventKind[] => {
   const kinds = kindsText.value?.split(' ') ?? []
   return ALL_KINDS.filter(kind => kinds.includes(kind))
 })
-export const appliedFilter = computed(() => withStory(filter.value, presentKinds.value))
+/** Numbers of the bulk transfers whose packets are shown. */
+export const openedTransfers = signal<readonly number[]>([])
+export const appliedFilter = computed(() => ({
+  ...withStory(filter.value, presentKinds.value),
+  opened: openedTransfers.value,
+}))
 
 /** Each new object asks again. */
 const place = signal<Pick<RowsQuestion, 'around' | 'selected'> | null>(null)

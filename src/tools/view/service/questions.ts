@@ -66,6 +66,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       connection: v.exactOptional(text),
       key: v.exactOptional(text),
       acks: v.exactOptional(v.boolean()),
+      opened: v.exactOptional(v.pipe(v.array(id), v.maxLength(16))),
       around: v.exactOptional(id),
       count: v.exactOptional(v.pipe(id, v.minValue(1))),
       selected: v.exactOptional(id),

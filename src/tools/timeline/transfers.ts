@@ -1,0 +1,167 @@
+/**
+ * Finds bulk transfers: runs of large TCP segments in one direction of a connection. Their packets at every node on the
+ * way, their acknowledgements and the gaps among them get the transfer's number, so that the page can show one row.
+ */
+import { RecentMap } from '../../stack/base/bounded-map.ts'
+import { SYN } from '../../stack/base/wire.ts'
+import type { ShownTransfer } from './answers.ts'
+import { type EventTable, PASSED_ON, REPEATED, SENT } from './event-table.ts'
+import type { Lanes } from './lanes.ts'
+import type { PacketHead } from './packet/head.ts'
+
+/** Least payload of a large segment, in bytes: TCP's default MSS without the room for options. */
+const LARGE_BYTES = 496
+/** Bytes and events from which a run is a bulk transfer. */
+const [BULK_BYTES, BULK_EVENTS] = [32_768, 16]
+/** Events from which a run is one whatever its bytes. */
+const PENDING_MAX = 512
+/** Pause after which new data begins another transfer, in µs. */
+const IDLE_US = 5_000_000
+/** Most connections that are followed, and most transfers that are kept. Older ones show as packets again. */
+const KEPT = 4_096
+/** Most runs to which one gap is attributed. */
+const PASSING_MAX = 256
+
+interface SegmentRun {
+  /** 0 until the run is a bulk transfer. Until then, `pending` has the ids of its events. */
+  number: number
+  readonly pending: number[]
+  readonly from: string
+  readonly to: string
+  readonly firstId: number
+  readonly firstUs: number
+  lastId: number
+  lastUs: number
+  /** Sequence numbers after its highest byte, and after that of a large segment. */
+  end: number
+  largeEnd: number
+  bytes: number
+  /** Lane of the node that makes the segments; 0 while it has reported none. */
+  sender: number
+  retransmissions: number
+}
+
+export class Transfers {
+  private readonly table: EventTable
+  private readonly lanes: Lanes
+  /** The latest run of each direction, by connection. */
+  private readonly runs = new RecentMap<string, (SegmentRun | undefined)[]>(KEPT)
+  private readonly bulk = new Map<number, SegmentRun>()
+  /** The latest runs that have passed each lane, and those whose events a gap may have held. */
+  private readonly passing: Set<SegmentRun>[]
+  private readonly incomplete = new WeakSet<SegmentRun>()
+  private count = 0
+
+  constructor(table: EventTable, lanes: Lanes) {
+    this.table = table
+    this.lanes = lanes
+    this.passing = lanes.names.map(() => new Set())
+  }
+
+  /** Notes the TCP segment that was just added to the table, with its flags. */
+  addSegment(place: number, head: PacketHead): void {
+    const { columns, texts } = this.table
+    const connection = texts.texts[columns.subject[place]!]!
+    const isLarge = head.payloadBytes >= LARGE_BYTES
+    const runs = this.runs.get(connection) ?? (isLarge ? [] : undefined)
+    if (runs === undefined) return
+    if (head.flags & SYN) return void runs.splice(0)
+    const { sourcePort, destinationPort, sequence } = head
+    const way = Number(
+      sourcePort === destinationPort ? head.source < head.destination : sourcePort < destinationPort,
+    )
+    const back = runs[1 - way]
+    if (head.isBareAck && back && ((head.acknowledgment - back.end) | 0) <= 0) this.join(back, place)
+    if (head.payloadBytes === 0) return
+    // Calls with their replies are a conversation, whose messages stay in view.
+    if (!isLarge && back?.number === 0) runs[1 - way] = undefined
+    let run = runs[way]
+    if (run && columns.us[place]! - run.lastUs > IDLE_US && ((sequence - run.end) | 0) >= 0) run = undefined
+    if (run === undefined && isLarge) run = runs[way] = this.begin(place, head)
+    if (run === undefined || (!isLarge && ((sequence - run.largeEnd) | 0) > 0)) return
+    this.runs.set(connection, runs)
+    this.addData(run, place, head)
+  }
+
+  addGap(place: number): void {
+    const { lane, us } = this.table.columns
+    const passing = this.passing[lane[place]!]!
+    for (const run of passing)
+      if (us[place]! - run.lastUs > IDLE_US) passing.delete(run)
+      else {
+        this.incomplete.add(run)
+        this.join(run, place)
+      }
+  }
+
+  /** The places of a transfer's first and last event that are kept; null for an unknown transfer. */
+  spanOf(number: number): readonly [first: number, last: number] | null {
+    const [run, { first }] = [this.bulk.get(number), this.table]
+    return run === undefined || run.lastId < first
+      ? null
+      : [Math.max(0, run.firstId - first), run.lastId - first]
+  }
+
+  /** @param number - of a known transfer */
+  show(number: number): ShownTransfer {
+    const run = this.bulk.get(number)!
+    const { from, to, bytes, retransmissions } = run
+    const hasGaps = run.sender === 0 || this.incomplete.has(run)
+    return { number, from, to, bytes, retransmissions, hasGaps, seconds: (run.lastUs - run.firstUs) / 1e6 }
+  }
+
+  /** The id of a known transfer's first retransmission after a place; null for none. */
+  retransmissionAfter(number: number, after: number): number | null {
+    const [{ table }, { sender }, [first, last]] = [this, this.bulk.get(number)!, this.spanOf(number)!]
+    const { transfer, lane } = table.columns
+    for (let place = Math.max(first, after + 1); place <= last; place++)
+      if (table.has(place, REPEATED) && transfer[place] === number && lane[place] === sender)
+        return table.first + place
+    return null
+  }
+
+  private begin(place: number, head: PacketHead): SegmentRun {
+    const [id, us] = [this.table.first + place, this.table.columns.us[place]!]
+    return {
+      number: 0,
+      pending: [],
+      from: `${this.lanes.nameOf(head.source)}:${head.sourcePort}`,
+      to: `${this.lanes.nameOf(head.destination)}:${head.destinationPort}`,
+      firstId: id,
+      firstUs: us,
+      lastId: id,
+      lastUs: us,
+      end: head.sequence,
+      largeEnd: head.sequence,
+      bytes: 0,
+      sender: 0,
+      retransmissions: 0,
+    }
+  }
+
+  private addData(run: SegmentRun, place: number, { sequence, payloadBytes }: PacketHead): void {
+    const { table } = this
+    const lane = table.columns.lane[place]!
+    // Sequence numbers count each byte once, however many nodes report it, and also count those in a gap.
+    const gained = Math.max(0, (sequence + payloadBytes - run.end) | 0)
+    run.bytes += gained
+    run.end = (run.end + gained) | 0
+    if (gained > 0 && payloadBytes >= LARGE_BYTES) run.largeEnd = run.end
+    if (table.has(place, SENT) && !table.has(place, PASSED_ON)) run.sender ||= lane
+    if (lane === run.sender && table.has(place, REPEATED)) run.retransmissions++
+    run.lastUs = Math.max(run.lastUs, table.columns.us[place]!)
+    const passing = this.passing[lane]!
+    if (passing.add(run).size > PASSING_MAX) passing.delete(passing.values().next().value!)
+    this.join(run, place)
+  }
+
+  private join(run: SegmentRun, place: number): void {
+    const { first, columns } = this.table
+    run.lastId = first + place
+    if (run.number !== 0) return void (columns.transfer[place] = run.number)
+    if (run.pending.push(run.lastId) < (run.bytes < BULK_BYTES ? PENDING_MAX : BULK_EVENTS)) return
+    run.number = ++this.count
+    this.bulk.set(run.number, run).delete(run.number - KEPT)
+    for (const id of run.pending.splice(0)) if (id >= first) columns.transfer[id - first] = run.number
+  }
+}
