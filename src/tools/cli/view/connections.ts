@@ -1,4 +1,5 @@
 /** `putnext connections`: watches a node for a moment, with its lab, and lists its TCP connections. */
+import { TUN_DEVICE } from '../../../lab/file/topology.ts'
 import type { ConnectionEntry, QueueEntry, TimelineEntry } from '../../../node/watch/entries.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { groupsOf } from '../../timeline/bottleneck.ts'
@@ -58,7 +59,12 @@ async function collect(
     if (entry.type === 'finding' && entry.isProblem) out.warn(entry.text)
     if ((entry.type === 'connection' || entry.type === 'queue') && kept.push(entry) >= SAMPLES_MAX)
       done.abort()
-    if (hasAnswered || !('node' in entry) || entry.node !== node || (isStack && entry.type === 'counts'))
+    if (
+      hasAnswered ||
+      !('node' in entry) ||
+      entry.node !== node ||
+      (isStack && entry.type === 'counts' && entry.link !== TUN_DEVICE)
+    )
       return
     hasAnswered = true
     clearTimeout(timer)
@@ -68,7 +74,7 @@ async function collect(
     .run(entries => entries.forEach(take), AbortSignal.any([signal, done.signal]))
     .finally(() => clearTimeout(timer))
   if (hasAnswered || signal.aborted) return kept
-  throw new StackError('ERR_TIMEOUT', `${node} does not answer`, {
+  throw new StackError('ERR_TIMED_OUT', `${node} does not answer`, {
     hint: 'see whether it is stopped or paused: putnext lab status',
   })
 }
