@@ -119,7 +119,7 @@ const PACKAGES = {
   'distributed/service': ['modern-tar', 'valibot'],
   'distributed/parts': ['yaml', 'valibot'],
   // The build puts these into the page's one script.
-  'tools/page': ['preact', '@preact/signals'],
+  'tools/page': ['preact', '@preact/signals', 'uplot'],
   'tools/view': ['valibot'],
   // gRPC is compared with where it is installed.
   'tools/bench': ['valibot', '@grpc/grpc-js'],

@@ -3,7 +3,7 @@
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'rolldown'
 
-const LIBRARIES = ['preact', '@preact/signals', '@preact/signals-core']
+const LIBRARIES = ['preact', '@preact/signals', '@preact/signals-core', 'uplot']
 
 /** @param {string} root of the package, ending in a slash */
 export async function buildPage(root) {
@@ -14,12 +14,13 @@ export async function buildPage(root) {
     cwd: root,
     input: `${source}/main.tsx`,
     tsconfig: `${source}/tsconfig.json`,
-    output: { file: `${folder}/page.mjs`, postBanner: licences.join('') },
+    output: { file: `${folder}/page.mjs`, codeSplitting: false, postBanner: licences.join('') },
   })
   // The sheets of the parts come after those of the whole page.
   const sheets = readdirSync(source, { recursive: true, encoding: 'utf8' })
     .filter(name => name.endsWith('.css'))
     .sort((a, b) => Number(a.includes('/')) - Number(b.includes('/')) || (a < b ? -1 : 1))
-  writeFileSync(`${folder}/page.css`, sheets.map(name => read(`${source}/${name}`)).join('\n'))
+  const paths = [`${root}node_modules/uplot/dist/uPlot.min.css`, ...sheets.map(name => `${source}/${name}`)]
+  writeFileSync(`${folder}/page.css`, paths.map(read).join('\n'))
   for (const name of ['index.html', 'icon.svg']) copyFileSync(`${source}/${name}`, `${folder}/${name}`)
 }

@@ -1,6 +1,7 @@
 /** The page's top row: the lab, its time, and the switches that concern the whole page. */
 import { effect, signal } from '@preact/signals'
 import type { VNode } from 'preact'
+import { showsConnections } from './connections/state.ts'
 import { secondsText } from './format.ts'
 import { act, isConnected } from './server.ts'
 import { isPresenting, lab, now, selected } from './state.ts'
@@ -9,7 +10,7 @@ const PACES = [0.01, 0.1, 0.25, 1, 4, 10]
 const THEME_KEY = 'putnext-theme'
 
 /** A value of `color-scheme`. */
-const theme = signal(localStorage.getItem(THEME_KEY) ?? 'light dark')
+export const theme = signal(localStorage.getItem(THEME_KEY) ?? 'light dark')
 effect(() => {
   document.documentElement.style.colorScheme = theme.value
   localStorage.setItem(THEME_KEY, theme.value)
@@ -69,6 +70,14 @@ export function Header(): VNode {
       </span>
       {pace !== null && <Pace pace={pace} />}
       <span class="group last">
+        <button
+          type="button"
+          id="connections"
+          aria-pressed={showsConnections}
+          onClick={() => (showsConnections.value = !showsConnections.value)}
+        >
+          Connections
+        </button>
         <button
           type="button"
           id="present"

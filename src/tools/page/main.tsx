@@ -1,6 +1,8 @@
 /** The page of `putnext view`. */
 import { effect } from '@preact/signals'
 import { render, type VNode } from 'preact'
+import { ConnectionList } from './connections/list.tsx'
+import { showsConnections } from './connections/state.ts'
 import { Header } from './header.tsx'
 import { LessonPanel, turnLesson } from './lesson.tsx'
 import { LabMap } from './map/map.tsx'
@@ -18,7 +20,7 @@ function Page(): VNode {
         {lab.lesson !== null && <LessonPanel lesson={lab.lesson} />}
         <div class="stage">{plumbed.value === null ? <LabMap /> : <Plumbing node={plumbed.value} />}</div>
         <TimelinePanel />
-        <WhyPanel />
+        {showsConnections.value ? <ConnectionList /> : <WhyPanel />}
       </main>
       <Notices />
     </>

@@ -53,6 +53,10 @@ const ENDINGS: ReadonlyMap<string, FaultKind> = new Map([
   ['heal', 'partition'],
 ])
 
+/** False for the start and the end of a program. */
+export const isFaultOrRepair = ({ action }: FaultWords): boolean =>
+  BEGINNINGS.has(action) || ENDINGS.has(action)
+
 /** The number of a node's group. Nodes that no group names form one more. */
 export const groupOf = ({ targets }: FaultWords, node: string): number =>
   targets.findIndex(group => group.split(',').includes(node))

@@ -12,18 +12,24 @@ const OWN_COUNTS = 32
 const OWN_PLUMBINGS = 4
 const INTERFACES_MAX = 20_000
 
-class Series<Sample extends { readonly us: number }> {
+export class Series<Sample extends { readonly us: number }> {
   samples: Sample[] = []
   /** Time up to which samples have been dropped. */
   thinnedUntilUs = Number.NEGATIVE_INFINITY
 
-  /** With more than `most` samples, every second one of the older half goes. */
   add(sample: Sample, most: number): void {
-    const length = this.samples.push(sample)
-    if (length <= most) return
-    const half = length >> 1
+    if (this.samples.push(sample) > most) this.thin()
+  }
+
+  /** Drops every second sample of the older half. */
+  thin(): void {
+    const half = this.samples.length >> 1
     this.thinnedUntilUs = Math.max(this.thinnedUntilUs, this.samples[half]!.us)
     this.samples = this.samples.filter((_, at) => at >= half || at % 2 === 0)
+  }
+
+  between(fromUs: number, untilUs: number): Sample[] {
+    return this.samples.slice(this.lastUntil(fromUs - 1) + 1, this.lastUntil(untilUs) + 1)
   }
 
   /** The index of the last sample that is not later than `us`; -1 for none. */

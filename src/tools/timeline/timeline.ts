@@ -12,6 +12,9 @@ import type {
   WhyAnswer,
 } from './answers.ts'
 import { Conditions } from './conditions.ts'
+import type { ConnectionsAnswer, PlotsAnswer, SecondsSpan } from './connection-answers.ts'
+import { ConnectionLog } from './connection-log.ts'
+import { ConnectionReport } from './connection-report.ts'
 import { Describer } from './describe.ts'
 import { EVENT_KINDS, EventTable, fitsBlock, type KeptEntry, type KeptMark } from './event-table.ts'
 import { Lanes } from './lanes.ts'
@@ -38,6 +41,8 @@ export class Timeline {
   private readonly describer: Describer
   private readonly conditions = new Conditions()
   private readonly samples = new Samples()
+  private readonly connectionLog: ConnectionLog
+  private readonly connectionReport: ConnectionReport
   private readonly named: MarkNames
   private readonly findings: number[] = []
   private leftOut = 0
@@ -50,6 +55,8 @@ export class Timeline {
     this.packets = new PacketLog(outline, this.table, this.lanes)
     this.named = new MarkNames(this.table, (lane, other) => this.packets.latestFrom(lane, other))
     this.describer = new Describer(this.table, this.lanes, this.packets)
+    this.connectionLog = new ConnectionLog(this.lanes)
+    this.connectionReport = new ConnectionReport(outline, this.connectionLog, this.describer)
     // A link's own impairment is in force before the first event.
     for (const { name, impair: options } of outline.links)
       if (options !== null)
@@ -127,8 +134,28 @@ export class Timeline {
     return this.samples.plumbingAt(node, this.usOf(id))
   }
 
+  connections(id?: number): ConnectionsAnswer {
+    return this.connectionReport.list(this.usOf(id))
+  }
+
+  /** @param span - the connection's life by default @returns null for a connection without samples */
+  plots(name: string, id?: number, span?: SecondsSpan): PlotsAnswer | null {
+    return this.connectionReport.plots(name, this.usOf(id), span)
+  }
+
+  /** The id of the first event from a time on, or of the last one up to it; null for none. */
+  eventAt(seconds: number, by: 1 | -1): number | null {
+    const { first, length, columns } = this.table
+    // Events are in the order of their causes, which is not quite that of their times.
+    for (let place = by === 1 ? 0 : length - 1; place >= 0 && place < length; place += by)
+      if (by * (this.describer.secondsOf(columns.us[place]!) - seconds) >= 0) return first + place
+    return null
+  }
+
   private addOfNode(entry: Exclude<TimelineEntry, FaultEntry | FindingEntry>, lane: number): void {
     if (lane === 0) return void this.leftOut++
+    if (entry.type === 'connection') return this.connectionLog.add(entry)
+    if (entry.type === 'queue') return this.connectionLog.addQueue(entry)
     if (entry.type === 'gap') this.packets.noteGap(lane, entry.us)
     // Counts may come from the kernel, so they do not show that the node is watched.
     else if (entry.type !== 'counts') this.packets.noteReport(lane, entry.us)
@@ -179,6 +206,7 @@ export class Timeline {
     const id = this.keep(entry.us, lane, 'fault', entry)
     if (id < 0) return
     this.conditions.addFault(id, entry)
+    this.connectionReport.addFault(entry)
     if (entry.action === 'start' || entry.action === 'restart') this.packets.noteStart(lane, entry.us)
   }
 

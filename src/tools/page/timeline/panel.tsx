@@ -2,6 +2,8 @@
 import { useSignal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useEffect } from 'preact/hooks'
+import { Plots } from '../connections/plots.tsx'
+import { showsConnections } from '../connections/state.ts'
 import { filter, isPresenting, isRunning, now, selected } from '../state.ts'
 import { Filters, isFiltered } from './filters.tsx'
 import { ALL_KINDS, KINDS } from './kinds.tsx'
@@ -110,7 +112,7 @@ export function TimelinePanel(): VNode {
   return (
     <section class="panel timeline" aria-label="Timeline">
       <Transport>
-        {isPresenting.value && (
+        {isPresenting.value && !showsConnections.value && (
           <button
             type="button"
             id="unfold"
@@ -121,10 +123,16 @@ export function TimelinePanel(): VNode {
           </button>
         )}
       </Transport>
-      {(isUnfolded.value || !isPresenting.value) && <Filters />}
-      <OpenTransfers />
-      <Diagram />
-      <Legend />
+      {showsConnections.value ? (
+        <Plots />
+      ) : (
+        <>
+          {(isUnfolded.value || !isPresenting.value) && <Filters />}
+          <OpenTransfers />
+          <Diagram />
+          <Legend />
+        </>
+      )}
     </section>
   )
 }

@@ -70,6 +70,14 @@ export function seek(id: number): void {
   })
 }
 
+/** Selects the nearest event of any kind, from a time on in one direction. */
+export function seekTime(seconds: number, by: Direction): void {
+  move(async () => {
+    const id = await ask<number | null>('event', { seconds, by }).catch(() => null)
+    if (id !== null) selected.value = id
+  })
+}
+
 /** Selects an event that the user chose. */
 export function choose(id: number): void {
   isPlaying.value = false

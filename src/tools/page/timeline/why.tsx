@@ -3,6 +3,7 @@ import { batch, effect, signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Cause, ShownEvent, WhyAnswer } from '../../timeline/answers.ts'
+import { plot } from '../connections/state.ts'
 import { secondsText } from '../format.ts'
 import { answerTo } from '../server.ts'
 import { filter, isRunning, plumbed, selected } from '../state.ts'
@@ -114,6 +115,11 @@ function Explanation({ answer }: { readonly answer: WhyAnswer }): VNode {
         {connection !== undefined && (
           <button type="button" class="only" onClick={() => (filter.value = { connection })}>
             Show only the connection <code>{connection}</code>
+          </button>
+        )}
+        {connection?.startsWith('tcp ') && (
+          <button type="button" class="only" onClick={() => plot(connection)}>
+            Plot it
           </button>
         )}
         {key !== undefined && (

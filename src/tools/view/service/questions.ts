@@ -11,6 +11,7 @@ type Route = (shown: Shown, question: unknown) => unknown
 
 const id = v.pipe(v.number(), v.safeInteger())
 const text = v.pipe(v.string(), v.maxLength(1_000))
+const seconds = v.pipe(v.number(), v.finite())
 const joint = v.object({ node: text, stream: text, module: text })
 
 function route<Question>(
@@ -78,6 +79,16 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     if (at === undefined) shown.controls?.lookAtPlumbing(node)
     return shown.timeline.plumbing(node, at)
   }),
+  'GET /api/connections': route(v.object({ at: v.optional(id) }), ({ timeline }, { at }) =>
+    timeline.connections(at),
+  ),
+  'GET /api/plots': route(
+    v.object({ name: text, at: v.optional(id), span: v.optional(v.tuple([seconds, seconds])) }),
+    ({ timeline }, { name, at, span }) => timeline.plots(name, at, span),
+  ),
+  'GET /api/event': route(v.object({ seconds, by: v.picklist([1, -1]) }), ({ timeline }, question) =>
+    timeline.eventAt(question.seconds, question.by),
+  ),
   'POST /api/happen': route(v.object({ what: text }), (shown, { what }) => controlsOf(shown).happen(what)),
   'POST /api/pace': route(
     v.object({ pace: v.pipe(v.number(), v.minValue(0), v.maxValue(1_000)) }),

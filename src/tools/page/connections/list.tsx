@@ -1,0 +1,49 @@
+/** The lab's TCP connections, the busiest first. */
+import type { VNode } from 'preact'
+import type { ListedConnection } from '../../timeline/connection-answers.ts'
+import { bitsText, bytesText, counted } from '../format.ts'
+import { listing, plot, plotted } from './state.ts'
+
+function Row({ name, sender, receiver, bytes, phase, limit }: ListedConnection): VNode {
+  return (
+    <tr>
+      <th scope="row">
+        <button
+          type="button"
+          aria-label={`${sender} to ${receiver}`}
+          aria-pressed={name === plotted.value}
+          onClick={() => plot(name)}
+        >
+          {`${sender} → ${receiver}`}
+        </button>
+      </th>
+      <td>{bytesText(bytes)}</td>
+      <td>{phase === 'open' ? bitsText(limit.rate) : phase}</td>
+      <td>{limit.cause}</td>
+    </tr>
+  )
+}
+
+export function ConnectionList(): VNode {
+  const { connections = [], more = 0 } = listing.value ?? {}
+  return (
+    <section class="panel connections" aria-label="Connections">
+      <table>
+        <thead>
+          <tr>
+            <th>Connection</th>
+            <th>Total</th>
+            <th>Rate</th>
+            <th>Limit</th>
+          </tr>
+        </thead>
+        <tbody>
+          {connections.map(one => (
+            <Row key={one.name} {...one} />
+          ))}
+        </tbody>
+      </table>
+      {more > 0 && <p>And {counted(more, 'quieter connection')}. To plot one, select a packet of it.</p>}
+    </section>
+  )
+}

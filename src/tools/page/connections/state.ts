@@ -1,0 +1,48 @@
+/** The connection that is plotted, and the part of its life that is in view. */
+import { batch, computed, signal } from '@preact/signals'
+import type { ConnectionsAnswer, PlotsAnswer, SecondsSpan } from '../../timeline/connection-answers.ts'
+import { answerTo } from '../server.ts'
+import { isRunning, selected } from '../state.ts'
+
+const REPEAT_MS = 400
+const ZOOM_MIN_SECONDS = 0.5
+
+/** True while connections stand in place of the lanes and the causes. */
+export const showsConnections = signal(false)
+/** Null for the connection's whole life. */
+export const zoom = signal<SecondsSpan | null>(null)
+/** Time under the pointer; null while it is outside the plots. */
+export const pointedSeconds = signal<number | null>(null)
+const chosen = signal<string | null>(null)
+
+const repeatMs = (): number | null => (isRunning.value ? REPEAT_MS : null)
+
+export const listing = answerTo<ConnectionsAnswer>(
+  'connections',
+  () => (showsConnections.value ? { at: selected.value ?? undefined } : null),
+  repeatMs,
+)
+
+/** The busiest connection, until the user chooses one. */
+export const plotted = computed(() => chosen.value ?? listing.value?.connections[0]?.name ?? null)
+
+export const plots = answerTo<PlotsAnswer>(
+  'plots',
+  () =>
+    showsConnections.value && plotted.value !== null
+      ? { name: plotted.value, at: selected.value ?? undefined, span: zoom.value ?? undefined }
+      : null,
+  repeatMs,
+)
+
+export function zoomTo(from: number, until: number): void {
+  zoom.value = [from, Math.max(until, from + ZOOM_MIN_SECONDS)]
+}
+
+export function plot(connection: string): void {
+  batch(() => {
+    chosen.value = connection
+    zoom.value = null
+    showsConnections.value = true
+  })
+}
