@@ -5,6 +5,7 @@
 
 import { fromParts, type Part } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
+import { parseRate } from '../../stack/base/units.ts'
 import type { LabAction, LabEvent, LabNode, PartActions, Topology } from './topology.ts'
 
 /** A lab in one process, as an event sees it. */
@@ -92,6 +93,11 @@ const OWN: LabActions<PartActions['core']> = {
     lastsMs: 1_000,
     isProgram: true,
     isOnPage: true,
+    options: { rate: ANY },
+    check({ options: { rate } }) {
+      if (rate !== undefined && !(parseRate(rate) >= 1))
+        throw new RangeError(`iperf: "${rate}" is not a rate: write "rate=2mbit"`)
+    },
     checkNodes([, server]) {
       if (!server!.services['iperf'])
         throw new RangeError(`iperf: ${server!.name} has no server for it; write "services: [iperf]" there`)

@@ -10,6 +10,7 @@ import {
   type TestParameters,
 } from '../../node/services/iperf/index.ts'
 import { endSum } from '../../node/services/iperf/report.ts'
+import { parseRate } from '../../stack/base/units.ts'
 import { rulesOf } from '../file/actions.ts'
 import { runtimeEnd } from './lab-programs.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'
@@ -31,6 +32,8 @@ export interface IperfReport {
 /** Timeout for the server's reply in each step, in ms. */
 const TIMEOUT_MS = 10_000
 const INTERVAL_SECONDS = 1
+/** Fewest writes of a sender with a rate. Whole blocks would leave in bursts. */
+const WRITES_PER_SECOND = 50
 const NOTHING = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
 
 declare module './player.ts' {
@@ -42,7 +45,10 @@ declare module './player.ts' {
 export class LabIperf extends Player {
   override readonly order = 20
   override readonly endingTurn = 1
-  readonly plays: Plays = { iperf: ({ targets, forMs }) => this.begin(targets[0]!, targets[1]!, forMs) }
+  readonly plays: Plays = {
+    iperf: ({ targets, options: { rate = '0bit' }, forMs = rulesOf('iperf').lastsMs! }) =>
+      this.begin(targets[0]!, targets[1]!, parametersOf(forMs / 1_000, Math.round(parseRate(rate)))),
+  }
   private readonly runs: Promise<IperfReport>[] = []
   /** Reports of the tests that have ended. */
   private readonly reported: IperfReport[] = []
@@ -51,12 +57,12 @@ export class LabIperf extends Player {
   private readonly over = new AbortController()
 
   /** @throws StackError `ERR_NOT_FOUND` if one of the nodes does not run */
-  private begin(from: string, to: string, forMs = rulesOf('iperf').lastsMs!): void {
+  private begin(from: string, to: string, parameters: TestParameters): void {
     const node = this.lab.node(from)
     // The topology guarantees that the target node has the iperf service.
     const port = iperfPort(this.lab.node(to).config.services.iperf!)
     const address = this.addressOf(to)
-    const run = this.measure(node, address, port, forMs / 1_000).then(
+    const run = this.measure(node, address, port, parameters).then(
       result => ({ from, to, ...result, failed: null }),
       (error: Error) => ({ from, to, ...NOTHING, failed: error.message }),
     )
@@ -67,14 +73,19 @@ export class LabIperf extends Player {
     })
   }
 
-  private async measure(node: Node, address: string, port: number, seconds: number): Promise<typeof NOTHING> {
+  private async measure(
+    node: Node,
+    address: string,
+    port: number,
+    parameters: TestParameters,
+  ): Promise<typeof NOTHING> {
     const network = new TcpNetwork(node.runtime)
     let end: EndLine | null = null
     const options = {
       network,
       address,
       port,
-      parameters: parametersOf(seconds),
+      parameters,
       intervalSeconds: INTERVAL_SECONDS,
       timeoutMs: TIMEOUT_MS,
       report: (line: { readonly kind: string }) => {
@@ -120,7 +131,8 @@ function iperfLine({ from, to, bitsPerSecond, retransmits, failed }: IperfReport
   return { text: `iperf ${from} -> ${to}: ${result}`, isProblem: failed !== null }
 }
 
-const parametersOf = (seconds: number): TestParameters => ({
+/** @param bitsPerSecond - 0 for no limit */
+const parametersOf = (seconds: number, bitsPerSecond: number): TestParameters => ({
   protocol: 'tcp',
   direction: 'forward',
   parallel: 1,
@@ -128,8 +140,8 @@ const parametersOf = (seconds: number): TestParameters => ({
   bytes: 0,
   blocks: 0,
   omitSeconds: 0,
-  blockBytes: TCP_BLOCK_BYTES,
-  bitsPerSecond: 0,
+  blockBytes: Math.min(TCP_BLOCK_BYTES, Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND) || TCP_BLOCK_BYTES),
+  bitsPerSecond,
   noDelay: false,
   maxSegment: 0,
   windowBytes: 0,
