@@ -6,11 +6,28 @@
 
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/timerfd.h>
 
 /* now() -> microseconds of CLOCK_BOOTTIME, which goes on while the machine sleeps */
 static napi_value call_now(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   return result_double(&a, clock_us());
+}
+
+/* timerOpen() -> a timerfd on the clock of now(), or -errno */
+static napi_value call_timer_open(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
+  return result_int(&a, fd >= 0 ? fd : -errno);
+}
+
+/* timerSet(fd, us) -> 0 or -errno; the timer is readable in `us` and not before; 0 disarms it */
+static napi_value call_timer_set(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a), us = arg_int(&a);
+  if (a.failed) return NULL;
+  struct itimerspec when = {.it_value = {.tv_sec = us / 1000000, .tv_nsec = us % 1000000 * 1000L}};
+  return result_int(&a, timerfd_settime(fd, 0, &when, NULL) == 0 ? 0 : -errno);
 }
 
 /* parentDeathSignal(signal): the kernel sends it to this process when the thread that started it ends; 0 clears. */
@@ -39,6 +56,8 @@ static void free_shim(napi_env env, void *data, void *hint) {
 
 static const struct method methods[] = {
     {"now", call_now},
+    {"timerOpen", call_timer_open},
+    {"timerSet", call_timer_set},
     {"parentDeathSignal", call_parent_death_signal},
     {"fileLock", call_file_lock},
 };

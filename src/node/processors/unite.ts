@@ -66,12 +66,21 @@ const IP: UniteRules = {
 const QUEUE = record({ bytes: sum, messages: sum, full: (values: boolean[]) => values.includes(true) })
 const INSTANCE: UniteRules = { counters: sumCounters, copied: sumCounters, read: QUEUE, write: QUEUE }
 
+/** Each processor counts the backlog that all share. */
+const BACKLOG = record({ bytes: (values: number[]) => Math.max(...values) })
+
 /** The state that Putnext's own modules show among their settings, by module. */
 const SETTINGS: ReadonlyMap<string, UniteRules> = new Map([
   ['ip', IP],
   ['tcp', TCP],
   ['udp', UDP],
-  ['impair', { waiting: record({ out: sumCounters, in: sumCounters }) }],
+  [
+    'impair',
+    {
+      waiting: record({ out: sumCounters, in: sumCounters }),
+      bottleneck: record({ out: BACKLOG, in: BACKLOG }),
+    },
+  ],
   ['capture', { seen: sum, recorded: sum, bytes: sum, notRecorded: sum }],
 ])
 

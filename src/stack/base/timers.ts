@@ -23,6 +23,8 @@ export class Timer {
 }
 
 export class Timers {
+  /** Number of owners whose timers must not be rounded to milliseconds. */
+  precise = 0
   private readonly heap: Timer[] = []
   private size = 0
   private armed = 0

@@ -38,6 +38,10 @@ export interface ShimPorts {
   portRef(port: PortId, on: 0 | 1): number
   /** For `us` µs from now, the event loop looks at its descriptors without sleeping. This does not keep it alive. */
   stayAwake(port: PortId, us: number): number
+  /** @returns a timerfd on the clock of {@link Shim.now}, to be attached */
+  timerOpen(): number
+  /** Makes the timer readable in `us` µs and not before; with 0, never. */
+  timerSet(fd: number, us: number): number
   /**
    * Maps `bytes` as region `slot` (1 to {@link REGION_COUNT} - 1), for the next exchange only. The caller must keep
    * `bytes` alive until then.

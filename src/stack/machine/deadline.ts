@@ -1,18 +1,22 @@
 /** Keeps one machine alarm set for a stack's earliest deadline. */
+
 import type { Instant } from '../base/time.ts'
 import type { Timers } from '../base/timers.ts'
 import type { Alarm, Machine } from './machine.ts'
+import type { PreciseAlarm } from './precise-alarm.ts'
 
 export class Deadline {
   private readonly machine: Machine
   private readonly timers: Timers
   private readonly ring: () => void
+  private readonly precise: PreciseAlarm | null
   private alarm: Alarm | null = null
   private at = 0
   private closed = false
 
   /** @param ring - runs the stack and then calls {@link set}; the alarm may fire early */
-  constructor(machine: Machine, timers: Timers, ring: () => void) {
+  constructor(machine: Machine, timers: Timers, ring: () => void, precise: PreciseAlarm | null = null) {
+    this.precise = precise
     this.machine = machine
     this.timers = timers
     this.ring = () => {
@@ -28,7 +32,8 @@ export class Deadline {
   set(): void {
     if (this.timers.idle || this.closed) return
     const due = this.timers.pollAt()
-    if (due !== null && (this.alarm === null || this.at > due)) this.setAt(due)
+    if (due === null || (this.timers.precise > 0 && this.precise?.set(due) === true)) return
+    if (this.alarm === null || this.at > due) this.setAt(due)
   }
 
   private setAt(due: Instant): void {
@@ -39,6 +44,7 @@ export class Deadline {
 
   close(): void {
     this.closed = true
+    this.precise?.close()
     if (this.alarm !== null) this.machine.cancelAlarm(this.alarm)
     this.alarm = null
   }

@@ -1,11 +1,15 @@
 /**
  * One direction of an impaired link. Delayed packets wait in a bounded delay queue. Due packets go through the module's
  * queue, so flow control applies to the delay queue too.
+ *
+ * Behind a drop-tail queue, a packet's due time is known when it arrives, so it enters the delay queue at once. FQ-CoDel
+ * chooses a packet only when the link is free, and holds the others.
  */
+
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { Prng, type Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
-import { type Instant, instant } from '../../base/time.ts'
+import { earlier, type Instant, instant } from '../../base/time.ts'
 import {
   type AnyQueue,
   bcanput,
@@ -21,12 +25,14 @@ import {
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
 import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
+import { FqCodel } from './fq-codel.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
+import { LossModel } from './loss-model.ts'
+import { Transmitter } from './transmitter.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
-const US_BITS = 8_000_000
 
 const COUNTERS = [
   'packets',
@@ -38,6 +44,8 @@ const COUNTERS = [
   'reordered',
   'corrupted',
   'partitioned',
+  'marked',
+  'dropped-codel',
   'dropped-limit',
   'dropped-no-buffers',
   'dropped-corrupt-super',
@@ -51,11 +59,11 @@ export class ImpairSide {
   private random: Random
   private harmless = true
   private settings: ImpairSettings
-  /** When the rate-limited link will have finished sending its backlog. All processors of a node send over it. */
-  private readonly sentAt: SharedNumber
-  /** When each of the last `limit` packets leaves the queue in front of the rate; a ring whose oldest is `oldest`. */
-  private leavesAt = new Float64Array(0)
-  private oldest = 0
+  private readonly loss = new LossModel()
+  private readonly transmitter: Transmitter
+  private fair: FqCodel | null = null
+  /** When the link takes the next packet from `fair`. */
+  private freeAt = 0 as Instant
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
@@ -65,17 +73,31 @@ export class ImpairSide {
 
   constructor(q: AnyQueue, settings: ImpairSettings, seed: number, sentAt = new SharedNumber()) {
     this.q = q
-    this.sentAt = sentAt
+    this.transmitter = new Transmitter(sentAt)
     this.line = new ImpairLine(`${q.holderName} delay line`)
     this.settings = settings
     this.harmless = isHarmless(settings)
     this.random = new Prng(seed)
-    this.forgetBacklog(q.stream.runtime.clock.now())
+    this.changeQueue(q.stream.runtime.clock.now())
   }
 
   /** Whether no impairment is active and no packet is queued, so that packets pass straight through. */
   get idle(): boolean {
     return this.harmless && this.line.packets === 0 && this.held === null
+  }
+
+  /** All that this direction holds. */
+  get waiting(): { packets: number; bytes: number } {
+    const { line, fair } = this
+    return { packets: line.packets + (fair?.packets ?? 0), bytes: line.bytes + (fair?.bytes ?? 0) }
+  }
+
+  /** The bytes in front of the rate, without those that are only delayed, and the current rate in bit/s. */
+  bottleneck(now: Instant): { bytes: number; rate: number } {
+    const { transmitter, fair, line } = this
+    // The backlog is that of all processors, and outlasts a flush.
+    const bytes = Math.min(line.bytes, transmitter.backlog(now)) + (fair?.bytes ?? 0)
+    return { bytes, rate: transmitter.rateAt(now) }
   }
 
   reseed(seed: number): void {
@@ -84,35 +106,49 @@ export class ImpairSide {
 
   /** Applies new settings to future packets. A partition drops the queued packets; removing the delay delivers them. */
   change(settings: ImpairSettings, now: Instant): void {
+    this.serve(now)
     this.settings = settings
     this.harmless = isHarmless(settings)
     if (settings.partition) this.counters.partitioned += this.discard()
-    else if (settings.delay + settings.jitter + settings.rate === 0) this.expire(now, true)
-    this.forgetBacklog(now)
+    this.changeQueue(now)
+    if (settings.delay + settings.jitter === 0 && !this.transmitter.isLimited) this.expire(now, true)
   }
 
-  private forgetBacklog(now: Instant): void {
-    const { value } = this.sentAt
-    value[0] = Math.min(value[0]!, now)
-    this.leavesAt = new Float64Array(this.settings.rate > 0 ? this.settings.limit : 0)
-    this.oldest = 0
+  private changeQueue(now: Instant): void {
+    this.transmitter.change(this.settings, now)
+    this.freeAt = now
+    if (this.settings.queue === 'fq_codel')
+      this.fair ??= new FqCodel(`${this.q.holderName} fq_codel`, this.counters, this.random.int32())
+    else {
+      this.emptyFair()
+      this.fair = null
+    }
+  }
+
+  /** Moves all packets of FQ-CoDel to the delay queue. */
+  private emptyFair(): void {
+    this.fair?.drain(mp => this.transmit(mp))
   }
 
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
   arrive(mp: Mblk, now: Instant): void {
     const { settings, random, counters } = this
     const packets = packetsIn(mp)
-    if (packets > 1 && (actsByChance(settings) || !this.hasRoom(packets, now)))
-      return this.split(mp, packets, now)
+    if (packets > 1 && !this.takesWhole(mp, packets, now)) return this.split(mp, packets, now)
     counters.packets += packets
     if (settings.partition) return this.drop(mp, 'partitioned')
-    if (settings.loss > 0 && random.unit() < settings.loss) return this.drop(mp, 'lost')
+    if (this.loss.loses(settings, random)) return this.drop(mp, 'lost')
     const twice = settings.duplicate > 0 && random.unit() < settings.duplicate ? dupmsg(mp) : null
     if (settings.corrupt > 0 && random.unit() < settings.corrupt) this.corrupt(mp, now)
     else this.enter(mp, now)
     if (twice === null) return
     counters.duplicated++
     this.enter(twice, now)
+  }
+
+  private takesWhole(mp: Mblk, packets: number, now: Instant): boolean {
+    if (actsByChance(this.settings) || this.fair !== null || this.settings.traceData !== null) return false
+    return this.transmitter.hasRoom(packets, messageBytes(mp), now)
   }
 
   private split(mp: Mblk, packets: number, now: Instant): void {
@@ -138,46 +174,61 @@ export class ImpairSide {
   private enter(mp: Mblk, now: Instant): void {
     const { line } = this
     const size = messageBytes(mp)
-    if (this.isFull(size, now)) return this.drop(mp, 'dropped-limit')
+    if (this.fair !== null) return this.enterFair(this.fair, mp, now)
+    if (!this.transmitter.hasRoom(1, size, now) || this.isFull(line.packets, line.bytes + size))
+      return this.drop(mp, 'dropped-limit')
     this.counters.bytes += size
     const packets = packetsIn(mp)
     const repeated = packets === 1 ? 0 : (packets - 1) * (mp.csumStart + segmentHeaderBytes(mp, mp.csumStart))
-    const due = this.dueAt(size + repeated, packets, now)
+    const due = this.dueAt(this.transmitter.send(packets, size + repeated, now), now)
     if (due <= now && line.packets === 0 && bcanput(this.q, mp.band)) return this.release(mp, now)
     this.counters.delayed += packets
     line.add(mp, due)
   }
 
-  /** True if the queue in front of the rate has room for `packets` more. */
-  private hasRoom(packets: number, now: Instant): boolean {
-    const { rate, limit } = this.settings
-    return rate === 0 || (packets <= limit && this.leavesAt[(this.oldest + packets - 1) % limit]! <= now)
+  private enterFair(fair: FqCodel, mp: Mblk, now: Instant): void {
+    this.serve(now)
+    if (this.freeAt < now) this.freeAt = now
+    fair.enqueue(mp, now)
+    while (fair.packets > 0 && this.overflows(fair)) fair.shed()
+    this.serve(now)
   }
 
-  private isFull(size: number, now: Instant): boolean {
-    const { settings, line } = this
-    if (!this.hasRoom(1, now)) return true
-    if (line.bytes + size > settings.limitBytes) return true
-    // A small packet holds a whole block, too.
-    return line.packets >= settings.limit && line.packets * FRAME_BLOCK_BYTES >= settings.limitBytes
+  private overflows({ packets, bytes }: FqCodel): boolean {
+    const { queueBytes } = this.transmitter
+    if (queueBytes === 0 ? packets > this.settings.limit : packets > 1 && bytes > queueBytes) return true
+    return this.isFull(this.line.packets + packets - 1, this.line.bytes + bytes)
   }
 
-  private dueAt(size: number, packets: number, now: Instant): Instant {
-    const { settings } = this
-    let due = now as number
-    if (settings.rate > 0) {
-      const credit = (settings.burst * US_BITS) / settings.rate
-      const { sentAt } = this
-      sentAt.lock()
-      sentAt.value[0] = Math.max(sentAt.value[0]!, now - credit) + (size * US_BITS) / settings.rate
-      due = Math.max(now, sentAt.value[0])
-      sentAt.unlock()
-      for (let i = 0; i < packets; i++) {
-        this.leavesAt[this.oldest] = due
-        this.oldest = (this.oldest + 1) % settings.limit
-      }
+  /** Takes packets from FQ-CoDel, each at the time when the link became free, however late this call is. */
+  private serve(now: Instant): void {
+    const { fair } = this
+    while (fair !== null && this.freeAt <= now) {
+      const mp = fair.dequeue(this.freeAt, this.settings)
+      if (mp === null) return
+      this.transmit(mp)
     }
-    due += settings.delay
+  }
+
+  private transmit(mp: Mblk): void {
+    const size = messageBytes(mp)
+    const start = this.freeAt
+    this.freeAt = instant(this.transmitter.send(1, size, start))
+    this.counters.bytes += size
+    this.counters.delayed++
+    this.line.add(mp, this.dueAt(this.freeAt, start))
+  }
+
+  /** @param packets - held before a new one. @param bytes - held with it */
+  private isFull(packets: number, bytes: number): boolean {
+    const { limit, limitBytes } = this.settings
+    // A small packet holds a whole block, too.
+    return bytes > limitBytes || (packets >= limit && packets * FRAME_BLOCK_BYTES >= limitBytes)
+  }
+
+  private dueAt(sentAt: number, now: Instant): Instant {
+    const { settings } = this
+    let due = sentAt + settings.delay
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)
     // Round the delay, not the due time, because the host's clock has fractional microseconds.
     due = now + Math.max(0, Math.round(due - now))
@@ -212,6 +263,7 @@ export class ImpairSide {
   /** Releases due packets, or all packets if `all` is set, while the queue has room. */
   expire(now: Instant, all = false): void {
     const { line } = this
+    this.serve(now)
     for (let due = line.firstDue; due !== null && (all || due <= now); due = line.firstDue) {
       if (!bcanput(this.q, line.firstBand)) return
       this.release(line.shift(), now)
@@ -221,15 +273,16 @@ export class ImpairSide {
 
   /** When to call {@link expire} next; null if no packet is waiting, or while the module's queue is full. */
   pollAt(): Instant | null {
-    const due = this.line.firstDue
+    const due = earlier(this.line.firstDue, this.fair !== null && this.fair.packets > 0 ? this.freeAt : null)
     const first = due !== null && bcanput(this.q, this.line.firstBand) ? due : null
     if (this.held === null || !bcanput(this.q, this.held.band)) return first
-    return first === null || this.heldUntil < first ? this.heldUntil : first
+    return earlier(first, this.heldUntil)
   }
 
   /** Frees all queued packets. @returns the number freed */
   discard(): number {
-    let count = 0
+    let count = this.fair?.packets ?? 0
+    this.fair?.drain(freemsg)
     while (this.line.packets > 0) {
       const mp = this.line.shift()
       count += packetsIn(mp)
@@ -247,6 +300,7 @@ export class ImpairSide {
    */
   finish(): void {
     const { q, line } = this
+    this.emptyFair()
     while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) putnext(q, line.shift())
     const { held } = this
     if (held !== null && line.packets === 0 && q.first === null && bcanputnext(q, held.band)) {

@@ -3,8 +3,10 @@
  * a bounded queue, or a partition. It applies to either direction or both, and to all packets or only certain remote
  * addresses. Randomness is seeded, so the same packets at the same times get the same treatment.
  *
- * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance decides or
- * only a part fits the queue. While an impairment other than delay applies to outgoing packets, the module hides TSO and
+ * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance, a trace
+ * or FQ-CoDel decides, or only a part fits the queue.
+ *
+ * While an impairment other than delay applies to outgoing packets, the module hides TSO and
  * USO from the link's capabilities.
  *
  * On a node with several processors, the instances on one link share its rate. Each has a queue of its own, and draws
@@ -70,6 +72,7 @@ export class Impair {
   readonly runtime: Runtime
   readonly q: Queue<Impair>
   closed = false
+  private isPrecise = false
 
   constructor(q: Queue<Impair>, options: ImpairOptions) {
     this.q = q
@@ -105,8 +108,15 @@ export class Impair {
     const out = this.out.pollAt()
     const into = this.in.pollAt()
     const at = out === null || (into !== null && into < out) ? into : out
+    this.needPrecision(at !== null)
     if (at === null) this.runtime.timers.cancel(this.timer)
     else if (!this.timer.armed || this.timer.at !== at) this.runtime.timers.arm(this.timer, at)
+  }
+
+  /** The stack pays for precise alarms only while a packet waits. */
+  needPrecision(isPrecise: boolean): void {
+    this.runtime.timers.precise += Number(isPrecise) - Number(this.isPrecise)
+    this.isPrecise = isPrecise
   }
 
   /** Applies new options, and reports the link's capabilities again if they change. */
@@ -145,6 +155,7 @@ export const impairModule: ModuleInfo<Impair> = {
   },
   close: ({ state }) => {
     state.closed = true
+    state.needPrecision(false)
     state.runtime.timers.cancel(state.timer)
     state.out.finish()
     state.in.finish()
@@ -231,10 +242,9 @@ function counters(impair: Impair): Counters {
   return named
 }
 
-function describe({ options, out, in: into }: Impair): Record<string, unknown> {
-  const waiting = {
-    out: { packets: out.line.packets, bytes: out.line.bytes },
-    in: { packets: into.line.packets, bytes: into.line.bytes },
-  }
-  return { ...describeImpairOptions(options), waiting }
+function describe({ options, out, in: into, runtime }: Impair): Record<string, unknown> {
+  const now = runtime.clock.now()
+  const waiting = { out: out.waiting, in: into.waiting }
+  const bottleneck = { out: out.bottleneck(now), in: into.bottleneck(now) }
+  return { ...describeImpairOptions(options), bottleneck, waiting }
 }

@@ -1,0 +1,80 @@
+/**
+ * An alarm that is right to a few µs, where Node's timers count whole milliseconds. It sleeps on a timerfd, which it
+ * opens at its first use. Waking takes time, so it wakes that much earlier, and spins for what is left.
+ */
+import type { Instant } from '../base/time.ts'
+import { DESC_WORDS, POLL_READABLE, type Shim } from '../host/shim.ts'
+
+/** Longest time by which the alarm wakes early, and so the longest spin, in µs. */
+const LEAD_US_MAX = 100
+/** Shortest time between two rings, in µs: on a fast link, one ring serves several packets. */
+const GAP_US = 50
+const SLEEP_US_MAX = 60_000_000
+
+export class PreciseAlarm {
+  private readonly shim: Shim
+  private readonly arenaId: number
+  private readonly ring: () => void
+  private fd = -1
+  private port = -1
+  private at = Number.POSITIVE_INFINITY
+  private rangAt = 0
+  /** Estimate of the median time that waking takes, in µs. */
+  private lead = LEAD_US_MAX / 4
+  private isLeading = false
+
+  /** @param arenaId - any arena that is bound to the shim: a port needs one */
+  constructor(shim: Shim, arenaId: number, ring: () => void) {
+    this.shim = shim
+    this.arenaId = arenaId
+    this.ring = ring
+  }
+
+  /** Rings at `due`, unless it is set to ring earlier. @returns false if the host has no descriptor left for it */
+  set(due: Instant): boolean {
+    const at = Math.max(due, this.rangAt + GAP_US)
+    if (at >= this.at) return true
+    if (this.port < 0 && !this.open()) return false
+    const now = this.shim.now()
+    this.at = Math.min(at, now + SLEEP_US_MAX)
+    // Between rings that follow each other closely, spinning would take the whole core.
+    const lead = at - this.rangAt > GAP_US + LEAD_US_MAX ? this.lead : 0
+    const sleep = Math.ceil(this.at - now - lead)
+    this.isLeading = lead > 0 && sleep > 0
+    this.shim.timerSet(this.fd, Math.max(1, sleep))
+    return true
+  }
+
+  private open(): boolean {
+    const { shim } = this
+    this.fd = shim.timerOpen()
+    if (this.fd < 0) return false
+    this.port = shim.attach(this.fd, this.arenaId, new Int32Array(DESC_WORDS), new Float64Array(1), () =>
+      this.wake(),
+    )
+    if (this.port < 0) {
+      shim.fdClose(this.fd)
+      return false
+    }
+    shim.pollStart(this.port, POLL_READABLE)
+    shim.portRef(this.port, 0)
+    return true
+  }
+
+  private wake(): void {
+    const { shim, at } = this
+    let now = shim.now()
+    if (this.isLeading) this.lead = Math.max(1, Math.min(LEAD_US_MAX, this.lead + (now > at ? 1 : -1)))
+    while (now < at && at - now <= LEAD_US_MAX) now = shim.now()
+    this.rangAt = now
+    this.at = Number.POSITIVE_INFINITY
+    this.ring()
+    // The descriptor stays readable until its timer is set again.
+    if (this.at === Number.POSITIVE_INFINITY && this.port >= 0) shim.timerSet(this.fd, 0)
+  }
+
+  close(): void {
+    if (this.port >= 0) this.shim.detach(this.port)
+    this.port = -1
+  }
+}
