@@ -1,8 +1,11 @@
 /** Reads and validates a node's configuration as a whole. No part of an invalid file is applied. */
+import { dirname } from 'node:path'
 import { readTextFile } from '../../stack/host/text-file.ts'
+import { idleImpairKeys } from './impair-places.ts'
 import { contradictions, validNodeConfig, withOwnFile } from './meaning.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
-import { ConfigFile } from './yaml-reader.ts'
+import { loadTraces } from './trace-file.ts'
+import { ConfigFile, problemText } from './yaml-reader.ts'
 
 export { readTextFile as readConfigText } from '../../stack/host/text-file.ts'
 export type {
@@ -23,17 +26,27 @@ export type {
  * `ERR_ACCESS` if the file cannot be read
  */
 export function readNodeConfig(file: string): NodeConfig {
-  return parseNodeConfig(readTextFile(file), file)
+  return parseNodeConfig(readTextFile(file), file, { directory: dirname(file) })
 }
 
 /**
  * Checks the text of a configuration.
  * @param file - its name, for messages
+ * @param local - for a user's own file, and never for a text from elsewhere: the folder from which its traces are read
  * @throws ConfigError (`ERR_BAD_CONFIG`)
  */
-export function parseNodeConfig(text: string, file: string): NodeConfig {
+export function parseNodeConfig(
+  text: string,
+  file: string,
+  local?: { directory: string; warn?: (text: string) => void },
+): NodeConfig {
   const document = new ConfigFile(file, text)
   const config = document.check(nodeSchema())
+  if (local !== undefined) {
+    for (const content of [document.value, config]) document.refuse(loadTraces(content, local.directory))
+    for (const { path, message } of idleImpairKeys(document.value))
+      local.warn?.(problemText(file, document.problem(path, message)))
+  }
   document.refuse(contradictions(config))
   return withOwnFile(config, document.value)
 }

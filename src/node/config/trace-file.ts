@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
 import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/rate-trace.ts'
-import type { ConfigPath } from './yaml-reader.ts'
+import { type ImpairRemark, impairPlaces } from './impair-places.ts'
 
 const FILE_BYTES_MAX = 32 * 1024 * 1024
 const FORMAT = 'each line is a time in whole ms at which 1500 bytes may pass'
@@ -36,23 +36,25 @@ export function withTrace<T extends Readonly<Record<string, unknown>>>(values: T
   return { ...values, traceData: readTrace(trace, directory) }
 }
 
-export interface TraceMistake {
-  readonly path: ConfigPath
-  readonly message: string
-}
-
-/** Adds `traceData`, in place, to every impairment in the checked content of a lab's or a node's file. */
-export function loadTraces(value: unknown, directory: string, path: ConfigPath = []): TraceMistake[] {
-  if (typeof value !== 'object' || value === null) return []
-  const record = value as Record<string, unknown>
-  // A node's schema turns `{impair: OPTIONS}` into this form.
-  if (record['module'] === 'impair') return loadTraces(record['options'], directory, [...path, 'impair'])
-  try {
-    if (path.slice(-2).includes('impair')) Object.assign(record, withTrace(record, directory))
-  } catch (error) {
-    if (!(error instanceof StackError)) throw error
-    return [{ path: [...path, 'trace'], message: error.message }]
+/** Adds `traceData`, in place, to the impairments and events in a file's checked content. @returns the mistakes */
+export function loadTraces(content: unknown, directory: string): ImpairRemark[] {
+  const mistakes: ImpairRemark[] = []
+  const known = new Map<string, string>()
+  const read = (path: ImpairRemark['path'], file: string): string | undefined => {
+    try {
+      known.set(file, known.get(file) ?? readTrace(file, directory))
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      mistakes.push({ path, message: error.message })
+    }
+    return known.get(file)
   }
-  const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value)
-  return entries.flatMap(([key, inner]) => loadTraces(inner, directory, [...path, key]))
+  for (const [path, values] of impairPlaces(content))
+    if (typeof values['trace'] === 'string') values['traceData'] ??= read([...path, 'trace'], values['trace'])
+  for (const [i, event] of (content as { events?: Record<string, string>[] }).events?.entries() ?? [])
+    for (const [when, what] of Object.entries(event)) {
+      const file = /^\s*impair\s.*\strace=(\S+)/.exec(what)?.[1]
+      if (file !== undefined) event[when] = `${what} traceData=${read(['events', i, when], file)}`
+    }
+  return mistakes
 }

@@ -20,7 +20,6 @@
  *     immediate of ours, and until that has run, events queue up behind it.
  *   - Timers and other sockets never starve: after HOLD_US, work continues only from the event loop.
  */
-
 import { availableParallelism } from 'node:os'
 import type { Random } from '../../stack/base/prng.ts'
 import { bypassModule } from '../../stack/driver/bypass.ts'
@@ -31,7 +30,6 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { Deadline } from '../../stack/machine/deadline.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import type { Life, Machine } from '../../stack/machine/machine.ts'
-import { PreciseAlarm } from '../../stack/machine/precise-alarm.ts'
 import { ProgramHold } from '../../stack/socket/program-hold.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
@@ -127,14 +125,12 @@ export class NodeLoop {
       ...(options.onEvent === undefined ? {} : { onEvent: options.onEvent }),
     })
     this.runtime.keepalive = this.holds.streams
-    const ring = (): void => {
+    this.deadline = new Deadline(machine, this.runtime.timers, () => {
       // Input first: the packet that a timer waits for may have arrived.
       for (const q of this.busyPoll.devices) qenable(WR(q))
       this.run()
-    }
+    })
     this.arenaId = shim === null ? -1 : shim.bindArena(arena.bytes)
-    const precise = shim === null ? null : new PreciseAlarm(shim, this.arenaId, ring)
-    this.deadline = new Deadline(machine, this.runtime.timers, ring, precise)
     if (shim !== null) {
       arena.memory = shimMemory(shim, arena, this.arenaId)
       for (const kind of ['tun', 'tap', 'ethernet'] as const)

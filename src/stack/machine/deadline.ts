@@ -9,14 +9,16 @@ export class Deadline {
   private readonly machine: Machine
   private readonly timers: Timers
   private readonly ring: () => void
-  private readonly precise: PreciseAlarm | null
+  private readonly run: () => void
+  /** Undefined until a timer needs it; null if the machine has none. */
+  private precise: PreciseAlarm | null | undefined = undefined
   private alarm: Alarm | null = null
   private at = 0
   private closed = false
 
   /** @param ring - runs the stack and then calls {@link set}; the alarm may fire early */
-  constructor(machine: Machine, timers: Timers, ring: () => void, precise: PreciseAlarm | null = null) {
-    this.precise = precise
+  constructor(machine: Machine, timers: Timers, ring: () => void) {
+    this.run = ring
     this.machine = machine
     this.timers = timers
     this.ring = () => {
@@ -32,8 +34,13 @@ export class Deadline {
   set(): void {
     if (this.timers.idle || this.closed) return
     const due = this.timers.pollAt()
-    if (due === null || (this.timers.precise > 0 && this.precise?.set(due) === true)) return
+    if (due === null || (this.timers.precise > 0 && this.setPrecisely(due))) return
     if (this.alarm === null || this.at > due) this.setAt(due)
+  }
+
+  private setPrecisely(due: Instant): boolean {
+    if (this.precise === undefined) this.precise = this.machine.preciseAlarm?.(this.run) ?? null
+    return this.precise?.set(due) ?? false
   }
 
   private setAt(due: Instant): void {

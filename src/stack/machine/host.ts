@@ -1,4 +1,5 @@
 /** The machine that this process runs on: Node's event loop, the host's clocks and its randomness. */
+
 import { HostRandom } from '../base/host-random.ts'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 import { type Shim, tryShim } from '../host/shim.ts'
@@ -6,6 +7,7 @@ import { UptimeClock } from '../host/uptime-clock.ts'
 import type { ProcessorUsage } from '../streams/runtime.ts'
 import { HostDisk } from './host-disk.ts'
 import type { Alarm, Life, Machine } from './machine.ts'
+import { PreciseAlarm } from './precise-alarm.ts'
 
 /** Longest alarm in ms. Node's timers pause during suspend, so this bounds how late a deadline fires after resume. */
 const ALARM_MS_MAX = 60_000
@@ -67,6 +69,10 @@ export class HostMachine implements Machine {
     // A timeout takes at least 1 ms, in which the process would sleep although work is due.
     if (delayMs <= 0) return setImmediate(ring)
     return setTimeout(ring, Math.min(ALARM_MS_MAX, delayMs)).unref()
+  }
+
+  preciseAlarm(ring: () => void, shim: Shim | null = this.shim): PreciseAlarm | null {
+    return shim === null ? null : new PreciseAlarm(shim, this.clock, ring)
   }
 
   cancelAlarm(alarm: Alarm): void {

@@ -2,11 +2,13 @@
  * The platform a node runs on: time, randomness, a disk and identity, all from one place. `host.ts` is the real one; a
  * simulation has its own machines. A node cannot distinguish them.
  */
+
 import type { Random } from '../base/prng.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import type { Shim } from '../host/shim.ts'
 import type { ProcessorUsage } from '../streams/runtime.ts'
 import type { Disk } from './disk.ts'
+import type { PreciseAlarm } from './precise-alarm.ts'
 
 /** One run of a node. A restarted node gets a new identity. */
 export interface Life {
@@ -71,6 +73,9 @@ export interface Machine {
   setAlarm(at: Instant, callback: () => void): Alarm
 
   cancelAlarm(alarm: Alarm): void
+
+  /** Machines whose alarms are exact omit it. @returns null without the shim */
+  preciseAlarm?(ring: () => void): PreciseAlarm | null
 }
 
 /** Resolves in the next turn of the event loop. */

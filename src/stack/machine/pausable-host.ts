@@ -1,7 +1,10 @@
 /** This host, for one of several nodes in a process: its callbacks can be held back, while time goes on. */
+
 import type { Instant } from '../base/time.ts'
+import { tryShim } from '../host/shim.ts'
 import { HostMachine } from './host.ts'
 import type { Alarm } from './machine.ts'
+import type { PreciseAlarm } from './precise-alarm.ts'
 
 export class PausableHost extends HostMachine {
   isPaused = false
@@ -41,6 +44,11 @@ export class PausableHost extends HostMachine {
   override setAlarm(at: Instant, callback: () => void): Alarm {
     const alarm = super.setAlarm(at, () => (this.isPaused ? this.held.set(alarm, callback) : callback()))
     return alarm
+  }
+
+  /** These nodes have no devices, and so usually no shim; their links are precise wherever it loads. */
+  override preciseAlarm(ring: () => void): PreciseAlarm | null {
+    return super.preciseAlarm(() => (this.isPaused ? this.held.set(ring, ring) : ring()), tryShim())
   }
 
   override cancelAlarm(alarm: Alarm): void {

@@ -1,8 +1,8 @@
 /**
- * An alarm that is right to a few µs, where Node's timers count whole milliseconds. It sleeps on a timerfd, which it
- * opens at its first use. Waking takes time, so it wakes that much earlier, and spins for what is left.
+ * An alarm that is right to a few µs, where Node's timers count whole milliseconds. It sleeps on a timerfd.
+ * Waking takes time, so it wakes that much earlier, and spins for what is left.
  */
-import type { Instant } from '../base/time.ts'
+import type { Clock, Instant } from '../base/time.ts'
 import { DESC_WORDS, POLL_READABLE, type Shim } from '../host/shim.ts'
 
 /** Longest time by which the alarm wakes early, and so the longest spin, in µs. */
@@ -13,29 +13,40 @@ const SLEEP_US_MAX = 60_000_000
 
 export class PreciseAlarm {
   private readonly shim: Shim
+  private readonly clock: Clock
+  /** A port needs an arena, even if it moves no data. */
   private readonly arenaId: number
   private readonly ring: () => void
-  private fd = -1
-  private port = -1
+  private readonly fd: number
+  private port: number
   private at = Number.POSITIVE_INFINITY
   private rangAt = 0
   /** Estimate of the median time that waking takes, in µs. */
   private lead = LEAD_US_MAX / 4
   private isLeading = false
 
-  /** @param arenaId - any arena that is bound to the shim: a port needs one */
-  constructor(shim: Shim, arenaId: number, ring: () => void) {
+  constructor(shim: Shim, clock: Clock, ring: () => void) {
     this.shim = shim
-    this.arenaId = arenaId
+    this.clock = clock
     this.ring = ring
+    this.arenaId = shim.bindArena(new Uint8Array(new SharedArrayBuffer(1)))
+    this.fd = shim.timerOpen()
+    this.port = this.fd
+    if (this.fd < 0) return
+    this.port = shim.attach(this.fd, this.arenaId, new Int32Array(DESC_WORDS), new Float64Array(1), () =>
+      this.wake(),
+    )
+    if (this.port < 0) shim.fdClose(this.fd)
+    shim.pollStart(this.port, POLL_READABLE)
+    shim.portRef(this.port, 0)
   }
 
   /** Rings at `due`, unless it is set to ring earlier. @returns false if the host has no descriptor left for it */
   set(due: Instant): boolean {
     const at = Math.max(due, this.rangAt + GAP_US)
     if (at >= this.at) return true
-    if (this.port < 0 && !this.open()) return false
-    const now = this.shim.now()
+    if (this.port < 0) return false
+    const now = this.clock.now()
     this.at = Math.min(at, now + SLEEP_US_MAX)
     // Between rings that follow each other closely, spinning would take the whole core.
     const lead = at - this.rangAt > GAP_US + LEAD_US_MAX ? this.lead : 0
@@ -45,27 +56,11 @@ export class PreciseAlarm {
     return true
   }
 
-  private open(): boolean {
-    const { shim } = this
-    this.fd = shim.timerOpen()
-    if (this.fd < 0) return false
-    this.port = shim.attach(this.fd, this.arenaId, new Int32Array(DESC_WORDS), new Float64Array(1), () =>
-      this.wake(),
-    )
-    if (this.port < 0) {
-      shim.fdClose(this.fd)
-      return false
-    }
-    shim.pollStart(this.port, POLL_READABLE)
-    shim.portRef(this.port, 0)
-    return true
-  }
-
   private wake(): void {
-    const { shim, at } = this
-    let now = shim.now()
+    const { shim, clock, at } = this
+    let now = clock.now()
     if (this.isLeading) this.lead = Math.max(1, Math.min(LEAD_US_MAX, this.lead + (now > at ? 1 : -1)))
-    while (now < at && at - now <= LEAD_US_MAX) now = shim.now()
+    while (now < at && at - now <= LEAD_US_MAX) now = clock.now()
     this.rangAt = now
     this.at = Number.POSITIVE_INFINITY
     this.ring()
@@ -74,7 +69,8 @@ export class PreciseAlarm {
   }
 
   close(): void {
-    if (this.port >= 0) this.shim.detach(this.port)
+    this.shim.detach(this.port)
+    this.shim.releaseArena(this.arenaId)
     this.port = -1
   }
 }

@@ -1,6 +1,8 @@
 /** The valid ranges of settings, by unit, and their checks. Configurations, commands and programs all use them. */
+
 import { type ErrorCode, StackError } from '../base/errors.ts'
 import { parseBytes } from '../base/size.ts'
+import { parseTimeMs } from '../base/units.ts'
 import { CONGESTION_NAMES, congestionNamed } from './congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from './settings.ts'
 
@@ -97,17 +99,14 @@ const CONNECTION_RANGES: Readonly<Record<string, SettingRange>> = {
   sendBytes: bytes(2 * KIB, GIB, ''),
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1_000, m: 60_000, h: HOUR }
-
 /** Parses a setting's value: `65536`, `"64KiB"`, `"1.5s"`, `true`. Returns NaN if it is invalid. */
 function toNumber(value: unknown, unit: SettingUnit): number {
   if (typeof value === 'number') return value
   if (typeof value === 'boolean') return unit === 'count' ? Number(value) : Number.NaN
   if (typeof value === 'string' && unit === 'bytes') return parseBytes(value)
-  const match = typeof value === 'string' ? /^([0-9]+(?:\.[0-9]+)?) ?([a-zA-Z]*)$/.exec(value) : null
-  if (match === null) return Number.NaN
-  const units = unit === 'ms' ? UNIT_MS : { '': 1 }
-  return Number(match[1]) * (units[match[2]!] ?? Number.NaN)
+  if (typeof value !== 'string') return Number.NaN
+  if (/^\d+(?:\.\d+)? ?$/.test(value)) return Number(value)
+  return unit === 'ms' ? parseTimeMs(value) : Number.NaN
 }
 
 const EXAMPLE = { bytes: ' bytes (or as 64KiB)', ms: ' milliseconds (or as 30s)', count: '' } as const

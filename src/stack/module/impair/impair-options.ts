@@ -300,6 +300,10 @@ function usualLimit({ rate, traceData, delay }: ImpairSettings): number {
   return Math.min(LIMIT_MAX, Math.max(NO_IMPAIRMENT.limit, packets))
 }
 
+/** Room for that queue and for the packets on their way. */
+const usualBytes = ({ rate, delay }: ImpairSettings): number =>
+  Math.min(2 ** 31, Math.max(NO_IMPAIRMENT.limitBytes, Math.ceil((rate * 4 * delay) / 8e6)))
+
 const refusal = (text: string): StackError => new StackError('ERR_BAD_CONFIG', `impair: ${text}`)
 const hasRate = ({ rate, traceData }: ImpairSettings): boolean => rate > 0 || traceData !== null
 const hasCodel = ({ queue }: ImpairSettings): boolean => queue === 'fq_codel'
@@ -331,7 +335,7 @@ function overlaid(before: ImpairSettings, change: Partial<ImpairSettings>): Impa
   return { ...after, ...change }
 }
 
-/** `limit` follows the rate and the delay until the options name another. */
+/** `limit` and `limitBytes` follow the rate and the delay until the options name others. */
 function changed(before: ImpairSettings, changes: readonly Partial<ImpairSettings>[]): ImpairSettings {
   const after = changes.reduce<ImpairSettings>(overlaid, before)
   for (const [key, canAct, text] of NEEDS) {
@@ -342,6 +346,8 @@ function changed(before: ImpairSettings, changes: readonly Partial<ImpairSetting
   // At least one packet passes between two bursts.
   if (after.lossBurst > 0 && after.loss > after.lossBurst / (after.lossBurst + 1) && after.loss < 1)
     throw refusal(`a loss of ${percent(after.loss)} needs a longer lossBurst than ${after.lossBurst}`)
+  if (changes.every(({ limitBytes }) => limitBytes === undefined) && before.limitBytes === usualBytes(before))
+    Object.assign(after, { limitBytes: usualBytes(after) })
   const isUsual = changes.every(({ limit }) => limit === undefined) && before.limit === usualLimit(before)
   return isUsual || after.queueBytes + after.queueTime > 0 ? { ...after, limit: usualLimit(after) } : after
 }
@@ -396,7 +402,7 @@ export function withUnits(written: Readonly<Record<string, unknown>>): Record<st
 
 /** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */
 function describeSettings(settings: ImpairSettings): Record<string, unknown> {
-  const usual = { ...NO_IMPAIRMENT, limit: usualLimit(settings) }
+  const usual = { ...NO_IMPAIRMENT, limit: usualLimit(settings), limitBytes: usualBytes(settings) }
   const { traceData: _, queueBytes, queueTime, ...plain } = settings
   const limit = queueBytes > 0 ? `${queueBytes}b` : queueTime > 0 ? inMs(queueTime) : settings.limit
   const named = Object.entries({

@@ -100,6 +100,11 @@ export class ImpairSide {
     return { bytes, rate: transmitter.rateAt(now) }
   }
 
+  /** Shares the rate or trace with all that get the same number; each keeps its queue. Null ends that. */
+  shareRate(medium: SharedNumber | null): void {
+    this.transmitter.share(medium, this.q.stream.runtime.clock.now())
+  }
+
   reseed(seed: number): void {
     this.random = new Prng(seed)
   }

@@ -7,8 +7,10 @@ import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
 import { OPPORTUNITY_BYTES } from './rate-trace.ts'
 
 const US_BITS = 8_000_000
-/** Indexes of the shared numbers: when the backlog will be sent, and the bytes of the trace that are used or missed. */
+/** Index of the shared number of a rate: when the backlog will be sent. */
 const SENT_AT = 0
+/** Indexes of those of a trace: when it began, and its bytes that are used or missed. */
+const TRACE_START = 0
 const TRACE_BYTES = 1
 
 export class Transmitter {
@@ -17,25 +19,37 @@ export class Transmitter {
   /** Size of the queue in bytes; 0 if it counts packets. */
   queueBytes = 0
   private settings = NO_IMPAIRMENT
-  /** All processors of a node send over one link. */
-  private readonly shared: SharedNumber
-  private traceStart = 0
+  /** All processors of a node send over one link, and so do all members of a segment. */
+  private shared: SharedNumber
+  private readonly own: SharedNumber
   /** When each of the last `limit` packets leaves the queue; a ring whose oldest is `oldest`. */
   private leavesAt = new Float64Array(0)
   private oldest = 0
 
   constructor(shared: SharedNumber) {
-    this.shared = shared
+    this.shared = this.own = shared
   }
 
-  /** Forgets the backlog. A trace that stays the same plays on. */
-  change(settings: ImpairSettings, now: number): void {
+  share(medium: SharedNumber | null, now: number): void {
+    if (this.shared === (medium ?? this.own)) return
+    this.shared = medium ?? this.own
+    if (medium === null || medium.value[TRACE_BYTES] === 0) this.restart(now)
+  }
+
+  private restart(now: number): void {
     const { value } = this.shared
-    const rate = settings.traceData?.meanRate ?? settings.rate
-    if (settings.traceData?.packed !== this.settings.traceData?.packed) this.traceStart = Math.floor(now)
-    value[SENT_AT] = Math.min(value[SENT_AT]!, now)
+    if (this.settings.traceData === null) value[SENT_AT] = Math.min(value[SENT_AT]!, now)
+    else value[TRACE_START] = Math.floor(now)
     value[TRACE_BYTES] = 0
+  }
+
+  /** Forgets the backlog, unless the trace stays the same. */
+  change(settings: ImpairSettings, now: number): void {
+    const rate = settings.traceData?.meanRate ?? settings.rate
+    const playsOn =
+      settings.traceData !== null && settings.traceData.packed === this.settings.traceData?.packed
     this.settings = settings
+    if (!playsOn) this.restart(now)
     this.isLimited = rate > 0
     this.queueBytes = settings.queueBytes + (settings.queueTime * rate) / US_BITS
     this.leavesAt = new Float64Array(this.isLimited ? settings.limit : 0)
@@ -60,12 +74,8 @@ export class Transmitter {
     this.shared.lock()
     if (traceData === null)
       value[SENT_AT] = Math.max(value[SENT_AT]!, now - (burst * US_BITS) / rate) + (bytes * US_BITS) / rate
-    else {
-      value[TRACE_BYTES] = Math.max(value[TRACE_BYTES]!, this.offeredBefore(now)) + bytes
-      value[SENT_AT] =
-        this.traceStart + traceData.timeOf(Math.ceil(value[TRACE_BYTES] / OPPORTUNITY_BYTES) - 1)
-    }
-    const sentAt = Math.max(now, value[SENT_AT])
+    else value[TRACE_BYTES] = Math.max(value[TRACE_BYTES]!, this.offeredBefore(now)) + bytes
+    const sentAt = Math.max(now, this.sentAt())
     this.shared.unlock()
     for (let i = 0; i < packets; i++) {
       this.leavesAt[this.oldest] = sentAt
@@ -77,17 +87,25 @@ export class Transmitter {
   /** Bytes that are still to be sent. */
   backlog(now: number): number {
     const { value } = this.shared
-    if (value[SENT_AT]! <= now) return 0
+    if (this.sentAt() <= now) return 0
     if (this.settings.traceData !== null) return value[TRACE_BYTES]! - this.offeredBefore(now)
     return Math.round(((value[SENT_AT]! - now) * this.settings.rate) / US_BITS)
   }
 
   /** The current rate in bits per second. */
   rateAt(now: number): number {
-    return this.settings.traceData?.rateAt(now - this.traceStart) ?? this.settings.rate
+    return this.settings.traceData?.rateAt(now - this.shared.value[TRACE_START]!) ?? this.settings.rate
+  }
+
+  private sentAt(): number {
+    const { value } = this.shared
+    const { traceData } = this.settings
+    if (traceData === null) return value[SENT_AT]!
+    const used = Math.ceil(value[TRACE_BYTES]! / OPPORTUNITY_BYTES)
+    return value[TRACE_START]! + (used === 0 ? 0 : traceData.timeOf(used - 1))
   }
 
   private offeredBefore(now: number): number {
-    return OPPORTUNITY_BYTES * this.settings.traceData!.countBefore(now - this.traceStart)
+    return OPPORTUNITY_BYTES * this.settings.traceData!.countBefore(now - this.shared.value[TRACE_START]!)
   }
 }

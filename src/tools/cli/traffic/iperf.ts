@@ -4,6 +4,7 @@ import type { EndLine, IntervalLine, IperfLine, StartLine } from '../../../node/
 import { iperfDocument } from '../../../node/services/iperf/report.ts'
 import type { IperfOptions } from '../../../node/types.ts'
 import { callName } from '../../../stack/base/call-name.ts'
+import { parseRate } from '../../../stack/base/units.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
@@ -117,7 +118,12 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
     ...(parallel === undefined ? {} : { parallel }),
     ...(omit === undefined ? {} : { omitSeconds: wholeSeconds('-O', omit) }),
     ...(length === undefined ? {} : { blockBytes: amountOf('-l', length, 1_024) }),
-    ...(bitrate === undefined ? {} : { bitsPerSecond: bitrate === '0' ? 0 : amountOf('-b', bitrate, 1_000) }),
+    ...(bitrate === undefined
+      ? {}
+      : {
+          bitsPerSecond:
+            bitrate === '0' ? 0 : Math.round(parseRate(bitrate)) || amountOf('-b', bitrate, 1_000),
+        }),
     ...(window === undefined ? {} : { windowBytes: amountOf('-w', window, 1_024) }),
     ...(maxSegment === undefined ? {} : { maxSegment }),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),

@@ -1,0 +1,39 @@
+/** Finds the impairments in the content of a lab's or a node's file. */
+import type { ConfigPath } from './yaml-reader.ts'
+
+export interface ImpairRemark {
+  readonly path: ConfigPath
+  readonly message: string
+}
+
+type ImpairPlace = readonly [path: ConfigPath, values: Record<string, unknown>]
+
+export function impairPlaces(value: unknown, path: ConfigPath = []): ImpairPlace[] {
+  if (typeof value !== 'object' || value === null || /^x-/.test(String(path[0]))) return []
+  const record = value as Record<string, unknown>
+  // A node's schema turns `{impair: OPTIONS}` into this form.
+  if (record['module'] === 'impair') return impairPlaces(record['options'], [...path, 'impair'])
+  const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value)
+  const inner = entries.flatMap(([key, one]) => impairPlaces(one, [...path, key]))
+  const isSide = path.at(-1) === 'in' || path.at(-1) === 'out'
+  return path.at(isSide ? -2 : -1) === 'impair' ? [[path, record], ...inner] : inner
+}
+
+/** Keys that only modify another. Released files may have them alone, so that is no error. */
+const MODIFIERS = Object.entries({ jitterReorder: 'jitter', burst: 'rate', gap: 'reorder' })
+
+/** The link or module whose directions are laid over each other. */
+const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+ )?impair( in| out)?$/, '')
+
+/** @returns a warning for each key that does nothing */
+export function idleImpairKeys(content: unknown): ImpairRemark[] {
+  const places = impairPlaces(content)
+  const has = (owner: string, key: string): boolean =>
+    places.some(([path, values]) => values[key] !== undefined && ownerOf(path) === owner)
+  return places.flatMap(([path, values]) =>
+    MODIFIERS.filter(([key, needed]) => values[key] && !has(ownerOf(path), needed)).map(([key, needed]) => ({
+      path: [...path, key],
+      message: `${key} does nothing without ${needed}`,
+    })),
+  )
+}
