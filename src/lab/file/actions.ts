@@ -78,12 +78,19 @@ const OWN: LabActions<PartActions['core']> = {
   continue: { targets: NODE },
   clock: {
     targets: NODE,
-    options: { speed: /^(?=.*[1-9])\d+(?:\.\d+)?$/, wall: /^[+-]?\d+(?:\.\d+)?(?:ms|s|min)$/ },
+    options: {
+      speed: /^(?=.*[1-9])\d+(?:\.\d+)?$/,
+      wall: /^[+-]?\d+(?:\.\d+)?(?:[mu\u00b5\u03bc]?s|min|[mhd])$/,
+    },
     undo: 'clock',
   },
   disk: {
     targets: NODE,
-    options: { error: /^\d+(?:\.\d+)?%$/, stall: /^\d+(?:\.\d+)?(?:ms|s|min)$/, full: /^yes$/ },
+    options: {
+      error: /^\d+(?:\.\d+)?%$/,
+      stall: /^\d+(?:\.\d+)?(?:[mu\u00b5\u03bc]?s|min|[mhd])$/,
+      full: /^yes$/,
+    },
     undo: 'disk',
   },
   ping: { targets: PAIR, options: { every: ANY }, undo: 'stop-ping', isProgram: true, isOnPage: true },

@@ -1,16 +1,20 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 
 import { didYouMean, suggestion } from '../../stack/base/did-you-mean.ts'
+import { parseTimeMs } from '../../stack/base/units.ts'
+import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { labActions, rulesOf } from './actions.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000 }
+/** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
+const SPACE_BEFORE_UNIT =
+  /(?<=\b(?:for|every|stall|delay|jitter|loss|rate|burst|limit|target|interval)=[\d.]+)\s+(?=(?:[mu\u00b5\u03bc]?s|min|%|[kmg]i?b|[kmg]?(?:bit|b(?:it)?[/p]s))(?:\s|$))/gi
 
 /** Parses a time such as 200ms, 5s or 2min. @returns milliseconds, or null if the text is invalid */
 export function readTimeMs(text: string): number | null {
-  const found = /^(\d+(?:\.\d+)?)(ms|s|min)$/.exec(text)
-  return found === null ? null : Number(found[1]) * UNIT_MS[found[2]!]!
+  const ms = parseTimeMs(text)
+  return Number.isNaN(ms) ? null : ms
 }
 
 /**
@@ -22,7 +26,7 @@ export function readTimeMs(text: string): number | null {
 export function readEvent(when: string, what: string, topology: Topology): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
   if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
-  const [first = '', ...words] = what.trim().split(/\s+/)
+  const [first = '', ...words] = what.trim().replace(SPACE_BEFORE_UNIT, '').split(/\s+/)
   const action = first as LabAction
   if (!labActions().has(action))
     throw new RangeError(`nothing is called "${action}"; ${didYouMean(action, [...labActions().keys()])}`)
@@ -57,7 +61,7 @@ export const optionTexts = (options: object): Record<string, string> =>
 
 /** Formats an event in lab file syntax. */
 export function eventText({ atMs, action, targets, options, forMs }: LabEvent): string {
-  const values = Object.entries(options).map(pair => pair.join('='))
+  const values = Object.entries(shownImpair(options)).map(pair => pair.join('='))
   const passing = forMs === undefined ? [] : [`for=${forMs}ms`]
   return `at ${atMs}ms: ${[action, ...targets, ...values, ...passing].join(' ')}`
 }

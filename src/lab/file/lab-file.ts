@@ -2,7 +2,9 @@
 
 import { dirname } from 'node:path'
 import * as v from 'valibot'
+import { idleImpairKeys } from '../../node/config/impair-places.ts'
 import { servicesSchema } from '../../node/config/services.ts'
+import { loadTraces } from '../../node/config/trace-file.ts'
 import { ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
 import { checkOwnServices } from '../../node/services/check-own-services.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -54,6 +56,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   const input = asCopy(written, options.name, options.portOffset)
   const mode = labMode(options.mode ?? input.mode)
   const directory = options.directory ?? '.'
+  refuse(loadTraces(input, directory))
   const { links, complaints: ofLinks } = placeLinkModules(input, directory)
   const { topology: expanded, complaints: misfits } = expandLab(
     { ...input, links },
@@ -84,7 +87,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   // Node files can be built and checked only for a consistent lab.
   refuse(checkNodes(placed))
   if (options.warn !== undefined)
-    for (const { path, message } of unitlessNumbers(file.value))
+    for (const { path, message } of [...unitlessNumbers(file.value), ...idleImpairKeys(file.value)])
       options.warn(problemText(name, file.problem(path, message)))
   return options.seed === undefined ? placed : { ...placed, seed: options.seed }
 }

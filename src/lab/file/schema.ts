@@ -16,6 +16,7 @@ import { fromParts, givenParts } from '../../node/given-parts.ts'
 import { byName } from '../../node/services/options.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
 import { isCidr } from './addressing.ts'
+import { impairSchema } from './impair-schema.ts'
 import { hostEntries } from './kernel-host.ts'
 import { costSchema, routesSchema, routingSchema } from './routing-schema.ts'
 
@@ -62,30 +63,6 @@ const mtu = v.pipe(
   v.minValue(IPV6_MTU_MIN),
   v.maxValue(MTU_MAX),
   v.description('Bytes of the largest IP packet'),
-)
-
-const setting = v.optional(v.union([v.string(), v.number()]))
-
-/** Values such as `10ms`, `0.5%` and `20mbit`. The `impair` module parses and validates them. */
-const impairSchema = v.pipe(
-  v.strictObject({
-    delay: setting,
-    jitter: setting,
-    jitterReorder: v.optional(v.boolean()),
-    loss: setting,
-    duplicate: setting,
-    reorder: setting,
-    gap: setting,
-    corrupt: setting,
-    rate: setting,
-    burst: setting,
-    limit: setting,
-    limitBytes: setting,
-    partition: v.optional(v.boolean()),
-  }),
-  v.description(
-    'Impairment of packets, or of Ethernet frames of any kind, in each direction: delay 10ms, loss 0.5%, rate 20mbit, limit 100',
-  ),
 )
 
 const moduleSchema = v.pipe(
@@ -349,4 +326,4 @@ export const isLabWide = (key: string): boolean =>
   givenParts<LabKeysPart>().some(part => has(part.labKeys, key) && !has(part.labNodeKeys, key))
 
 export type LinkInput = LabInput['links'][number]
-export type ImpairInput = v.InferOutput<typeof impairSchema>
+export type ImpairInput = v.InferOutput<typeof impairSchema> & { traceData?: string | undefined }

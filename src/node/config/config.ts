@@ -29,17 +29,18 @@ export function readNodeConfig(file: string): NodeConfig {
   return parseNodeConfig(readTextFile(file), file, { directory: dirname(file) })
 }
 
+/** A user's own file, whose traces may be read. A text from elsewhere must not name files. */
+export interface LocalFile {
+  readonly directory: string
+  readonly warn?: (text: string) => void
+}
+
 /**
  * Checks the text of a configuration.
  * @param file - its name, for messages
- * @param local - for a user's own file, and never for a text from elsewhere: the folder from which its traces are read
  * @throws ConfigError (`ERR_BAD_CONFIG`)
  */
-export function parseNodeConfig(
-  text: string,
-  file: string,
-  local?: { directory: string; warn?: (text: string) => void },
-): NodeConfig {
+export function parseNodeConfig(text: string, file: string, local?: LocalFile): NodeConfig {
   const document = new ConfigFile(file, text)
   const config = document.check(nodeSchema())
   if (local !== undefined) {

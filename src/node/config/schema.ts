@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { parsePrefix } from '../../stack/base/address.ts'
 import { isHostMac, parseMac } from '../../stack/base/mac.ts'
+import { parseTimeMs } from '../../stack/base/units.ts'
 import { MTU_MAX, MTU_MIN } from '../../stack/base/wire.ts'
 import { FILES_MAX } from '../../stack/driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
@@ -30,8 +31,6 @@ const LINK_NAME = /^[a-z0-9](?:[a-z0-9_.-]{0,14})$/
 /** Matches a valid Linux interface name. */
 const DEVICE = /^[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,14}$/
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 }
-
 const described = v.description
 
 export { name as nodeName }
@@ -46,8 +45,7 @@ const duration = (minMs: number, maxMs: number) =>
   v.pipe(
     v.string('must be a duration as 500ms or 30s'),
     v.rawTransform(({ dataset, addIssue, NEVER }) => {
-      const match = /^([0-9]+(?:\.[0-9]+)?)(ms|s|m)$/.exec(dataset.value)
-      const ms = match === null ? Number.NaN : Number(match[1]) * UNIT_MS[match[2]!]!
+      const ms = parseTimeMs(dataset.value)
       if (ms >= minMs && ms <= maxMs) return ms
       const range = `must be ${minMs / 1_000} to ${maxMs / 1_000} seconds`
       addIssue({ message: Number.isNaN(ms) ? 'must be a duration as 500ms or 30s' : range })

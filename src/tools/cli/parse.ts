@@ -1,7 +1,9 @@
 /** Parses a command line against the table: util.parseArgs splits it, and errors are reported in our own words. */
+
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { parseBytes } from '../../stack/base/size.ts'
+import { parseTimeMs } from '../../stack/base/units.ts'
 import { withPackagePaths } from '../../stack/host/package-path.ts'
 import { Arguments, type OptionValue } from './arguments.ts'
 import { type CommandSpec, GLOBAL_OPTIONS, type GroupSpec, type OptionSpec } from './command.ts'
@@ -175,21 +177,10 @@ function takeOption(
   values.set(token.name, readValue(token.rawName, spec, text))
 }
 
-const DURATION = /^([0-9]+(?:\.[0-9]+)?)(us|ms|s|m|min|h|d)?$/
-const UNIT_MS: Readonly<Record<string, number>> = {
-  us: 0.001,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
-
 /** Parses `500ms`, `2s`, `1m`, or a bare number of seconds. @returns milliseconds, or null if the text is invalid */
 export function parseDuration(text: string): number | null {
-  const match = DURATION.exec(text)
-  return match === null ? null : Number(match[1]) * UNIT_MS[match[2] ?? 's']!
+  const ms = parseTimeMs(/\d$/.test(text) ? `${text}s` : text)
+  return Number.isNaN(ms) ? null : ms
 }
 
 function readNumber({ type }: OptionSpec, text: string): number | null {

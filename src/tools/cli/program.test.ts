@@ -179,7 +179,8 @@ describe('cli/parse', () => {
       2_000, 500, 1_500, 120_000, 0.01,
     ])
     expect(parseDuration('2min')).toBe(120_000)
-    expect(['', 's', '-1s', '1 s', '1w'].map(parseDuration)).toEqual([null, null, null, null, null])
+    expect(['1 s', '100µs'].map(parseDuration)).toEqual([1_000, 0.1])
+    expect(['', 's', '-1s', '1 1s', '1w'].map(parseDuration)).toEqual([null, null, null, null, null])
   })
 })
 

@@ -1,5 +1,6 @@
 /** `putnext node run`: runs a node and its control port, and manages the process's lifecycle. */
 
+import type { LocalFile } from '../../../node/config/config.ts'
 import '../../../with-node-parts.ts'
 import { closeSync, writeSync } from 'node:fs'
 import type { Server } from 'node:net'
@@ -42,7 +43,13 @@ export const nodeRun: CommandRun = async invocation => {
   const parts = givenParts<ProcessPart>()
   const child = await firstOf(parts, part => part.joinParent?.(host.env))
   const text = child?.text ?? readTextFile(file)
-  const config = withPort(await readConfig(file, text), args.string('ipc'), args.flag('ipc-mapped'), host.env)
+  const local = child?.text === undefined ? { directory: dirname(file), warn: out.warn.bind(out) } : undefined
+  const config = withPort(
+    await readConfig(file, text, local),
+    args.string('ipc'),
+    args.flag('ipc-mapped'),
+    host.env,
+  )
   const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
   if (mistakes.length > 0) {
     const { ConfigFile } = await import('../../../node/config/yaml-reader.ts')
@@ -124,7 +131,7 @@ const published = (args: Arguments): [fd: number, port: number][] =>
  * Loads the YAML parser only for hand-written files. A lab generates hundreds of JSON configs, and nodes start faster
  * without it.
  */
-async function readConfig(file: string, text: string): Promise<NodeConfig> {
+async function readConfig(file: string, text: string, local: LocalFile | undefined): Promise<NodeConfig> {
   const config = validNodeConfig(writtenByProgram(text))
   if (config !== null) return config
   if (isWireguardConf(text)) {
@@ -133,7 +140,7 @@ async function readConfig(file: string, text: string): Promise<NodeConfig> {
     return checkNodeConfig(nodeOfConf(file, text))
   }
   const { parseNodeConfig } = await import('../../../node/config/config.ts')
-  return parseNodeConfig(text, file)
+  return parseNodeConfig(text, file, local)
 }
 
 /** The content decides, since a node's file may have any name. Every node file has the key `version`. */

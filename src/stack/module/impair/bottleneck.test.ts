@@ -1,0 +1,223 @@
+/** Loss in bursts, traces and queues, in virtual time. */
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { Prng } from '../../base/prng.ts'
+import { SharedNumber } from '../../base/shared-number.ts'
+import { milliseconds } from '../../base/time.ts'
+import { makeWire } from '../../driver/wire.ts'
+import { dupmsg, freemsg, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP, Stream } from '../../streams/index.ts'
+import { chainOf, flat, makeTestRuntime, type TestRuntime } from '../../streams/testing/index.ts'
+import { markCongestion } from './flow-fields.ts'
+import { type Impair, impairModule } from './impair.ts'
+import { overlayImpair } from './impair-keys.ts'
+import { describeImpairOptions, parseImpairOptions } from './impair-options.ts'
+import { LossModel } from './loss-model.ts'
+import { packTrace } from './rate-trace.ts'
+
+/** A UDP packet of `size` bytes, with the link header `link` in hex. */
+function packet({ size = 1_000, port = 1, family = 4, ecn = 0, link = '' } = {}): Buffer {
+  const whole = Buffer.alloc(size)
+  const ip = whole.subarray(whole.write(link, 'hex'))
+  if (family === 4) {
+    ip.set([0x45, ecn, ip.length >> 8, ip.length, 0, 0, 0, 0, 64, 17])
+    ip.writeUInt16BE(0xffff - (0x4500 + ecn + ip.length + 0x4011), 10)
+  } else ip.set([0x60, ecn << 4, 0, 0, (ip.length - 40) >> 8, ip.length - 40, 17, 64])
+  ip.writeUInt16BE(port, family === 4 ? 20 : 40)
+  return whole
+}
+
+function newRuntime(): TestRuntime {
+  const test = makeTestRuntime({ seed: 1, arenaOptions: { sizeBytes: 32 * 1024 * 1024 } })
+  onTestFinished(() => test.finish())
+  return test
+}
+
+function linkWith(options: object, test = newRuntime()) {
+  const [near, far] = makeWire().map(end => Stream.open(test.runtime, end)) as [Stream, Stream]
+  near.push(impairModule, options)
+  const impair = near.find('impair').state as Impair
+  const times: number[] = []
+  const packets: Buffer[] = []
+  far.onReadable = () => {
+    for (let mp = far.getmsg(); mp !== null; mp = far.getmsg()) {
+      times.push(test.clock.now() / 1_000)
+      packets.push(Buffer.from(flat(mp)))
+      freemsg(mp)
+    }
+  }
+  const send = (count: number, bytes = packet()): void => {
+    for (let i = 0; i < count; i++) near.putmsg(chainOf(test.arena, bytes))
+    test.settle()
+  }
+  const wait = (ms: number): void => void test.advance(milliseconds(ms))
+  const change = (to: object): void => impair.change(parseImpairOptions(to, impair.options))
+  return { test, near, impair, counters: impair.out.counters, times, packets, send, wait, change }
+}
+
+const traced = (...times: number[]) => ({ trace: 't', traceData: packTrace(times) })
+/** One packet takes 1 ms. */
+const FAIR = { rate: '8mbit', queue: 'fq_codel' }
+
+it.each([
+  [{ loss: '10%', lossBurst: 5 }, 0.1, 5],
+  [{ gemodel: '5% 20%' }, 0.2, 5],
+  [{ gemodel: '20%' }, 0.2, 1.25],
+  [{ gemodel: '50%,50%,30%,10%' }, 0.2, 1.25],
+])('%j loses a share of %d in bursts of %d', (options, share, burst) => {
+  const [model, random, { out }] = [new LossModel(), new Prng(1), parseImpairOptions(options)]
+  const fates = Array.from({ length: 200_000 }, () => Number(model.loses(out, random))).join('')
+  const bursts = fates.match(/1+/g)!
+  expect(bursts.join('').length / fates.length / share).toBeCloseTo(1, 1)
+  expect(bursts.join('').length / bursts.length / burst).toBeCloseTo(1, 1)
+})
+
+describe.each(['droptail', 'fq_codel'])('the queue %s', queue => {
+  it('follows a trace: packets share and span opportunities, unused ones are lost, and it repeats', () => {
+    const { send, wait, times, change } = linkWith({ ...traced(2, 2, 5, 10), queue })
+    send(7)
+    wait(23)
+    change({ delay: '1ms' })
+    send(2)
+    wait(20)
+    expect(times).toEqual([2, 2, 2, 5, 10, 10, 12, 26, 31])
+  })
+
+  it.each([10, '10kb', '10ms'])('holds %s', limit => {
+    const { send, counters } = linkWith({ ...FAIR, queue, limit, delay: '1s' })
+    send(10)
+    expect(counters['dropped-limit']).toBe(0)
+    send(2)
+    expect(counters['dropped-limit']).toBe(queue === 'droptail' ? 2 : 5)
+  })
+
+  it('reports the bytes in front of the rate apart from delayed ones, and wants precision only meanwhile', () => {
+    const { send, wait, impair, test } = linkWith({ ...FAIR, queue, delay: '50ms' })
+    send(10)
+    wait(4)
+    expect(impairModule.describe!(impair)).toMatchObject({
+      waiting: { out: { bytes: 10_000 } },
+      bottleneck: { out: { bytes: 6_000, rate: 8e6 } },
+    })
+    expect(test.runtime.timers.precise).toBe(1)
+    wait(60)
+    expect(test.runtime.timers.precise).toBe(0)
+  })
+
+  it.each([{ rate: '12mbit' }, traced(1)])('shares %j with a member that joins later', rate => {
+    const [test, medium] = [newRuntime(), new SharedNumber()]
+    const members = [0, 1].map(() => {
+      const link = linkWith({ ...rate, queue }, test)
+      link.impair.out.shareRate(medium)
+      link.send(1)
+      link.wait(100.25)
+      return link
+    })
+    for (const { send } of members) send(15)
+    members[0]!.wait(50)
+    expect(members.map(({ times }) => times.length)).toEqual([16, 16])
+    expect(Math.floor(Math.max(...members.flatMap(({ times }) => times)))).toBe(220)
+  })
+})
+
+const MACS = '460000000001620000000002'
+describe.each([
+  { family: 4, link: '' },
+  { family: 6, link: '' },
+  { family: 4, link: `${MACS}0800` },
+  { family: 6, link: `${MACS}8100000586dd` },
+])('FQ-CoDel with %j', kind => {
+  it('lets a new flow pass a long one', () => {
+    const { send, wait, packets } = linkWith(FAIR)
+    send(50, packet(kind))
+    wait(10.5)
+    send(1, packet({ ...kind, port: 2 }))
+    wait(2)
+    expect(packets.at(-1)).toEqual(packet({ ...kind, port: 2 }))
+  })
+
+  it("marks at the times of RFC 8289's control law, and mends the checksum", () => {
+    const { send, wait, packets } = linkWith(FAIR)
+    send(400, packet({ ...kind, ecn: 2 }))
+    wait(400)
+    const marked = packet({ ...kind, ecn: 3 })
+    // Target and interval, then 100 ms divided by the roots of 1, 2, 3 and 4.
+    expect(packets.flatMap((one, i) => (one.equals(marked) ? [i] : []))).toEqual([105, 205, 276, 334, 384])
+    expect(packets).toHaveLength(400)
+  })
+
+  it('marks no other holder of the same block', () => {
+    const mp = chainOf(newRuntime().arena, packet({ ...kind, ecn: 1 }))
+    freemsg(markCongestion(dupmsg(mp)!)!)
+    expect(Buffer.from(flat(mp))).toEqual(packet({ ...kind, ecn: 1 }))
+    freemsg(mp)
+  })
+})
+
+describe('FQ-CoDel', () => {
+  it.each([
+    [0, true],
+    [2, false],
+  ])('drops packets with ECN bits %d if ecn is %s', (bits, ecn) => {
+    const { send, wait, counters, times } = linkWith({ ...FAIR, ecn })
+    send(400, packet({ ecn: bits }))
+    wait(400)
+    expect([counters['dropped-codel'], counters.marked, times.at(-1)]).toEqual([5, 0, 395])
+  })
+
+  it('gives flows equal bytes, and splits super-packets for that', () => {
+    const { send, wait, near, test, packets } = linkWith(FAIR)
+    const mp = chainOf(test.arena, packet({ size: 28 + 30 * 972 }))
+    const offload = OFFLOAD_GSO_UDP | OFFLOAD_CSUM_NEEDED
+    near.putmsg(Object.assign(mp, { offload, gsoSize: 972, csumStart: 20, csumOffset: 6 }))
+    send(200, packet({ size: 250, port: 2 }))
+    wait(40)
+    expect(Math.abs(packets.filter(({ length }) => length === 1_000).length - 20)).toBeLessThanOrEqual(2)
+  })
+
+  it.each([
+    [{ reset: true }, 20],
+    [{ queue: 'droptail' }, 20],
+    [{ rate: '4mbit' }, 20],
+    [{ partition: true }, 0],
+  ])('after the change %j, %d of 20 waiting packets arrive', (to, count) => {
+    const { send, wait, change, times, impair } = linkWith(FAIR)
+    send(20)
+    change(to)
+    wait(50)
+    expect([times.length, impair.out.waiting.packets]).toEqual([count, 0])
+  })
+})
+
+describe('options', () => {
+  it.each([
+    [{ lossBurst: 3 }, 'needs loss'],
+    [{ loss: '80%', lossBurst: 2 }, 'longer lossBurst'],
+    [{ loss: '1%', gemodel: '1%' }, 'exclude'],
+    [{ rate: '1mbit', ...traced(1) }, 'exclude'],
+    [{ trace: 't', traceData: packTrace([0]) }, 'packed trace'],
+    [{ queue: 'fq_codel' }, 'needs a rate'],
+    [{ limit: '5ms' }, 'needs a rate'],
+    [{ rate: '1mbit', ecn: true }, 'needs the queue'],
+    [{ rate: '20mbps' }, 'tc reads as bytes'],
+  ])('refuses %j', (options, text) => expect(() => parseImpairOptions(options)).toThrow(text))
+
+  it('reads its own description', () => {
+    const options = parseImpairOptions({
+      ...FAIR,
+      limit: '20ms',
+      target: '2ms',
+      ecn: false,
+      gemodel: '1%,25%',
+      in: { limit: '9kb' },
+    })
+    expect(parseImpairOptions(describeImpairOptions(options))).toEqual(options)
+  })
+
+  it('leaves out the values that a change replaces', () => {
+    const base: Record<string, unknown> = { ...traced(1), loss: '1%', lossBurst: 2, delay: '1ms' }
+    expect(overlayImpair(base, { rate: '1mbit', loss: '0' })).toEqual({
+      rate: '1mbit',
+      loss: '0',
+      delay: '1ms',
+    })
+  })
+})
