@@ -55,7 +55,10 @@ export class LabDirectory {
   }
 
   /** A file in the folder of a kernel host, which only a host with programs has. */
-  hostFile(node: string, file: '' | 'run' | 'folder' | 'failures' | 'ready' | 'container' | 'pid'): string {
+  hostFile(
+    node: string,
+    file: '' | 'run' | 'folder' | 'failures' | 'ready' | 'container' | 'pid' | 'init',
+  ): string {
     return resolve(this.path, `${node}.host`, file)
   }
 

@@ -4,7 +4,9 @@ import type { StdioOptions } from 'node:child_process'
 import { StackError } from '../../stack/base/errors.ts'
 import { runInForeground } from '../../stack/host/foreground.ts'
 import type { RunningLab } from '../running-lab.ts'
-import { spawnWithView } from './namespace-view.ts'
+import { spawnProgram } from './namespace-view.ts'
+
+export { hostEcho } from './hosts/echo.ts'
 
 export interface ExecOptions {
   readonly stdio?: StdioOptions
@@ -40,7 +42,7 @@ export async function execInNode(
   const [asked] = command
   const found = lab.node(node)
   try {
-    return await runInForeground(() => spawnWithView(lab.place, found, command, { stdio, env }), signal)
+    return await runInForeground(() => spawnProgram(lab.place, found, command, { stdio, env }), signal)
   } catch (cause) {
     const { code, syscall } = cause as NodeJS.ErrnoException
     if (syscall?.startsWith('spawn') !== true) throw cause

@@ -9,6 +9,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { findProgram } from '../../stack/host/privilege.ts'
 import { type LabNode, namespaceName } from '../file/topology.ts'
+import { spawnInContainer } from './hosts/container.ts'
 import { makeOwnRun, sharedInRun } from './hosts/own-run.ts'
 import { type LabPlace, spawnInside } from './node-process.ts'
 
@@ -44,6 +45,10 @@ shift
 exec 9<&-
 export PATH="$program_path" PUTNEXT_OWN_RUN=1
 `
+
+/** Starts a program on a node: in its container, if it has one. */
+export const spawnProgram: typeof spawnWithView = (place, node, command, options) =>
+  (node.host?.image === undefined ? spawnWithView : spawnInContainer)(place, node, command, options)
 
 /**
  * Starts a program of this machine on a node. It gets only the network namespace if unshare(1) is missing, or if the

@@ -9,6 +9,8 @@ import type { RunningLab } from '../running-lab.ts'
 import { supervisorOf } from '../supervised.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
+import { signalHost, startHostAgain, stopHost } from './hosts/life.ts'
+import { hostState } from './hosts/state.ts'
 import { asImpairedNow } from './live-impairments.ts'
 import {
   endProcesses,
@@ -21,17 +23,22 @@ import {
 } from './marks.ts'
 import { prepareNode, type StartedNode, startNode } from './node-process.ts'
 
-function running(lab: RunningLab, node: LabNode): ProcessRecord {
-  const record = lab.process(node.name)
-  if (record !== null) return record
-  throw new StackError('ERR_NOT_FOUND', `the node ${node.name} of ${lab.name} does not run`, {
-    hint: `start it with: putnext lab fault start ${lab.name}/${node.name}`,
+const notRunning = (lab: RunningLab, name: string): StackError =>
+  new StackError('ERR_NOT_FOUND', `the node ${name} of ${lab.name} does not run`, {
+    hint: `start it with: putnext lab fault start ${lab.name}/${name}`,
   })
+
+/** @throws StackError `ERR_NOT_FOUND` for a kernel host that is stopped */
+function isRunningHost(lab: RunningLab, name: string): boolean {
+  if (lab.node(name).kind !== 'linux') return false
+  if (lab.summary().stopped.has(name)) throw notRunning(lab, name)
+  return true
 }
 
 /** The node's process, and the child in which a supervisor may run the node. */
 function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
-  const record = running(lab, node)
+  const record = lab.process(node.name)
+  if (record === null) throw notRunning(lab, node.name)
   if (supervisorOf(partKeysOf(node)) === undefined) return [record]
   return [record, ...markedProcesses(lab.place.site.mark).filter(one => keptBy(one) === record.pid)]
 }
@@ -41,6 +48,7 @@ function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
  * @param orderly - send SIGTERM first, and SIGKILL after two seconds
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
+  if (isRunningHost(lab, name)) return await stopHost(lab, name, orderly ? 'stop' : 'kill')
   const node = lab.stackNode(name)
   const records = processesOf(lab, node)
   const how = orderly ? ({ action: 'stop' } as const) : {}
@@ -50,6 +58,7 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
 
 /** Ends a node and its guard, as if its machine had died: no peer is notified. Its files keep what was written. */
 export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
+  if (isRunningHost(lab, name)) return await stopHost(lab, name, 'power-off')
   const node = lab.stackNode(name)
   const records = processesOf(lab, node)
   lab.record(journal =>
@@ -65,7 +74,12 @@ export async function powerOffNode(lab: RunningLab, name: string): Promise<void>
 }
 
 /** Restarts an ended node with its previous configuration. */
-export async function startAgain(
+export async function startAgain(lab: RunningLab, name: string, signal?: AbortSignal): Promise<void> {
+  await (lab.node(name).kind === 'linux' ? startHostAgain : startStackAgain)(lab, name, signal)
+}
+
+/** Restarts an ended stack or switch. @returns its process */
+export async function startStackAgain(
   lab: RunningLab,
   name: string,
   signal?: AbortSignal,
@@ -83,9 +97,10 @@ export async function startAgain(
 }
 
 function signalNode(lab: RunningLab, name: string, action: 'pause' | 'continue'): void {
-  const records = processesOf(lab, lab.stackNode(name))
+  const signal = action === 'pause' ? 'SIGSTOP' : 'SIGCONT'
   const us = hostNowUs()
-  for (const record of records) signalProcess(record, action === 'pause' ? 'SIGSTOP' : 'SIGCONT')
+  if (isRunningHost(lab, name)) signalHost(lab, name, signal)
+  else for (const record of processesOf(lab, lab.node(name))) signalProcess(record, signal)
   lab.record(journal => journal.write({ kind: 'signalled', node: name, action, us }))
 }
 
@@ -102,6 +117,10 @@ export type ProcessState = 'running' | 'paused' | 'stopped' | 'dead'
 
 export function processState(lab: RunningLab, node: string): ProcessState {
   const summary = lab.summary()
+  if (lab.topology.nodes.some(({ name, kind }) => name === node && kind === 'linux')) {
+    const state = hostState(summary, node)
+    return state === 'up' ? 'running' : state
+  }
   const record = summary.processes.get(node)
   if (record !== undefined && isAlive(record)) return isPaused(record) ? 'paused' : 'running'
   return summary.stopped.has(node) ? 'stopped' : 'dead'

@@ -11,12 +11,11 @@ import { Turns } from '../file/turns.ts'
 import type { Journal } from '../journal.ts'
 import { LabProgress } from '../progress.ts'
 import { reportIfSlow } from '../waiting.ts'
-import { announceHost } from './announce.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
-import { runPrograms } from './hosts/programs.ts'
+import { startHost } from './hosts/life.ts'
 import { untilServing } from './late-services.ts'
-import { type LabPlace, nodeStart, prepareNode, startNode, takePartSteps } from './node-process.ts'
+import { type LabPlace, nodeStart, prepareNode, startNode } from './node-process.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -62,10 +61,9 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
   }
   const startKernelHost = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     hasStarted()
-    if (node.exec.length > 0) progress.begin(node.name, `the commands of ${node.name}`)
-    announceHost(place, node)
-    await takePartSteps(place, node)
-    await runPrograms({ place, node, signal, timeoutMs: options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS })
+    if (node.exec.length > 0 || node.host !== undefined)
+      progress.begin(node.name, `the commands of ${node.name}`)
+    await startHost({ place, node, signal, timeoutMs: options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS })
     journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
     return "the kernel's stack"
   }

@@ -16,9 +16,11 @@ import {
   parseAcknowledgement,
   parseMessages,
 } from './netlink.ts'
-import { encodeBlackhole, encodeNeighbour, type KernelNeighbour } from './one-way.ts'
+import { encodeBlackhole, encodeBlackholeRule, encodeNeighbour, type KernelNeighbour } from './one-way.ts'
 import {
   type AddressChange,
+  AF_INET,
+  AF_INET6,
   encodeAddressAdd,
   encodeAddressQuery,
   encodeLinkChange,
@@ -223,6 +225,20 @@ export class LinkControl {
       if (isOn || !HAS_NO_BLACKHOLE.includes((error as StackError).code)) throw error
       return false
     }
+  }
+
+  /** Drops all IP packets that the namespace sends or forwards, or ends that. Links and routes stay as they are. */
+  setBlackholeRule(isOn: boolean): void {
+    for (const family of [AF_INET, AF_INET6])
+      try {
+        this.#talk('change the routing rule "blackhole"', sequence =>
+          encodeBlackholeRule(sequence, family, isOn),
+        )
+      } catch (error) {
+        // The kernel may lack IPv6.
+        if (family === AF_INET && (error as StackError).code !== (isOn ? 'ERR_ALREADY' : 'ERR_NOT_FOUND'))
+          throw error
+      }
   }
 
   setNeighbour(name: string, neighbour: KernelNeighbour): void {

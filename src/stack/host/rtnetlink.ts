@@ -33,8 +33,8 @@ const IFINFO_SIZE = 16
 const IFADDR_SIZE = 8
 const RTMSG_SIZE = 12
 
-const AF_INET = 2
-const AF_INET6 = 10
+export const AF_INET = 2
+export const AF_INET6 = 10
 export const IFF_UP = 0x1
 export const IFF_RUNNING = 0x40
 

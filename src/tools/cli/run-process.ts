@@ -64,7 +64,9 @@ const written = (stream: NodeJS.WritableStream): Promise<void> =>
 
 async function run(): Promise<void> {
   const argv = process.argv.slice(2)
-  const code = await runCli(await programFor(argv), argv, host, controller.signal)
+  const onHost = process.env['PUTNEXT_OWN_RUN'] ? await import('./from-kernel-host.ts') : null
+  const again = onHost?.runWithState(argv, controller.signal)
+  const code = await (again ?? runCli(await programFor(argv), argv, host, controller.signal))
   if (log !== null) setTimeout(() => process.exit(code), FLUSH_MS)
   // Writes to a pipe are asynchronous, so exiting now would truncate the output.
   await Promise.all([written(host.stdout), written(host.stderr)])

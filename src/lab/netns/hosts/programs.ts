@@ -12,12 +12,11 @@ import {
 } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import { statFields, withholdDescriptors } from '../../../stack/host/processes.ts'
+import { statFields } from '../../../stack/host/processes.ts'
 import type { LabNode } from '../../file/topology.ts'
 import { nodeFailure } from '../health.ts'
-import { spawnWithView } from '../namespace-view.ts'
+import { spawnProgram } from '../namespace-view.ts'
 import { describeEnd, type LabPlace, logTail } from '../node-process.ts'
-import { makeOwnRun } from './own-run.ts'
 import { hostProblem, hostProcesses } from './state.ts'
 
 const EXEC_TIMEOUT_MS = 30_000
@@ -55,7 +54,7 @@ function startShell({ place, node }: HostStart, command: string, output: number)
     const words = ['/bin/sh', '-c', IN_BACKGROUND.test(command) ? WATCHED : PLAIN, '/bin/sh', command]
     const cwd = readFileSync(directory.hostFile(node.name, 'folder'), 'utf8')
     const stdio = ['ignore' as const, output, output, output, failures]
-    return spawnWithView(place, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
+    return spawnProgram(place, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
   } finally {
     closeSync(failures)
     closeSync(output)
@@ -128,12 +127,8 @@ async function untilReady(start: HostStart, ready: string): Promise<void> {
 export async function runPrograms(start: HostStart): Promise<void> {
   const { directory } = start.place
   const { name, exec, host } = start.node
-  if (exec.length === 0 && host?.ready === undefined) return
-  makeOwnRun(directory, name)
   if (!start.isAgain || !existsSync(directory.hostFile(name, 'folder')))
     writeFileSync(directory.hostFile(name, 'folder'), process.cwd())
-  // Do not pass on our descriptors: a command may leave a daemon behind that would hold them open.
-  withholdDescriptors()
   for (const command of exec) {
     checkBackground(start)
     await runCommand(start, command)

@@ -4,7 +4,7 @@ import { namespaceIdentity, namespaceOf, netnsPath } from '../../../stack/host/n
 import { namespaceName } from '../../file/topology.ts'
 import type { JournalSummary, ProcessRecord } from '../../journal.ts'
 import type { LabDirectory } from '../../lab-directory.ts'
-import { processesInside } from '../marks.ts'
+import { isAlive, processesInside } from '../marks.ts'
 import type { LabPlace } from '../node-process.ts'
 
 export const hostNamespace = ({ site, topology }: LabPlace, node: string): string =>
@@ -17,8 +17,16 @@ export function hostState(summary: JournalSummary, node: string): 'up' | 'paused
   return summary.started.has(node) ? 'up' : 'dead'
 }
 
-/** @returns the background commands that have failed since the host's start, or null */
+/** The first process of a host's container; null if it has none. */
+export function containerInit(directory: LabDirectory, node: string): ProcessRecord | null {
+  const file = directory.hostFile(node, 'init')
+  return JSON.parse((existsSync(file) && readFileSync(file, 'utf8')) || 'null')
+}
+
+/** @returns why a host that has started is not healthy, or null */
 export function hostProblem(directory: LabDirectory, node: string): string | null {
+  const init = containerInit(directory, node)
+  if (init !== null && !isAlive(init)) return 'its container has ended'
   const file = directory.hostFile(node, 'failures')
   return (existsSync(file) && readFileSync(file, 'utf8').trim()) || null
 }

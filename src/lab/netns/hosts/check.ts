@@ -1,0 +1,60 @@
+/** Checks the settings of kernel hosts against this machine, before anything starts. */
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { findProgram } from '../../../stack/host/privilege.ts'
+import { sysctlPath } from '../../../stack/host/sysctl.ts'
+import type { Complaint } from '../../file/complaints.ts'
+import { linksOf, type Topology } from '../../file/topology.ts'
+import { podman } from './container.ts'
+
+type Verdict = string | null
+
+/** Messages by the exit code of the trial. With any other code there was no trial, and the start decides. */
+const SYSCTL_FAULTS: Readonly<Record<number, string>> = {
+  3: "a host has no such setting or interface; 'sysctl -a' in a host lists its settings",
+  4: 'this setting belongs to the whole machine: set it there',
+  5: 'the kernel refuses this value',
+}
+
+/** Tries a setting in a network namespace that ends at once. */
+function trySysctl(path: string, value: string): Verdict {
+  const script = '[ -f "$0" ] || exit 3; true > "$0" || exit 4; printf "%s\\n" "$1" > "$0" || exit 5'
+  const flags = process.geteuid?.() === 0 ? '-n' : '-Urn'
+  return SYSCTL_FAULTS[spawnSync('unshare', [flags, 'sh', '-c', script, path, value]).status ?? 0] ?? null
+}
+
+async function findImage(image: string): Promise<Verdict> {
+  if (findProgram(['podman']) === null) return 'an image needs podman: install it'
+  const failure = await podman(['image', 'inspect', '--format={{.Id}}', image])
+  return (
+    failure && `podman finds no image ${image}: pull, build or import it first, as this user (${failure})`
+  )
+}
+
+export async function checkHosts(topology: Topology): Promise<Complaint[]> {
+  const complaints: Complaint[] = []
+  // The hosts of a range have the same settings.
+  const verdicts = new Map<string, Verdict>()
+  for (const { name, host: { workdir, image, sysctls = {} } = {} } of topology.nodes) {
+    const check = async (keys: string[], subject: string, judge: () => Verdict | Promise<Verdict>) => {
+      const id = `${keys[0]} ${subject}`
+      if (!verdicts.has(id)) verdicts.set(id, await judge())
+      const message = verdicts.get(id)
+      if (message) complaints.push({ path: ['nodes', name, ...keys], message })
+    }
+    if (workdir !== undefined)
+      await check(['workdir'], workdir, () =>
+        existsSync(`${workdir}/.`) ? null : `there is no folder ${workdir}`,
+      )
+    if (image !== undefined) await check(['image'], image, () => findImage(image))
+    const ends = linksOf(topology, name).flatMap(link => link.ends.filter(end => end.node === name))
+    for (const [setting, value] of Object.entries(sysctls)) {
+      // The loopback stands in for the host's interfaces.
+      const path = sysctlPath(setting).replace(/(?<=\/(?:conf|neigh)\/)[^/]+/, device =>
+        ends.some(end => end.interface === device) ? 'lo' : device,
+      )
+      await check(['sysctls', setting], `${path} ${value}`, () => trySysctl(path, value))
+    }
+  }
+  return complaints
+}

@@ -1,0 +1,114 @@
+/** Starts, stops and pauses kernel hosts. A host keeps its namespace and its links meanwhile. */
+import { closeSync, openSync, rmSync } from 'node:fs'
+import { hostNowUs } from '../../../node/watch/host-clock.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { withholdDescriptors } from '../../../stack/host/processes.ts'
+import { setSysctl } from '../../../stack/host/sysctl.ts'
+import { compiledFile } from '../../compiled-file.ts'
+import { cidrAddress } from '../../file/addressing.ts'
+import type { LabNode } from '../../file/topology.ts'
+import type { RunningLab } from '../../running-lab.ts'
+import { announceHost } from '../announce.ts'
+import { HEALTH_TIMEOUT_MS } from '../health.ts'
+import { openHostPorts } from '../host-ports.ts'
+import { endProcesses, isAlive, signalProcess } from '../marks.ts'
+import { type LabPlace, nodeStart, spawnInside, takePartSteps } from '../node-process.ts'
+import { removeContainers, startContainer } from './container.ts'
+import { makeOwnRun } from './own-run.ts'
+import { type HostStart, runPrograms } from './programs.ts'
+import { containerInit, hostNamespace, hostProblem, hostProcesses, hostState } from './state.ts'
+
+/** Searches for processes when a host pauses. The later ones find children that were forked meanwhile. */
+const PAUSE_ROUNDS = 3
+
+export function setHostSysctls(place: LabPlace, { name, host }: LabNode): void {
+  for (const [setting, value] of Object.entries(host?.sysctls ?? {}))
+    setSysctl(place.site.shim, hostNamespace(place, name), setting, value)
+}
+
+async function startPortProxy(place: LabPlace, node: LabNode): Promise<void> {
+  const program = compiledFile('lab/port-proxy.js')
+  const { published, close } = await openHostPorts(node)
+  const words = [program, published.map(({ to }) => to).join(), ...node.addresses.map(cidrAddress)]
+  const log = openSync(place.directory.log(node.name), 'a', 0o600)
+  try {
+    const stdio = ['ignore' as const, log, log, ...published.map(({ descriptor }) => descriptor)]
+    spawnInside(place, node.name, process.execPath, words, { detached: true, stdio }).unref()
+  } finally {
+    closeSync(log)
+    close()
+  }
+}
+
+/** A host without programs and ports gets no process and no file. @throws StackError */
+export async function startHost(start: HostStart): Promise<void> {
+  const { place, node } = start
+  for (const file of ['run', 'failures', 'init'] as const)
+    rmSync(place.directory.hostFile(node.name, file), { recursive: true, force: true })
+  announceHost(place, node)
+  setHostSysctls(place, node)
+  await takePartSteps(place, node)
+  if (node.exec.length === 0 && node.host === undefined && node.ports === undefined) return
+  makeOwnRun(place.directory, node.name)
+  // Do not pass on our descriptors: a daemon would hold them open.
+  withholdDescriptors()
+  if (node.ports?.length) await startPortProxy(place, node)
+  if (node.host?.image !== undefined) await startContainer(place, node)
+  await runPrograms(start)
+}
+
+const silence = (lab: RunningLab, name: string, isOn: boolean): void =>
+  lab.links(name, control => control.setBlackholeRule(isOn))
+
+async function endPrograms(
+  { place, directory }: RunningLab,
+  name: string,
+  isOrderly: boolean,
+): Promise<void> {
+  // A container's first process comes last, since its end kills all others.
+  const init = containerInit(directory, name)
+  const programs = isOrderly ? hostProcesses(place, name).filter(({ pid }) => pid !== init?.pid) : []
+  await endProcesses(() => programs.filter(isAlive))
+  await endProcesses(() => hostProcesses(place, name), 0)
+  await removeContainers(directory, [name])
+}
+
+/** The kernel closes the programs' connections before the host falls silent, unless its power goes off. */
+export async function stopHost(
+  lab: RunningLab,
+  name: string,
+  how: 'kill' | 'stop' | 'power-off',
+): Promise<void> {
+  silence(lab, name, how === 'power-off')
+  const action = how === 'kill' ? {} : { action: how }
+  lab.record(journal => journal.write({ kind: 'stopped', node: name, ...action, us: hostNowUs() }))
+  await endPrograms(lab, name, how === 'stop')
+  silence(lab, name, true)
+}
+
+/** Starts a kernel host that is stopped or not healthy. After a failure it is stopped. @throws StackError */
+export async function startHostAgain(lab: RunningLab, name: string, signal?: AbortSignal): Promise<void> {
+  const node = lab.node(name)
+  if (node.kind !== 'linux') throw new StackError('ERR_BAD_ARGUMENT', `${name} is not a kernel host`)
+  if (['up', 'paused'].includes(hostState(lab.summary(), name)) && hostProblem(lab.directory, name) === null)
+    throw new StackError('ERR_ALREADY', `the node ${name} of ${lab.name} runs already`)
+  await endPrograms(lab, name, false)
+  silence(lab, name, false)
+  lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
+  try {
+    await startHost({ place: lab.place, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isAgain: true })
+  } catch (error) {
+    await stopHost(lab, name, 'kill')
+    throw error
+  }
+  lab.record(journal => journal.write({ kind: 'started', node: name, as: nodeStart(node) }))
+}
+
+/** No program runs while the host is silent, since its sends would fail. */
+export function signalHost(lab: RunningLab, name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
+  const { place } = lab
+  if (signal === 'SIGCONT') silence(lab, name, false)
+  for (let rounds = signal === 'SIGSTOP' ? PAUSE_ROUNDS : 1; rounds > 0; rounds--)
+    for (const record of hostProcesses(place, name)) signalProcess(record, signal)
+  if (signal === 'SIGSTOP') silence(lab, name, true)
+}

@@ -1,0 +1,24 @@
+/**
+ * A program that joins the machine's ports to servers on a kernel host, in whose namespace it runs. It inherits the
+ * listening sockets from descriptor 3 on. Its arguments are the list of their target ports, and the host's addresses.
+ */
+import { connect, createServer, isIP, type LookupFunction } from 'node:net'
+
+const CONNECTIONS_MAX = 1_024
+const [ports = '', ...own] = process.argv.slice(2)
+/** A server may listen on any one of these. */
+const addresses = [...own, '127.0.0.1', '::1'].map(address => ({ address, family: isIP(address) }))
+const lookup: LookupFunction = (_name, _options, found) => process.nextTick(found, null, addresses)
+const options = { allowHalfOpen: true, noDelay: true }
+
+for (const [i, port] of ports.split(',').map(Number).entries()) {
+  const listener = createServer(options, client => {
+    const server = connect({ ...options, port, lookup, autoSelectFamily: true })
+    client.on('error', () => server.destroy()).pipe(server)
+    server.on('error', () => client.resetAndDestroy()).pipe(client)
+  })
+  listener.maxConnections = CONNECTIONS_MAX
+  listener
+    .on('error', ({ message }) => process.stderr.write(`port ${port}: ${message}\n`))
+    .listen({ fd: 3 + i })
+}
