@@ -22,6 +22,7 @@ export const PROGRAMS = {
   'ipc/program/preload': 'src/stack/ipc/program/preload.ts',
   'ipc/program/relay': 'src/stack/ipc/program/relay.ts',
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
+  'lab/cable': 'src/cable.ts',
   'node/guard/main': 'src/node/guard/main.ts',
   'node/processors/thread': 'src/processor.ts',
   'service/mapreduce/thread': 'src/distributed/service/mapreduce/thread.ts',

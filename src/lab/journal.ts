@@ -18,6 +18,8 @@ export type JournalEntry =
     }
   /** Processes and devices live in a user namespace that this process holds open. */
   | { readonly kind: 'holder'; readonly pid: number; readonly startTime: string }
+  /** The cable process answers. */
+  | ({ readonly kind: 'cable' } & CableRecord)
   /** A namespace is about to be created. None of this name existed before. */
   | { readonly kind: 'namespace'; readonly name: string }
   /** A link is about to be made in one of the lab's namespaces. */
@@ -129,12 +131,18 @@ export interface ProcessRecord {
   readonly startTime: string
 }
 
+interface CableRecord extends ProcessRecord {
+  /** The module files and keys that it has started with. */
+  readonly code: unknown
+}
+
 /** The state that results from all entries. */
 export interface JournalSummary {
   readonly id: string | null
   /** The command that brings the lab up. */
   readonly owner: ProcessRecord | null
   readonly holder: ProcessRecord | null
+  readonly cable: CableRecord | null
   readonly namespaces: readonly string[]
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
   /** The existing pieces, by key. */
@@ -160,7 +168,7 @@ export interface JournalSummary {
   /** Nodes that were paused on purpose. */
   readonly paused: ReadonlySet<string>
   readonly up: boolean
-  /** The latest of each kind of fault. */
+  /** The latest of each kind of fault, in the order in which they happened. */
   readonly faults: ReadonlyMap<string, unknown>
 }
 
@@ -180,6 +188,7 @@ class Summary implements JournalSummary {
   id: string | null = null
   owner: ProcessRecord | null = null
   holder: ProcessRecord | null = null
+  cable: CableRecord | null = null
   namespaces: string[] = []
   readonly links: { namespace: string; name: string }[] = []
   readonly pieces = new Map<string, LabPiece>()
@@ -211,7 +220,11 @@ class Summary implements JournalSummary {
       this.isWhole = entry.isWhole
     } else if (entry.kind === 'holder') this.holder = recordIn(entry)
     else if (entry.kind === 'up') this.up = true
-    else if (entry.kind === 'fault') this.faults.set(entry.what, entry.value)
+    else if (entry.kind === 'cable') this.cable = entry
+    else if (entry.kind === 'fault') {
+      this.faults.delete(entry.what)
+      this.faults.set(entry.what, entry.value)
+    }
   }
 
   followPieces(entry: JournalEntry): void {

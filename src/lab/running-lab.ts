@@ -27,14 +27,15 @@ export class RunningLab {
 
   /**
    * @param state - overrides the state directory
+   * @param mayBeComing - for the steps of `lab up` that follow the links
    * @throws StackError `ERR_NOT_FOUND` if there is no such lab, `ERR_BUSY` if it is not completely up
    */
-  constructor(name: string, shim: Shim, state?: string) {
+  constructor(name: string, shim: Shim, state?: string, mayBeComing = false) {
     this.directory = new LabDirectory(name, state)
     const summary = summarize(readJournal(this.directory.journal))
     const topology = this.directory.readTopology()
     if (summary.id === null) throw noSuchLab(name, state)
-    if (!summary.up || topology === null) {
+    if (!(summary.up || mayBeComing) || topology === null) {
       const coming = summary.owner !== null && isAlive(summary.owner)
       throw new StackError('ERR_BUSY', `the lab ${name} is ${coming ? 'not up yet' : 'only half there'}`, {
         hint: coming ? 'wait for its lab up' : 'remove it with: putnext lab prune',

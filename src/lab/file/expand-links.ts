@@ -4,6 +4,7 @@ import { didYouMean, suggestion } from '../../stack/base/did-you-mean.ts'
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
 import { DEFAULT_POOLS, hostAt, type Pool, type PoolName, readableV6Subnet, subnetAt } from './addressing.ts'
 import { attempt, type Complain, type LabKeyPath } from './complaints.ts'
+import { withDirections } from './directions.ts'
 import { hostsOfSegment, type Numbers } from './numbers.ts'
 import type { ImpairInput, LabInput, LinkInput } from './schema.ts'
 import type { LabLink, LabNode, LinkEnd } from './topology.ts'
@@ -107,7 +108,7 @@ export function expandLinks(
       impair: raw.impair ?? input.defaults?.link?.impair ?? null,
       ...(raw.modules === undefined ? {} : { modules: raw.modules }),
     }
-    links.set(link, i)
+    links.set(withDirections(link, one, path, complain), i)
   }
   return links
 }

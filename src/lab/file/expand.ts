@@ -2,7 +2,6 @@
 
 import { suggestion } from '../../stack/base/did-you-mean.ts'
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
-import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import {
   asHostRoute,
   cidrAddress,
@@ -21,6 +20,7 @@ import {
 import { placeAddresses } from './chosen-addresses.ts'
 import { attempt, type Complain, type Complaint, type LabKeyPath } from './complaints.ts'
 import { dependencyCircle } from './dependencies.ts'
+import { checkDirections } from './directions.ts'
 import { readEvent } from './events.ts'
 import { expandLinks, linkSubnets, poolOf } from './expand-links.ts'
 import { expandRoutes } from './expand-routes.ts'
@@ -28,14 +28,7 @@ import { type GivenNumbers, Numbers, stillNeeded } from './numbers.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { type LabInput, NODES_MAX, type NodeInput } from './schema.ts'
 import { joinSwitched } from './switched.ts'
-import {
-  FABRIC,
-  type LabLink,
-  type LabMode,
-  type LabNode,
-  type PortOnHost,
-  type Topology,
-} from './topology.ts'
+import { FABRIC, type LabMode, type LabNode, type PortOnHost, type Topology } from './topology.ts'
 
 const EMPTY: NodeInput = { kind: 'stack' }
 
@@ -98,15 +91,9 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
       ['uplink'],
       `${uplink} is a switch, and has no address to lead out from: name a node that it joins`,
     )
-  for (const [link, place] of places)
-    if (link.modules !== undefined && mode === 'netns' && ethernet !== true)
-      complain(
-        ['links', place, 'modules'],
-        'a kernel is between the ends: write "ethernet: true" into the lab file',
-      )
   checkNodes(topology, complain)
   checkAddresses(topology, complain)
-  checkImpairments(topology, places, complain)
+  for (const [link, place] of places) checkDirections(topology, link, ['links', place], complain)
   const events = (input.events ?? []).flatMap((event, i) =>
     Object.entries(event).flatMap(([when, what]) =>
       attempt(() => [readEvent(when, what, topology)], [], ['events', i, when], complain),
@@ -290,23 +277,4 @@ function checkOwnAddresses(
       complain(['nodes', node.name, 'kernel'], `${address} is in no subnet of ${node.name}`)
   if (node.kernel.some(address => node.addresses.some(own => cidrAddress(own) === cidrAddress(address))))
     complain(['nodes', node.name, 'kernel'], 'the stack and the kernel cannot have the same address')
-}
-
-function checkImpairments(
-  topology: Topology,
-  places: ReadonlyMap<LabLink, number>,
-  complain: Complain,
-): void {
-  for (const [link, place] of places) {
-    if (link.impair === null) continue
-    attempt(() => parseImpairOptions(link.impair), null, ['links', place, 'impair'], complain)
-    const kernels = link.ends.filter(
-      end => topology.nodes.find(node => node.name === end.node)?.kind === 'linux',
-    )
-    if (kernels.length > 1)
-      complain(
-        ['links', place, 'impair'],
-        `${link.name} joins the kernel hosts ${kernels.map(end => end.node).join(' and ')}: a link is impaired by the stack at its end, and here is none`,
-      )
-  }
 }

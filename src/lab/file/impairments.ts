@@ -1,65 +1,89 @@
-/**
- * Decides which stack applies which impairment. A lab's links are veth pairs, which never delay or drop. Instead, the
- * `impair` module on each stack's TUN link impairs the addresses routed over an impaired link. A stack's packets are
- * impaired as they leave it, a kernel's packets as they arrive at a stack.
- */
-import { asHostRoute } from './addressing.ts'
-import { pathsFrom, prefixesOf } from './routes.ts'
+/** The impairment of each direction of a link, and the place where it is applied. */
+import { StackError } from '../../stack/base/errors.ts'
+import { SharedNumber } from '../../stack/base/shared-number.ts'
+import { cableModules } from './link-modules.ts'
 import type { ImpairInput } from './schema.ts'
-import type { LabLink, LabNode, Topology } from './topology.ts'
+import { type LabLink, nodeOf, type Topology } from './topology.ts'
 
-/** Prefix of the journal key for a link's impairment as changed at run time. The link's name follows it. */
+/** Prefix of the journal's keys for impairments. The link's name follows, and for one direction its sender. */
 export const IMPAIR_FAULT = 'impair '
 
-/** One instance of `impair`, with the link's options from the file and the addresses that it applies to. */
-export interface ImpairModule {
-  readonly link: string
-  readonly direction: 'out' | 'in'
-  readonly options: Readonly<Record<string, unknown>>
+export type LinkImpairment = Pick<LabLink, 'impair' | 'impairFrom'>
+
+/** The impairment of the packets that a node sends. */
+export const impairOf = ({ impair, impairFrom = {} }: LinkImpairment, node: string): ImpairInput | null =>
+  Object.hasOwn(impairFrom, node) ? impairFrom[node]! : impair
+
+/** Replaces the impairment of the direction that `from` sends, or else of all. */
+export function withImpairment(
+  { impairFrom, ...link }: LabLink,
+  impair: ImpairInput | null,
+  from?: string,
+): LabLink {
+  if (from === undefined) return { ...link, impair }
+  if (!link.ends.some(({ node }) => node === from))
+    throw new StackError('ERR_BAD_ARGUMENT', `"${from}" is not an end of ${link.name}`)
+  return { ...link, impairFrom: { ...impairFrom, [from]: impair } }
 }
 
-/** The kernel's addresses in a node's namespace. Packets from them have not passed through any stack. */
-function kernelAddresses(topology: Topology, node: LabNode): string[] {
-  const ends = topology.links.flatMap(link => link.ends.filter(end => end.node === node.name))
-  const own = node.kind === 'linux' ? node.addresses : node.kernel
-  return [...own, ...ends.flatMap(end => end.addresses)].map(asHostRoute)
-}
+export type ImpairStep = readonly [impair: ImpairInput | null, from?: string | undefined]
 
-/** The prefixes that a stack reaches over a link: destinations to send to, and kernels to receive from. */
-export function behindLink(
-  topology: Topology,
-  node: LabNode,
-  link: LabLink,
-): { readonly out: string[]; readonly in: string[] } {
-  const beyond = [...pathsFrom(topology, node.name)]
-    .filter(([, hops]) => hops.some(hop => hop.link === link))
-    .map(([name]) => topology.nodes.find(one => one.name === name)!)
-  return {
-    out: beyond.flatMap(one => [...prefixesOf(one), ...kernelAddresses(topology, one)]),
-    in: beyond.flatMap(one => kernelAddresses(topology, one)),
+/** The arguments of {@link withImpairment} that lead to a link's values from any others. */
+export const impairSteps = ({ impair, impairFrom = {} }: LinkImpairment): ImpairStep[] => [
+  [impair],
+  ...Object.entries(impairFrom).map(([from, own]): ImpairStep => [own, from]),
+]
+
+/** @param faults - the journal's faults, the oldest first */
+export function impairedNow(link: LabLink, faults: ReadonlyMap<string, unknown>): LabLink {
+  const key = `${IMPAIR_FAULT}${link.name}`
+  let now = link
+  for (const [what, value] of faults) {
+    if (!what.startsWith(key)) continue
+    const from = link.ends.find(({ node }) => what === `${key} ${node}`)?.node
+    if (what === key || from !== undefined)
+      now = value === undefined ? link : withImpairment(now, value as ImpairInput | null, from)
   }
+  return now
 }
 
-/** The `impair` instances that a stack's TUN link needs for one lab link; none if no node is reached over that link. */
-function modulesForLink(
-  topology: Topology,
-  node: LabNode,
-  link: LabLink,
-  impair: ImpairInput,
-): ImpairModule[] {
-  const behind = behindLink(topology, node, link)
-  return (['out', 'in'] as const)
-    .filter(direction => behind[direction].length > 0)
-    .map(direction => ({
-      link: link.name,
-      direction,
-      options: { ...impair, direction, match: behind[direction] },
-    }))
-}
+/** In namespaces, only a stack with an Ethernet link to one other node sees all that the link carries. */
+export const isImpairedInCable = (topology: Topology, { kind, ends }: LabLink): boolean =>
+  topology.mode === 'netns' &&
+  (topology.ethernet !== true ||
+    kind === 'segment' ||
+    ends.every(({ node }) => nodeOf(topology, node).kind === 'linux'))
 
-/** All modules that a stack needs when the lab starts. */
-export function impairModules(topology: Topology, node: LabNode): ImpairModule[] {
-  return topology.links.flatMap(link =>
-    link.impair === null ? [] : modulesForLink(topology, node, link, link.impair),
+export const needsCable = (topology: Topology, link: LabLink): boolean =>
+  link.ends.some(
+    ({ node }) =>
+      (impairOf(link, node) !== null && isImpairedInCable(topology, link)) ||
+      Object.values(cableModules(topology, link, node)).flat().length > 0,
   )
+
+/** The options of a stack's `impair` on a link: for its own packets, and for those of a kernel host at the other end. */
+export function stackImpairment(topology: Topology, link: LabLink, node: string): object | null {
+  if (isImpairedInCable(topology, link)) return null
+  const out = impairOf(link, node)
+  const host = topology.mode === 'netns' && link.ends.find(end => nodeOf(topology, end.node).kind === 'linux')
+  const back = host ? impairOf(link, host.node) : null
+  if (back === null) return out && { ...out, direction: 'out' }
+  return out === back ? { ...out, direction: 'both' } : { out: out ?? {}, in: back }
+}
+
+/** A segment is one medium, whose members share its rate. A member with another rate has that one to itself. */
+export class SegmentRates {
+  private readonly rates = new Map<string, SharedNumber>()
+
+  /** @returns null on a link between two nodes */
+  of(link: LabLink, node: string): SharedNumber | null {
+    if (link.kind === 'pair') return null
+    const own = impairOf(link, node)
+    const key =
+      own?.rate === link.impair?.rate && own?.trace === link.impair?.trace
+        ? link.name
+        : `${link.name} ${node}`
+    if (!this.rates.has(key)) this.rates.set(key, new SharedNumber())
+    return this.rates.get(key)!
+  }
 }

@@ -64,13 +64,14 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     // A simulation must give the same run for the same file, whatever other labs are up.
     mode === 'netns' ? options.running?.(input.name)?.numbers : undefined,
   )
-  const { nodes, complaints: ofNodes } = placeModules(input, expanded, directory)
+  const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
   const lengthensLinks =
     mode === 'sim' && events?.some(({ action, options }) => action === 'impair' && isLongAndFast(options))
   const topology = {
     ...expanded,
     nodes,
+    ...(code && { code }),
     ...(events && { events }),
     ...(lengthensLinks && { lengthensLinks }),
   }

@@ -3,10 +3,9 @@
 import { isAbsolute } from 'node:path'
 import { checkModules } from '../../node/modules/index.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
+import { pushSpecOf } from './link-modules.ts'
 import { serviceFiles } from './service-places.ts'
-import { type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
-
-const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : Object.keys(push)[0]!)
+import type { LabNode, Topology } from './topology.ts'
 
 /**
  * Loads each file once into this process.
@@ -15,12 +14,16 @@ const fileOf = (push: LabModule): string => (typeof push === 'string' ? push : O
  * that is in no file
  */
 export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
+  for (const { name, modules = [], modulesFrom = {}, modulesAt = {} } of topology.links) {
+    const pushed = [modules, ...Object.values(modulesFrom), ...Object.values(modulesAt)]
+      .flat()
+      .map(pushSpecOf)
+    const code = topology.code ?? topology.nodes.find(({ kind }) => kind !== 'linux')
+    if (pushed.length > 0)
+      await checkModules(code?.load ?? [], { [`link ${name}`]: pushed }, '/', code?.signing)
+  }
   for (const node of nodes) {
-    const pushed = [
-      ...node.modules,
-      ...Object.values(node.autopush ?? {}).flat(),
-      ...linksOf(topology, node.name).flatMap(({ modules = [] }) => modules),
-    ].map(push => ({ module: fileOf(push) }))
+    const pushed = [...node.modules, ...Object.values(node.autopush ?? {}).flat()].map(pushSpecOf)
     // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux')
       await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/', node.signing)

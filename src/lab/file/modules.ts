@@ -9,11 +9,11 @@ import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Registry } from '../../stack/streams/registry.ts'
 import type { Complaint } from './complaints.ts'
-import { ETHER } from './ethernet.ts'
 import { withFilter } from './filters.ts'
+import { ETHER } from './link-modules.ts'
 import type { LabInput } from './schema.ts'
 import { replaceOptions } from './service-places.ts'
-import type { LabModule, LabNode, Topology } from './topology.ts'
+import { FABRIC, type LabModule, type LabNode, type Topology } from './topology.ts'
 import { tunnelFileOf } from './tunnels.ts'
 
 const builtin = fromParts(() => {
@@ -24,6 +24,7 @@ const builtin = fromParts(() => {
 
 interface PlacedModules {
   readonly nodes: readonly LabNode[]
+  readonly code: Topology['code']
   readonly complaints: readonly Complaint[]
 }
 
@@ -53,11 +54,17 @@ export function placeLinkModules(
   const attempt = attemptInto(complaints)
   const loads = filesOf(input).length > 0
   const links = input.links.map((link, i) => {
-    if (typeof link === 'string' || link.modules === undefined) return link
-    const modules = link.modules.map((push, at) =>
-      attempt(['links', i, 'modules', at], () => placed(push, directory, loads), push),
-    )
-    return { ...link, modules }
+    if (typeof link === 'string') return link
+    const place = <T extends Pick<typeof link, 'modules'>>(owner: T, ...path: string[]): T => {
+      const modules = owner.modules?.map((push, at) =>
+        attempt(['links', i, ...path, 'modules', at], () => placed(push, directory, loads), push),
+      )
+      return { ...owner, modules }
+    }
+    const ends = (key: 'from' | 'at'): typeof link.from =>
+      link[key] &&
+      Object.fromEntries(Object.entries(link[key]).map(([node, end]) => [node, place(end, key, node)]))
+    return { ...place(link), from: ends('from'), at: ends('at') }
   })
   return { links, complaints }
 }
@@ -80,7 +87,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
   const trusted = (signed?.trusted ?? []).map((key, i) =>
     attempt(['modules', 'trusted', i], () => signatures().readKeyWord(key, directory), key),
   )
-  const signingOf = ({ name }: LabNode): Pick<LabNode, 'signing'> => {
+  const signingOf = ({ name }: Pick<LabNode, 'name'>): Pick<LabNode, 'signing'> => {
     if (signed === undefined) return {}
     const versions = resolve(directory, `${input.name}.${name}.versions.json`)
     return { signing: { trusted, allowOlder: signed.allowOlder, versions } }
@@ -116,7 +123,9 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
   const nodes = topology.nodes.map(node =>
     withFilter(input, withTunnel(withModules(node)), directory, complaints),
   )
-  return { nodes, complaints }
+  const code =
+    topology.mode === 'netns' && input.modules ? { load, ...signingOf({ name: FABRIC }) } : undefined
+  return { nodes, code, complaints }
 }
 
 const filesOf = ({ modules = [] }: LabInput): readonly string[] =>

@@ -6,7 +6,6 @@ import { checkNodeConfig } from '../../node/config/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../../node/config/schema.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
-import { TEXT_BYTES_MAX } from '../../stack/host/text-file.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { inprocConfigOf, wiresOf } from '../inproc/inproc-wiring.ts'
 import type { Complaint } from './complaints.ts'
@@ -32,7 +31,9 @@ const LOOPBACK_ROUTES = 2
 export function checkNodes(topology: Topology): Complaint[] {
   if (topology.mode === 'netns') {
     const stacks = topology.nodes.filter(node => node.kind !== 'linux')
-    return stacks.flatMap(node => checkNode(node, () => checkedFile(nodeConfigOf(topology, node, SOCKETS))))
+    return stacks.flatMap(node =>
+      checkNode(node, () => checkNodeConfig(nodeConfigOf(topology, node, SOCKETS))),
+    )
   }
   const wires = wiresOf(topology)
   return topology.nodes.flatMap(node => {
@@ -67,16 +68,6 @@ function checkWires(topology: Topology, node: LabNode): Complaint | null {
     `${node.name} has ${count} neighbours, and a node in one process takes ${WIRES_MAX}: ` +
     'use mode netns, or put a node between them (each other member of a segment is a neighbour)'
   return { path: ['nodes', node.name], message }
-}
-
-/** Validates a node file, including its size, which grows with every address behind an impaired link. */
-function checkedFile(input: NodeConfigInput): NodeConfig {
-  const config = checkNodeConfig(input)
-  if (config.links[0]!.modules.length > 0 && JSON.stringify(input, null, 2).length > TEXT_BYTES_MAX)
-    throw new NodeLimit(
-      'impaired links have too many addresses behind them: impair fewer, or use mode inproc',
-    )
-  return config
 }
 
 function checkedRoutes(input: NodeConfigInput): NodeConfig {

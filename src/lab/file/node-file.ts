@@ -3,19 +3,12 @@
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { cidrAddress, familyOf } from './addressing.ts'
 import { hostsOf } from './hosts.ts'
-import { type ImpairModule, impairModules } from './impairments.ts'
 import { type NodeKeys, partKeysOf } from './part-settings.ts'
 import { anyService } from './service-places.ts'
 import { type LabNode, type Topology, TUN_DEVICE } from './topology.ts'
 
 /** The link of a stack node in mode netns. */
 export const NODE_LINK = TUN_DEVICE
-
-type ModuleInput = string | Record<string, unknown>
-
-function asModules(impairments: readonly ImpairModule[]): ModuleInput[] {
-  return impairments.map(({ options }) => ({ impair: options }))
-}
 
 /** Default routes through the kernel's side of the device. */
 function defaultRoutes(node: LabNode): { to: string; via: string; link: string }[] {
@@ -40,17 +33,19 @@ export interface NodeSockets {
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of parts. */
 export function inheritedConfig(node: LabNode): NodeKeys {
-  const { load, signing, autopush, dns, filter } = node
+  const { autopush, dns, filter } = node
   return {
     ...partKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
     ...(dns === undefined ? {} : { dns }),
-    ...(load === undefined ? {} : { modules: [...load] }),
-    ...(signing === undefined
-      ? {}
-      : { modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }),
+    ...modulesConfig(node),
     ...(autopush === undefined ? {} : { autopush: autopush as NonNullable<NodeConfigInput['autopush']> }),
   }
+}
+
+export function modulesConfig({ load, signing }: Pick<LabNode, 'load' | 'signing'>): NodeKeys {
+  if (signing === undefined) return load === undefined ? {} : { modules: [...load] }
+  return { modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }
 }
 
 /** The node's WireGuard link, if it has one. */
@@ -73,7 +68,7 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
         addresses: [...node.addresses],
         mtu: node.mtu,
         offload: node.offload ? 'auto' : 'off',
-        modules: [...node.modules, ...asModules(impairModules(topology, node))],
+        modules: [...node.modules],
         kernel: { addresses: [...node.kernel] },
       },
       ...tunnelLinks(node),

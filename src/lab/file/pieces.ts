@@ -2,9 +2,11 @@
  * The kernel's objects for a lab, as plain values in the order in which they are made: namespaces, and the cables
  * between them. When a lab's file has changed, unchanged pieces stay, and their traffic is not disturbed.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import { joinsStacks } from '../netns/link-memory.ts'
 import { asHostRoute } from './addressing.ts'
+import { modulesAtEnd } from './link-modules.ts'
 import { hostsOfSegment } from './numbers.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { FABRIC, type LabLink, type LabNode, type LinkEnd, namespaceName, type Topology } from './topology.ts'
@@ -15,6 +17,8 @@ export interface CableEnd extends LinkEnd {
   readonly isSilent: boolean
   /** Whether the node is a kernel host. */
   readonly isHost: boolean
+  /** Modules of `at` and `from` that a stack runs on this end, and that restart with it. */
+  readonly modules?: object
 }
 
 interface Cable {
@@ -94,10 +98,15 @@ export function piecesOf(topology: Topology): LabPiece[] {
   const { name: lab, nodes, links, ethernet } = topology
   const fabric = namespaceName(lab, FABRIC)
   const kinds = new Map(nodes.map(({ name, kind }) => [name, kind]))
-  const cableEnd = (end: LinkEnd): CableEnd => ({
+  const isSilent = ({ node }: LinkEnd): boolean => ethernet === true && kinds.get(node) !== 'linux'
+  const cableEnd = (end: LinkEnd, link: LabLink): CableEnd => ({
     ...end,
+    ...(isSilent(end) &&
+      (link.modulesAt?.[end.node] ?? link.modulesFrom?.[end.node]) && {
+        modules: modulesAtEnd(link, end.node),
+      }),
     namespace: namespaceName(lab, end.node),
-    isSilent: ethernet === true && kinds.get(end.node) !== 'linux',
+    isSilent: isSilent(end),
     isHost: kinds.get(end.node) === 'linux',
   })
   const cables = links.flatMap((link): LabPiece[] => {
@@ -105,7 +114,7 @@ export function piecesOf(topology: Topology): LabPiece[] {
     const cable = { mtu, modules: link.modules ?? null }
     if (link.kind === 'pair') {
       const hasMemory = ethernet === true && joinsStacks(topology, link)
-      return [{ kind: 'pair', name, ...cable, ends: link.ends.map(cableEnd), hasMemory }]
+      return [{ kind: 'pair', name, ...cable, ends: link.ends.map(end => cableEnd(end, link)), hasMemory }]
     }
     const ports = link.ends.map(
       (end): LabPiece => ({
@@ -113,7 +122,7 @@ export function piecesOf(topology: Topology): LabPiece[] {
         name: portName(topology, link, end.node),
         namespace: fabric,
         bridge: name,
-        end: cableEnd(end),
+        end: cableEnd(end, link),
         ...cable,
       }),
     )

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { ethernetConfigOf } from './ethernet.ts'
-import { behindLink, impairModules } from './impairments.ts'
 import { parseLab } from './lab-file.ts'
 import { pathsFrom, routesOf } from './routes.ts'
 import { nodeOf, type Topology } from './topology.ts'
@@ -94,30 +93,5 @@ describe('lab/routes', () => {
   it('nodes that no link joins have no route to each other', () => {
     const apart = lab('nodes: {a: , b: }')
     expect(routesOf(apart, nodeOf(apart, 'a'))).toEqual([])
-  })
-})
-
-describe('lab/impairments', () => {
-  it('a stack sends into the link to all that lies behind it, and hears kernels from there', () => {
-    const behind = behindLink(ROW, nodeOf(ROW, 'a'), ROW.links[0]!)
-    expect(behind.out).toEqual(expect.arrayContaining(['10.77.2.0/24', 'fd77:2::/64', '10.77.3.2/32']))
-    // What stack b sends is impaired as it leaves b; only its kernel's packets are left for a.
-    expect(behind.in).toEqual(expect.arrayContaining(['10.77.2.1/32', '10.76.0.2/32', '10.77.3.2/32']))
-    expect(behind.in).not.toContain('10.77.2.0/24')
-    expect(behindLink(ROW, nodeOf(ROW, 'b'), ROW.links[1]!).out).not.toContain('10.77.1.0/24')
-  })
-
-  it('a link that is good has no module; a bad one has one for each direction, at each stack that uses it', () => {
-    const bad = lab(
-      'nodes: {a: , b: , c: {kind: linux}}\nlinks: [a -- b, {endpoints: [b, c], impair: {loss: 1%}}]',
-    )
-    for (const name of ['a', 'b']) {
-      const modules = impairModules(bad, nodeOf(bad, name))
-      expect(modules.map(one => [one.link, one.direction, one.options['loss']])).toEqual([
-        ['b--c', 'out', '1%'],
-        ['b--c', 'in', '1%'],
-      ])
-    }
-    expect(impairModules(ROW, nodeOf(ROW, 'a'))).toEqual([])
   })
 })

@@ -212,13 +212,33 @@ const linkModules = v.pipe(
   v.description('Modules pushed at each end of the link, nearest to IP first'),
 )
 
+const endModules = v.optional(v.array(moduleSchema))
+
+const directionKeys = {
+  from: v.pipe(
+    v.optional(byName(v.string(), v.strictObject({ impair: v.optional(impairSchema), modules: endModules }))),
+    v.description(
+      "By node, for the direction that it sends: values laid over the link's impair, and modules",
+    ),
+  ),
+  at: v.pipe(
+    v.optional(byName(v.string(), v.strictObject({ modules: endModules }))),
+    v.description('By node: modules on its end of the link, which see both directions'),
+  ),
+}
+
 const longLink = v.strictObject({
-  endpoints: v.pipe(v.tuple([v.string(), v.string()]), v.description('The two ends, as n1 or n1:eth1')),
+  endpoints: v.pipe(
+    v.tupleWithRest([v.string(), v.string()], v.string()),
+    v.maxLength(2, 'a link has two ends; for more, write {segment: NAME, members: [a, b, c]}'),
+    v.description('The two ends, as n1 or n1:eth1'),
+  ),
   name: v.optional(name),
   cost: costSchema,
   mtu: v.optional(mtu),
   impair: v.optional(impairSchema),
   modules: linkModules,
+  ...directionKeys,
 })
 
 const segment = v.strictObject({
@@ -228,6 +248,7 @@ const segment = v.strictObject({
   mtu: v.optional(mtu),
   impair: v.optional(impairSchema),
   modules: linkModules,
+  ...directionKeys,
 })
 
 const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })

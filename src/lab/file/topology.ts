@@ -101,6 +101,12 @@ export interface LabLink {
   readonly subnets: readonly string[]
   readonly mtu: number
   readonly impair: ImpairInput | null
+  /** By sender: the whole impairment of a direction that does not have the link's. */
+  readonly impairFrom?: Readonly<Record<string, ImpairInput | null>>
+  /** By node: modules on its end that see only the packets that it sends. */
+  readonly modulesFrom?: Readonly<Record<string, readonly LabModule[]>>
+  /** By node: modules on its end that see both directions. */
+  readonly modulesAt?: Readonly<Record<string, readonly LabModule[]>>
   /** Modules pushed at both ends, nearest to IP first. Absent if there are none. */
   readonly modules?: readonly (string | Readonly<Record<string, unknown>>)[]
 }
@@ -187,6 +193,8 @@ export interface Topology {
   readonly routes?: readonly { readonly node: string; readonly route: PlannedRoute }[]
   /** Set only on a copy from which the current routes are computed. */
   readonly outage?: LabOutage
+  /** The file's `modules`, for the cable process; absent for none. */
+  readonly code?: Pick<LabNode, 'load' | 'signing'>
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
   /** Events for mode `sim`, in the order of the file; absent for none. */

@@ -19,7 +19,7 @@ import { readEvent } from '../file/events.ts'
 import { hostsOf } from '../file/hosts.ts'
 import type { Partition } from '../file/partition.ts'
 import type { ImpairInput } from '../file/schema.ts'
-import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
+import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
 import type { LiveLab } from '../lab-port.ts'
 import { LabWatch } from '../lab-watch.ts'
 import { type LifeListener, supervisorOf } from '../supervised.ts'
@@ -90,6 +90,7 @@ export class InprocLab implements LiveLab {
         lab.watch.report()
         if (lab.watch.isFollowed) await letRequestsPass()
       }
+      lab.faults.shareRates()
       // In a simulation, catching up is a part of the run.
       if (lab.place.virtualMs === undefined)
         await Promise.all([...lab.running.values()].map(({ node }) => node.serving()))
@@ -162,10 +163,11 @@ export class InprocLab implements LiveLab {
   /**
    * Sets a link's impairment.
    * @param impair - null removes it
+   * @param from - only for the packets that this node sends
    * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`
    */
-  impair(link: string, impair: ImpairInput | null): void {
-    this.faults.impair(link, impair)
+  impair(link: string, impair: ImpairInput | null, from?: string): void {
+    this.faults.impair(link, impair, from)
   }
 
   /**
@@ -182,6 +184,11 @@ export class InprocLab implements LiveLab {
    */
   setPartition(groups: Partition | null): void {
     this.faults.setPartition(groups)
+  }
+
+  /** @returns a link with its current impairments @throws StackError `ERR_NOT_FOUND` */
+  impairment(link: string): LabLink {
+    return this.faults.link(link)
   }
 
   linkStatus(): WireStatus {

@@ -8,6 +8,7 @@ import { SELF_LINK } from '../../stack/base/hosts.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { asHostRoute } from '../file/addressing.ts'
 import { endModules } from '../file/ethernet.ts'
+import { impairSteps } from '../file/impairments.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from '../file/node-file.ts'
 import { ownAddresses } from '../file/own-addresses.ts'
 import type { LabLink, LabNode, Topology } from '../file/topology.ts'
@@ -61,7 +62,8 @@ export function isLongAndFast(impair: LabLink['impair']): boolean {
 
 /** Arena size per node. Most simulations get the minimum, since each restarted node allocates a new arena. */
 function arenaBytes({ nodes, links, mode, lengthensLinks }: Topology): number {
-  const isSmall = mode === 'sim' && !lengthensLinks && !links.some(({ impair }) => isLongAndFast(impair))
+  const isSmall =
+    mode === 'sim' && !lengthensLinks && !links.flatMap(impairSteps).some(([impair]) => isLongAndFast(impair))
   const share = isSmall ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
   return Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share))
 }
@@ -90,7 +92,12 @@ export function inprocConfigOf(
       eager: true,
       // A segment member has one address for all its wires, but it can be assigned to only one of them.
       addresses: wire.link.kind === 'pair' ? [...addresses] : first ? addresses.map(asHostRoute) : [],
-      modules: endModules(node, wire.link, node.kind !== 'switch' && carriesFrames(topology, wire.link)),
+      modules: endModules(
+        topology,
+        node,
+        wire.link,
+        node.kind !== 'switch' && carriesFrames(topology, wire.link),
+      ),
     }
   })
   const common = {

@@ -2,10 +2,13 @@
 
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import type { AnyQueue, Stream } from '../../stack/streams/index.ts'
+import type { Impair } from '../../stack/module/impair/impair.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import type { AnyQueue, Queue, Stream } from '../../stack/streams/index.ts'
+import { impairOf, SegmentRates, withImpairment } from '../file/impairments.ts'
 import { checkPartition, groupOf, type Partition } from '../file/partition.ts'
 import type { ImpairInput } from '../file/schema.ts'
-import type { Topology } from '../file/topology.ts'
+import type { LabLink, Topology } from '../file/topology.ts'
 import { type PlannedWire, wireLinkName } from './inproc-wiring.ts'
 
 const IMPAIR = 'impair'
@@ -14,6 +17,8 @@ const IMPAIR = 'impair'
 export interface WireStatus {
   /** Impairments by link name. */
   readonly impaired: Readonly<Record<string, ImpairInput>>
+  /** The directions with impairments of their own, by link name; absent for none. */
+  readonly impairedFrom?: Readonly<Record<string, NonNullable<LabLink['impairFrom']>>>
   readonly down: readonly string[]
   readonly partition: Partition | null
 }
@@ -22,8 +27,9 @@ export class WireFaults {
   private readonly topology: Topology
   private readonly wires: readonly PlannedWire[]
   private readonly nodeOf: (name: string) => Node | null
-  /** Impairments by link name. Unimpaired links have no entry. */
-  private readonly impaired = new Map<string, ImpairInput>()
+  /** The links with their current impairments, by name. */
+  private readonly links: Map<string, LabLink>
+  private readonly rates = new SegmentRates()
   /** Cut links by name, each with the node whose packets are dropped, or null for all. */
   private readonly down = new Map<string, string | null>()
   private partition: Partition | null = null
@@ -35,21 +41,20 @@ export class WireFaults {
     this.topology = topology
     this.wires = wires
     this.nodeOf = nodeOf
-    for (const link of topology.links) if (link.impair !== null) this.impaired.set(link.name, link.impair)
+    this.links = new Map(topology.links.map(link => [link.name, link]))
   }
 
   /** @param impair - null removes the impairment @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
-  impair(link: string, impair: ImpairInput | null): void {
-    this.mustBeLink(link)
+  impair(link: string, impair: ImpairInput | null, from?: string): void {
+    parseImpairOptions(impair)
+    this.links.set(link, withImpairment(this.link(link), impair, from))
     this.down.delete(link)
-    if (impair === null) this.impaired.delete(link)
-    else this.impaired.set(link, impair)
     this.apply()
   }
 
   /** @param from - drop only the packets that this node sends @throws StackError `ERR_NOT_FOUND` */
   setLink(link: string, state: 'up' | 'down', from: string | null = null): void {
-    this.mustBeLink(link)
+    this.link(link)
     if (state === 'down') this.down.set(link, from)
     else this.down.delete(link)
     this.apply()
@@ -67,49 +72,62 @@ export class WireFaults {
   }
 
   status(): WireStatus {
-    const { impaired, down, partition } = this
-    return { impaired: Object.fromEntries(impaired), down: [...down.keys()], partition }
+    const links = [...this.links.values()]
+    const impaired = Object.fromEntries(links.flatMap(({ name, impair }) => (impair ? [[name, impair]] : [])))
+    const from = links.flatMap(({ name, impairFrom }) => (impairFrom ? [[name, impairFrom]] : []))
+    const directions = from.length > 0 && { impairedFrom: Object.fromEntries(from) }
+    return { impaired, ...directions, down: [...this.down.keys()], partition: this.partition }
   }
 
-  private mustBeLink(name: string): void {
-    if (!this.topology.links.some(link => link.name === name))
-      throw new StackError('ERR_NOT_FOUND', `the lab ${this.topology.name} has no link ${name}`)
+  /** @throws StackError `ERR_NOT_FOUND` */
+  link(name: string): LabLink {
+    const link = this.links.get(name)
+    if (link !== undefined) return link
+    throw new StackError('ERR_NOT_FOUND', `the lab ${this.topology.name} has no link ${name}`)
   }
 
   /** Applies the current faults to all wire ends, including those of a node that has just started. */
-  apply(): void {
-    for (const wire of this.wires) {
+  apply(wires = this.wires): void {
+    for (const wire of wires) {
       const [one, two] = wire.nodes.map(name => groupOf(this.partition, name))
       const down = this.down.get(wire.link.name)
-      const impair = this.impaired.get(wire.link.name) ?? null
       for (const name of wire.nodes) {
+        const impair = impairOf(this.link(wire.link.name), name)
         const isCut = one !== two || down === null || down === name
         this.applyTo(wire, name, isCut ? { ...impair, partition: true } : impair)
       }
     }
   }
 
+  /** Makes the wires of each segment share its rate, which no node file can say. */
+  shareRates(): void {
+    this.apply(this.wires.filter(({ link }) => link.kind === 'segment' && (link.impair ?? link.impairFrom)))
+  }
+
   private applyTo(wire: PlannedWire, name: string, impair: ImpairInput | null): void {
     const end = this.nodeOf(name)?.links.get(wireLinkName(this.wires, wire, name))
     if (end === undefined) return
     const { stream } = end
-    const there = this.instanceAt(stream, wire)
+    const there = this.instanceAt(stream, wire, name)
     const options = { ...impair, direction: 'out' }
     if (there !== null && impair !== null) there.info.configure?.(there, { ...options, reset: true })
     else if (there !== null) stream.remove(there)
     else if (impair !== null) stream.insert(IMPAIR, options, stream.bottom.next!)
-    this.instances.set(stream, impair === null ? null : (there ?? stream.bottom.next))
+    const instance: Queue<Impair> | null = impair === null ? null : (there ?? stream.bottom.next)
+    this.instances.set(stream, instance)
+    if (wire.link.kind === 'segment')
+      instance?.state.out.shareRate(this.rates.of(this.link(wire.link.name), name))
   }
 
   /**
    * Finds the lab's own "impair" instance at a wire end, among any that the user pushed. The lab's is the lowest, so no
    * packet bypasses it.
    */
-  private instanceAt(stream: Stream, { link }: PlannedWire): AnyQueue | null {
+  private instanceAt(stream: Stream, { link }: PlannedWire, node: string): AnyQueue | null {
     const known = this.instances.get(stream)
     if (known !== undefined) return known?.removed === true ? null : known
     // A node starts with the impairments that the lab file sets for its links.
     const lowest = stream.bottom.next!
-    return link.impair !== null && lowest.info.name === IMPAIR ? lowest : null
+    return impairOf(link, node) !== null && lowest.info.name === IMPAIR ? lowest : null
   }
 }

@@ -2,16 +2,18 @@
  * Changes a running lab to match another topology: removes the surplus, makes the missing parts, and notifies the nodes
  * that keep running. Each step checks the journal for what exists, so that an interrupted change can be resumed.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
-import { IMPAIR_FAULT } from '../file/impairments.ts'
+import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
 import { type Difference, differenceOf, type LabPiece, pieceKey, piecesOf } from '../file/pieces.ts'
 import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
 import type { Journal, JournalSummary } from '../journal.ts'
 import { RunningLab } from '../running-lab.ts'
+import { updateCable } from './cable.ts'
 import { removeStaleRoutes } from './kernel-routes.ts'
 import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
-import { asImpairedNow, clearImpairment, impairLink, matchImpairments } from './live-impairments.ts'
+import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
 import { nodeStart, prepareNode } from './node-process.ts'
@@ -82,13 +84,13 @@ export async function changeLab(
     if (plan.difference.stay.has(`namespace ${namespaceName(lab.name, node.name)}`))
       removeStaleRoutes(lab.site, topology, node)
   await changeImpairments(lab, topology, plan, say)
-  const before = plan.summary.isWhole ? asImpairedNow(lab.topology, lab.summary()) : null
   lab.directory.writeTopology(topology)
   await makePieces(lab.site, journal, plan.difference.missing, signal)
   const after = new RunningLab(topology.name, shim, state)
   applyLinkFaults(after)
   updateUplink(after.site, topology)
-  await updateRunning(after, before, plan, journal, signal)
+  await updateCable(after)
+  await updateRunning(after, plan, journal, signal)
   const place = { ...after.place, topology: asImpairedNow(topology, after.summary()) }
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
@@ -150,7 +152,8 @@ async function removeGone(
     journal.write({ kind: 'removed', piece: pieceKey(piece) })
     if (piece.kind === 'pair' || piece.kind === 'bridge')
       for (const what of [LINK_FAULT, IMPAIR_FAULT].map(kind => `${kind}${piece.name}`))
-        if (summary.faults.has(what)) journal.write({ kind: 'fault', what, value: undefined })
+        if ([...summary.faults.keys()].some(key => `${key} `.startsWith(`${what} `)))
+          journal.write({ kind: 'fault', what, value: undefined })
   }
   for (const node of gone) {
     directory.removeNode(node)
@@ -165,11 +168,12 @@ async function changeImpairments(
   { difference }: ChangePlan,
   say: (text: string) => void,
 ): Promise<void> {
-  for (const { name, kind, impair } of topology.links) {
+  for (const link of topology.links) {
+    const { name, kind } = link
     if (!difference.stay.has(`${kind === 'pair' ? 'pair' : 'bridge'} ${name}`)) continue
-    const before = lab.topology.links.find(link => link.name === name)
-    if (before === undefined || isDeepStrictEqual(before.impair, impair)) continue
-    await (impair === null ? clearImpairment(lab, name) : impairLink(lab, name, impair))
+    const before = lab.topology.links.find(one => one.name === name)
+    if (before === undefined || isDeepStrictEqual(impairSteps(before), impairSteps(link))) continue
+    await impairStacks(lab, link)
     say(`${name} has changed`)
   }
 }
@@ -177,7 +181,6 @@ async function changeImpairments(
 /** Sends the new links, routes and names to the stacks that keep running. */
 async function updateRunning(
   lab: RunningLab,
-  before: Topology | null,
   { running }: ChangePlan,
   journal: Journal,
   signal: AbortSignal | undefined,
@@ -190,7 +193,6 @@ async function updateRunning(
     const config = await prepareNode(place, node)
     const client = new ControlClient(lab.directory.socket(node.name))
     await client.configure(config, [...(summary.newInterfaces.get(node.name) ?? [])])
-    if (lab.topology.ethernet !== true) await matchImpairments(lab, node, before, place.topology)
     journal.write({ kind: 'settled', node: node.name })
   }
 }

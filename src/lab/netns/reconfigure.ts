@@ -1,4 +1,5 @@
 /** Applies a changed file to a lab that is up. Unchanged parts keep running meanwhile, with their connections. */
+
 import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
 import { checkModuleFiles } from '../file/module-files.ts'
@@ -6,6 +7,7 @@ import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
 import { Journal, readJournal } from '../journal.ts'
 import { removeLab } from '../remove.ts'
 import { RunningLab } from '../running-lab.ts'
+import { cableState } from './cable.ts'
 import {
   type ChangePlan,
   changeLab,
@@ -40,7 +42,8 @@ export async function reconfigure(
     await removeLab(lab.directory, shim, say)
     return bringUp(topology, options)
   }
-  if (plan.summary.isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
+  if (plan.summary.isWhole && isDeepStrictEqual(lab.topology, topology) && cableState(lab) !== 'dead')
+    return 'already'
   refusePaused(lab, plan)
   await checkModuleFiles(topology, plan.starting)
   const journal = new Journal(lab.directory.journal, options.onJournal)

@@ -10,6 +10,8 @@ import type { Topology } from '../file/topology.ts'
 import { Journal, type JournalEntry, type JournalHook, readJournal, summarize } from '../journal.ts'
 import { LabDirectory } from '../lab-directory.ts'
 import { removeLab } from '../remove.ts'
+import { RunningLab } from '../running-lab.ts'
+import { updateCable } from './cable.ts'
 import { setRoutes } from './kernel-routes.ts'
 import { isAlive, labMark, recordOf } from './marks.ts'
 import { giveWay, makePieces } from './namespaces.ts'
@@ -121,5 +123,6 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   say(`made ${counted(topology.nodes.length, 'namespace')} and ${counted(topology.links.length, 'link')}`)
   const { memories } = summarize(readJournal(directory.journal))
   const place: LabPlace = { site, directory, topology, memories }
+  await updateCable(new RunningLab(topology.name, options.shim, options.state, true))
   await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
 }

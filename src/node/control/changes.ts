@@ -2,10 +2,13 @@
  * The handlers of the control port's POST requests and upgrades. They load at the start: Node remembers a failed import,
  * so one shortage of descriptors would disable them for good.
  */
+
 import type { Duplex } from 'node:stream'
 import { validNodeConfig } from '../config/meaning.ts'
+import type { NodeConfig } from '../config/schema.ts'
 import { givenParts } from '../given-parts.ts'
 import { isWireguard, loadWireguard } from '../links/links.ts'
+import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
 import { injectPackets } from '../plumbing/inject.ts'
 import { takeOver } from '../take-over.ts'
@@ -91,9 +94,25 @@ async function postConfig({ node, body }: ControlContext): Promise<unknown> {
   let taken: Promise<void> | undefined
   for (const part of givenParts<ControlPart>())
     taken ??= part.takeOver?.(node, config as Record<string, unknown>, reopen)
-  if (taken === undefined) takeOver(node, checked, reopen)
+  if (taken === undefined) takeOver(node, await withModuleNames(node, checked, reopen), reopen)
   else await taken
   await node.whole?.applySettings(node.config, [])
   await node.whole?.confirmLinks()
   return { links: [...node.links.keys()] }
+}
+
+/** Loads the module files of the links that are about to open. */
+async function withModuleNames(
+  node: Node,
+  config: NodeConfig,
+  reopen: readonly string[],
+): Promise<NodeConfig> {
+  const opening = config.links.filter(({ name }) => reopen.includes(name) || !node.links.has(name))
+  const source = {
+    registry: node.runtime.registry,
+    directory: '.',
+    load: (file: string) => node.loadModules(file),
+  }
+  const { links } = await nameModules({ links: opening, autopush: {} }, source)
+  return { ...config, links: config.links.map(link => links[opening.indexOf(link)] ?? link) }
 }

@@ -8,7 +8,15 @@ import { port, text, whole } from './check-request.ts'
 const options = v.optional(v.unknown())
 
 const push = v.strictObject({ op: v.literal('push'), stream: text, module: text, options })
-const insert = v.strictObject({ op: v.literal('insert'), stream: text, module: text, below: text, options })
+const insert = v.strictObject({
+  op: v.literal('insert'),
+  stream: text,
+  module: text,
+  below: text,
+  options,
+  /** True if a lab inserts the module for a fault, which it reports itself. */
+  fault: v.optional(v.boolean()),
+})
 const remove = v.strictObject({ op: v.literal('remove'), stream: text, module: text })
 const pop = v.strictObject({ op: v.literal('pop'), stream: text })
 const configure = v.strictObject({

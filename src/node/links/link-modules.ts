@@ -1,5 +1,7 @@
 /** Changes the modules of an open link. Instances that both lists have keep their state. */
+
 import { isDeepStrictEqual } from 'node:util'
+import { pushable } from '../../stack/module/outbound.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig } from '../config/config.ts'
@@ -23,7 +25,7 @@ export function changeModules(stream: Stream, before: Pushes, after: Pushes): vo
     for (const push of to) {
       const at = present.findIndex(each => isDeepStrictEqual(each.push, push))
       if (at < 0) {
-        stream.insert(push.module, push.options, above)
+        stream.insert(pushable(push.module), push.options, above)
         above = below(above)
         added.push(above)
       } else {

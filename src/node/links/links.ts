@@ -10,6 +10,7 @@ import { netnsPath } from '../../stack/host/namespace.ts'
 import { shimHint } from '../../stack/host/shim.ts'
 import { stableMac } from '../../stack/host/stable-mac.ts'
 import type { EtherOptions } from '../../stack/inet/ether/options.ts'
+import { pushable } from '../../stack/module/outbound.ts'
 import { type DriverInfo, Stream } from '../../stack/streams/index.ts'
 import type {
   DeviceLinkConfig,
@@ -134,8 +135,9 @@ export function splitAtEther(
 function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
   const { above, below } = splitAtEther(stream, modules)
   // Each push goes on top, so push the lowest module first.
-  for (const { module, options } of [...above].reverse()) stream.push(module, options)
-  for (const { module, options } of [...below].reverse()) stream.insert(module, options, stream.find(ETHER))
+  for (const { module, options } of [...above].reverse()) stream.push(pushable(module), options)
+  for (const { module, options } of [...below].reverse())
+    stream.insert(pushable(module), options, stream.find(ETHER))
 }
 
 function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {

@@ -2,6 +2,7 @@
 
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { OUTBOUND } from '../../stack/module/outbound.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { SigningConfig } from './code-source.ts'
@@ -36,7 +37,11 @@ export async function checkModules(
   }
   for (const file of files) await load(file)
   const toName = Object.entries(pushes).map(
-    ([place, specs]) => [place, specs.filter(({ module }) => !OF_RUNNING_NODE.includes(module))] as const,
+    ([place, specs]) =>
+      [
+        place,
+        specs.filter(({ module }) => module !== OUTBOUND && !OF_RUNNING_NODE.includes(module)),
+      ] as const,
   )
   const named = await nameModules(
     { links: [], autopush: Object.fromEntries(toName) },

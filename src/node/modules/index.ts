@@ -2,5 +2,6 @@
 export { LAZY_MODULES, registerBuiltinModules } from './builtin-modules.ts'
 export { checkModules } from './check-modules.ts'
 export { signatures } from './code-source.ts'
+export { nameModules } from './module-names.ts'
 export { findsPutnext } from './own-package.ts'
 export { blameModules } from './stray-faults.ts'

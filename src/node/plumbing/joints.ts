@@ -54,7 +54,7 @@ function markImpairment(
   { name, under, instances }: StreamView,
 ): void {
   if (under === null) return
-  if ((change.op === 'push' || change.op === 'insert') && change.module === IMPAIR)
+  if ((change.op === 'push' || (change.op === 'insert' && change.fault !== true)) && change.module === IMPAIR)
     runtime.markRole({ kind: 'service', text: `impairs ${name}`, role: [name, IMPAIRED_ROLE] })
   else if (
     runtime.roles.get(name)?.role?.[1] === IMPAIRED_ROLE &&

@@ -1,3 +1,5 @@
 /** To watch a node, from its own process or from another. */
+
+export { LinkMeter } from './link-meter.ts'
 export { NodeWatch, type WatchedNode } from './node-watch.ts'
 export { requestWatch, takeWatchRequests } from './watch-request.ts'

@@ -17,6 +17,7 @@ import {
   parseMessages,
 } from './netlink.ts'
 import { encodeBlackhole, encodeBlackholeRule, encodeNeighbour, type KernelNeighbour } from './one-way.ts'
+import { encodeClsact, encodeFilter, encodeFiltersDelete, type FilterHook } from './redirect.ts'
 import {
   type AddressChange,
   AF_INET,
@@ -46,7 +47,7 @@ const REPLY_BYTES = 65_536
 /** Maximum attempts to read a list, which may change meanwhile on a busy machine. More would indicate a fault. */
 const LIST_TRIES = 20
 /** A kernel's answers if a link has another queueing discipline, or none, or if it is built without them. */
-const HAS_NO_BLACKHOLE: readonly string[] = ['ERR_BAD_ARGUMENT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED']
+const LACKS_QDISC: readonly string[] = ['ERR_BAD_ARGUMENT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED']
 const NOTHING = new Uint8Array(0)
 /** Reply buffer shared by all instances. That is safe because a reply is copied out before the next request. */
 const REPLY = new Uint8Array(REPLY_BYTES)
@@ -222,7 +223,7 @@ export class LinkControl {
       )
       return true
     } catch (error) {
-      if (isOn || !HAS_NO_BLACKHOLE.includes((error as StackError).code)) throw error
+      if (isOn || !LACKS_QDISC.includes((error as StackError).code)) throw error
       return false
     }
   }
@@ -239,6 +240,25 @@ export class LinkControl {
         if (family === AF_INET && (error as StackError).code !== (isOn ? 'ERR_ALREADY' : 'ERR_NOT_FOUND'))
           throw error
       }
+  }
+
+  /** Sends the frames that a link sends or receives out through `to` instead, except those that came from `spared`. */
+  redirect(name: string, hook: FilterHook, to: string, spared?: string): void {
+    const { index } = this.get(name)
+    const doing = `redirect the frames of ${name}`
+    this.#talk(doing, sequence => encodeClsact(sequence, index))
+    this.endRedirect(name, hook)
+    for (const rule of [...(spared === undefined ? [] : [{ from: spared }]), { to: this.get(to).index }])
+      this.#talk(doing, sequence => encodeFilter(sequence, index, hook, rule))
+  }
+
+  endRedirect(name: string, hook: FilterHook): void {
+    const { index } = this.get(name)
+    try {
+      this.#talk(`remove the filters of ${name}`, sequence => encodeFiltersDelete(sequence, index, hook))
+    } catch (error) {
+      if (!LACKS_QDISC.includes((error as StackError).code)) throw error
+    }
   }
 
   setNeighbour(name: string, neighbour: KernelNeighbour): void {

@@ -61,7 +61,10 @@ export class JournalFaults {
     const latest = new Map<string, Happening>()
     for (const entry of this.newEntries()) {
       const happening = entry.kind === 'fault' ? this.linkFaultOf(entry.what, entry.value) : null
-      if (entry.kind === 'fault' && happening !== null) latest.set(entry.what, happening)
+      if (entry.kind !== 'fault' || happening === null) continue
+      // The order matters: the impairment of a link replaces those of its directions.
+      latest.delete(entry.what)
+      latest.set(entry.what, happening)
     }
     const ofLinks = [...latest.values()].filter(({ action }) => action !== 'join' && action !== 'heal')
     return [...ofLinks.map(one => ({ type: 'fault', us, ...one }) as const), ...this.ofProcesses(us)]
@@ -114,10 +117,11 @@ export class JournalFaults {
       return from === undefined ? on(value === 'down' ? 'cut' : 'join', link) : on('cut', link, { from })
     }
     if (!what.startsWith(IMPAIR_FAULT)) return null
-    const link = what.slice(IMPAIR_FAULT.length)
+    const [link = '', from] = what.slice(IMPAIR_FAULT.length).split(' ')
+    const sender = from === undefined ? {} : { from }
     // Without a value, the link is as the file says again.
     const impair = value === undefined ? findLink(this.topology, link)?.impair : value
-    return impair ? on('impair', link, optionTexts(impair)) : on('clear', link)
+    return impair ? on('impair', link, { ...sender, ...optionTexts(impair) }) : on('clear', link, sender)
   }
 
   /** Only a change counts, since a command writes to the journal shortly before or after it sends its signal. */

@@ -1,0 +1,95 @@
+/** Keeps the spans of the cable process as the lab's file and journal say. */
+import { nameModules } from '../../node/modules/index.ts'
+import type { Node } from '../../node/node.ts'
+import { namespaceIdentity } from '../../stack/host/namespace.ts'
+import { macOfEnd } from '../file/end-mac.ts'
+import { impairedNow, impairOf, isImpairedInCable, SegmentRates } from '../file/impairments.ts'
+import { cableModules, pushSpecOf } from '../file/link-modules.ts'
+import { portName } from '../file/pieces.ts'
+import { FABRIC, type LabLink, type LinkEnd, type Topology } from '../file/topology.ts'
+import type { CableReading } from '../netns/cable.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { CableSpan, type SpanEnd } from './span.ts'
+
+/** The ends of each veth pair of a link. */
+function pairsOf(topology: Topology, link: LabLink): SpanEnd[][] {
+  const spanEnd = ({ node, interface: device, addresses }: LinkEnd): SpanEnd => {
+    const { above, below } = cableModules(topology, link, node)
+    return {
+      node,
+      device,
+      mac: macOfEnd(addresses) ?? '',
+      above: above.map(pushSpecOf),
+      below: below.map(pushSpecOf),
+    }
+  }
+  if (link.kind === 'pair') return [link.ends.map(spanEnd)]
+  const port = { node: FABRIC, mac: '', above: [], below: [] }
+  return link.ends.map(end => [spanEnd(end), { ...port, device: portName(topology, link, end.node) }])
+}
+
+/** A name for a veth pair that changes when the pair is made again, or gets other modules. */
+function keyOf(lab: RunningLab, ends: readonly SpanEnd[]): string {
+  const devices = ends.map(({ node, device }) => [
+    namespaceIdentity(lab.namespacePath(node)),
+    lab.links(node, control => control.find(device)?.index),
+  ])
+  return JSON.stringify([ends, devices])
+}
+
+export class Cables {
+  private readonly node: Node
+  private readonly spans = new Map<string, { readonly link: string; readonly span: CableSpan }>()
+  private readonly rates = new SegmentRates()
+
+  constructor(node: Node) {
+    this.node = node
+  }
+
+  /** @param changed - the only link to update, with values that the journal does not have yet */
+  async update(lab: RunningLab, changed: LabLink | null): Promise<void> {
+    const { topology } = lab
+    const { faults } = lab.summary()
+    const links = changed === null ? topology.links.map(link => impairedNow(link, faults)) : [changed]
+    const wanted = new Map(
+      links.flatMap(link => pairsOf(topology, link).map(ends => [keyOf(lab, ends), { link, ends }])),
+    )
+    for (const [key, { link, span }] of this.spans) {
+      if (wanted.has(key) || (changed !== null && link !== changed.name)) continue
+      this.spans.delete(key)
+      span.close()
+    }
+    for (const [key, { link, ends }] of wanted) {
+      const span =
+        this.spans.get(key)?.span ?? new CableSpan(lab, this.node.runtime, await this.loaded(ends), link.mtu)
+      this.spans.set(key, { link: link.name, span })
+      for (const [at, { node }] of ends.entries()) {
+        const isOwn = node !== FABRIC && isImpairedInCable(topology, link)
+        span.impair(at, isOwn ? impairOf(link, node) : null, isOwn ? this.rates.of(link, node) : null)
+      }
+    }
+  }
+
+  /** Loads the files of modules, and puts the modules' names in their place. */
+  private async loaded(ends: readonly SpanEnd[]): Promise<SpanEnd[]> {
+    const { node } = this
+    const source = {
+      registry: node.runtime.registry,
+      directory: '/',
+      load: (file: string) => node.loadModules(file),
+    }
+    const named: SpanEnd[] = []
+    for (const end of ends) {
+      const { autopush } = await nameModules(
+        { links: [], autopush: { above: [...end.above], below: [...end.below] } },
+        source,
+      )
+      named.push({ ...end, ...autopush })
+    }
+    return named
+  }
+
+  read(): CableReading[] {
+    return [...this.spans.values()].flatMap(({ span }) => span.read()).filter(({ node }) => node !== FABRIC)
+  }
+}

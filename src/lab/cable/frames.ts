@@ -1,0 +1,84 @@
+/** Turns a kernel's frames into the messages that modules get in a stack, and back. */
+import { putU16, u16 } from '../../stack/base/bytes.ts'
+import {
+  ETHERNET_HEADER_SIZE,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  IPPROTO_ICMPV6,
+  IPV6_HEADER_SIZE,
+  IPV6_NEXT_HEADER,
+} from '../../stack/base/wire.ts'
+import {
+  type BorrowedMblk,
+  LINK_CSUM,
+  LINK_TSO4,
+  LINK_TSO6,
+  LINK_USO,
+  messageBytes,
+  OFFLOAD_GSO,
+  prepend,
+  pullupmsg,
+} from '../../stack/streams/index.ts'
+import { byteAt } from '../../stack/streams/mblk/byte-at.ts'
+import { completeChecksum } from '../../stack/streams/mblk/complete-checksum.ts'
+import { segment } from '../../stack/streams/mblk/segmentation.ts'
+import type { CableStage, FrameSink } from './stage.ts'
+
+export const OFFLOADS = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO
+const MACS_BYTES = 12
+/** ICMPv6 types of neighbour discovery (RFC 4861), which modules above "ether" never see. */
+const [NDP_FIRST, NDP_LAST] = [133, 137]
+
+/** Splits frames and finishes their checksums, if a module of the stage refuses these offloads. */
+export function withinOffloads(stage: CableStage, next: FrameSink): FrameSink {
+  const finish: FrameSink = mp => {
+    const finished = (stage.capabilities & LINK_CSUM) === 0 ? completeChecksum(mp) : mp
+    if (finished !== null) next(finished)
+  }
+  return mp => {
+    if ((mp.offload & OFFLOAD_GSO) === 0 || (stage.capabilities & OFFLOADS) === OFFLOADS) finish(mp)
+    else segment(mp, ETHERNET_HEADER_SIZE, messageBytes(mp), finish)
+  }
+}
+
+function isPacket(mp: BorrowedMblk, macs: Uint8Array): boolean {
+  const { bytes, rptr } = mp
+  if (mp.wptr - rptr < ETHERNET_HEADER_SIZE) return false
+  for (let i = 0; i < MACS_BYTES; i++) if (bytes[rptr + i] !== macs[i]) return false
+  const type = u16(bytes, rptr + MACS_BYTES)
+  if (type !== ETHERTYPE_IPV6) return type === ETHERTYPE_IPV4
+  const icmp = byteAt(mp, ETHERNET_HEADER_SIZE + IPV6_HEADER_SIZE)
+  return (
+    byteAt(mp, ETHERNET_HEADER_SIZE + IPV6_NEXT_HEADER) !== IPPROTO_ICMPV6 ||
+    icmp < NDP_FIRST ||
+    icmp > NDP_LAST
+  )
+}
+
+/**
+ * Takes the header off IP packets from one end to the other. All have the same one, so a module may hold, reorder or
+ * make packets at will.
+ * @param macs - destination and source
+ */
+export const unframing =
+  (macs: Uint8Array, packets: FrameSink, others: FrameSink): FrameSink =>
+  mp => {
+    if (!isPacket(mp, macs)) return others(mp)
+    mp.rptr += ETHERNET_HEADER_SIZE
+    mp.csumStart -= ETHERNET_HEADER_SIZE
+    if (mp.rptr < mp.wptr || mp.cont === null) return packets(mp)
+    const whole = pullupmsg(mp, -1)
+    if (whole !== null) packets(whole)
+  }
+
+export const framing =
+  (macs: Uint8Array, next: FrameSink): FrameSink =>
+  mp => {
+    const type = byteAt(mp, 0) >> 4 === 6 ? ETHERTYPE_IPV6 : ETHERTYPE_IPV4
+    const frame = prepend(mp, ETHERNET_HEADER_SIZE)
+    if (frame === null) return
+    const { bytes } = frame.dblk
+    for (let i = 0; i < MACS_BYTES; i++) bytes[frame.rptr + i] = macs[i]!
+    putU16(bytes, frame.rptr + MACS_BYTES, type)
+    next(frame)
+  }

@@ -1,0 +1,185 @@
+/**
+ * The cable's part in one veth pair. A filter redirects the frames that an end sends into a TAP device. They pass down
+ * that end's modules, its `impair`, and up the other end's modules, and return through the TAP device into the veth.
+ * So the veth keeps its state, addresses and routes, and daemons notice no change.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { unless } from '../../node/links/index.ts'
+import { LinkMeter } from '../../node/watch/index.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { SharedNumber } from '../../stack/base/shared-number.ts'
+import { MTU_MAX } from '../../stack/base/wire.ts'
+import type { Impair } from '../../stack/module/impair/impair.ts'
+import { freemsg, LINK_FRAMES, type Runtime } from '../../stack/streams/index.ts'
+import type { PushSpec } from '../../stack/streams/registry.ts'
+import type { ImpairInput } from '../file/schema.ts'
+import type { CableReading } from '../netns/cable.ts'
+import { setIfThere } from '../netns/namespaces.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { framing, OFFLOADS, unframing, withinOffloads } from './frames.ts'
+import { CableStage, type FrameSink } from './stage.ts'
+
+/** Frames that the kernel holds for an end while the cable is busy. */
+const TAP_FRAMES = 10_000
+
+export interface SpanEnd {
+  /** A node, or the fabric for the port of a bridge. */
+  readonly node: string
+  readonly device: string
+  readonly mac: string
+  /** Modules for IP packets, and those for frames. */
+  readonly above: readonly PushSpec[]
+  readonly below: readonly PushSpec[]
+}
+
+interface SpanDirection {
+  readonly tap: CableStage
+  readonly line: CableStage
+  readonly meter: LinkMeter
+  impair: ImpairInput | null
+}
+
+const macsOf = (to: SpanEnd, from: SpanEnd): Uint8Array =>
+  Buffer.from(`${to.mac}${from.mac}`.replaceAll(':', ''), 'hex')
+
+export class CableSpan {
+  private readonly lab: RunningLab
+  private readonly runtime: Runtime
+  private readonly ends: readonly SpanEnd[]
+  private readonly mtu: number
+  /** By sending end; null while its frames go straight into the veth. */
+  private readonly directions: (SpanDirection | null)[] = [null, null]
+  /** By end: the entrances to its modules, for frames that it sends and that it receives. */
+  private readonly entrances: readonly { readonly down: FrameSink; readonly up: FrameSink }[]
+  private readonly stages: CableStage[][] = [[], []]
+  /** By sending end: packets lost in directions that have closed since. */
+  private readonly lost = [0, 0]
+
+  constructor(lab: RunningLab, runtime: Runtime, ends: readonly SpanEnd[], mtu: number) {
+    this.lab = lab
+    this.runtime = runtime
+    this.ends = ends
+    this.mtu = mtu
+    try {
+      this.entrances = ends.map((_, at) => this.openModules(at))
+    } catch (error) {
+      this.close()
+      throw error
+    }
+  }
+
+  private stage(at: number, what: string, modules: readonly PushSpec[]): CableStage {
+    const { node, device } = this.ends[at]!
+    const link = {
+      mtu: this.mtu,
+      up: true,
+      capabilities: what === ':packets' ? OFFLOADS : OFFLOADS | LINK_FRAMES,
+    }
+    return new CableStage(this.runtime, `${node}:${device}${what}`, link, modules)
+  }
+
+  private openModules(at: number): { down: FrameSink; up: FrameSink } {
+    const [end, other] = [this.ends[at]!, this.ends[1 - at]!]
+    let down: FrameSink = mp => (this.directions[at]?.line.down ?? freemsg)(mp)
+    let up: FrameSink = mp => (this.directions[1 - at]?.tap.down ?? freemsg)(mp)
+    const open = (what: string, modules: readonly PushSpec[]): CableStage | null => {
+      if (modules.length === 0) return null
+      this.stages[at]!.push(this.stage(at, what, modules))
+      return this.stages[at]!.at(-1)!
+    }
+    const [frames, packets] = [open(':frames', end.below), open(':packets', end.above)]
+    if (frames !== null) {
+      frames.below = down
+      down = withinOffloads(frames, frames.down)
+    }
+    if (packets !== null) {
+      packets.below = framing(macsOf(other, end), down)
+      packets.above = framing(macsOf(end, other), up)
+      down = withinOffloads(packets, unframing(macsOf(other, end), packets.down, down))
+      up = unframing(macsOf(end, other), packets.up, up)
+    }
+    if (frames !== null) frames.above = up
+    return { down, up: frames?.up ?? up }
+  }
+
+  /** Sets the impairment of the frames that an end sends. @param medium - the rate that it shares with others */
+  impair(at: number, impair: ImpairInput | null, medium: SharedNumber | null): void {
+    if (impair === null && this.stages.flat().length === 0) return this.closeDirection(at)
+    const direction = this.directions[at] ?? this.openDirection(at)
+    const q = direction.line.stream.find('impair')
+    if (!isDeepStrictEqual(direction.impair, impair))
+      q.info.configure!(q, { ...impair, direction: 'out', reset: true })
+    direction.impair = impair
+    ;(q.state as Impair).out.shareRate(medium)
+  }
+
+  private openDirection(at: number): SpanDirection {
+    const { lab } = this
+    const { node, device } = this.ends[at]!
+    const namespace = lab.namespacePath(node)
+    const name = `cable-${lab.links(node, control => control.get(device).index)}`
+    const tap = new CableStage(this.runtime, `${node}:${name}`, { tap: { name, namespace, mtu: MTU_MAX } })
+    const line = this.stage(at, '', [{ module: 'impair' }])
+    tap.above = this.entrances[at]!.down
+    line.below = this.entrances[1 - at]!.up
+    line.waitFor(tap)
+    this.directions[at] = { tap, line, meter: new LinkMeter(), impair: null }
+    try {
+      setIfThere(lab.site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
+      lab.links(node, control => {
+        // Daemons send on every device, and their frames for this one must not enter the link.
+        control.redirect(name, 'egress', 'lo', device)
+        control.redirect(name, 'ingress', device)
+        control.set(name, { up: true, transmitQueueLength: TAP_FRAMES })
+        control.redirect(device, 'egress', name, name)
+      })
+    } catch (cause) {
+      this.closeDirection(at)
+      throw new StackError('ERR_NOT_SUPPORTED', `${node}: ${(cause as Error).message}`, {
+        hint: 'the kernel needs sch_ingress, cls_u32 and act_mirred; a link to a stack with "ethernet: true", and --mode inproc, need none',
+      })
+    }
+    return this.directions[at]
+  }
+
+  /** Also removes the filter that a dead cable process has left. */
+  private closeDirection(at: number): void {
+    const { node, device } = this.ends[at]!
+    const direction = this.directions[at]
+    if (direction) {
+      this.lost[at]! += lostIn(direction)
+      // Frames on their way still arrive.
+      direction.line.stream.close()
+      while (direction.tap.stream.bottom.other.first !== null && this.runtime.turn());
+    }
+    unless('ERR_NOT_FOUND', () => this.lab.links(node, control => control.endRedirect(device, 'egress')))
+    direction?.tap.stream.close()
+    this.directions[at] = null
+  }
+
+  read(): CableReading[] {
+    return this.ends.flatMap(({ node, device }, at) => {
+      const direction = this.directions[at]
+      const lost = this.stages[at]!.reduce((sum, stage) => sum + stage.lost, this.lost[at]!)
+      const idle = { node, link: device, lost, queued: 0, impair: null }
+      if (!direction) return lost === 0 ? [] : idle
+      const { info, state } = direction.line.stream.find('impair')
+      const { queued } = direction.meter.read(direction.line.stream)
+      return {
+        ...idle,
+        lost: lost + lostIn(direction),
+        queued,
+        impair: info.describe!(state),
+        counters: info.counters!(state),
+      }
+    })
+  }
+
+  close(): void {
+    for (const at of this.ends.keys()) this.closeDirection(at)
+    for (const { stream } of this.stages.flat()) stream.close()
+  }
+}
+
+const lostIn = ({ meter, line, tap }: SpanDirection): number =>
+  meter.read(line.stream).lost + line.lost + tap.lost

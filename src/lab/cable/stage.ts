@@ -1,0 +1,107 @@
+/** A stream of modules in the cable. Both of its ends lead to other streams. */
+import { driverControl } from '../../stack/driver/driver-control.ts'
+import { pushable } from '../../stack/module/outbound.ts'
+import {
+  type AnyQueue,
+  CTL_LINK_INFO,
+  canputnext,
+  controlCode,
+  type DriverInfo,
+  freemsg,
+  getq,
+  type LinkInfo,
+  M_DATA,
+  type Mblk,
+  makeLinkQuery,
+  putnext,
+  putq,
+  qenable,
+  type Runtime,
+  readLinkInfo,
+  Stream,
+} from '../../stack/streams/index.ts'
+import type { PushSpec } from '../../stack/streams/registry.ts'
+
+/** Consumes a frame. */
+export type FrameSink = (mp: Mblk) => void
+
+const MARKS = { hiwat: 1024 * 1024, lowat: 256 * 1024, close: (): void => {} }
+
+export class CableStage {
+  readonly stream: Stream
+  above: FrameSink = freemsg
+  below: FrameSink = freemsg
+  /** The stage for which frames wait at the bottom while it is full. */
+  private outlet: CableStage | null = null
+  /** The `LINK_*` bits that the modules leave. */
+  capabilities = 0
+  /** Number of frames that found the modules' queues full. */
+  lost = 0
+
+  /** @param bottom - the options of a TAP device, or the link that the modules are told of */
+  constructor(
+    runtime: Runtime,
+    name: string,
+    bottom: { readonly tap: object } | LinkInfo,
+    modules: readonly PushSpec[] = [],
+  ) {
+    this.stream =
+      'tap' in bottom
+        ? Stream.open(runtime, 'tap', { name, options: bottom.tap })
+        : Stream.open(runtime, this.driver(bottom), { name })
+    try {
+      for (const { module, options } of modules.toReversed()) this.stream.push(pushable(module), options)
+      const read = { put: (q: AnyQueue, mp: Mblk): void => this.atTop(q, mp) }
+      this.stream.push({ ...MARKS, name: 'splice', open: () => null, read, write: { put: putnext } })
+    } catch (error) {
+      this.stream.close()
+      throw error
+    }
+    const query = makeLinkQuery(runtime.arena)
+    if (query !== null) this.down(query)
+  }
+
+  readonly down: FrameSink = mp => this.enter(this.stream.top.other, mp)
+  readonly up: FrameSink = mp => this.enter(this.stream.bottom, mp)
+
+  waitFor(outlet: CableStage): void {
+    this.outlet = outlet
+    outlet.stream.onWritable = () => qenable(this.stream.bottom.other)
+  }
+
+  private get isBlocked(): boolean {
+    return this.outlet !== null && !canputnext(this.outlet.stream.top.other)
+  }
+
+  private enter(q: AnyQueue, mp: Mblk): void {
+    if (!this.stream.isClosed && canputnext(q)) return putnext(q, mp)
+    this.lost++
+    freemsg(mp)
+  }
+
+  private atTop(q: AnyQueue, mp: Mblk): void {
+    if (mp.type === M_DATA) return this.above(mp)
+    if (controlCode(mp) !== CTL_LINK_INFO) return putnext(q, mp)
+    this.capabilities = readLinkInfo(mp)?.capabilities ?? 0
+    freemsg(mp)
+  }
+
+  private driver(link: LinkInfo): DriverInfo<null> {
+    const put = (q: AnyQueue, mp: Mblk): void => {
+      if (mp.type !== M_DATA) driverControl(q, mp, link)
+      else if (q.first !== null || this.isBlocked) putq(q, mp)
+      else this.below(mp)
+    }
+    const service = (q: AnyQueue): void => {
+      while (q.first !== null && !this.isBlocked) this.below(getq(q)!)
+    }
+    return {
+      ...MARKS,
+      name: 'cable',
+      driver: true,
+      open: () => null,
+      read: { put: putnext },
+      write: { put, service },
+    }
+  }
+}

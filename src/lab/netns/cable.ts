@@ -1,0 +1,88 @@
+/** Starts, updates and reads a lab's cable process (`../cable/main.ts`). It runs from the first link that needs it. */
+import { spawn } from 'node:child_process'
+import { closeSync, openSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { ControlClient } from '../../node/control/client.ts'
+import type { Counters } from '../../stack/base/counters.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { withholdDescriptors } from '../../stack/host/processes.ts'
+import { isListening } from '../../stack/host/socket-file.ts'
+import { compiledFile } from '../compiled-file.ts'
+import { impairedNow, needsCable } from '../file/impairments.ts'
+import { FABRIC, type LabLink } from '../file/topology.ts'
+import type { LabDirectory } from '../lab-directory.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { endProcesses, isAlive, MARK_VARIABLE } from './marks.ts'
+import { logTail } from './node-process.ts'
+
+/** Longest wait for the start and for an update, and for a reading, in ms. */
+const [UPDATE_MS, READ_MS] = [60_000, 2_000]
+const POLL_MS = 20
+
+/** The state of one direction in the cable. */
+export interface CableReading {
+  /** The sender, and its interface. */
+  readonly node: string
+  readonly link: string
+  /** Packets lost since the cable started. */
+  readonly lost: number
+  /** Bytes that wait or are on their way. */
+  readonly queued: number
+  /** The description of its `impair`, whose side is `out`; null if it has none. */
+  readonly impair: unknown
+  readonly counters?: Readonly<Counters>
+}
+
+export const cableSocket = ({ path }: LabDirectory): string => join(path, `${FABRIC}.cable`)
+
+/** @returns nothing unless a cable process answers */
+export const askCable = (directory: LabDirectory): Promise<CableReading[]> =>
+  new ControlClient(cableSocket(directory), READ_MS).json<CableReading[]>('GET', '/').catch(() => [])
+
+/** `dead`: links need the cable process, and carry nothing without it. */
+export function cableState(lab: RunningLab): 'unused' | 'running' | 'dead' {
+  const { cable, faults } = lab.summary()
+  if (cable !== null && isAlive(cable)) return 'running'
+  return lab.topology.links.some(link => needsCable(lab.topology, impairedNow(link, faults)))
+    ? 'dead'
+    : 'unused'
+}
+
+/**
+ * Makes the cable match the lab's file and journal. Starts its process if that is needed and does not run.
+ * @param link - the only link that has changed, with values that the journal does not have yet
+ */
+export async function updateCable(lab: RunningLab, link: LabLink | null = null): Promise<void> {
+  const { cable } = lab.summary()
+  if (cable === null && cableState(lab) === 'unused' && !(link && needsCable(lab.topology, link))) return
+  if (cable !== null && !isDeepStrictEqual(cable.code, lab.topology.code))
+    await endProcesses(() => [cable].filter(isAlive))
+  const client = new ControlClient(cableSocket(lab.directory), UPDATE_MS)
+  const starts = cableState(lab) !== 'running'
+  if (starts) await startCable(lab)
+  if (starts && link !== null) await client.json('POST', '/', { link: null })
+  await client.json('POST', '/', { link })
+}
+
+async function startCable(lab: RunningLab): Promise<void> {
+  const { directory, name, site } = lab
+  const args = [compiledFile('lab/cable.js'), name, resolve(dirname(directory.path))]
+  withholdDescriptors()
+  const log = openSync(directory.log(FABRIC), 'a', 0o600)
+  const env = { ...process.env, [MARK_VARIABLE]: site.mark }
+  const child = spawn(process.execPath, args, { detached: true, stdio: ['ignore', log, log], env })
+  closeSync(log)
+  child.on('error', () => {}).unref()
+  for (const end = performance.now() + UPDATE_MS; cableState(lab) !== 'running'; await delay(POLL_MS)) {
+    const mayCome =
+      (child.exitCode ?? child.signalCode) === null || (await isListening(cableSocket(directory)))
+    if (mayCome && performance.now() < end) continue
+    child.kill('SIGKILL')
+    throw new StackError(
+      'ERR_HOST',
+      `the cable process of ${name} does not start\n${logTail(directory, FABRIC)}`,
+    )
+  }
+}

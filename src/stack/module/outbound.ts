@@ -1,0 +1,26 @@
+/** The module "(outbound)" stands above and below other modules, and leads incoming packets past them. */
+import { type AnyQueue, M_DATA, type Mblk, type ModuleInfo, putnext, type Queue } from '../streams/index.ts'
+
+/** No registry has this module: only labs use it, and only in pairs. */
+export const OUTBOUND = '(outbound)'
+
+/** Its option, and its state, is true for the lower one of a pair. */
+export const outboundModule: ModuleInfo<boolean> = {
+  name: OUTBOUND,
+  hiwat: 65_536,
+  lowat: 16_384,
+  open: (_, options) => options === true,
+  close: () => {},
+  read: { put: leadPast },
+  write: { put: putnext },
+}
+
+function leadPast(q: Queue<boolean>, mp: Mblk): void {
+  let upper: AnyQueue | null = q.state && mp.type === M_DATA ? q.next : null
+  while (upper !== null && upper.info !== outboundModule) upper = upper.next
+  putnext(upper ?? q, mp)
+}
+
+/** The argument of `Stream.push` for a module's name in a link's list. */
+export const pushable = (name: string): string | ModuleInfo<boolean> =>
+  name === OUTBOUND ? outboundModule : name
