@@ -50,8 +50,9 @@ export const ALLOWED = {
   'distributed/parts': [...CORE, ...LAYER],
 
   'tools/timeline': ['stack/base', 'node'],
-  'tools/page': ['stack/base', 'node', 'tools/timeline'],
-  'tools/view': [...CORE, 'tools/timeline'],
+  'tools/map': ['node'],
+  'tools/page': ['stack/base', 'node', 'tools/map', 'tools/timeline'],
+  'tools/view': [...CORE, 'tools/map', 'tools/timeline'],
   'tools/bench': [...CORE, ...on('tools', 'timeline view')],
   'tools/cli': [...CORE, ...on('tools', 'timeline view bench')],
   tools: [...CORE, ...on('tools', 'view bench cli')],

@@ -1,23 +1,12 @@
-/** Points and boxes of a drawing, in pixels at normal type. */
+/** The spots and texts of a drawing. */
+import type { CanvasPoint } from '../../map/geometry.ts'
 
-export interface CanvasPoint {
-  readonly x: number
-  readonly y: number
-}
-
-export interface CanvasSize {
-  readonly width: number
-  readonly height: number
-}
+export { type CanvasPoint, type CanvasSize, fitScale } from '../../map/geometry.ts'
 
 /** A place that can be clicked, and reached with the arrow keys. */
 export interface Spot extends CanvasPoint {
   readonly id: string
 }
-
-/** The largest scale at which a drawing fits into a frame. */
-export const fitScale = (drawing: CanvasSize, frame: CanvasSize): number =>
-  Math.min(frame.width / drawing.width, frame.height / drawing.height)
 
 /** The nearest spot in a direction. A step to the side counts double. */
 export function nextSpot(spots: readonly Spot[], from: Spot, direction: CanvasPoint): Spot {

@@ -1,13 +1,17 @@
 /** The state of nodes and cables at a moment, in the words and classes that the map shows. */
 
 import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
+import { nameLines, settingLines } from '../../map/labels.ts'
+import type { Cable } from '../../map/layout.ts'
 import type { LinkState, Moment, NodeState, Rates } from '../../timeline/answers.ts'
 import { flowLevel } from '../canvas/flow.ts'
 import { bitsText, bytesText, counted, countText } from '../format.ts'
-import type { Cable } from './layout.ts'
 
 /** Roles that stand out. */
 const LEADING = /^(leader|master|coordinator|elected|active|holder)\b/
+
+/** Settings that describe a sound link, if they are those of the lab file. */
+const SOUND_KEYS = /\b(delay|rate|trace|queue|limit|target|interval|ecn)$/
 
 export const KIND_TEXTS = { stack: 'node', linux: 'kernel host', switch: 'switch' } as const
 
@@ -52,19 +56,6 @@ export const rolesText = (roles: NodeState['roles']): string =>
     .map(([part, role]) => `${role} (${part})`)
     .join(', ')
 
-export const impairText = (impair: LinkState['impair']): string =>
-  Object.entries(impair ?? {})
-    .map(pair => pair.join(' '))
-    .join(', ')
-
-function troubleText({ lostPerSecond, queuedBytes }: Pick<Rates, 'lostPerSecond' | 'queuedBytes'>): string {
-  const parts = [
-    lostPerSecond > 0 && `${countText(lostPerSecond)}/s lost`,
-    queuedBytes > 0 && `${bytesText(queuedBytes)} queued`,
-  ]
-  return parts.filter(Boolean).join(', ')
-}
-
 export const ratesText = (rates: Rates | undefined): string =>
   `${bitsText(rates?.bitsPerSecond ?? 0)}, ${counted(rates?.packetsPerSecond ?? 0, 'packet')}/s`
 
@@ -105,16 +96,18 @@ export type LinkFault = 'none' | 'impaired' | 'cut' | 'one-way' | 'parted'
 
 export function faultOf(link: OutlineLink, state: LinkState | undefined): LinkFault {
   if (state?.isCut) return state.cutFrom === undefined ? 'cut' : 'one-way'
-  // The delay and rate of the lab file describe a sound link.
   const isSound = Object.entries(state?.impair ?? {}).every(
-    ([key, value]) => (key === 'delay' || key === 'rate') && link.impair?.[key] === value,
+    ([key, value]) => SOUND_KEYS.test(key) && link.impair?.[key] === value,
   )
   return isSound ? 'none' : 'impaired'
 }
 
 export function linkStateText(link: LinkState | undefined): string {
   const cut = link?.isCut && (link.cutFrom === undefined ? 'cut' : `cut from ${link.cutFrom}`)
-  return [cut, link?.impair && `impaired: ${impairText(link.impair)}`].filter(Boolean).join(', ') || 'works'
+  return (
+    [cut, link?.impair && `impaired: ${settingLines(link.impair).join(', ')}`].filter(Boolean).join(', ') ||
+    'works'
+  )
 }
 
 /** True if a partition keeps the cable's node from all others that the cable leads to. */
@@ -124,6 +117,23 @@ export function isParted({ link, nodes: [node] }: Pick<Cable, 'link' | 'nodes'>,
   return link.ends.every(end => end.node === node || groupOf(moment, end.node) !== group)
 }
 
+export interface LabelLine {
+  readonly text: string
+  readonly kind: LinkFault | 'title'
+}
+
+const linesOf = (kind: LabelLine['kind'], texts: readonly (string | false)[]): LabelLine[] =>
+  texts.flatMap(text => (text === false ? [] : { text, kind }))
+
+/** A link's fault in words, and its settings while anything passes. */
+export const stateLines = (fault: LinkFault, state: LinkState | undefined): LabelLine[] =>
+  fault === 'cut' || fault === 'parted'
+    ? linesOf(fault, [fault === 'cut' ? 'cut' : 'partition'])
+    : linesOf(fault, [
+        fault === 'one-way' && `cut from ${state?.cutFrom}`,
+        ...settingLines(state?.impair ?? null),
+      ])
+
 export interface CableLook {
   readonly fault: LinkFault
   /** True if a one-way cut loses the packets of the cable's second node. */
@@ -131,14 +141,12 @@ export interface CableLook {
   /** Levels of the traffic from its first node, and from its second. */
   readonly forth: number
   readonly back: number
-  readonly rate: string
-  /** The fault in words. */
-  readonly note: string
-  readonly trouble: string
+  readonly lines: readonly LabelLine[]
   readonly spoken: string
 }
 
-export function cableLook(cable: Cable, moment: Moment): CableLook {
+/** @param links - all links of the lab; null for a map without labels */
+export function cableLook(cable: Cable, moment: Moment, links: readonly OutlineLink[] | null): CableLook {
   const { link, nodes } = cable
   const state = moment.links[link.name]
   const isMember = nodes[1] === null
@@ -152,13 +160,6 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
     isOpen && state?.cutFrom !== nodes[end] && moment.nodes[nodes[end] ?? '']?.state === 'runs'
       ? flowLevel(ends[end]?.packetsPerSecond ?? 0)
       : 0
-  const notes = {
-    none: impairText(state?.impair ?? null),
-    impaired: impairText(state?.impair ?? null),
-    cut: 'cut',
-    'one-way': `cut from ${state?.cutFrom}`,
-    parted: 'partition',
-  }
   const name = isMember ? `cable of ${nodes[0]} to ${link.name}` : `link ${link.name}`
   return {
     fault,
@@ -166,14 +167,18 @@ export function cableLook(cable: Cable, moment: Moment): CableLook {
     forth: level(0),
     back: level(1),
     // A segment shows its own faults, and its members their rates.
-    rate:
-      isOpen && !isMember && !cable.isCrossed && sum('bitsPerSecond') > 0
-        ? bitsText(sum('bitsPerSecond'))
-        : '',
-    note: isMember && fault !== 'parted' ? '' : notes[fault],
-    trouble: cable.isCrossed
-      ? ''
-      : troubleText({ lostPerSecond: sum('lostPerSecond'), queuedBytes: sum('queuedBytes') }),
+    lines:
+      links === null
+        ? []
+        : [
+            ...linesOf('title', nameLines(link, links)),
+            ...(isMember && fault !== 'parted' ? [] : stateLines(fault, state)),
+            ...linesOf('none', [
+              isOpen && !isMember && sum('bitsPerSecond') > 0 && bitsText(sum('bitsPerSecond')),
+            ]),
+            ...linesOf('cut', [sum('lostPerSecond') > 0 && `${countText(sum('lostPerSecond'))}/s lost`]),
+            ...linesOf('none', [sum('queuedBytes') > 0 && `${bytesText(sum('queuedBytes'))} queued`]),
+          ],
     spoken: `${name}, ${fault === 'parted' ? 'cut by a partition' : linkStateText(state)}`,
   }
 }

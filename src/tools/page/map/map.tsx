@@ -1,6 +1,8 @@
 /** The map: nodes and links, with their state and traffic at the page's moment. */
 import { computed } from '@preact/signals'
 import type { VNode } from 'preact'
+import { linesPath } from '../../map/geometry.ts'
+import { linkId, nodeId } from '../../map/layout.ts'
 import type { Moment } from '../../timeline/answers.ts'
 import { Canvas, frame } from '../canvas/canvas.tsx'
 import type { Spot } from '../canvas/geometry.ts'
@@ -9,36 +11,45 @@ import { counted } from '../format.ts'
 import { CaptureBar } from '../plumbing/capture.tsx'
 import { isMoving, lab, now } from '../state.ts'
 import { LinkCard, NodeCard } from './cards.tsx'
-import { layOutMap, linkId, type MapLayout, nodeId } from './layout.ts'
-import { cableLook, faultOf, impairText, linkStateText, nodeLook } from './looks.ts'
-import { CableLabel, CableLine, NodeTile, SegmentPill, SoundWires, Traffic } from './shapes.tsx'
+import { isCrowdedLab, LabelledMap } from './labelled.ts'
+import { cableLook, faultOf, linkStateText, nodeLook, stateLines } from './looks.ts'
+import { CableLine, LinkLabel, NodeTile, SegmentPill, Traffic } from './shapes.tsx'
 
-/** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
-const LABELLED_MAX = 24
 /** Speed of the dots on a crowded map, in pixels per second, and the distance after which they repeat. */
 const [CROWDED_SPEED, FLOW_PERIOD] = [10, 32]
 
 const { outline } = lab
+const isCrowded = isCrowdedLab(outline)
+const segments = outline.links.filter(
+  ({ kind, ends }) => ends.length > 0 && (kind === 'segment' || ends.length !== 2),
+)
 
 /** Few shapes of the frame, so that the nodes stay in their places while it changes a little. */
 const aspect = computed(() => {
   const exact = frame.value.width / frame.value.height
   return exact < 1.15 ? 1 : exact < 2 ? 1.5 : 2.5
 })
-const layouts = new Map<number, MapLayout>()
-const layout = computed(() => {
-  if (!layouts.has(aspect.value)) layouts.set(aspect.value, layOutMap(outline, aspect.value))
-  return layouts.get(aspect.value)!
+const map = computed(() => new LabelledMap(outline, aspect.value))
+const cableLooks = computed(() => {
+  const moment = now.value?.moment
+  const links = isCrowded ? null : outline.links
+  return moment
+    ? map.value.layout.cables.map(cable => ({ id: cable.id, ...cableLook(cable, moment, links) }))
+    : []
 })
+const labels = computed(() => {
+  const notes = segments.map(link => {
+    const state = now.value?.moment.links[link.name]
+    return { id: linkId(link.name), lines: stateLines(faultOf(link, state), state) }
+  })
+  return [...cableLooks.value, ...notes].filter(({ lines }) => lines.length > 0)
+})
+const layout = computed(() => map.value.fit(labels.value))
 const spots = computed((): Spot[] => [
   ...[...layout.value.places].map(([id, place]) => ({ id, ...place })),
   ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
 ])
-const isCrowded = computed(() => layout.value.isCompact || layout.value.cables.length > LABELLED_MAX)
-const looks = computed(() => {
-  const moment = now.value?.moment
-  return moment ? layout.value.cables.map(cable => ({ cable, ...cableLook(cable, moment) })) : []
-})
+const looks = computed(() => cableLooks.value.map((look, i) => ({ ...look, cable: layout.value.cables[i]! })))
 const hint = computed(() =>
   now.value?.abilities?.actions.length
     ? 'Click a link to cut or slow it, a node to kill it or to look inside.'
@@ -47,17 +58,17 @@ const hint = computed(() =>
 
 function Drawing({ moment }: { readonly moment: Moment }): VNode {
   const { trunks, isCompact } = layout.value
-  const segments = outline.links.filter(({ name }) => layout.value.places.has(linkId(name)))
+  const sound = looks.value.flatMap(({ fault, cable }) => (fault === 'none' ? cable : []))
   const faults = new Map(segments.map(link => [linkId(link.name), faultOf(link, moment.links[link.name])]))
   return (
     <g class={isCompact ? 'compact' : ''}>
-      {[...trunks].map(([hub, path]) => (
+      {[...trunks].map(([hub, bars]) => (
         <g key={hub} class={`trunk ${faults.get(hub) ?? ''}`} data-opens={hub}>
-          <path class="reach" d={path} />
-          <path class="wire" d={path} />
+          <path class="reach" d={linesPath(bars)} />
+          <path class="wire" d={linesPath(bars)} />
         </g>
       ))}
-      <SoundWires looks={looks.value} />
+      <path class="cable wire" d={linesPath(sound)} />
       {looks.value.map(({ cable, fault, isCutBack, spoken }) => (
         <CableLine
           key={cable.id}
@@ -70,13 +81,11 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
       ))}
       {segments.map(({ name }) => {
         const state = moment.links[name]
-        const note = state?.isCut ? 'cut' : impairText(state?.impair ?? null)
         const spoken = `segment ${name}, ${linkStateText(state)}`
         return (
           <SegmentPill
             key={name}
             name={name}
-            note={note}
             spoken={spoken}
             layout={layout.value}
             fault={faults.get(linkId(name))!}
@@ -92,10 +101,9 @@ function Drawing({ moment }: { readonly moment: Moment }): VNode {
           {...(isCompact && { status: '' })}
         />
       ))}
-      {!isCrowded.value &&
-        looks.value.map(look => (
-          <CableLabel key={`label ${look.cable.id}`} layout={layout.value} {...look} />
-        ))}
+      {labels.value.map(({ id, lines }) => (
+        <LinkLabel key={`label ${id}`} place={layout.value.labels.get(id)!} lines={lines} />
+      ))}
     </g>
   )
 }
@@ -122,7 +130,7 @@ export function LabMap(): VNode {
   // An animation would paint all dots again and again, so those of a crowded map step with the lab's time.
   const flown = { '--flown': `${-(((moment?.seconds ?? 0) * CROWDED_SPEED) % FLOW_PERIOD)}` }
   const traffic = (
-    <g {...(isCrowded.value ? { class: 'crowded', style: flown } : { class: isMoving.value ? 'moves' : '' })}>
+    <g {...(isCrowded ? { class: 'crowded', style: flown } : { class: isMoving.value ? 'moves' : '' })}>
       <Traffic looks={looks.value} isCompact={layout.value.isCompact} />
     </g>
   )

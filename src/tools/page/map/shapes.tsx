@@ -1,14 +1,14 @@
 /** The shapes of the map. Their properties are plain values, so that only those that change are drawn again. */
 import type { VNode } from 'preact'
 import type { OutlineNode } from '../../../node/watch/entries.ts'
+import { linesPath } from '../../map/geometry.ts'
+import { LINE_HEIGHT, type PlacedLabel, textStart } from '../../map/labels.ts'
+import { type Cable, linkId, type MapLayout, nodeId } from '../../map/layout.ts'
 import { flowClass } from '../canvas/flow.ts'
 import { type CanvasPoint, type CanvasSize, clipped } from '../canvas/geometry.ts'
 import { Label } from '../canvas/label.tsx'
 import { useSpot } from '../canvas/spots.ts'
-import { type Cable, linkId, type MapLayout, nodeId } from './layout.ts'
-import { type CableLook, KIND_TEXTS, type LinkFault, type NodeLook } from './looks.ts'
-
-const LABEL_WIDTH = 100
+import { type CableLook, KIND_TEXTS, type LabelLine, type LinkFault, type NodeLook } from './looks.ts'
 
 /** Paths in a square of 16 around the origin. */
 const ICONS = {
@@ -147,18 +147,6 @@ export function CableLine(
   )
 }
 
-/** The cables without a fault, as one path. */
-export function SoundWires({
-  looks,
-}: {
-  readonly looks: readonly (CableLook & { readonly cable: Cable })[]
-}): VNode {
-  const paths = looks.map(({ fault, cable: { from, to } }) =>
-    fault === 'none' ? `M${from.x} ${from.y}L${to.x} ${to.y}` : '',
-  )
-  return <path class="cable wire" d={paths.join('')} />
-}
-
 /**
  * The traffic of all cables, each direction on its right; a compact map has room only for the busier one.
  * One path for each level keeps the animation cheap.
@@ -187,47 +175,20 @@ export function Traffic(props: {
   )
 }
 
-/** The words at a cable: above and below a level one, beside a steep one. */
-export function CableLabel({
-  cable,
-  fault,
-  rate,
-  note,
-  trouble,
-  layout,
-}: CableLook & { readonly cable: Cable; readonly layout: MapLayout }): VNode {
-  // The words go to the outer side, if they have room there.
-  const { x } = cable.middle
-  const side = x > layout.width - LABEL_WIDTH || (x > LABEL_WIDTH && x < layout.width / 2 - 1) ? -1 : 1
-  const [dx, dy] = [cable.to.x - cable.from.x, cable.to.y - cable.from.y]
-  const isLevel = Math.abs(dy) < Math.abs(dx) * 0.3
-  const notes = note.split(', ').filter(Boolean)
-  const lines = [
-    ...(rate === '' ? [] : [{ text: rate, kind: '' }]),
-    ...(notes.length > 2 ? [notes[0]!, `and ${notes.length - 1} more`] : notes).map(text => ({
-      text,
-      kind: fault,
-    })),
-    ...trouble
-      .split(', ')
-      .flatMap(text => (text === '' ? [] : { text, kind: text.endsWith('lost') ? 'cut' : '' })),
-  ]
-  const above = Math.ceil(lines.length / 2)
-  // Beside a slanted cable the words move to the side on which it leaves room.
-  const slant =
-    Math.abs(dx) < 8
-      ? 0
-      : -side * Math.sign(dx * dy) * Math.min(1, Math.abs(dx / dy)) * (lines.length * 5 + 2)
-  const yOf = (i: number): number =>
-    isLevel ? (i - above) * 12 + (i < above ? -2 : 22) : (i - (lines.length - 1) / 2) * 12 + 4 + slant
+export function LinkLabel({
+  place,
+  lines,
+}: {
+  readonly place: PlacedLabel
+  readonly lines: readonly LabelLine[]
+}): VNode {
+  const { x, y, anchor } = textStart(place, lines.length)
   return (
-    <g
-      class={isLevel ? 'label' : side > 0 ? 'label beside' : 'label before'}
-      transform={moveTo(cable.middle)}
-    >
+    <g class="label" text-anchor={anchor}>
+      <path d={linesPath(place.pointer)} />
       {lines.map(({ text, kind }, i) => (
-        <Label key={yOf(i)} class={`haloed ${kind}`} x={isLevel ? 0 : 14 * side} y={yOf(i)}>
-          {clipped(text, 20)}
+        <Label key={i} class={`haloed ${kind}`} x={x} y={y + i * LINE_HEIGHT}>
+          {text}
         </Label>
       ))}
     </g>
@@ -238,11 +199,10 @@ interface SegmentProps {
   readonly name: string
   readonly layout: MapLayout
   readonly fault: LinkFault
-  readonly note: string
   readonly spoken: string
 }
 
-export function SegmentPill({ name, layout, fault, note, spoken }: SegmentProps): VNode {
+export function SegmentPill({ name, layout, fault, spoken }: SegmentProps): VNode {
   const { segment, places } = layout
   return (
     <g class={`segment ${fault}`} transform={moveTo(places.get(linkId(name))!)}>
@@ -251,11 +211,6 @@ export function SegmentPill({ name, layout, fault, note, spoken }: SegmentProps)
       <Label class="name" y="4.5">
         {clipped(name, layout.isCompact ? 15 : 10)}
       </Label>
-      {note !== '' && (
-        <Label class="haloed note" y={segment.height / 2 + 14}>
-          {clipped(note, 28)}
-        </Label>
-      )}
     </g>
   )
 }

@@ -1,7 +1,7 @@
 /** A picture names all nodes, segments and impairments, and no box covers another one. */
 import { expect, it } from 'vitest'
+import { parseLab } from '../../lab/file/lab-file.ts'
 import { drawLab } from './drawing.ts'
-import { parseLab } from './lab-file.ts'
 
 const star = Array.from({ length: 12 }, (_, i) => `leaf${i} -- hub`)
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Outline, OutlineLink } from '../../../node/watch/entries.ts'
+import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
 import { layOutMap, nodeId } from './layout.ts'
 
 const names = (count: number, prefix = 'n'): string[] =>

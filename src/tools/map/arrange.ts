@@ -1,5 +1,6 @@
 /** Places the boxes of a graph, so that neighbours are near and no two overlap. The same graph gets the same places. */
-import { type CanvasPoint, type CanvasSize, fitScale } from '../canvas/geometry.ts'
+import { foldsOf } from './folding.ts'
+import { type CanvasPoint, type CanvasSize, fitScale } from './geometry.ts'
 
 /** Two boxes, by their numbers. */
 export type GraphEdge = readonly [number, number]
@@ -10,6 +11,10 @@ const PUSH_ROUNDS = 80
 const TURNS = 12
 /** Most boxes of a ring that is drawn round. A longer one is folded. */
 const ROUND_MAX = 12
+/** Columns and rows into which a small graph may be folded, by their number of cells. */
+const GRIDS = [4, 3, 2]
+  .flatMap(columns => [2, 3, 4].map(rows => [columns, rows] as const))
+  .sort((a, b) => a[0] * a[1] - b[0] * b[1])
 
 interface Movable {
   x: number
@@ -175,19 +180,34 @@ export function alongAisle(sizes: readonly CanvasSize[]): CanvasPoint[] | null {
 /**
  * @param sizes - of the boxes with the room around them, in cells; a node takes one cell
  * @param aspect - width of the frame in cells, if its height is one cell
- * @returns the middles of the boxes, in cells
+ * @returns arrangements to choose from, the most regular first: the middles of the boxes, in cells
  */
 export function arrange(
   sizes: readonly CanvasSize[],
   edges: readonly GraphEdge[],
   aspect: number,
-): CanvasPoint[] {
+): CanvasPoint[][] {
   const sets = sizes.map(() => new Set<number>())
   for (const [a, b] of edges) {
     sets[a]!.add(b)
     sets[b]!.add(a)
   }
   const neighbours = sets.map(set => [...set])
+  const plain = plainArrangement(sizes, edges, neighbours, aspect)
+  if (sizes.length > ROUND_MAX || sizes.some(isRack)) return [plain]
+  // Stars and meshes are round. A longer graph would leave most of the frame empty.
+  const radii = sizes.map(() => 0.5)
+  const isLong = sizes.some((_, i) => Math.max(...distancesFrom(i, neighbours, radii)) > 2)
+  const grids = GRIDS.filter(([columns, rows]) => isLong && columns * rows >= sizes.length).slice(0, 5)
+  return [plain, ...[0, 1, 4].flatMap(slants => grids.flatMap(grid => foldsOf(neighbours, ...grid, slants)))]
+}
+
+function plainArrangement(
+  sizes: readonly CanvasSize[],
+  edges: readonly GraphEdge[],
+  neighbours: readonly (readonly number[])[],
+  aspect: number,
+): CanvasPoint[] {
   const sizeOf = (places: readonly CanvasPoint[]): CanvasSize => boundsOf(places, sizes)
   const chain = sizes.some(isRack) ? null : chainOf(neighbours)
   if (chain !== null) {
