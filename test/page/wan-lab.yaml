@@ -19,5 +19,5 @@ links:
   - web -- swb
   - db -- swb
 events:
-  - at 0s: iperf pc web
-  - at 0s: iperf pc db
+  - at 0s: iperf pc web for=1min
+  - at 0s: iperf pc db for=1min

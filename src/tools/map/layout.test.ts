@@ -1,6 +1,8 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
-import { layOutMap, nodeId } from './layout.ts'
+import { type CentredBox, fitScale } from './geometry.ts'
+import { layOutMap, linkId, type MapLayout, nodeId } from './layout.ts'
 
 const names = (count: number, prefix = 'n'): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`)
@@ -96,5 +98,63 @@ describe('the layout of the map', () => {
         `${count} nodes`,
       ).toEqual([])
     }
+  })
+})
+
+function expectApart({ places, labels, tile, segment, width, height }: MapLayout): void {
+  const boxes: CentredBox[] = [
+    ...labels.values(),
+    ...[...places].map(([id, at]) => ({ ...at, ...(id.startsWith('node') ? tile : segment) })),
+  ]
+  const sides = boxes.map(
+    box =>
+      [box.x - box.width / 2, box.y - box.height / 2, box.x + box.width / 2, box.y + box.height / 2] as const,
+  )
+  expect(sides.filter(a => !(a[0] >= 0 && a[1] >= 0 && a[2] <= width && a[3] <= height))).toEqual([])
+  expect(
+    sides.filter(a => sides.some(b => a !== b && a[0] < b[2] && b[0] < a[2] && a[1] < b[3] && b[1] < a[3])),
+  ).toEqual([])
+}
+
+const roomsOf = (links: readonly OutlineLink[], width: number, height: number) =>
+  new Map(links.map(({ name }) => [linkId(name), { width, height }]))
+
+describe('the labels of the map', () => {
+  it('cover no label and no node in drawn labs, also after they have grown', () => {
+    const ends = fc.uniqueArray(fc.constantFrom(...names(9)), { minLength: 2, maxLength: 3 })
+    fc.assert(
+      fc.property(
+        fc.array(ends, { minLength: 1, maxLength: 12 }),
+        fc.constantFrom(1, 1.5, 2.5),
+        (all, aspect) => {
+          const links = all.map((nodes, i) => link(nodes.length > 2 ? 'segment' : 'pair', `l${i}`, nodes))
+          const layout = layOutMap(outlineOf(links), aspect, roomsOf(links, 70, 26))
+          for (const one of [layout, layout.withRooms(roomsOf(links, 140, 90))]) {
+            expect(one.labels.size).toBe(links.length)
+            expectApart(one)
+          }
+        },
+      ),
+      { numRuns: 40, seed: 1 },
+    )
+  })
+
+  it.each([2, 3, 4])('stand apart at %i parallel links, as these do', count => {
+    const links = names(count).map((name, i) => link('pair', name, i % 2 ? ['a', 'b'] : ['b', 'a']))
+    const layout = layOutMap(outlineOf(links), 1.5, roomsOf(links, 90, 65))
+    expectApart(layout)
+    for (const [i, { middle: a }] of layout.cables.entries())
+      for (const { middle: b } of layout.cables.slice(0, i))
+        expect(Math.hypot(a.x - b.x, a.y - b.y)).toBeGreaterThan(14)
+  })
+
+  it.each([
+    ['a chain of seven', chain(7)],
+    ['a chain with a fork and a second link', [...chain(6), pair('n4', 'db'), pair('n3', 'n2')]],
+    ['a chain with two ways', [...chain(5), pair('n1', 'w'), pair('w', 'n3')]],
+  ])('are readable in the panel of a laptop: %s', (_, links) => {
+    const layout = layOutMap(outlineOf(links), 1.5, roomsOf(links, 70, 39))
+    expect(fitScale(layout, { width: 560, height: 400 })).toBeGreaterThan(0.85)
+    expect([...layout.labels.values()].flatMap(({ pointer }) => pointer)).toEqual([])
   })
 })
