@@ -111,6 +111,7 @@ export function placeLabel(
         ('from' in owner && crosses(owner, place))
       )
         cost += CROSSED_COST
+      if (place.pointer.some(line => boxes.some(box => crosses(line, box)))) cost += CROSSED_COST
       if (best === null || cost < best.cost) best = { ...place, cost }
     }
   return best

@@ -268,10 +268,16 @@ function drawPlan(plan: FloorPlan, stretch: CanvasPoint, rooms: LabelRooms) {
   boxes.push(...cables.map(({ middle }) => ({ ...middle, width: SIGN, height: SIGN })))
   const labels = new Map<string, PlacedLabel>()
   let cost = 0
-  for (const [id, size] of [...rooms].sort(([, a], [, b]) => b.height - a.height)) {
+  const waiting = [...rooms].sort(([, a], [, b]) => b.height - a.height)
+  for (const [turn, [id, size]] of waiting.entries()) {
     const owner = places.get(id) ?? cables.find(cable => cable.id === id)
     if (owner === undefined || size.height === 0) continue
     const label = placeLabel(owner, size, { boxes, lines, frame })
+    // A label with a pointer comes last, or it would take the place beside another link.
+    if (label.pointer.length > 0 && turn < rooms.size) {
+      waiting.push([id, size])
+      continue
+    }
     labels.set(id, label)
     boxes.push({ x: label.x, y: label.y, width: size.width + MARGIN, height: size.height + MARGIN })
     lines.push(...label.pointer)

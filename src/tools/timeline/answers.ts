@@ -70,7 +70,7 @@ export interface ShownTransfer {
   readonly hasGaps: boolean
 }
 
-export interface OpenTransfer extends ShownTransfer {
+export interface PinnedTransfer extends ShownTransfer {
   /** Ids of its first shown packet, and of its next retransmission after the selected event. */
   readonly firstId: number
   readonly retransmissionId: number | null
@@ -89,8 +89,8 @@ export interface RowsAnswer {
   readonly events: readonly PlacedEvent[]
   readonly hasEarlier: boolean
   readonly hasLater: boolean
-  /** The open transfers that pass the filter. */
-  readonly opened?: readonly OpenTransfer[]
+  /** The transfers that are open, or go on far below their rows. */
+  readonly pinned?: readonly PinnedTransfer[]
 }
 
 export interface Cause {

@@ -1,5 +1,5 @@
 /** Chooses the events that the page shows. A search may pass all events, so its loop reads only tables of numbers. */
-import type { EventFilter, OpenTransfer, PlacedEvent } from './answers.ts'
+import type { EventFilter, PinnedTransfer, PlacedEvent } from './answers.ts'
 import { BARE_ACK, EVENT_KINDS, type EventTable, FAULT, GAP, PACKET, STRETCH } from './event-table.ts'
 import type { Transfers } from './transfers.ts'
 
@@ -7,6 +7,8 @@ import type { Transfers } from './transfers.ts'
 const ANY = 1
 const CONNECTION = 2
 const KEY = 4
+/** Events below the row of a running transfer from which it is pinned, and most transfers that are pinned. */
+const [PINNED_AFTER, PINNED_MAX] = [8, 4]
 
 export class Selection {
   private readonly table: EventTable
@@ -76,9 +78,12 @@ export class Selection {
     return isRow ? { transfer: this.transfers.show(number) } : {}
   }
 
-  openTransfers(): OpenTransfer[] {
-    return (this.opened ?? [])
+  /** @param above - the shown places up to the one at which the page stands */
+  pinnedTransfers(above: readonly number[]): PinnedTransfer[] {
+    return [...new Set([...(this.opened ?? []), ...this.transfers.across(above.at(-PINNED_AFTER) ?? -1)])]
       .filter(number => this.firstOf(number) >= 0)
+      .slice(0, PINNED_MAX)
+      .sort((a, b) => a - b)
       .map(number => ({
         ...this.transfers.show(number),
         firstId: this.table.first + this.firstOf(number),

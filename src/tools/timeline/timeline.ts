@@ -111,7 +111,9 @@ export class Timeline {
       })),
       hasEarlier: earlier.length > most,
       hasLater: later.length > most,
-      ...(filter.opened && { opened: selection.openTransfers() }),
+      ...(filter.opened && {
+        pinned: selection.pinnedTransfers(shown.filter(place => place <= (chosen ?? middle))),
+      }),
     }
   }
 

@@ -38,12 +38,12 @@ describe('bulk transfers', () => {
   })
 
   it('open one by one, and lead to their retransmissions', () => {
-    const { events, opened } = two.rows({ opened: [1], around: 0, count: 6 })
+    const { events, pinned } = two.rows({ opened: [1], around: 0, count: 6 })
     expect(events.map(({ id, transfer }) => transfer?.from ?? id)).toEqual([0, 1, 2, 3, 'n4:4', 8, 9])
-    expect(opened).toMatchObject([{ firstId: 0, retransmissionId: 401 }])
+    expect(pinned).toMatchObject([{ firstId: 0, retransmissionId: 401 }])
     const there = two.rows({ opened: [1, 99], around: 401, selected: 401 })
     expect(there.events.filter(one => one.isRetransmission).map(({ id }) => id)).toEqual([401])
-    expect(there.opened).toMatchObject([{ retransmissionId: null }])
+    expect(there.pinned).toMatchObject([{ retransmissionId: null }, { number: 2 }])
   })
 
   it('hold their gaps, which show whenever the row does not', () => {

@@ -102,6 +102,12 @@ export class Transfers {
       : [Math.max(0, run.firstId - first), run.lastId - first]
   }
 
+  /** The transfers that have events on both sides of a place. */
+  across(place: number): number[] {
+    const id = place < 0 ? -1 : this.table.first + place
+    return [...this.bulk.values()].flatMap(run => (run.firstId < id && run.lastId > id ? run.number : []))
+  }
+
   /** @param number - of a known transfer */
   show(number: number): ShownTransfer {
     const run = this.bulk.get(number)!

@@ -27,7 +27,7 @@ const segments = outline.links.filter(
 /** Few shapes of the frame, so that the nodes stay in their places while it changes a little. */
 const aspect = computed(() => {
   const exact = frame.value.width / frame.value.height
-  return exact < 1.15 ? 1 : exact < 2 ? 1.5 : 2.5
+  return exact < 1.15 ? 1 : exact < 1.5 ? 1.3 : exact < 2 ? 1.7 : 2.5
 })
 const map = computed(() => new LabelledMap(outline, aspect.value))
 const cableLooks = computed(() => {

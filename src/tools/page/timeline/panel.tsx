@@ -9,7 +9,7 @@ import { Filters, isFiltered } from './filters.tsx'
 import { ALL_KINDS, KINDS } from './kinds.tsx'
 import { Lanes } from './lanes.tsx'
 import { follows, isScrolledAway, presentKinds, rows } from './position.ts'
-import { OpenTransfers } from './transfers.tsx'
+import { PinnedTransfers } from './transfers.tsx'
 import { stepByKey, Transport } from './transport.tsx'
 
 function filterText(): string {
@@ -128,8 +128,9 @@ export function TimelinePanel(): VNode {
       ) : (
         <>
           {(isUnfolded.value || !isPresenting.value) && <Filters />}
-          <OpenTransfers />
+
           <Diagram />
+          <PinnedTransfers />
           <Legend />
         </>
       )}

@@ -1,7 +1,7 @@
-/** Opens and closes bulk transfers. An open one has a bar above the lanes, which stays in view. */
+/** Opens and closes bulk transfers. One that is open, or whose row has scrolled away, has a bar below the lanes. */
 import { batch } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { OpenTransfer } from '../../timeline/answers.ts'
+import type { PinnedTransfer } from '../../timeline/answers.ts'
 import { TransferWords } from './card.tsx'
 import { openedTransfers, rows } from './position.ts'
 import { choose } from './steps.ts'
@@ -9,42 +9,37 @@ import { choose } from './steps.ts'
 /** Most transfers that are open at once. One more closes the oldest. */
 const OPEN_MAX = 4
 
+/** @param id - the event to select; null to stay */
+function setOpen(number: number, isOpen: boolean, id: number | null): void {
+  const others = openedTransfers.value.filter(one => one !== number)
+  batch(() => {
+    if (id !== null) choose(id)
+    openedTransfers.value = isOpen ? [...others, number].slice(-OPEN_MAX) : others
+  })
+  if (!isOpen) document.querySelector<HTMLElement>('.diagram')?.focus({ preventScroll: true })
+}
+
 /** Selects an event. If it stands for a transfer, that opens at this first packet. */
 export function chooseAndOpen(id: number): void {
   const transfer = rows.peek()?.events.find(event => event.id === id)?.transfer
-  batch(() => {
-    choose(id)
-    if (transfer)
-      openedTransfers.value = [...new Set([...openedTransfers.value, transfer.number])].slice(-OPEN_MAX)
-  })
+  if (transfer) setOpen(transfer.number, true, id)
+  else choose(id)
 }
 
-function close({ number, firstId }: OpenTransfer): void {
-  document.querySelector<HTMLElement>('.diagram')?.focus({ preventScroll: true })
-  batch(() => {
-    choose(firstId)
-    openedTransfers.value = openedTransfers.value.filter(one => one !== number)
-  })
-}
-
-export function OpenTransfers(): VNode {
+function barOf(transfer: PinnedTransfer): VNode {
+  const { number, firstId, retransmissionId: next } = transfer
+  const isOpen = openedTransfers.value.includes(number)
   return (
-    <>
-      {rows.value?.opened?.map(transfer => (
-        <div key={transfer.number} class="bar transfer">
-          <TransferWords transfer={transfer} />
-          <button
-            type="button"
-            disabled={transfer.retransmissionId === null}
-            onClick={() => choose(transfer.retransmissionId!)}
-          >
-            Next retransmission
-          </button>
-          <button type="button" onClick={() => close(transfer)}>
-            Close
-          </button>
-        </div>
-      ))}
-    </>
+    <div key={number} class="bar transfer">
+      <TransferWords transfer={transfer} />
+      <button type="button" disabled={next === null} onClick={() => setOpen(number, true, next)}>
+        Next retransmission
+      </button>
+      <button type="button" onClick={() => setOpen(number, !isOpen, isOpen ? firstId : null)}>
+        {isOpen ? 'Close' : 'Open here'}
+      </button>
+    </div>
   )
 }
+
+export const PinnedTransfers = (): VNode => <>{rows.value?.pinned?.map(barOf)}</>
