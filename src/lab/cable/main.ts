@@ -1,6 +1,6 @@
 /**
- * The cable process: a node without links, which impairs and runs modules where no stack can. Its arguments are the lab
- * and the state directory. On its second socket, POST updates the links, and every request returns their readings.
+ * The cable process: a node without links, which impairs and runs modules where no stack can.
+ * On its second socket, POST updates the links, and every request returns their readings.
  */
 import { createServer } from 'node:http'
 import { totalmem } from 'node:os'
@@ -24,40 +24,41 @@ import { Cables } from './cables.ts'
 /** Memory for the frames on all links, in bytes. Only the part that was ever in use is resident. */
 const ARENA_BYTES = Math.min(2 ** 30, Math.floor(totalmem() / 4))
 
-const [name, state] = process.argv.slice(2)
-const openLab = (): RunningLab => new RunningLab(name!, loadShim(), state, true)
-const lab = openLab()
-const { seed, code } = lab.topology
+export async function runCable(name: string, state: string): Promise<void> {
+  const openLab = (): RunningLab => new RunningLab(name, loadShim(), state, true)
+  const lab = openLab()
+  const { seed, code } = lab.topology
 
-compileSooner()
-new Uncaught(blameModules).others = error => {
-  console.error(error)
-  process.exit(1)
-}
-const node = await Node.start(
-  validNodeConfig({
-    version: 1,
-    name: FABRIC,
-    seed,
-    arena: { size: ARENA_BYTES },
-    ...modulesConfig(code ?? {}),
-  })!,
-)
-node.events.listen(({ time, level, name, text }) => console.error(`${time} ${level} ${name}: ${text}`))
-const cables = new Cables(node)
-const turns = new Turns(1)
-const server = createServer(async (request, response) => {
-  try {
-    const text = await readText(request)
-    if (text !== '')
-      await turns.take(() => cables.update(openLab(), (parseJson(text) as { link: LabLink | null }).link))
-    sendJson(response, 200, cables.read())
-  } catch (error) {
-    const { status, document } = errorAnswer(error)
-    sendJson(response, status, document)
+  compileSooner()
+  new Uncaught(blameModules).others = error => {
+    console.error(error)
+    process.exit(1)
   }
-})
-// If two commands start a cable at once, the second one ends here.
-await listenOnSocket(server, cableSocket(lab.directory))
-await ControlPort.open(node, { path: lab.directory.socket(FABRIC), onShutdown: () => process.exit() })
-lab.record(journal => journal.write({ kind: 'cable', ...recordOf(process.pid)!, code }))
+  const node = await Node.start(
+    validNodeConfig({
+      version: 1,
+      name: FABRIC,
+      seed,
+      arena: { size: ARENA_BYTES },
+      ...modulesConfig(code ?? {}),
+    })!,
+  )
+  node.events.listen(({ time, level, name, text }) => console.error(`${time} ${level} ${name}: ${text}`))
+  const cables = new Cables(node)
+  const turns = new Turns(1)
+  const server = createServer(async (request, response) => {
+    try {
+      const text = await readText(request)
+      if (text !== '')
+        await turns.take(() => cables.update(openLab(), (parseJson(text) as { link: LabLink | null }).link))
+      sendJson(response, 200, cables.read())
+    } catch (error) {
+      const { status, document } = errorAnswer(error)
+      sendJson(response, status, document)
+    }
+  })
+  // If two commands start a cable at once, the second one ends here.
+  await listenOnSocket(server, cableSocket(lab.directory))
+  await ControlPort.open(node, { path: lab.directory.socket(FABRIC), onShutdown: () => process.exit() })
+  lab.record(journal => journal.write({ kind: 'cable', ...recordOf(process.pid)!, code }))
+}

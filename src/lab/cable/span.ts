@@ -107,10 +107,14 @@ export class CableSpan {
     if (impair === null && this.stages.flat().length === 0) return this.closeDirection(at)
     const direction = this.directions[at] ?? this.openDirection(at)
     const q = direction.line.stream.find('impair')
-    if (!isDeepStrictEqual(direction.impair, impair))
+    const { out } = q.state as Impair
+    if (!isDeepStrictEqual(direction.impair, impair)) {
+      // New values must not disturb the medium that this end may be leaving.
+      out.shareRate(null)
       q.info.configure!(q, { ...impair, direction: 'out', reset: true })
+    }
     direction.impair = impair
-    ;(q.state as Impair).out.shareRate(medium)
+    out.shareRate(medium)
   }
 
   private openDirection(at: number): SpanDirection {

@@ -73,17 +73,17 @@ export function stackImpairment(topology: Topology, link: LabLink, node: string)
 
 /** A segment is one medium, whose members share its rate. A member with another rate has that one to itself. */
 export class SegmentRates {
-  private readonly rates = new Map<string, SharedNumber>()
+  private readonly rates = new Map<string, { readonly rate: unknown; readonly medium: SharedNumber }>()
 
   /** @returns null on a link between two nodes */
   of(link: LabLink, node: string): SharedNumber | null {
     if (link.kind === 'pair') return null
-    const own = impairOf(link, node)
-    const key =
-      own?.rate === link.impair?.rate && own?.trace === link.impair?.trace
-        ? link.name
-        : `${link.name} ${node}`
-    if (!this.rates.has(key)) this.rates.set(key, new SharedNumber())
-    return this.rates.get(key)!
+    const rate = rateOf(impairOf(link, node))
+    const key = rate === rateOf(link.impair) ? link.name : `${link.name} ${node}`
+    if (this.rates.get(key)?.rate !== rate) this.rates.set(key, { rate, medium: new SharedNumber() })
+    return this.rates.get(key)!.medium
   }
 }
+
+const rateOf = (impair: Readonly<Record<string, unknown>> | null): unknown =>
+  impair?.['traceData'] ?? impair?.['rate'] ?? 0

@@ -110,6 +110,8 @@ export class WireFaults {
     const { stream } = end
     const there = this.instanceAt(stream, wire, name)
     const options = { ...impair, direction: 'out' }
+    // New values must not disturb the medium that this end may be leaving.
+    there?.state.out.shareRate(null)
     if (there !== null && impair !== null) there.info.configure?.(there, { ...options, reset: true })
     else if (there !== null) stream.remove(there)
     else if (impair !== null) stream.insert(IMPAIR, options, stream.bottom.next!)
