@@ -8,6 +8,7 @@ import { endingTurn } from './file/dependencies.ts'
 import { namespaceName } from './file/topology.ts'
 import { type JournalSummary, type ProcessRecord, readJournal, summarize } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
+import { removeContainers } from './netns/hosts/container.ts'
 import {
   endProcesses,
   guardedBy,
@@ -101,6 +102,7 @@ export async function removeLab(
   )
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
   const count = living().filter(record => guardedBy(record) === null && keptBy(record) === null).length
+  await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], say)
   const ended = endProcesses(() => nextToEnd(living(), summary))
   const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {

@@ -14,6 +14,7 @@ import { type JournalSummary, readJournal, summarize } from './journal.ts'
 import { askLab } from './lab-client.ts'
 import type { LabDirectory } from './lab-directory.ts'
 import { controlAnswers } from './netns/health.ts'
+import { hostProblem, hostState } from './netns/hosts/state.ts'
 import { isDown, linkFaults, oneWaySender } from './netns/link-faults.ts'
 import {
   askAddresses,
@@ -27,10 +28,12 @@ import type { RunningLab } from './running-lab.ts'
 interface NodeStatus {
   readonly name: string
   readonly kind: NodeKind
-  /** Process state. `up` for a kernel host, which has no process, or `dead` if its setup did not complete. */
+  /** Process state. A kernel host is `up` in place of `running`, and `dead` if its start did not complete. */
   readonly state: ProcessState | 'up'
   /** Whether the control port answers. A paused node's does not. */
   readonly healthy: boolean
+  /** Reason why a kernel host that is up is not healthy. */
+  readonly problem?: string
   readonly pid: number | null
   readonly namespace: string
   readonly addresses: readonly string[]
@@ -90,13 +93,14 @@ const withAddresses = (
 async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
   const isStack = node.kind !== 'linux'
   const control = lab.directory.socket(node.name)
-  const hasStarted = lab.summary().started.has(node.name)
-  const state = isStack ? processState(lab, node.name) : hasStarted ? 'up' : 'dead'
+  const state = isStack ? processState(lab, node.name) : hostState(lab.summary(), node.name)
+  const problem = state === 'up' ? hostProblem(lab.directory, node.name) : null
   return {
     name: node.name,
     kind: node.kind,
     state,
-    healthy: state === 'up' || (state === 'running' && (await controlAnswers(control))),
+    healthy: (state === 'up' && problem === null) || (state === 'running' && (await controlAnswers(control))),
+    ...(problem !== null && { problem }),
     pid: lab.process(node.name)?.pid ?? null,
     namespace: namespaceName(lab.name, node.name),
     addresses: node.addresses.map(cidrAddress),

@@ -82,16 +82,17 @@ export async function pingAllPairs(lab: AskedLab, signal?: AbortSignal): Promise
   return rows.flat()
 }
 
-/** Lists the nodes that are not running. Kernel hosts always run. */
+/** Lists the nodes that are not running. */
 async function stoppedNodes(
   { directory, site }: AskedLab,
   nodes: readonly LabNode[],
 ): Promise<ReadonlySet<string>> {
-  const { processes } = summarize(readJournal(directory.journal))
+  const { processes, stopped, paused } = summarize(readJournal(directory.journal))
   const runs = ({ name, kind }: LabNode): boolean | Promise<boolean> => {
     if (site === null) return controlAnswers(directory.socket(name))
     const record = processes.get(name)
-    return kind === 'linux' || (record !== undefined && isAlive(record) && !isPaused(record))
+    if (kind === 'linux') return !stopped.has(name) && !paused.has(name)
+    return record !== undefined && isAlive(record) && !isPaused(record)
   }
   const running = await Promise.all(nodes.map(runs))
   return new Set(nodes.filter((_, i) => !running[i]).map(({ name }) => name))

@@ -183,7 +183,6 @@ function checkNodes(topology: Topology, complain: Complain): void {
     } else if (node.kind === 'linux') {
       for (const key of ['services', 'modules', 'kernel'] as const)
         if (Object.keys(node[key]).length > 0) complain([...path, key], `${key} are for nodes of kind stack`)
-      if (node.ports !== undefined) complain([...path, 'ports'], 'ports are for nodes of kind stack')
       if (node.ipc) complain([...path, 'ipc'], 'ipc is for nodes of kind stack')
       if (node.autopush !== undefined) complain([...path, 'autopush'], 'autopush is for nodes of kind stack')
     } else if (node.exec.length > 0) complain([...path, 'exec'], 'exec is for nodes of kind linux')

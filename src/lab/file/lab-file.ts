@@ -99,12 +99,14 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
 }
 
 /**
- * Loads the user-defined services that a lab file names, and checks their options.
+ * Loads the user-defined services that a lab file names, and checks their options and those of kernel hosts.
  * @param topology - as read from that file
  * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
  */
-export async function checkOwnOptions(path: string, { nodes }: Topology): Promise<void> {
-  const complaints: Complaint[] = []
+export async function checkOwnOptions(path: string, topology: Topology): Promise<void> {
+  const { nodes, mode } = topology
+  const hasHosts = mode === 'netns' && nodes.some(node => node.host !== undefined)
+  const complaints = hasHosts ? await (await import('../netns/hosts/check.ts')).checkHosts(topology) : []
   for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
     for (const { path, message } of await checkOwnServices(v.parse(servicesSchema(), services), '/', signing))
       complaints.push({ path: ['nodes', name, ...path], message })

@@ -36,6 +36,8 @@ export type LabPiece =
       readonly addresses: readonly string[]
       /** Commands that a kernel host runs as it comes up. */
       readonly exec: readonly string[]
+      readonly host?: LabNode['host']
+      readonly ports?: LabNode['ports']
     }
   | { readonly kind: 'bridge'; readonly name: string; readonly namespace: string; readonly mtu: number }
   | (Cable & {
@@ -92,6 +94,8 @@ const namespaceOf = (lab: string, node: LabNode): LabPiece => ({
   congestion: node.congestion,
   addresses: node.kind === 'linux' ? ownAddresses(node).map(asHostRoute) : [],
   exec: node.exec,
+  ...(node.host && { host: node.host }),
+  ...(node.kind === 'linux' && node.ports && { ports: node.ports }),
 })
 
 export function piecesOf(topology: Topology): LabPiece[] {

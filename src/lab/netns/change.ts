@@ -11,6 +11,8 @@ import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
 import type { Journal, JournalSummary } from '../journal.ts'
 import { RunningLab } from '../running-lab.ts'
 import { updateCable } from './cable.ts'
+import { removeContainers } from './hosts/container.ts'
+import { updateHosts } from './hosts/life.ts'
 import { removeStaleRoutes } from './kernel-routes.ts'
 import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
@@ -78,6 +80,7 @@ export async function changeLab(
   const { shim, signal, state } = options
   const say = options.say ?? (() => {})
   for (const line of changeLines(nodeChanges(lab, plan))) say(line)
+  await removeContainers(lab.directory, [...plan.gone, ...plan.starting.map(({ name }) => name)], say)
   await endNodes(lab, plan)
   await removeGone(lab, plan, journal, signal)
   for (const node of topology.nodes)
@@ -95,6 +98,7 @@ export async function changeLab(
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
   const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
+  updateHosts(after, isStarting)
   await startNodes(place, journal, { say, signal, healthTimeoutMs, nodes })
 }
 

@@ -7,13 +7,17 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { StackError } from '../../stack/base/errors.ts'
 import type { EchoResult, Network } from '../network/network.ts'
+import { checkRequest } from './check-request.ts'
 import type { ControlContext } from './context.ts'
 import { PingStatistics, type PingSummary } from './ping-statistics.ts'
-import type { PingRequest, ReachRequest } from './requests.ts'
+import { type PingRequest, pingRequest, type ReachRequest } from './requests.ts'
+
+/** Adds the defaults. @throws StackError `ERR_BAD_ARGUMENT` */
+export const checkPing = (asked: object): PingRequest => checkRequest(pingRequest, asked) as PingRequest
 
 /** Sends the requests and reports each result; ends early, with the statistics so far, when `signal` is aborted. */
-async function pingSeries(
-  network: Network,
+export async function pingSeries(
+  network: Pick<Network, 'ping'>,
   request: PingRequest,
   signal: AbortSignal,
   report: (line: EchoResult | PingSummary) => void,

@@ -1,5 +1,5 @@
 /** Where running nodes and labs are found: control sockets and records, by name. */
-import { existsSync, lstatSync, readdirSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
@@ -76,19 +76,58 @@ export function knownNodes(env: Environment = process.env): string[] {
   ].sort()
 }
 
+export interface KernelHostName {
+  readonly lab: string
+  readonly name: string
+  /** The state directory. */
+  readonly state: string
+}
+
+const isNamed = (full: string, node: string): boolean => full === node || full.endsWith(`/${node}`)
+
+/** The kernel hosts that NODE may mean, as `LAB/NODE`. They have no socket, but their lab's record lists them. */
+function kernelHostsNamed(node: string, state: string): string[] {
+  return (existsSync(state) ? readdirSync(state) : []).flatMap(lab => {
+    try {
+      const { mode, nodes } = JSON.parse(readFileSync(join(state, lab, 'lab.json'), 'utf8'))
+      const hosts = (nodes as Record<'name' | 'kind', string>[]).filter(
+        ({ kind }) => kind === 'linux' && mode === 'netns',
+      )
+      return hosts.map(({ name }) => `${lab}/${name}`).filter(name => isNamed(name, node))
+    } catch {
+      return []
+    }
+  })
+}
+
+/** @returns null unless NODE means exactly one kernel host, and no stack */
+export function kernelHostOf(node: string, env: Environment = process.env): KernelHostName | null {
+  if (isSocketPath(node) || knownNodes(env).some(name => isNamed(name, node))) return null
+  const state = stateDirectory(env)
+  const [found, other] = kernelHostsNamed(node, state).map(name => name.split('/'))
+  return found && !other ? { lab: found[0]!, name: found[1]!, state } : null
+}
+
+const isSocketPath = (node: string): boolean => /^\.?\//.test(node) || node.endsWith(SOCKET_SUFFIX)
+
 /**
  * Resolves a NODE command-line argument to a control socket. NODE is a socket path, `LAB/NODE`, or a node name. A bare
  * name also matches a lab's node if it is unique.
  * @throws StackError `ERR_NOT_FOUND`, listing the known nodes
  */
 export function resolveNode(node: string, env: Environment = process.env): string {
-  if (node.startsWith('/') || node.startsWith('./') || node.endsWith(SOCKET_SUFFIX)) return node
+  if (isSocketPath(node)) return node
   const known = knownNodes(env)
   const found = known.includes(node) ? [node] : known.filter(name => name.endsWith(`/${node}`))
   if (found.length === 1) {
     const [lab, name] = found[0]!.includes('/') ? found[0]!.split('/') : [undefined, found[0]!]
     return controlSocketPath(name!, lab, env)
   }
+  if (found.length === 0) found.push(...kernelHostsNamed(node, stateDirectory(env)))
+  if (found.length === 1)
+    throw new StackError('ERR_NOT_FOUND', `${found[0]} is a kernel host, and this command needs a stack`, {
+      hint: `run Linux's tools there: putnext lab exec ${found[0]} -- COMMAND; ping, capture, lab status, lab logs and lab fault work on it too`,
+    })
   if (found.length > 1)
     throw new StackError('ERR_NOT_FOUND', `more than one node is named ${node}`, {
       hint: `say which: ${found.join(', ')}`,

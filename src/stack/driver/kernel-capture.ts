@@ -30,6 +30,8 @@ export interface KernelCaptureOptions {
   readonly packets?: number
   /** Size of libpcap's buffer in bytes. Default: 10 MiB. */
   readonly bufferBytes?: number
+  /** A source of packets in place of libpcap. */
+  readonly socket?: CapSocket
   /** Overrides how the package is loaded, for tests. */
   readonly load?: (name: 'cap') => OptionalPackage
 }
@@ -42,7 +44,7 @@ export interface KernelCapture {
 }
 
 /** The part of the package `cap` that we use. */
-interface CapSocket {
+export interface CapSocket {
   open(device: string, filter: string, bufferBytes: number, packet: Buffer): string
   close(): void
   setMinBytes?(bytes: number): void
@@ -60,6 +62,8 @@ const LINK_TYPES: Readonly<Record<string, number>> = {
 }
 const SNAPLEN_MAX = 65_535
 const WRITE_EVERY_MS = 20
+
+const wallClockUs = (): number => Math.round((performance.timeOrigin + performance.now()) * 1_000)
 
 /**
  * Starts a capture on an interface of the kernel. Packets wait for 20 ms at most before they are written.
@@ -90,7 +94,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     try {
       write()
       if (totals.failure === undefined)
-        sink.write(statisticsBlock(0, Date.now() * 1_000, totals.seen, totals.notRecorded))
+        sink.write(statisticsBlock(0, wallClockUs(), totals.seen, totals.notRecorded))
       sink.close?.()
       settle(totals)
     } catch (error) {
@@ -124,7 +128,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
       totals.notRecorded++
       return
     }
-    const timeUs = Date.now() * 1_000
+    const timeUs = wallClockUs()
     const fields = { interfaceId: 0, timeUs, captured, original: size, flags: 0, comment: null }
     putPacketBlock(ring.bytes, at, fields)
     ring.bytes.set(packet.subarray(0, captured), at + PACKET_HEADER_BYTES)
@@ -135,8 +139,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
   return { done, stop }
 }
 
-function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
-  const { sink, snaplen = SNAPLEN_MAX, filter = '', bufferBytes = 10 * 1024 * 1024 } = options
+function libpcapSocket(options: KernelCaptureOptions): CapSocket {
   const loaded = (options.load ?? loadOptionalPackage)('cap')
   if (loaded.kind === 'missing')
     throw new StackError(
@@ -147,12 +150,18 @@ function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
       },
     )
   const { Cap } = loaded.exports as { Cap: new () => CapSocket }
-  const socket = new Cap()
+  return new Cap()
+}
+
+function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
+  const { sink, snaplen = SNAPLEN_MAX, filter = '', bufferBytes = 10 * 1024 * 1024 } = options
+  const socket = options.socket ?? libpcapSocket(options)
   let linkName: string
   try {
     linkName = socket.open(options.interface, filter, bufferBytes, packet)
   } catch (cause) {
-    throw refusal(options.interface, cause as Error)
+    options.socket?.close()
+    throw cause instanceof StackError ? cause : refusal(options.interface, cause as Error)
   }
   // Deliver each packet immediately instead of in batches.
   socket.setMinBytes?.(0)

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { optionTexts } from '../../lab/file/events.ts'
 import { findLink, type Topology } from '../../lab/file/topology.ts'
 import { IMPAIR_FAULT } from '../../lab/for-views.ts'
-import { type JournalEntry, type ProcessRecord, readJournal } from '../../lab/journal.ts'
+import { type JournalEntry, type ProcessRecord, readJournal, summarize } from '../../lab/journal.ts'
 import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/faults.ts'
 import { isAlive, isPaused } from '../../lab/netns/marks.ts'
 import type { FaultEntry } from '../../node/watch/entries.ts'
@@ -67,7 +67,18 @@ export class JournalFaults {
       latest.set(entry.what, happening)
     }
     const ofLinks = [...latest.values()].filter(({ action }) => action !== 'join' && action !== 'heal')
-    return [...ofLinks.map(one => ({ type: 'fault', us, ...one }) as const), ...this.ofProcesses(us)]
+    return [
+      ...ofLinks.map(one => ({ type: 'fault', us, ...one }) as const),
+      ...this.ofProcesses(us),
+      ...this.ofHosts(us),
+    ]
+  }
+
+  /** A kernel host has no process that would show its state. */
+  private ofHosts(us: number): FaultEntry[] {
+    const { stopped, paused } = summarize(readJournal(this.path))
+    const hosts = [...stopped, ...paused].filter(node => !this.processes.has(node))
+    return hosts.flatMap(node => this.ofNode(stopped.has(node) ? 'kill' : 'pause', node, us))
   }
 
   /** @returns the faults since the last call */

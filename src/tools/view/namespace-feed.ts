@@ -13,6 +13,7 @@ import { EntryMerger } from '../timeline/merge.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { causeFault } from './fault-command.ts'
 import type { Feed } from './feed.ts'
+import { captureHost } from './host-capture.ts'
 import { JournalFaults } from './journal-faults.ts'
 import { followKernels } from './kernel-follower.ts'
 import { labNodeClient } from './lab-clients.ts'
@@ -45,8 +46,13 @@ export class NamespaceFeed implements Feed {
   constructor(lab: RunningLab) {
     this.lab = lab
     this.outline = outlineOf(lab.topology)
+    const ofStacks = portControls(this.clientOf, node => this.followers.get(node)?.lookAtPlumbing())
     this.controls = {
-      ...portControls(this.clientOf, node => this.followers.get(node)?.lookAtPlumbing()),
+      ...ofStacks,
+      capture: (at, signal) =>
+        this.lab.node(at.node).kind === 'linux'
+          ? captureHost(this.lab, at.node, signal)
+          : ofStacks.capture(at, signal),
       abilities: () => ({ actions: actionsOf('netns'), canPlumb: true, pace: null }),
       happen: async what => {
         checkHappening('netns', what)
@@ -112,7 +118,9 @@ export class NamespaceFeed implements Feed {
   /** The time up to which all nodes should have reported. A node that starts reports once its control port is open. */
   private reportedUntil(nowUs: number, faults: JournalFaults): number {
     const starts = [...faults.startsUs].flatMap(([node, us]) =>
-      nowUs - us < START_US && !faults.isDead(node) && !this.followers.get(node)?.hasReported ? us : [],
+      nowUs - us < START_US && !faults.isDead(node) && this.followers.get(node)?.hasReported === false
+        ? us
+        : [],
     )
     return Math.min(nowUs - MERGE_US, ...starts)
   }

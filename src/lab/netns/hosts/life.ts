@@ -21,9 +21,20 @@ import { containerInit, hostNamespace, hostProblem, hostProcesses, hostState } f
 /** Searches for processes when a host pauses. The later ones find children that were forked meanwhile. */
 const PAUSE_ROUNDS = 3
 
-export function setHostSysctls(place: LabPlace, { name, host }: LabNode): void {
+function setHostSysctls(place: LabPlace, { name, host }: LabNode): void {
   for (const [setting, value] of Object.entries(host?.sysctls ?? {}))
     setSysctl(place.site.shim, hostNamespace(place, name), setting, value)
+}
+
+/** After a change of the lab, new interfaces get their `sysctls`, and hosts that start anew lose their faults. */
+export function updateHosts(lab: RunningLab, starting: ReadonlySet<string>): void {
+  const { stopped, paused, newInterfaces } = lab.summary()
+  for (const node of lab.topology.nodes.filter(({ kind }) => kind === 'linux')) {
+    const { name } = node
+    if (starting.has(name) && (stopped.has(name) || paused.has(name)))
+      lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
+    if (node.host !== undefined && newInterfaces.has(name)) setHostSysctls(lab.place, node)
+  }
 }
 
 async function startPortProxy(place: LabPlace, node: LabNode): Promise<void> {

@@ -25,7 +25,7 @@ function statusText(status: LabStatus, out: Output): string {
   const nodes = status.nodes.map(node => [
     node.name,
     node.kind,
-    node.healthy || node.state !== 'running' ? node.state : 'not healthy',
+    node.healthy || !['running', 'up'].includes(node.state) ? node.state : 'not healthy',
     node.pid === null ? '-' : String(node.pid),
     node.namespace,
     node.addresses.join(' '),
@@ -44,6 +44,7 @@ function statusText(status: LabStatus, out: Output): string {
     `${out.style('bold', status.name)} (${status.mode})`,
     tableText([['NODE', 'KIND', 'STATE', 'PID', 'NAMESPACE', 'ADDRESSES'], ...nodes]),
   ]
+  for (const { name, problem } of status.nodes) if (problem !== undefined) parts.push(`${name}: ${problem}`)
   if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
   if (status.partition !== null)
     parts.push(`partition: ${status.partition.map(group => group.join(',')).join(' | ')}`)
@@ -91,13 +92,14 @@ function shellFor(node: string, preferred = '/bin/sh'): string {
 export const labExec: CommandRun = async ({ args, out, signal, host }) => {
   const { lab, name } = resolveLabNode(args.required('NODE'))
   const isShell = args.rest.length === 0
-  const command = isShell ? [shellFor(`${lab}/${name}`, host.env['SHELL'])] : args.rest
   const again = runInLab(lab, signal)
   if (again !== null) {
     out.handOver()
     return await again
   }
   const running = new RunningLab(lab, loadShim())
+  const shell = running.node(name).host?.image === undefined ? host.env['SHELL'] : undefined
+  const command = isShell ? [shellFor(`${lab}/${name}`, shell)] : args.rest
   const advice = kernelAdvice(running, name)
   if (isShell && advice !== null) out.note(advice)
   const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'

@@ -6,6 +6,7 @@ import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
 import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../../node/control/formats.ts'
+import { kernelHostOf } from '../../../node/control/state-dir.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { writeError } from '../../../stack/host/write-error.ts'
@@ -13,6 +14,7 @@ import type { CaptureTotals } from '../../../stack/module/capture.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import type { KernelHostTarget } from './kernel-host.ts'
 
 export const capture: CommandRun = async invocation => {
   const { args, out, host } = invocation
@@ -24,14 +26,19 @@ export const capture: CommandRun = async invocation => {
       'a capture is binary and cannot go to a terminal',
       'give -w FILE, or pipe it on: -w - | tshark -r -',
     )
-  const totals = args.flag('kernel')
-    ? await captureKernel(invocation, file)
-    : await captureNode(invocation, file)
+  const named = args.flag('kernel') ? null : kernelHostOf(args.required('NODE'), invocation.host.env)
+  const onHost = named && (await (await import('./kernel-host.ts')).KernelHostTarget.open(named, invocation))
+  if (typeof onHost === 'number') return onHost
+  const totals =
+    onHost !== null || args.flag('kernel')
+      ? await captureKernel(invocation, file, onHost)
+      : await captureNode(invocation, file)
   if (totals.failure !== undefined) throw brokeOff(totals.failure)
   out.report({ file, ...totals })
   out.note(
     `${counted(totals.recorded, 'packet')} recorded, ${totals.bytes} bytes${totals.notRecorded === 0 ? '' : `, ${totals.notRecorded} lost for lack of memory`}`,
   )
+  return
 }
 
 const brokeOff = (reason: string, cause?: unknown): StackError =>
@@ -83,18 +90,29 @@ function sinkOf({ host }: Invocation, file: string): Writable {
 }
 
 const KERNEL_SNAPLEN_MAX = 65_535
+/** Most bytes of a kernel's capture that wait for their reader. */
+const UNWRITTEN_MAX = 256 * 1024 * 1024
 
-/** Captures on a kernel interface in the command's namespace. The NODE argument names the interface. */
-async function captureKernel(invocation: Invocation, file: string): Promise<CaptureTotals> {
+/** Captures on a kernel host, or else on the interface in the command's namespace that NODE names. */
+async function captureKernel(
+  invocation: Invocation,
+  file: string,
+  onHost: KernelHostTarget | null,
+): Promise<CaptureTotals> {
   const { args, out, signal } = invocation
-  if (args.string('at') !== undefined) throw new UsageError('--at is for nodes: the kernel has one joint')
+  if (onHost === null && args.string('at') !== undefined)
+    throw new UsageError('--at is for nodes: the kernel has one joint')
   const { startKernelCapture } = await import('../../../stack/driver/index.ts')
   const writable = sinkOf(invocation, file)
   const [count, filter] = [args.number('count'), args.string('filter')]
-  const capture = startKernelCapture({
-    interface: args.required('NODE'),
+  const write = (bytes: Uint8Array): void => {
+    if (writable.writableLength > UNWRITTEN_MAX) throw brokeOff('its reader is too slow')
     // Copy the bytes, because they are valid only during the call.
-    sink: { startedAtUs: Date.now() * 1_000, write: bytes => void writable.write(bytes.slice()) },
+    writable.write(bytes.slice())
+  }
+  const capture = startKernelCapture({
+    ...(onHost?.frames(args.string('at')) ?? { interface: args.required('NODE') }),
+    sink: { startedAtUs: Date.now() * 1_000, write },
     snaplen: Math.min(args.number('snaplen') ?? KERNEL_SNAPLEN_MAX, KERNEL_SNAPLEN_MAX),
     ...(count === undefined ? {} : { packets: count }),
     ...(filter === undefined ? {} : { filter }),

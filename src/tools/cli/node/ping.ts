@@ -1,10 +1,11 @@
 /** `putnext ping`: echo requests through a node's own stack, with output like that of ping(8). */
 
 import { PingStatistics, type PingSummary } from '../../../node/control/ping-statistics.ts'
+import { kernelHostOf } from '../../../node/control/state-dir.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { ICMP_HEADER_SIZE } from '../../../stack/base/wire.ts'
-import type { CommandRun } from '../command.ts'
+import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { chooseAddress } from '../remote/dial.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -22,27 +23,39 @@ export const ping: CommandRun = async invocation => {
   }
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
   const results: EchoResult[] = []
-  const client = nodeClient(invocation)
-  // Fail early without a node: nothing was sent, so there is nothing to report.
-  await client.status()
-  const address = await chooseAddress(client, args.required('ADDRESS'), null).catch((error: StackError) => {
-    throw new UsageError(error.message, error.hint)
-  })
+  const named = kernelHostOf(args.required('NODE'), invocation.host.env)
+  const onHost = named && (await (await import('./kernel-host.ts')).KernelHostTarget.open(named, invocation))
+  if (typeof onHost === 'number') return onHost
+  const address = onHost?.addressOf(args.required('ADDRESS')) ?? (await addressOnStack(invocation))
   const statistics = new PingStatistics(address)
   out.line(`PING ${address} from ${args.required('NODE')}: ${options.bytes ?? DEFAULT_BYTES} data bytes`)
+  const report = (result: EchoResult): void => {
+    statistics.add(result)
+    results.push(result)
+    out.line(resultText(result))
+  }
   try {
-    for await (const line of client.ping({ address, ...given }, signal)) {
-      if (line.kind === 'summary') break
-      statistics.add(line)
-      results.push(line)
-      out.line(resultText(line))
-    }
+    if (onHost !== null) await onHost.ping({ address, ...given }, signal, report)
+    else
+      for await (const line of nodeClient(invocation).ping({ address, ...given }, signal)) {
+        if (line.kind === 'summary') break
+        report(line)
+      }
   } catch (error) {
     if (!signal.aborted) throw error
   }
   const summary = statistics.summary()
   out.report({ results, summary }, `\n${summaryText(summary)}`)
   return summary.received > 0 ? EXIT_DONE : EXIT_FAILED
+}
+
+async function addressOnStack(invocation: Invocation): Promise<string> {
+  const client = nodeClient(invocation)
+  // Fail early without a node: nothing was sent, so there is nothing to report.
+  await client.status()
+  return await chooseAddress(client, invocation.args.required('ADDRESS'), null).catch((error: StackError) => {
+    throw new UsageError(error.message, error.hint)
+  })
 }
 
 /** One result as a line. */

@@ -4,6 +4,7 @@ import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
 import type { Moment } from '../../timeline/answers.ts'
 import { Card, CardForm, type Fact, Facts, perform } from '../canvas/card.tsx'
 import { closeCard } from '../canvas/spots.ts'
+import { captureJoint, isCapturing } from '../plumbing/capture.tsx'
 import { filter, lab, now, plumbed, selected } from '../state.ts'
 import {
   groupText,
@@ -84,6 +85,18 @@ const PastNote = (): VNode | null =>
     <p>This is the past. An action happens now, and returns there.</p>
   ) : null
 
+function HostCapture({ node }: { readonly node: string }): VNode | null {
+  const start = (): void => {
+    void captureJoint({ node, stream: 'the links', module: 'kernel' })
+    closeCard()
+  }
+  return now.value?.abilities?.canPlumb ? (
+    <button type="button" disabled={isCapturing.value} onClick={start}>
+      Capture
+    </button>
+  ) : null
+}
+
 export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonly moment: Moment }): VNode {
   const { name, kind, addresses, services } = node
   const at = moment.nodes[name]
@@ -115,7 +128,9 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
       <PastNote />
       <NodeActions name={name} moment={moment} />
       <div class="actions">
-        {(kind !== 'linux' || lab.outline.mode !== 'netns') && (
+        {kind === 'linux' && lab.outline.mode === 'netns' ? (
+          <HostCapture node={name} />
+        ) : (
           <button type="button" onClick={() => (plumbed.value = name)}>
             Show plumbing
           </button>

@@ -1,0 +1,61 @@
+/** `ping` and `capture` on a kernel host of a lab, which has no control port. */
+import { cidrAddress } from '../../../lab/file/addressing.ts'
+import { linksOf } from '../../../lab/file/topology.ts'
+import { hostEcho } from '../../../lab/netns/exec.ts'
+import { hostFrames } from '../../../lab/netns/hosts/frames.ts'
+import { runInLab } from '../../../lab/netns/privileges.ts'
+import { RunningLab } from '../../../lab/running-lab.ts'
+import { checkPing, pingSeries } from '../../../node/control/ping.ts'
+import type { KernelHostName } from '../../../node/control/state-dir.ts'
+import type { EchoResult } from '../../../node/network/network.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { KernelCaptureOptions } from '../../../stack/driver/index.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import type { Invocation } from '../command.ts'
+
+export class KernelHostTarget {
+  private readonly lab: RunningLab
+  private readonly name: string
+
+  private constructor({ lab, name, state }: KernelHostName) {
+    this.lab = new RunningLab(lab, loadShim(), state)
+    this.name = name
+  }
+
+  /** @returns an exit code if the command had to run again, in the lab's user namespace */
+  static async open(host: KernelHostName, { out, signal }: Invocation): Promise<KernelHostTarget | number> {
+    const again = runInLab(host.lab, signal)
+    if (again === null) return new KernelHostTarget(host)
+    out.handOver()
+    return await again
+  }
+
+  /** @returns the first address of the node that `word` names, or else `word` */
+  addressOf(word: string): string {
+    const { name: lab, nodes } = this.lab.topology
+    const address = nodes.find(({ name }) => word === name || word === `${name}.${lab}`)?.addresses[0]
+    return address === undefined ? word : cidrAddress(address)
+  }
+
+  async ping(asked: object, signal: AbortSignal, report: (result: EchoResult) => void): Promise<void> {
+    const { lab, name } = this
+    const { stopped, paused } = lab.summary()
+    if (stopped.has(name) || paused.has(name))
+      throw new StackError('ERR_NOT_FOUND', `the node ${name} of ${lab.name} does not run`, {
+        hint: `use: putnext lab fault ${stopped.has(name) ? 'start' : 'continue'} ${lab.name}/${name}`,
+      })
+    await pingSeries({ ping: hostEcho(lab, name) }, checkPing(asked), signal, line => {
+      if (line.kind !== 'summary') report(line)
+    })
+  }
+
+  /** @param device - by default all of the host's interfaces on the lab's links */
+  frames(device: string | undefined): Pick<KernelCaptureOptions, 'interface' | 'socket'> {
+    const { lab, name } = this
+    const ends = linksOf(lab.topology, name).flatMap(link => link.ends.filter(end => end.node === name))
+    return {
+      interface: device || ends.map(end => end.interface).join() || 'lo',
+      socket: hostFrames(lab, name),
+    }
+  }
+}
