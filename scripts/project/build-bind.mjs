@@ -1,11 +1,17 @@
 // Makes the names that a chunk imports and exports constants of that chunk. V8 treats an imported or exported name as a
 // variable: before each call it loads the value and checks it, even if it has inlined the function. A constant costs nothing.
-// This needs chunks without circular imports. Only the lines of imports and exports change, so source maps hold.
+// The chunk's code becomes a function, which runs once even if a process also loads the chunk from the code cache.
+// This needs chunks without circular imports. No line moves, so source maps hold.
 
 /** The bundler writes all imports first, one on each line, and all exports on the last line of code. */
-const IMPORTS = /^(?:import [^\n]*";\n)+/
+const IMPORTS = /^(?:import [^\n]*";\n)*/
 const IMPORT = /^import \{ ([^}]+) \} (from "\.[^"]+";)$/gm
 const EXPORT = /^export \{ ([^}\n]+) \};(?=\s*(?:\/\/# sourceMappingURL=\S+\s*)?(?![\s\S]))/m
+/** Statements that cannot stand in a function. */
+const ONLY_IN_MODULES = /^(?:const [^=\n]+ = await [\w$]+\(\)|export \{.*\} from ".*");$/m
+
+/** src/tools/cli/cached-start.ts defines this function. */
+export const RUN_ONCE = '(globalThis[Symbol.for("putnext.runOnce")] ?? (run => run()))'
 
 /** @param {string} list as `a, b as c` @returns {[string, string][]} the names before and after each `as` */
 const pairsOf = list =>
@@ -29,13 +35,20 @@ function bindExport(code, list) {
   const [variable] = pairs.find(([inner]) => variables.has(inner)) ?? []
   if (variable !== undefined)
     throw new Error(`no importer would see the variable ${variable} change: export a function that reads it`)
-  const constants = pairs.map(([inner], at) => `$out${at} = ${inner}`)
-  const names = pairs.map(([, outer], at) => `$out${at} as ${outer}`)
-  return `const ${constants.join(', ')}; export { ${names.join(', ')} };`
+  const values = pairs.map(([inner, outer]) => `${outer}: ${inner}`).join(', ')
+  const constants = pairs.map(([, outer], at) => `${outer}: $out${at}`).join(', ')
+  const names = pairs.map(([, outer], at) => `$out${at} as ${outer}`).join(', ')
+  return `return { ${values} }; }), import.meta.url); const { ${constants} } = $chunk; export { ${names} };`
 }
 
 /** @param {string} code of a chunk, as the bundler wrote it @returns {string} */
-export const bindNames = code =>
-  code
-    .replace(IMPORTS, lines => lines.replace(IMPORT, bindImport))
+export function bindNames(code) {
+  if (!EXPORT.test(code) || ONLY_IN_MODULES.test(code)) return code
+  // The parentheses make V8 compile the function at once, and so read it only once.
+  return code
     .replace(EXPORT, (_, list) => bindExport(code, list))
+    .replace(
+      IMPORTS,
+      lines => `${lines.replace(IMPORT, bindImport)}const $chunk = ${RUN_ONCE}((function () { `,
+    )
+}

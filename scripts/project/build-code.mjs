@@ -32,6 +32,8 @@ const HAS_EFFECTS =
   /^node:(cluster|test)$|\b(tools.cli.commands|host.shared-clock|host.testing.requirements|ipc.program.answers|processors.thread|with-parts|with-node-parts|client-parts)\.ts$/
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
+/** The bundler imports its helpers even into files that use none. */
+const UNUSED_HELPERS = /^import "[^"]*\/rolldown-runtime-[^"]*";/
 const LAZILY_IMPORTED = /(?<=import\("[./]+(?:chunks\/)?)[^"/]+(?="\))/g
 
 /**
@@ -146,7 +148,7 @@ export async function buildCode(root) {
           dropGoBetweens(files)
           for (const file of Object.values(files)) {
             if (file.type !== 'chunk') continue
-            if (!file.isEntry) file.code = bindNames(file.code)
+            file.code = file.isEntry ? file.code.replace(UNUSED_HELPERS, '') : bindNames(file.code)
             addLicences(file, root)
           }
         },

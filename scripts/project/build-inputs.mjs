@@ -13,6 +13,7 @@ export const PROGRAMS = {
   'bench/rpcbind-end': 'src/tools/distributed/bench/nfs/rpcbind-end.ts',
   'bench/store-end': 'src/tools/distributed/bench/store/store-end.ts',
   'bench/tls-end': 'src/tools/distributed/bench/tls/tls-end.ts',
+  'cli/cached-start': 'src/tools/cli/cached-start.ts',
   'cli/main': 'src/tools/cli/main.ts',
   'cli/module/trial-import-thread': 'src/tools/cli/module/trial-import-thread.ts',
   'cli/run-process': 'src/tools/cli/run-process.ts',

@@ -8,6 +8,7 @@ import { filesUnder } from './source-text.mjs'
 const HELP = `usage: scripts/build [--if-changed] [--no-types]
 
 Replaces dist/ with the compiled code, its source maps, the page of "putnext view" and the type declarations.
+It also writes build/code-cache, from which the command starts faster with this version of Node.
 It does not check types: "npm run check" does.
 
   --if-changed   do nothing if dist/ was built from the same sources
@@ -45,6 +46,8 @@ async function build({ ifChanged, withTypes }) {
   const failures = results.filter(result => result.status === 'rejected')
   for (const { reason } of failures) console.error(`build: ${reason.message}`)
   if (failures.length > 0) return 1
+  const { buildCache } = await import('./build-cache.mjs')
+  buildCache(root)
   writeFileSync(STAMP, stamp)
   return 0
 }

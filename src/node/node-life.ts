@@ -20,6 +20,8 @@ export interface NodePlan {
   readonly events: EventLog
   /** Inherited listening sockets, and the ports of the node that they lead to. */
   readonly published: readonly (readonly [fd: number, port: number])[]
+  /** Sets V8's flags. Called once the node runs, since V8 accepts no cached bytecode after that, not even Node's own. */
+  readonly tune?: () => void
 }
 
 export interface LifeOptions extends NodeOptions {
@@ -67,7 +69,7 @@ export interface ProcessPart extends Part {
 
 /** Resolves when the node has ended. @throws StackError if it does not start */
 export async function runLife(
-  { file, config: own, control, events }: NodePlan,
+  { file, config: own, control, events, tune }: NodePlan,
   options: LifeOptions,
 ): Promise<LifeOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
@@ -86,6 +88,7 @@ export async function runLife(
   let port: ControlPort | null = null
   try {
     port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
+    tune?.()
     // A node whose services wait answers on its control port already.
     onStarted?.()
     await Promise.race([node.serving(), end.wait])

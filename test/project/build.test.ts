@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { bindNames } from '../../scripts/project/build-bind.mjs'
+import { bindNames, RUN_ONCE } from '../../scripts/project/build-bind.mjs'
 import { planChunks } from '../../scripts/project/build-chunks.mjs'
 import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS } from '../../scripts/project/build-inputs.mjs'
 import { sourcesOf } from '../../scripts/project/loaded-code.mjs'
@@ -133,7 +133,8 @@ describe('the names of a chunk', () => {
   it('become constants, and all other lines stay', () => {
     expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e };\n`)).toBe(
       'import { a as a$in, b as c$in } from "./d.js"; const a = a$in, c = c$in;\n' +
-        `${body}const $out0 = text, $out1 = a; export { $out0 as text, $out1 as e };\n`,
+        `const $chunk = ${RUN_ONCE}((function () { ${body}return { text: text, e: a }; }), import.meta.url); ` +
+        'const { text: $out0, e: $out1 } = $chunk; export { $out0 as text, $out1 as e };\n',
     )
   })
 

@@ -6,7 +6,7 @@
  * argument of the wrong type, or when a thread cannot return to its network namespace.
  */
 
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { StackError } from '../base/errors.ts'
 import { PACKAGE_ROOT } from './package-path.ts'
@@ -319,7 +319,15 @@ export function libcName(): 'glibc' | 'musl' {
   }
 }
 
-/** The result of {@link libcName}, which takes about 10 ms. */
+/** A shortcut for the common case: {@link libcName} takes about 10 ms. */
+function hasMappedGlibc(): boolean {
+  try {
+    return readFileSync('/proc/self/maps', 'latin1').includes('/libc.so.6')
+  } catch {
+    return false
+  }
+}
+
 let libc: string | undefined
 
 /**
@@ -328,7 +336,7 @@ let libc: string | undefined
  */
 export function* shimCandidates(root: string = PACKAGE_ROOT): Generator<string> {
   yield `${root}build/putnext.node`
-  libc ??= libcName()
+  libc ??= hasMappedGlibc() ? 'glibc' : libcName()
   yield `${root}prebuilds/linux-${process.arch}-${libc}/putnext.node`
 }
 

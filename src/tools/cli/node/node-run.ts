@@ -66,16 +66,13 @@ export const nodeRun: CommandRun = async invocation => {
     )
     return EXIT_DONE
   }
-  const workloads = configured(config.services).map(({ info }) => info.workload)
-  if (!workloads.includes('long-loops')) compileSooner()
-  if (workloads.includes('off-heap')) collectLessOften()
   const events = new EventLog()
   events.listen(event => printEvent(invocation, event))
   if (control !== null) await assertFree(control)
   if (config.ipc !== undefined) await assertFree(config.ipc.path)
   const state = stateDirectory(host.env)
   if (control !== null && dirname(control) === state) await removeStaleSockets(state)
-  const plan = { file, config, control, events, published: published(args) }
+  const plan = { file, config, control, events, published: published(args), tune: () => tuneFor(config) }
   const own: LifeProcess = {
     env: host.env,
     signal,
@@ -89,6 +86,12 @@ export const nodeRun: CommandRun = async invocation => {
   if (child !== null) return report(out, await child.run(plan, own))
   const run = (await firstOf(parts, part => part.runnerOf?.(config))) ?? runAlone
   return report(out, await run(plan, own))
+}
+
+function tuneFor({ services }: NodeConfig): void {
+  const workloads = configured(services).map(({ info }) => info.workload)
+  if (!workloads.includes('long-loops')) compileSooner()
+  if (workloads.includes('off-heap')) collectLessOften()
 }
 
 async function firstOf<T>(
