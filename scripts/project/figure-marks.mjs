@@ -41,6 +41,7 @@ const TITLES = {
   nfs: 'Files',
   filter: 'Filter',
   watch: 'Watching',
+  link: 'Links',
   modules: 'Modules',
   copies: 'Copies',
 }

@@ -85,11 +85,11 @@ export interface SuiteReport {
  * @param only - scenario names; by default all except those that run only on request
  * @throws StackError `ERR_BAD_ARGUMENT` for an unknown scenario
  */
-export function chooseScenarios(
+export function chooseScenarios<Scenario extends Pick<BenchScenario, 'name' | 'asked'>>(
   kind: string,
-  all: readonly BenchScenario[],
+  all: readonly Scenario[],
   only: readonly string[] | undefined,
-): readonly BenchScenario[] {
+): readonly Scenario[] {
   if (only === undefined || only.length === 0) return all.filter(({ asked }) => asked !== true)
   return only.map(name => {
     const found = all.find(scenario => scenario.name === name)

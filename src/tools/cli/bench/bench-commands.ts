@@ -86,6 +86,17 @@ const benchWatch: CommandSpec = {
   load: measuring(() => import('../../bench/watch/watch.ts')),
 }
 
+const benchLink: CommandSpec = {
+  name: 'bench link',
+  summary: "how closely a lab's link keeps its delay and rate",
+  description:
+    'Two kernel hosts in a lab. Scenarios: delay (200 µs to 300 ms), rate (1 Mbit/s to 2 Gbit/s), queue (a ping beside a download, with fq_codel and droptail). Needs root, bash, and ping of iputils.',
+  arguments: [SCENARIOS],
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), check: CHECK },
+  examples: [{ command: 'bench link', text: 'about 80 seconds, as root' }],
+  load: measuring(() => import('../../bench/link/link.ts')),
+}
+
 const benchHttp: CommandSpec = {
   name: 'bench http',
   summary: "Node's HTTP servers on a node, compared with the kernel's sockets",
@@ -205,5 +216,6 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchModules,
   benchFilter,
   benchWatch,
+  benchLink,
   benchCopies,
 ]

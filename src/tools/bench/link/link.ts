@@ -1,0 +1,175 @@
+/** `putnext bench link`: how closely a lab's link between two kernel hosts keeps its delay and rate. Needs root. */
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { setTimeout } from 'node:timers/promises'
+import '../../../with-parts.ts'
+import { bringUp } from '../../../lab/bring-up.ts'
+import { parseLab } from '../../../lab/file/lab-file.ts'
+import { clearImpairment, impairLink } from '../../../lab/netns/faults.ts'
+import { RunningLab } from '../../../lab/running-lab.ts'
+import { removeLab } from '../../../lab/take-down.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { parseRate, parseTime } from '../../../stack/base/units.ts'
+import { insideNamespace } from '../../../stack/host/namespace.ts'
+import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
+import { outputIn, type PeerSite, spawnIn } from '../harness/peers.ts'
+import { endChild } from '../harness/processes.ts'
+import {
+  chooseScenarios,
+  type Measured,
+  reportScenarios,
+  type ScenarioOptions,
+  type SuiteReport,
+} from '../harness/scenario-run.ts'
+import { requirePrivileges } from '../harness/site.ts'
+import { median } from '../harness/statistics.ts'
+
+const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 0.4 }
+const DELAYS = ['200µs', '1ms', '20ms', '300ms']
+const RATES = ['1Mbps', '20Mbps', '200Mbps', '2Gbps']
+const HOST = { kind: 'linux', congestion: 'cubic' }
+/** The second link stays a plain veth pair. */
+const LAB = {
+  version: 1,
+  nodes: { client: HOST, server: HOST, plain: HOST },
+  links: ['client -- server', 'client -- plain'],
+}
+const LINK = 'client--server'
+/** Bytes that the rate counts for each byte of TCP with timestamps. */
+const WIRE_BYTES = 1_514 / 1_448
+const PINGS_PER_SECOND = 100
+
+/** @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if a load fails */
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
+  const chosen = chooseScenarios(
+    'link',
+    scenarios(() => lab),
+    options.only,
+  )
+  const shim = requirePrivileges()
+  const name = `bench-${process.pid}`
+  await bringUp(parseLab(name, JSON.stringify({ ...LAB, name })), { shim })
+  const lab: RunningLab = new RunningLab(name, shim)
+  try {
+    return await reportScenarios('link', chosen, 'the scheduler places all processes', 1.5, {
+      ...TIMES,
+      ...options,
+    })
+  } finally {
+    await removeLab(lab.directory, shim)
+  }
+}
+
+function scenarios(labOf: () => RunningLab): Measured[] {
+  const arm = (
+    name: string,
+    impair: Record<string, string>,
+    load: (lab: RunningLab, times: LoadTimes) => ReturnType<Arm['run']>,
+  ): Arm => ({
+    name,
+    title: name,
+    parts: [{ start: () => impairLink(labOf(), LINK, impair), stop: () => clearImpairment(labOf(), LINK) }],
+    run: times => load(labOf(), times),
+  })
+  const delayArm = (delay: string): Arm =>
+    arm(delay, { delay }, async (lab, { seconds, signal }) => {
+      const plain = await pingMs(lab, 'plain', seconds / 10, signal)
+      const us = 500 * ((await pingMs(lab, 'server', seconds / 3, signal)) - plain)
+      return { 'delay µs': us, 'error µs': Math.abs(us - parseTime(delay, 1)) }
+    })
+  // The queue holds TCP's whole window: after a loss, data would wait in the receiver.
+  const rateArm = (rate: string): Arm =>
+    arm(rate, { rate, limit: '10000' }, async (lab, times) => {
+      const [bits] = await download(lab, times, () => setTimeout(1_000 * times.seconds))
+      return { 'Mbit/s': bits / 1e6, 'error %': 100 * Math.abs(bits / parseRate(rate) - 1) }
+    })
+  const queueArm = (queue: string): Arm =>
+    arm(queue, { rate: '20Mbps', delay: '10ms', queue }, async (lab, times) => {
+      const idle = await pingMs(lab, 'server', times.seconds / 10, times.signal)
+      const [bits, ms] = await download(lab, times, () => pingMs(lab, 'server', times.seconds, times.signal))
+      return { 'added ms': ms - idle, 'Mbit/s': bits / 1e6 }
+    })
+  return [
+    {
+      name: 'delay',
+      title: 'half of the median round trip that the link adds to a veth pair',
+      demands: DELAYS.map(arm => ({
+        figure: 'error µs',
+        arm,
+        limit: { atMost: Math.max(50, parseTime(arm, 1) / 20) },
+      })),
+      arms: DELAYS.map(delayArm),
+    },
+    {
+      name: 'rate',
+      title: 'a TCP download, with its headers',
+      demands: RATES.map(arm => ({ figure: 'error %', arm, limit: { atMost: 3 } })),
+      arms: RATES.map(rateArm),
+    },
+    {
+      name: 'queue',
+      title: 'the delay that a download adds to a ping, at 20 Mbit/s and 10 ms',
+      demands: [{ figure: 'added ms', arm: 'fq_codel', limit: { atMost: 10 } }],
+      arms: ['fq_codel', 'droptail'].map(queueArm),
+    },
+  ]
+}
+
+const siteOf = ({ site, name }: RunningLab, node: string): PeerSite => ({
+  shim: site.shim,
+  namespace: `${site.directory}/${name}-${node}`,
+})
+
+const addressOf = (lab: RunningLab, node: string): string => lab.node(node).addresses[0]!.split('/')[0]!
+
+/** @returns the median round trip from the client */
+async function pingMs(
+  lab: RunningLab,
+  to: string,
+  seconds: number,
+  signal: LoadTimes['signal'],
+): Promise<number> {
+  const args = [
+    `-nc${Math.ceil(seconds * PINGS_PER_SECOND)}`,
+    `-i${1 / PINGS_PER_SECOND}`,
+    addressOf(lab, to),
+  ]
+  const limitMs = limitMsOf({ seconds, warmupSeconds: seconds })
+  const text = await outputIn(siteOf(lab, 'client'), 'env', ['LC_ALL=C', 'ping', ...args], limitMs, signal)
+  return median([...text.matchAll(/time=([\d.]+)/g)].map(([, ms]) => Number(ms)))
+}
+
+/** @returns the bits per second from one arrival before `meanwhile` to one after it, and its result */
+async function download<T>(
+  lab: RunningLab,
+  times: LoadTimes,
+  meanwhile: () => Promise<T>,
+): Promise<[number, T]> {
+  const { shim, namespace } = siteOf(lab, 'client')
+  const listener = insideNamespace(shim, namespace, () => createServer().listen(0))
+  const to = `/dev/tcp/${addressOf(lab, 'client')}/${(listener.address() as AddressInfo).port}`
+  const sender = spawnIn(siteOf(lab, 'server'), 'bash', ['-c', `exec cat /dev/zero >${to}`], {
+    stdio: 'ignore',
+  })
+  sender.on('error', error => listener.emit('error', error))
+  const next = (of: NodeJS.EventEmitter, event: string): Promise<unknown[]> =>
+    once(of, event, { signal: AbortSignal.timeout(PATIENCE_MS) }).catch(cause => {
+      times.signal?.throwIfAborted()
+      throw new StackError('ERR_HOST', `the download got no ${event}; it needs bash and cat`, { cause })
+    })
+  let socket: Socket | undefined
+  try {
+    socket = ((await next(listener, 'connection'))[0] as Socket).resume()
+    await setTimeout(1_000 * times.warmupSeconds)
+    await next(socket, 'data')
+    const [begin, before] = [performance.now(), socket.bytesRead]
+    const result = await meanwhile()
+    times.signal?.throwIfAborted()
+    await next(socket, 'data')
+    return [(8_000 * WIRE_BYTES * (socket.bytesRead - before)) / (performance.now() - begin), result]
+  } finally {
+    socket?.resetAndDestroy()
+    listener.close()
+    await endChild(sender)
+  }
+}
