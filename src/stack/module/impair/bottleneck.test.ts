@@ -64,7 +64,7 @@ it.each([
   [{ gemodel: '50%,50%,30%,10%' }, 0.2, 1.25],
 ])('%j loses a share of %d in bursts of %d', (options, share, burst) => {
   const [model, random, { out }] = [new LossModel(), new Prng(1), parseImpairOptions(options)]
-  const fates = Array.from({ length: 200_000 }, () => Number(model.loses(out, random))).join('')
+  const fates = Array.from({ length: 1_000_000 }, () => Number(model.loses(out, random))).join('')
   const bursts = fates.match(/1+/g)!
   expect(bursts.join('').length / fates.length / share).toBeCloseTo(1, 1)
   expect(bursts.join('').length / bursts.length / burst).toBeCloseTo(1, 1)
