@@ -27,7 +27,8 @@ import { median } from '../harness/statistics.ts'
 const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 0.4 }
 const DELAYS = ['200µs', '1ms', '20ms', '300ms']
 const RATES = ['1Mbps', '20Mbps', '200Mbps', '2Gbps']
-const HOST = { kind: 'linux', congestion: 'cubic' }
+/** Reno fills a queue as CUBIC does, and every kernel allows it in a namespace. */
+const HOST = { kind: 'linux', congestion: 'reno' }
 /** The second link stays a plain veth pair. */
 const LAB = {
   version: 1,
