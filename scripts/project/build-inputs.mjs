@@ -24,6 +24,7 @@ export const PROGRAMS = {
   'ipc/program/relay': 'src/stack/ipc/program/relay.ts',
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
   'lab/cable': 'src/cable.ts',
+  'lab/router': 'src/tools/cli/route/router-process.ts',
   'node/guard/main': 'src/node/guard/main.ts',
   'node/processors/thread': 'src/processor.ts',
   'service/mapreduce/thread': 'src/distributed/service/mapreduce/thread.ts',

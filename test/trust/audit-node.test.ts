@@ -130,6 +130,7 @@ describe('audit log of a node', () => {
       '/iperf': { role: 'server' },
       '/programs': { path: join(folder, 'programs.sock') },
       '/faults': { link: 'w' },
+      '/routes': { op: 'add', route: { to: 'default', link: 'w' } },
       '/filter': { commands: '' },
       '/config': { config: {} },
       '/authority/code': { name: 'n2' },

@@ -5,14 +5,14 @@
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { SELF_LINK } from '../../stack/base/hosts.ts'
-import { asHostRoute, cidrAddress } from './addressing.ts'
+import { asHostRoute } from './addressing.ts'
 import { macOfEnd } from './end-mac.ts'
 import { hostsOf } from './hosts.ts'
 import { stackImpairment } from './impairments.ts'
 import { ETHER, modulesAtEnd } from './link-modules.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
 import { ownAddresses } from './own-addresses.ts'
-import { routesOf } from './routes.ts'
+import { stackRoutes } from './routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from './topology.ts'
 
@@ -64,8 +64,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
       addresses: [out.address],
       modules: [],
     })
-  const routes = routesOf(topology, node).map(({ to, via, device }) => ({ to, via, link: device }))
-  if (out !== null) routes.push({ to: '0.0.0.0/0', via: cidrAddress(out.kernel.address), link: out.device })
+  const routes = stackRoutes(topology, node)
   return {
     ...common,
     ...(node.ipc ? { ipc: sockets.ipc } : {}),

@@ -76,7 +76,11 @@ function checkedNew(
 ): PlannedRoute {
   const { to, metric = 0 } = route
   const isConnected = linksOf(asRouted(lab), node).some(({ subnets }) => subnets.includes(to))
-  if ((isConnected && metric === 0) || before.some(one => one.to === to && (one.metric ?? 0) === metric))
+  const leadsOut = lab.uplink === node && to === '0.0.0.0/0'
+  if (
+    ((isConnected || leadsOut) && metric === 0) ||
+    before.some(one => one.to === to && (one.metric ?? 0) === metric)
+  )
     throw new RangeError(`${node} has a route to ${to} already: give this one another metric`)
   return route
 }

@@ -4,8 +4,9 @@ import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { cidrAddress, familyOf } from './addressing.ts'
 import { hostsOf } from './hosts.ts'
 import { type NodeKeys, partKeysOf } from './part-settings.ts'
+import { asNodeRoute, writtenRoutes } from './routes.ts'
 import { anyService } from './service-places.ts'
-import { type LabNode, type Topology, TUN_DEVICE } from './topology.ts'
+import { type LabNode, type Topology, TUN_DEVICE, TUNNEL_LINK } from './topology.ts'
 
 /** The link of a stack node in mode netns. */
 export const NODE_LINK = TUN_DEVICE
@@ -33,10 +34,11 @@ export interface NodeSockets {
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of parts. */
 export function inheritedConfig(node: LabNode): NodeKeys {
-  const { autopush, dns, filter } = node
+  const { autopush, dns, filter, tcp } = node
   return {
     ...partKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
+    ...(tcp === undefined ? {} : { tcp }),
     ...(dns === undefined ? {} : { dns }),
     ...modulesConfig(node),
     ...(autopush === undefined ? {} : { autopush: autopush as NonNullable<NodeConfigInput['autopush']> }),
@@ -50,7 +52,7 @@ export function modulesConfig({ load, signing }: Pick<LabNode, 'load' | 'signing
 
 /** The node's WireGuard link, if it has one. */
 export const tunnelLinks = ({ wireguard }: LabNode): NonNullable<NodeConfigInput['links']> =>
-  wireguard === undefined ? [] : [{ name: 'wg0', driver: 'wireguard', file: wireguard }]
+  wireguard === undefined ? [] : [{ name: TUNNEL_LINK, driver: 'wireguard', file: wireguard }]
 
 export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSockets): NodeConfigInput {
   return {
@@ -74,7 +76,13 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
       ...tunnelLinks(node),
     ],
     ...(anyService(node.services, 'forwards') ? { forwarding: node.forward ?? true } : {}),
-    routes: defaultRoutes(node),
+    // Routes through neighbours are the kernel's.
+    routes: [
+      ...writtenRoutes(topology, node.name)
+        .filter(({ via }) => via === undefined)
+        .map(asNodeRoute),
+      ...defaultRoutes(node),
+    ],
     hosts: hostsOf(topology),
     services: { ...node.services },
     ...inheritedConfig(node),

@@ -118,6 +118,7 @@ function withoutSwitches(topology: Topology, switches: readonly string[]): Topol
     groups.set(name, {
       ...before,
       ends: [...before.ends, ...ends],
+      endCosts: [...(before.endCosts ?? []), ...ends.map(() => link.cost ?? 1)],
       subnets: [...before.subnets, ...link.subnets],
     })
   }

@@ -85,8 +85,6 @@ export interface LinkEnd {
   readonly interface: string
   /** Addresses such as `10.76.0.1/30`, one per family. */
   readonly addresses: readonly string[]
-  /** Only in a segment that stands for switches: the cost of this end's own link. */
-  readonly cost?: number
 }
 
 export interface LabLink {
@@ -94,6 +92,8 @@ export interface LabLink {
   readonly name: string
   /** Its length for routes; absent for 1. */
   readonly cost?: number
+  /** Only in a segment that stands for switches: the cost of each end's own link. */
+  readonly endCosts?: readonly number[]
   /** `pair`: one veth pair; `segment`: a bridge in the fabric */
   readonly kind: 'pair' | 'segment'
   readonly ends: readonly LinkEnd[]

@@ -27,6 +27,7 @@ import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
 import { type NodePlace, ThisProcess } from './node-place.ts'
 import type { InprocPart, InprocShare } from './shares.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
+import { WireRouter } from './wire-router.ts'
 
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
@@ -51,6 +52,7 @@ export class InprocLab implements LiveLab {
   private readonly starting = new Set<string>()
   private readonly options: InprocOptions
   private readonly faults: WireFaults
+  private readonly router: WireRouter
   /**
    * The hosts table shared by all nodes. In a large lab, validating and storing one per node would dominate startup.
    */
@@ -64,6 +66,14 @@ export class InprocLab implements LiveLab {
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
     this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
+    this.router = new WireRouter({
+      topology,
+      wires: this.wires,
+      nodeOf: name => this.running.get(name)?.node ?? null,
+      faults: () => this.faults.status(),
+      after: this.place.after ?? ((ms, callback) => setTimeout(callback, ms).unref()),
+      say: text => options.say?.(text),
+    })
   }
 
   /**
@@ -120,6 +130,7 @@ export class InprocLab implements LiveLab {
     const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })
+      this.router.update(node.name)
       if (sockets === null) return null
       const { ControlPort } = await import('../../node/control/control.ts')
       return ControlPort.open(started, { path: sockets.control })
@@ -168,6 +179,7 @@ export class InprocLab implements LiveLab {
    */
   impair(link: string, impair: ImpairInput | null, from?: string): void {
     this.faults.impair(link, impair, from)
+    this.router.changed()
   }
 
   /**
@@ -177,6 +189,7 @@ export class InprocLab implements LiveLab {
    */
   setLink(link: string, state: 'up' | 'down', from?: string): void {
     this.faults.setLink(link, state, from)
+    this.router.changed()
   }
 
   /**
@@ -184,6 +197,7 @@ export class InprocLab implements LiveLab {
    */
   setPartition(groups: Partition | null): void {
     this.faults.setPartition(groups)
+    this.router.changed()
   }
 
   /** @returns a link with its current impairments @throws StackError `ERR_NOT_FOUND` */
@@ -246,6 +260,7 @@ export class InprocLab implements LiveLab {
     this.starting.add(name)
     await this.run(nodeOf(this.topology, name)).finally(() => this.starting.delete(name))
     this.faults.apply()
+    this.router.changed()
   }
 
   /** Stops one node gracefully. The other ends of its wires stay attached. */
@@ -265,6 +280,7 @@ export class InprocLab implements LiveLab {
     this.node(name)
     const { port } = this.running.get(name)!
     this.running.delete(name)
+    this.router.changed()
     // A node that stops in order still sends; a killed one does nothing more.
     if (!isOrderly) this.watch.ended(name)
     await port?.close()

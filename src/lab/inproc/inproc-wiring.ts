@@ -12,7 +12,7 @@ import { impairSteps } from '../file/impairments.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from '../file/node-file.ts'
 import { ownAddresses } from '../file/own-addresses.ts'
 import type { LabLink, LabNode, Topology } from '../file/topology.ts'
-import { carriesFrames, wireRoutes } from './wire-routes.ts'
+import { carriesFrames, type WireFinder, wireRoutes } from './wire-routes.ts'
 
 /** A planned wire between two nodes. */
 export interface PlannedWire {
@@ -49,6 +49,14 @@ export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, n
   const same = wires.filter(one => one.link === wire.link && one.nodes.includes(node))
   const number = `.${same.indexOf(wire)}`
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
+}
+
+export function wireFinder(wires: readonly PlannedWire[], node: string): WireFinder {
+  const own = wires.filter(wire => wire.nodes.includes(node))
+  return (link, to) => {
+    const wire = own.find(one => one.link === link && one.nodes.includes(to))
+    return wire === undefined ? null : wireLinkName(own, wire, node)
+  }
 }
 
 /** The rate for which a link without `rate` gets memory, in bits per second. */
@@ -121,10 +129,7 @@ export function inprocConfigOf(
     ...(node.ipc && sockets !== null ? { ipc: sockets.ipc } : {}),
     forwarding: node.forward ?? true,
     links: [self, ...links, ...tunnelLinks(node)],
-    routes: wireRoutes(topology, node, (link, to) => {
-      const wire = own.find(one => one.link === link && one.nodes.includes(to))
-      return wire === undefined ? null : wireLinkName(own, wire, node.name)
-    }),
+    routes: wireRoutes(topology, node, wireFinder(own, node.name)),
     services: { ...node.services },
     ...inheritedConfig(node),
   } as NodeConfigInput

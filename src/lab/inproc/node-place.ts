@@ -18,6 +18,8 @@ export interface NodePlace {
   kill(name: string): Promise<unknown>
   /** Stopping or killing a node ends its pause. */
   setPaused(name: string, isPaused: boolean): void
+  /** Sets a timer in a simulation's time. */
+  readonly after?: (ms: number, callback: () => void) => void
   /** The true time of day in a simulation, in ms since 1970. */
   readonly virtualMs?: () => number
 }

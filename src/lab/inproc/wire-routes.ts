@@ -1,11 +1,21 @@
 /** The routes of a stack whose links are wires to its neighbours. */
 
-import { asHostRoute, cidrAddress, familyOf, isCidr, numberPrefix, overlaps } from '../file/addressing.ts'
+import type { RouteConfig } from '../../node/config/schema.ts'
+import {
+  asHostRoute,
+  cidrAddress,
+  familyOf,
+  isCidr,
+  numberPrefix,
+  overlaps,
+  usualHost,
+} from '../file/addressing.ts'
+import { nextHops } from '../file/expand-routes.ts'
 import { announcedAddresses } from '../file/part-settings.ts'
 import { type RouteDestination, RouteTree } from '../file/route-tree.ts'
-import { type Hop, pathsFrom, prefixesOf } from '../file/routes.ts'
+import { asNodeRoute, type Hop, linkAt, pathsFrom, prefixesOf, routesOf } from '../file/routes.ts'
 import { asRouted } from '../file/switched.ts'
-import { type LabLink, type LabNode, linksOf, type Topology } from '../file/topology.ts'
+import { type LabLink, type LabNode, linksOf, type PlannedRoute, type Topology } from '../file/topology.ts'
 
 /** An address in the lab, and the node that owns it. */
 interface WireDestination extends RouteDestination {
@@ -58,29 +68,49 @@ function routeTree(lab: Topology): RouteTree<WireDestination> {
   return tree
 }
 
-interface WireRoute {
-  readonly to: string
-  readonly link: string
-  readonly via?: string
+/** Returns the name of a node's wire to a neighbour on a link; null if switches are between them. */
+export type WireFinder = (link: LabLink, neighbour: string) => string | null
+
+/** The wire that a route leaves by. A segment has one for each neighbour. */
+export function onWire(
+  lab: Topology,
+  node: string,
+  { via, device }: PlannedRoute,
+  wireTo: WireFinder,
+): string {
+  const link = linkAt(lab, node, device)
+  if (link?.kind !== 'segment') return device
+  const next = link.ends.find(({ addresses }) =>
+    addresses.some(one => cidrAddress(one) === via || usualHost(one) === via),
+  )
+  return (next && wireTo(link, next.node)) ?? device
 }
 
-/**
- * Computes a node's routes. A wire that carries IP packets has only one neighbour, so its routes need no next hop.
- * @param wireTo - returns the name of the node's wire to a neighbour on a link; null if switches are between them
- */
-export function wireRoutes(
-  lab: Topology,
-  node: LabNode,
-  wireTo: (link: LabLink, neighbour: string) => string | null,
-): WireRoute[] {
+/** A file that mentions routes gets the same prefixes as in namespaces, so that the same route wins. */
+export function wireRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): RouteConfig[] {
+  if (lab.routing === undefined && lab.routes === undefined) return aggregatedRoutes(lab, node, wireTo)
+  const routes = routesOf(lab, node)
+  const onSegments = nextHops(lab, node.name)
+    .map(({ via, device }) => ({ to: asHostRoute(via), via, device }))
+    .filter(
+      ({ to, device }) =>
+        linkAt(lab, node.name, device)!.kind === 'segment' && !routes.some(one => one.to === to),
+    )
+  return [...onSegments, ...routes].map(route =>
+    asNodeRoute({ ...route, device: onWire(lab, node.name, route, wireTo) }),
+  )
+}
+
+/** A wire that carries IP packets has only one neighbour, so its routes need no next hop. */
+function aggregatedRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): RouteConfig[] {
   const topology = asRouted(lab)
   const paths = pathsFrom(topology, node.name)
   const ways = new Map<Hop, (prefix: string) => string | null>()
   const wayOver = (hop: Hop): ((prefix: string) => string | null) => {
     const wire = wireTo(hop.link, hop.node)
     if (wire !== null && !carriesFrames(lab, hop.link)) return () => wire
-    const name = wire ?? hop.link.ends.find(end => end.node === node.name)!.interface
-    const { addresses } = hop.link.ends.find(end => end.node === hop.node)!
+    const name = wire ?? hop.from.interface
+    const { addresses } = hop.to
     const vias = new Map(addresses.map(address => [familyOf(address), `${name} ${cidrAddress(address)}`]))
     return prefix => vias.get(familyOf(prefix)) ?? null
   }

@@ -13,12 +13,13 @@ import { RunningLab } from '../running-lab.ts'
 import { updateCable } from './cable.ts'
 import { removeContainers } from './hosts/container.ts'
 import { updateHosts } from './hosts/life.ts'
-import { removeStaleRoutes } from './kernel-routes.ts'
+import { removeStaleRoutes, setRoutes } from './kernel-routes.ts'
 import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
 import { nodeStart, prepareNode } from './node-process.ts'
+import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
 import { startNodes } from './start-nodes.ts'
 import type { UpOptions } from './up.ts'
 import { updateUplink } from './uplink.ts'
@@ -81,15 +82,19 @@ export async function changeLab(
   const say = options.say ?? (() => {})
   for (const line of changeLines(nodeChanges(lab, plan))) say(line)
   await removeContainers(lab.directory, [...plan.gone, ...plan.starting.map(({ name }) => name)], say)
+  await stopRouter(lab.directory)
+  const routedBefore = asRoutedNow(lab.topology, lab.directory)
+  const routed = asRoutedNow(topology, lab.directory)
   await endNodes(lab, plan)
   await removeGone(lab, plan, journal, signal)
   for (const node of topology.nodes)
     if (plan.difference.stay.has(`namespace ${namespaceName(lab.name, node.name)}`))
-      removeStaleRoutes(lab.site, topology, node)
+      removeStaleRoutes(lab.site, routedBefore, routed, node)
   await changeImpairments(lab, topology, plan, say)
   lab.directory.writeTopology(topology)
   await makePieces(lab.site, journal, plan.difference.missing, signal)
   const after = new RunningLab(topology.name, shim, state)
+  for (const node of topology.nodes) setRoutes(lab.site, routed, node)
   applyLinkFaults(after)
   updateUplink(after.site, topology)
   await updateCable(after)
@@ -100,6 +105,7 @@ export async function changeLab(
   const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
   updateHosts(after, isStarting)
   await startNodes(place, journal, { say, signal, healthTimeoutMs, nodes })
+  startRouter(topology, lab.directory, lab.site.mark)
 }
 
 /** Names of the nodes that a change ends, restarts and adds. */

@@ -1,51 +1,141 @@
 /** Routes of the kernel in the namespaces of a lab. */
-import { cidrAddress, subnetOf } from '../file/addressing.ts'
-import { type PlannedRoute, routesOf } from '../file/routes.ts'
-import { type LabNode, linksOf, namespaceName, type Topology } from '../file/topology.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { KernelRoute, LinkControl } from '../../stack/host/links.ts'
+import { cidrAddress, familyOf } from '../file/addressing.ts'
+import { routesOf } from '../file/routes.ts'
+import {
+  type LabNode,
+  type LinkEnd,
+  linksOf,
+  namespaceName,
+  nodeOf,
+  type Topology,
+} from '../file/topology.ts'
+import type { RunningLab } from '../running-lab.ts'
 import { type NamespaceSite, using } from './namespaces.ts'
+import { asRoutedNow, LabNote } from './router-state.ts'
 
 /** Whether the kernel holds a node's routes. On an Ethernet, stacks hold their own. */
-const isOfKernel = ({ ethernet }: Topology, { kind }: LabNode): boolean =>
+export const isOfKernel = ({ ethernet }: Topology, { kind }: LabNode): boolean =>
   ethernet !== true || kind === 'linux'
 
-/**
- * Sets the routes of a node's namespace; may be called again.
- * @param isDown - links that are down, whose routes the kernel would refuse
- */
-export function setRoutes(
-  site: NamespaceSite,
-  topology: Topology,
-  node: LabNode,
-  isDown: (device: string) => boolean = () => false,
-): void {
-  if (!isOfKernel(topology, node) || linksOf(topology, node.name).length === 0) return
-  const routes = routesOf(topology, node).filter(route => !isDown(route.device))
-  using(site, namespaceName(topology.name, node.name), control => {
-    control.addRoutes(
-      routes.map(route => withSource(route, node)),
-      { replace: true },
-    )
+/** Linux reads an IPv6 metric of 0 as 1024, so all are raised by that to keep their order. */
+const kernelMetric = (to: string, metric = 0): number => metric + (familyOf(to) === 6 ? 1024 : 0)
+
+function plannedRoutes(topology: Topology, node: LabNode): KernelRoute[] {
+  if (!isOfKernel(topology, node) || linksOf(topology, node.name).length === 0) return []
+  // A kernel host uses its own address on every link, if the lab routes the answers.
+  const sources = node.kind === 'linux' && topology.routing?.mode !== 'none' ? node.addresses : []
+  return routesOf(topology, node).flatMap(route => {
+    if (route.via === undefined) return []
+    const own = sources.find(address => familyOf(address) === familyOf(route.to))
+    return {
+      ...route,
+      metric: kernelMetric(route.to, route.metric),
+      ...(own && { source: cidrAddress(own) }),
+    }
   })
 }
 
-/** Adds a source address to a kernel host's route, so that it uses its own address on every link. */
-function withSource(route: PlannedRoute, node: LabNode): PlannedRoute & { readonly source?: string } {
-  if (node.kind !== 'linux') return route
-  const own = node.addresses.find(address => address.includes(':') === route.to.includes(':'))
-  return own === undefined ? route : { ...route, source: cidrAddress(own) }
+/** Routes with the same slot replace each other. */
+const slotOf = ({ to, metric }: KernelRoute): string => `${to} ${metric}`
+const keyOf = (route: KernelRoute): string => `${slotOf(route)} ${route.via} ${route.device}`
+
+function without<R extends KernelRoute>(
+  routes: readonly R[],
+  others: readonly KernelRoute[],
+  key = keyOf,
+): R[] {
+  const keys = new Set(others.map(key))
+  return routes.filter(route => !keys.has(key(route)))
 }
 
-/** Removes routes over the lab's links to destinations that are gone: another node may get their addresses. */
-export function removeStaleRoutes(site: NamespaceSite, topology: Topology, node: LabNode): void {
-  if (!isOfKernel(topology, node)) return
-  const wanted = new Set(routesOf(topology, node).map(({ to }) => subnetOf(to)))
-  const own = linksOf(topology, node.name).flatMap(({ ends }) => ends.filter(end => end.node === node.name))
-  using(site, namespaceName(topology.name, node.name), control => {
-    const devices = new Map(control.list().map(({ index, name }) => [index, name]))
-    for (const { to, link } of control.staticRoutes()) {
-      const device = devices.get(link)
-      if (device !== undefined && own.some(end => end.interface === device) && !wanted.has(to))
-        control.removeRoute({ to, device })
+/** The kernel refuses a route over a link that is down. */
+function usable(control: LinkControl, routes: readonly KernelRoute[]): KernelRoute[] {
+  const up = new Set(control.list().flatMap(({ name, up }) => (up ? name : [])))
+  return routes.filter(({ device }) => up.has(device!))
+}
+
+/** Skips the routes that the kernel refuses: a user may have changed the host's addresses and routes. */
+function eachPossible<T>(routes: readonly T[], act: (route: T) => void): void {
+  for (const route of routes)
+    try {
+      act(route)
+    } catch (error) {
+      if (!(error instanceof StackError) || error.code === 'ERR_PERMISSION') throw error
     }
+}
+
+/** Sets the routes of a node's namespace; may be called again. */
+export function setRoutes(site: NamespaceSite, topology: Topology, node: LabNode): void {
+  const routes = plannedRoutes(topology, node)
+  if (routes.length === 0) return
+  using(site, namespaceName(topology.name, node.name), control => {
+    control.addRoutes(usable(control, routes), { replace: true })
+  })
+}
+
+/** Changes the routes that differ between two states of a lab, and no others. */
+export function changeRoutes(site: NamespaceSite, before: Topology, after: Topology, node: LabNode): void {
+  const had = plannedRoutes(before, node)
+  const wanted = plannedRoutes(after, node)
+  using(site, namespaceName(after.name, node.name), control => {
+    // Replace first, so that no packet finds a gap.
+    eachPossible(without(wanted, had), route => control.addRoute(route, { replace: true }))
+    eachPossible(without(had, wanted), route => control.removeRoute(route))
+  })
+}
+
+/** Removes the lab's routes to destinations that are gone: another node may get their addresses. */
+export function removeStaleRoutes(
+  site: NamespaceSite,
+  before: Topology,
+  after: Topology,
+  node: LabNode,
+): void {
+  const had = plannedRoutes(before, before.nodes.find(({ name }) => name === node.name) ?? node)
+  const stale = without(had, plannedRoutes(after, node), slotOf)
+  using(site, namespaceName(after.name, node.name), control =>
+    eachPossible(stale, route => control.removeRoute(route)),
+  )
+}
+
+/** The differences between the routes of an interface and the lab's plan. */
+interface SavedRoutes {
+  /** Netlink messages, in base64. */
+  readonly added: readonly string[]
+  readonly removed: readonly KernelRoute[]
+}
+
+/**
+ * Sets one end of a link up or down. The kernel drops the routes of an interface that goes down, so they are saved
+ * until it comes up. Routing daemons restore their own.
+ */
+export function setEnd(lab: RunningLab, { node, interface: device }: LinkEnd, isUp: boolean): void {
+  const note = new LabNote<SavedRoutes>(lab.directory, `routes.${node}.${device}`)
+  const planned = (): KernelRoute[] =>
+    plannedRoutes(asRoutedNow(lab.topology, lab.directory), nodeOf(lab.topology, node)).filter(
+      route => route.device === device,
+    )
+  lab.links(node, control => {
+    const wasUp = control.get(device).up
+    if (wasUp && !isUp) {
+      const found = control
+        .routes()
+        .filter(route => route.device === device && ['static', 'boot'].includes(route.origin))
+      const statics = found.filter(({ origin, isMain }) => origin === 'static' && isMain)
+      // The routing process may be at work, so its routes are not compared with the plan.
+      const plan = lab.topology.routing?.mode === 'shortest' ? statics : planned()
+      const added = [...found.filter(route => !statics.includes(route)), ...without(statics, plan)]
+      // A gateway may depend on a route without one.
+      added.sort((a, b) => Number('via' in a) - Number('via' in b))
+      note.write({ added: added.map(({ message }) => message), removed: without(plan, statics) })
+    }
+    control.setUp(device, isUp)
+    const saved = note.read()
+    if (!isUp || (wasUp && saved === undefined)) return
+    eachPossible(saved?.added ?? [], message => control.restoreRoute(message))
+    eachPossible(without(planned(), saved?.removed ?? []), route => control.addRoute(route))
+    note.write(undefined)
   })
 }

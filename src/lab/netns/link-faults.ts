@@ -10,7 +10,7 @@ import { FABRIC, type LabLink } from '../file/topology.ts'
 import type { JournalSummary } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { bridgeName } from './bridge-name.ts'
-import { setRoutes } from './kernel-routes.ts'
+import { setEnd } from './kernel-routes.ts'
 
 export const LINK_FAULT = 'link '
 export const PARTITION_FAULT = 'partition'
@@ -60,7 +60,7 @@ export function setLink(lab: RunningLab, name: string, state: 'up' | 'down', fro
   if (link.kind === 'pair') setOneWay(lab, link, sender)
   const value = sender === undefined ? state : { from: sender }
   lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value, us }))
-  applyLinkFaults(lab)
+  applyLinkFaults(lab, [link])
 }
 
 /** Sets both ends, whatever the journal has: a command may have been killed between the kernel and the journal. */
@@ -94,30 +94,29 @@ export function setPartition(lab: RunningLab, groups: Partition | null): void {
     for (const name of groups.flat()) lab.node(name)
     checkPartition(lab.topology, groups)
   }
+  const partitions = [linkFaults(lab.summary()).partition, groups]
+  const isCrossed = ({ ends }: LabLink): boolean =>
+    partitions.some(partition => new Set(ends.map(({ node }) => groupOf(partition, node))).size > 1)
   lab.record(journal =>
     journal.write({ kind: 'fault', what: PARTITION_FAULT, value: groups, us: hostNowUs() }),
   )
-  applyLinkFaults(lab)
+  for (const link of lab.topology.links) if (link.kind === 'segment') splitSegment(lab, link, groups)
+  applyLinkFaults(
+    lab,
+    lab.topology.links.filter(link => link.kind === 'pair' && isCrossed(link)),
+  )
 }
 
-/** Applies the journal's link faults to the kernel's links. Idempotent, and safe to call at any time. */
-export function applyLinkFaults(lab: RunningLab): void {
+/** Applies the journal's link faults to these links, and touches no other. Idempotent, and safe to call at any time. */
+export function applyLinkFaults(lab: RunningLab, links = lab.topology.links): void {
   const summary = lab.summary()
   const faults = linkFaults(summary)
-  for (const link of lab.topology.links) {
+  for (const link of links) {
     const up = !isDown(link, faults)
     if (link.kind === 'segment') splitSegment(lab, link, faults.partition)
-    for (const end of link.ends) lab.links(end.node, control => control.setUp(end.interface, up))
+    for (const end of link.ends) setEnd(lab, end, up)
     // Neighbours disappear whenever their link is down.
     if (up && oneWaySender(summary, link) !== undefined) pinNeighbours(lab, link, true)
-  }
-  // A route disappears with its link, and has to be added again.
-  for (const node of lab.topology.nodes) {
-    const down = lab.topology.links.filter(link => isDown(link, faults))
-    const devices = down.flatMap(link =>
-      link.ends.filter(end => end.node === node.name).map(end => end.interface),
-    )
-    setRoutes(lab.site, lab.topology, node, device => devices.includes(device))
   }
 }
 

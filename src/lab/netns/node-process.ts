@@ -20,6 +20,7 @@ import type { HostPorts } from './host-ports.ts'
 import { withLinkMemory } from './link-memory.ts'
 import { MARK_VARIABLE, recordOf } from './marks.ts'
 import type { NamespaceSite } from './namespaces.ts'
+import { asRoutedNow } from './router-state.ts'
 
 const LOG_TAIL_LINES = 8
 
@@ -95,7 +96,7 @@ const publishing = (published: HostPorts['published']): string[] =>
 function configOf({ directory, topology, memories }: LabPlace, node: LabNode): NodeConfigInput {
   const sockets = directory.sockets(node.name)
   if (topology.ethernet !== true) return nodeConfigOf(topology, node, sockets)
-  const config = ethernetConfigOf(topology, node, sockets)
+  const config = ethernetConfigOf(asRoutedNow(topology, directory), node, sockets)
   return directory.hasMemory
     ? withLinkMemory(topology, node.name, config, directory.memory, memories)
     : config

@@ -76,6 +76,8 @@ export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeCh
     before.delete(link.name)
   }
   for (const name of before.keys()) lines.push(`the link ${name} is removed`)
+  if (!isDeepStrictEqual([lab.topology.routing, lab.topology.routes], [topology.routing, topology.routes]))
+    lines.push('the routes change')
   if (nodes.restarting.length === 0)
     lines.push(lines.length === 0 ? 'nothing changes' : 'no node starts again')
   return { nodes, lines }

@@ -16,6 +16,7 @@ import { setRoutes } from './kernel-routes.ts'
 import { isAlive, labMark, recordOf } from './marks.ts'
 import { giveWay, makePieces } from './namespaces.ts'
 import { type LabPlace, startHolder } from './node-process.ts'
+import { startRouter } from './router-state.ts'
 import { startNodes } from './start-nodes.ts'
 import { makeUplink } from './uplink.ts'
 import { forThisKernel } from './without-ipv6.ts'
@@ -125,4 +126,5 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   const place: LabPlace = { site, directory, topology, memories }
   await updateCable(new RunningLab(topology.name, options.shim, options.state, true))
   await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
+  startRouter(topology, directory, mark)
 }

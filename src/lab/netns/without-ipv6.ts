@@ -32,7 +32,8 @@ export function withoutIpv6(topology: Topology): Topology {
     subnets: link.subnets.filter(isV4),
     ends: link.ends.map(end => ({ ...end, addresses: end.addresses.filter(isV4) })),
   }))
-  return { ...topology, nodes, links }
+  const routes = topology.routes?.filter(({ route }) => isV4(route.to))
+  return { ...topology, nodes, links, ...(routes && { routes }) }
 }
 
 /** @throws StackError as {@link withoutIpv6} */

@@ -215,6 +215,7 @@ export class Simulation implements LiveLab, SimStage {
       setPaused: (name, isPaused) => {
         world.machine(name).isPaused = isPaused
       },
+      after: (ms, callback) => world.at(world.nowMs + ms, callback),
       virtualMs: () => START_WALL_MS + world.nowMs,
     }
     watch.nowUs = () => Math.round(world.nowMs * 1_000)

@@ -99,6 +99,20 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   },
   posted('/filter', 'commands of nft for the packet filter: all take effect, or none'),
   posted('/filter/trace', 'the rules that take each packet, as lines of JSON'),
+  {
+    method: 'GET',
+    path: '/routes',
+    summary: 'the routes of IP, or the one that ?to=ADDRESS takes',
+    run: ({ node, url }) => ({
+      routes: node.network.describeRoutes?.(url.searchParams.get('to') ?? undefined) ?? [],
+    }),
+  },
+  {
+    method: 'POST',
+    path: '/routes',
+    summary: 'add, remove or swap routes',
+    load: async () => (await import('./ip-routes.ts')).postRoutes,
+  },
   posted('/config', 'take over the links, routes and hosts of a changed node file'),
   {
     method: 'POST',

@@ -102,12 +102,12 @@ function addAddressesAndRoutes(control: LinkControl, device: string, config: Dev
 }
 
 function leadsTo(control: LinkControl, device: string, to: string): boolean {
-  const { index } = control.get(device)
   const plain = (text: string): string =>
     prefixesOf([text])
       .map(prefix => formatPrefix(network(prefix)))
       .join()
-  return control.staticRoutes().some(route => route.link === index && plain(route.to) === plain(to))
+  const statics = control.routes().filter(({ isMain, origin }) => isMain && origin === 'static')
+  return statics.some(route => route.device === device && plain(route.to) === plain(to))
 }
 
 /** Follows what others do to the device: a raised MTU, and down and up. @returns a function that ends this */

@@ -87,6 +87,10 @@ class InetNetwork implements Network {
     this.stack.addRoute(routeOptions(route))
   }
 
+  describeRoutes(to?: string): Record<string, unknown>[] {
+    return this.stack.describeRoutes(to)
+  }
+
   removeRoute(route: RouteConfig): void {
     this.stack.removeRoute(routeOptions(route))
   }

@@ -93,6 +93,7 @@ export interface Network extends StreamNetwork {
   detach(name: string): void
   addRoute(route: RouteConfig): void
   removeRoute(route: RouteConfig): void
+  describeRoutes?: InetStack['describeRoutes']
   /** Applies the differences in `forwarding`, `limits` and `tcp`. @throws StackError */
   configure?(before: NodeConfig, after: NodeConfig): void
   /** Describes interfaces, addresses, routes and endpoints as a JSON value, for display. */

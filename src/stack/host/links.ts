@@ -31,12 +31,13 @@ import {
   encodeRouteAdd,
   encodeRouteDelete,
   encodeRouteQuery,
+  encodeRouteRestore,
   type KernelAddress,
   type KernelLink,
   type LinkChange,
   parseAddressMessage,
   parseLink,
-  parseStaticRoute,
+  parseRoute,
   type RouteChange,
   type RouteInfo,
 } from './rtnetlink.ts'
@@ -48,6 +49,8 @@ const REPLY_BYTES = 65_536
 const LIST_TRIES = 20
 /** A kernel's answers if a link has another queueing discipline, or none, or if it is built without them. */
 const LACKS_QDISC: readonly string[] = ['ERR_BAD_ARGUMENT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED']
+/** A kernel's answers for an address without a route, or with one of type unreachable, blackhole or prohibit. */
+const NO_ROUTE = /\b(ENETUNREACH|EHOSTUNREACH|EINVAL|EACCES)\b/
 const NOTHING = new Uint8Array(0)
 /** Reply buffer shared by all instances. That is safe because a reply is copied out before the next request. */
 const REPLY = new Uint8Array(REPLY_BYTES)
@@ -81,7 +84,7 @@ export interface VethPeer extends LinkSettings {
   readonly namespace?: string
 }
 
-export interface KernelRoute {
+export interface KernelRoute extends Pick<RouteChange, 'isByHand'> {
   /** Destination prefix, such as `10.0.0.0/8`, `fd00::/8`, `0.0.0.0/0` or `::/0`. */
   readonly to: string
   readonly via?: string
@@ -378,9 +381,22 @@ export class LinkControl {
     }
   }
 
-  /** Lists static routes, such as those from {@link addRoute}, each with the index of its link. */
-  staticRoutes(): RouteInfo[] {
-    return this.#talk('list routes', encodeRouteQuery).flatMap(message => parseStaticRoute(message) ?? [])
+  /** Lists the routes of all tables, or the one that an address takes, if any. */
+  routes(to?: string): RouteInfo[] {
+    const devices = new Map(this.list().map(({ index, name }) => [index, name]))
+    const address = to === undefined ? undefined : addressBytes(to)
+    try {
+      const answers = this.#talk('list routes', sequence => encodeRouteQuery(sequence, address))
+      return answers.flatMap(message => parseRoute(message, devices))
+    } catch (error) {
+      if (to !== undefined && NO_ROUTE.test((error as Error).message)) return []
+      throw error
+    }
+  }
+
+  /** @param message - from {@link routes} */
+  restoreRoute(message: string): void {
+    this.#talk('restore a route', sequence => encodeRouteRestore(sequence, message))
   }
 
   removeRoute(route: KernelRoute): void {

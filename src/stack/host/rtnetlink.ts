@@ -63,6 +63,12 @@ const RTA_GATEWAY = 5
 const RTA_PRIORITY = 6
 const RTA_PREFSRC = 7
 const RTA_METRICS = 8
+const RTA_MULTIPATH = 9
+const RTM_F_FIB_MATCH = 0x2000
+const RTNH_SIZE = 8
+const RTNH_F_ONLINK = 4
+const RTNH_F_LINKDOWN = 16
+const RTPROT_BOOT = 3
 const RTAX_MTU = 2
 const RT_TABLE_MAIN = 254
 const RTPROT_STATIC = 4
@@ -261,6 +267,8 @@ export interface RouteChange {
   readonly source?: Uint8Array
   readonly metric?: number
   readonly mtu?: number
+  /** Marks the route as `ip route add` does, with the protocol `boot` in place of `static`. */
+  readonly isByHand?: boolean
 }
 
 function encodeRoute(type: number, flags: number, scope: number, sequence: number, route: RouteChange) {
@@ -270,7 +278,7 @@ function encodeRoute(type: number, flags: number, scope: number, sequence: numbe
     view.setUint8(at, familyOf(to.address))
     view.setUint8(at + 1, to.length)
     view.setUint8(at + 4, RT_TABLE_MAIN)
-    view.setUint8(at + 5, type === RTM_NEWROUTE ? RTPROT_STATIC : 0)
+    view.setUint8(at + 5, type !== RTM_NEWROUTE ? 0 : route.isByHand ? RTPROT_BOOT : RTPROT_STATIC)
     view.setUint8(at + 6, scope)
     view.setUint8(at + 7, type === RTM_NEWROUTE ? RTN_UNICAST : 0)
   })
@@ -295,25 +303,108 @@ export function encodeRouteDelete(sequence: number, route: RouteChange): Uint8Ar
   return encodeRoute(RTM_DELROUTE, 0, RT_SCOPE_NOWHERE, sequence, route)
 }
 
-export function encodeRouteQuery(sequence: number): Uint8Array {
-  return new NetlinkWriter(RTM_GETROUTE, NLM_F_DUMP, sequence).fixed(RTMSG_SIZE, () => {}).finish()
+/** Asks for all routes, or for the one that an address takes. */
+export function encodeRouteQuery(sequence: number, to?: Uint8Array): Uint8Array {
+  const writer = new NetlinkWriter(RTM_GETROUTE, to === undefined ? NLM_F_DUMP : NLM_F_ACK, sequence)
+  if (to === undefined) return writer.fixed(RTMSG_SIZE, () => {}).finish()
+  writer.fixed(RTMSG_SIZE, (view, at) => {
+    view.setUint8(at, familyOf(to))
+    view.setUint8(at + 1, to.length * 8)
+    view.setUint32(at + 8, RTM_F_FIB_MATCH, LITTLE_ENDIAN)
+  })
+  return writer.bytes(RTA_DST, to).finish()
+}
+
+/** Adds a route as the kernel listed it, with all its attributes. */
+export function encodeRouteRestore(sequence: number, message: string): Uint8Array {
+  const body = Buffer.from(message, 'base64')
+  const writer = new NetlinkWriter(RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, sequence)
+  writer.fixed(body.length, (view, at) => {
+    attributeBytes(view).set(body, at)
+    // The other flags report a state, and the kernel refuses them.
+    view.setUint32(at + 8, view.getUint32(at + 8, LITTLE_ENDIAN) & RTNH_F_ONLINK, LITTLE_ENDIAN)
+  })
+  return writer.finish()
 }
 
 export interface RouteInfo {
   /** Destination prefix, such as `10.0.0.0/24`. */
   readonly to: string
-  /** Index of the link. 0 for a multipath route. */
-  readonly link: number
+  readonly via?: string
+  readonly device?: string
+  readonly metric: number
+  /** Its protocol, by name if that is well known. */
+  readonly origin: string
+  /** Absent for a unicast route. */
+  readonly type?: string
+  readonly usable: boolean
+  readonly isMain: boolean
+  /** The kernel's description in base64, for {@link encodeRouteRestore}. */
+  readonly message: string
 }
 
-/** @returns `null` unless the message describes a static route in the main table */
-export function parseStaticRoute(message: NetlinkMessage): RouteInfo | null {
-  const { body } = message
-  if (message.type !== RTM_NEWROUTE || body.byteLength < RTMSG_SIZE) return null
-  if (body.getUint8(4) !== RT_TABLE_MAIN || body.getUint8(5) !== RTPROT_STATIC) return null
+const ROUTE_TYPES = [
+  '',
+  '',
+  'local',
+  'broadcast',
+  'anycast',
+  'multicast',
+  'blackhole',
+  'unreachable',
+  'prohibit',
+]
+const ORIGINS: Readonly<Record<number, string>> = {
+  2: 'connected',
+  3: 'boot',
+  4: 'static',
+  9: 'advertised',
+  12: 'bird',
+  186: 'bgp',
+  187: 'isis',
+  188: 'ospf',
+  189: 'rip',
+}
+
+/** @param devices - names by index @returns an entry for each next hop; none unless the message is a route of IP */
+export function parseRoute(
+  { type: kind, body }: NetlinkMessage,
+  devices: ReadonlyMap<number, string>,
+): RouteInfo[] {
+  if (
+    kind !== RTM_NEWROUTE ||
+    body.byteLength < RTMSG_SIZE ||
+    ![AF_INET, AF_INET6].includes(body.getUint8(0))
+  )
+    return []
   const attributes = parseAttributes(body, RTMSG_SIZE)
-  const address = attributes.get(RTA_DST)
-  const nowhere = new Uint8Array(body.getUint8(0) === AF_INET ? 4 : 16)
-  const to = `${addressText(address === undefined ? nowhere : attributeBytes(address))}/${body.getUint8(1)}`
-  return { to, link: u32Of(attributes.get(RTA_OIF), 0) }
+  const text = (address?: DataView): string | undefined => address && addressText(attributeBytes(address))
+  const type = ROUTE_TYPES[body.getUint8(7)]
+  const route = {
+    to: `${text(attributes.get(RTA_DST)) ?? (body.getUint8(0) === AF_INET ? '0.0.0.0' : '::')}/${body.getUint8(1)}`,
+    metric: u32Of(attributes.get(RTA_PRIORITY), 0),
+    origin: ORIGINS[body.getUint8(5)] ?? `protocol ${body.getUint8(5)}`,
+    ...(type && { type }),
+    isMain: body.getUint8(4) === RT_TABLE_MAIN,
+    message: Buffer.from(attributeBytes(body)).toString('base64'),
+  }
+  const through = (index: number, flags: number, own: typeof attributes): RouteInfo => {
+    const [via, device] = [text(own.get(RTA_GATEWAY)), devices.get(index)]
+    return {
+      ...route,
+      ...(via && { via }),
+      ...(device && { device }),
+      usable: (flags & RTNH_F_LINKDOWN) === 0,
+    }
+  }
+  const hops = attributes.get(RTA_MULTIPATH)
+  if (hops === undefined)
+    return [through(u32Of(attributes.get(RTA_OIF), 0), body.getUint32(8, LITTLE_ENDIAN), attributes)]
+  const routes: RouteInfo[] = []
+  for (let at = 0; at + RTNH_SIZE <= hops.byteLength; ) {
+    const hop = new DataView(hops.buffer, hops.byteOffset + at, hops.getUint16(at, LITTLE_ENDIAN))
+    routes.push(through(hop.getInt32(4, LITTLE_ENDIAN), hop.getUint8(2), parseAttributes(hop, RTNH_SIZE)))
+    at += hop.byteLength
+  }
+  return routes
 }

@@ -26,6 +26,7 @@ import {
   addRoute,
   clearPathMtu,
   describeIp,
+  describeRoutes,
   doubtPath,
   hasRoute,
   isOwnAddress,
@@ -183,6 +184,11 @@ export class InetStack {
 
   addRoute(route: RouteOptions): void {
     addRoute(this.ip, route)
+  }
+
+  /** Describes all routes, or the one that an address takes. */
+  describeRoutes(to?: string): Record<string, unknown>[] {
+    return describeRoutes(this.ip, to)
   }
 
   removeRoute(route: RouteOptions): void {

@@ -12,6 +12,7 @@ import { LAB_COMMANDS } from './lab/lab-commands.ts'
 import { MODULE_COMMANDS } from './module/module-commands.ts'
 import { NODE_COMMANDS } from './node/node-commands.ts'
 import type { CliProgram } from './program.ts'
+import { ROUTE_COMMAND } from './route/route-commands.ts'
 import { RUN_COMMANDS } from './run/run-commands.ts'
 import { TCP_COMMANDS } from './tcp/tcp-commands.ts'
 import { TRAFFIC_COMMANDS } from './traffic/traffic-commands.ts'
@@ -53,6 +54,7 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
   ...VIEW_COMMANDS,
   ...NODE_COMMANDS,
   ...TRAFFIC_COMMANDS,
+  ROUTE_COMMAND,
   ...FILTER_COMMANDS,
   ...RUN_COMMANDS,
   ...WG_COMMANDS,

@@ -18,7 +18,10 @@ const FIRST: readonly Topic[] = [
     words: ['module', 'plumb', 'capture', 'inject'],
     start: 'putnext module new hop; putnext module check hop/hop.mjs',
   },
-  { title: 'Network tools', words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'filter', 'wg'] },
+  {
+    title: 'Network tools',
+    words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'route', 'filter', 'wg'],
+  },
 ]
 
 const LAST: readonly Topic[] = [

@@ -335,6 +335,15 @@ export function isOwnAddress(ip: Ip, address: IpAddress): boolean {
   return kind === KIND_LOCAL || kind === KIND_LOOPBACK
 }
 
+/** Describes all routes, or the one that an address takes. @throws StackError `ERR_BAD_ADDRESS` */
+export function describeRoutes(ip: Ip, to?: string): Record<string, unknown>[] {
+  if (to === undefined) return ip.routes.all.map(describeRoute)
+  const { address } = readPrefix(to)
+  const route = ip.routes.find(address.family, address.words, null)
+  if (route === null) return []
+  return [{ ...describeRoute(route), ...(isOwnAddress(ip, address) && { type: 'local' }) }]
+}
+
 /** Whether a route leads to an address, by a link that is up. */
 export function hasRoute(ip: Ip, remote: IpAddress): boolean {
   return ip.destinations.table[ip.destinations.find(...remote.words, 0) + DEST_INTERFACE] !== 0

@@ -1,0 +1,67 @@
+/** The process that reroutes a lab with `routing: shortest`, as commands see it. */
+import { spawn } from 'node:child_process'
+import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { StackError } from '../../stack/base/errors.ts'
+import { withholdDescriptors } from '../../stack/host/processes.ts'
+import { replaceFile } from '../../stack/host/replace-file.ts'
+import { compiledFile } from '../compiled-file.ts'
+import { FABRIC, type LabOutage, type Topology } from '../file/topology.ts'
+import type { ProcessRecord } from '../journal.ts'
+import type { LabDirectory } from '../lab-directory.ts'
+import { endProcesses, isAlive, MARK_VARIABLE, recordOf } from './marks.ts'
+
+/** A value that the commands of a lab pass to each other in its directory. */
+export class LabNote<T> {
+  private readonly path: string
+
+  constructor(directory: LabDirectory, name: string) {
+    this.path = join(directory.path, `${FABRIC}.${name}`)
+  }
+
+  read(): T | undefined {
+    return existsSync(this.path) ? (JSON.parse(readFileSync(this.path, 'utf8')) as T) : undefined
+  }
+
+  write(value: T | undefined): void {
+    if (value === undefined) rmSync(this.path, { force: true })
+    else replaceFile(this.path, JSON.stringify(value), 0o600)
+  }
+}
+
+export const outageNote = (directory: LabDirectory): LabNote<LabOutage> => new LabNote(directory, 'outage')
+const routerNote = (directory: LabDirectory): LabNote<ProcessRecord> => new LabNote(directory, 'router')
+
+/** The lab with the faults that its routes lead around at present. */
+export function asRoutedNow(topology: Topology, directory: LabDirectory): Topology {
+  const outage = topology.routing?.mode === 'shortest' ? outageNote(directory).read() : undefined
+  return outage === undefined ? topology : { ...topology, outage }
+}
+
+/** Starts the process if the lab needs it. It carries the lab's mark, and so ends with the lab. */
+export function startRouter({ routing, name }: Topology, directory: LabDirectory, mark: string): void {
+  if (routing?.mode !== 'shortest') {
+    outageNote(directory).write(undefined)
+    return
+  }
+  withholdDescriptors()
+  const log = openSync(directory.log(`${FABRIC}.router`), 'a', 0o600)
+  const child = spawn(process.execPath, [compiledFile('lab/router.js'), name, dirname(directory.path)], {
+    detached: true,
+    stdio: ['ignore', log, log],
+    env: { ...process.env, [MARK_VARIABLE]: mark },
+  })
+  closeSync(log)
+  child.on('error', () => {}).unref()
+  const record = child.pid === undefined ? null : recordOf(child.pid)
+  if (record === null) throw new StackError('ERR_HOST', 'cannot start the process for "routing: shortest"')
+  routerNote(directory).write(record)
+}
+
+/** Time in which the process may finish changing the kernels' routes, in ms. */
+const STOP_MS = 30_000
+
+export async function stopRouter(directory: LabDirectory): Promise<void> {
+  const record = routerNote(directory).read()
+  if (record !== undefined) await endProcesses(() => [record].filter(isAlive), STOP_MS)
+}

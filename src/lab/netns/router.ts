@@ -1,0 +1,120 @@
+/**
+ * `routing: shortest` in namespaces. One process follows the lab's journal and changes the routes, so that no command
+ * has to wait for the delay, and no two compute routes at once.
+ */
+import { existsSync, readFileSync, watch } from 'node:fs'
+import type { RouteConfig } from '../../node/config/schema.ts'
+import { ControlClient } from '../../node/control/client.ts'
+import { routeChanges } from '../../node/live-changes.ts'
+import { isRoutedAround } from '../file/outage.ts'
+import { stackRoutes } from '../file/routes.ts'
+import type { LabNode, LabOutage, Topology } from '../file/topology.ts'
+import type { JournalSummary } from '../journal.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { changeRoutes } from './kernel-routes.ts'
+import { linkFaults, oneWaySender } from './link-faults.ts'
+import { isAlive, isPaused } from './marks.ts'
+import { asRoutedNow, outageNote } from './router-state.ts'
+
+/** Interval of checks for crashed nodes, and of retries, in ms. */
+const CHECK_MS = 500
+
+export class NamespaceRouter {
+  private readonly lab: RunningLab
+  private readonly warn: (text: string) => void
+  private current: Topology
+  private isWaiting = false
+  /** By stack: the routes that its process has confirmed, and the topology that they came from. */
+  private readonly given = new Map<string, { pid: number; from: Topology; routes: readonly RouteConfig[] }>()
+  private readonly busy = new Set<string>()
+  private readonly failures = new Map<string, string>()
+
+  constructor(lab: RunningLab, warn: (text: string) => void) {
+    this.lab = lab
+    this.warn = warn
+    this.current = asRoutedNow(lab.topology, lab.directory)
+  }
+
+  /** Runs until the lab's journal is gone. */
+  start(): void {
+    const { journal } = this.lab.directory
+    const timer = setInterval(() => (existsSync(journal) ? this.check() : clearInterval(timer)), CHECK_MS)
+    watch(journal, () => this.check()).unref()
+    this.check()
+  }
+
+  private outage(summary: JournalSummary): LabOutage {
+    const { topology, directory } = this.lab
+    const { down, partition } = linkFaults(summary)
+    const cut = topology.links.filter(
+      link => down.has(link.name) || oneWaySender(summary, link) !== undefined,
+    )
+    const isDead = ({ name, kind }: LabNode): boolean => {
+      if (kind === 'linux') return summary.stopped.has(name)
+      const record = summary.processes.get(name)
+      return summary.stopped.has(name) || !record || !isAlive(record) || !existsSync(directory.socket(name))
+    }
+    return {
+      down: cut.map(({ name }) => name),
+      partition,
+      dead: topology.nodes.filter(isDead).map(({ name }) => name),
+    }
+  }
+
+  private check(): void {
+    const { ethernet, nodes, routing } = this.lab.topology
+    const summary = this.lab.summary()
+    const outage = this.outage(summary)
+    if (!this.isWaiting && !isRoutedAround(this.current, outage)) {
+      this.isWaiting = true
+      setTimeout(() => this.reroute(), routing!.delayMs).unref()
+    }
+    for (const node of nodes) {
+      if (!ethernet || node.kind !== 'stack' || outage.dead.includes(node.name)) continue
+      const record = summary.processes.get(node.name)!
+      if (!isPaused(record)) void this.attempt(node, () => this.updateStack(node, record.pid))
+    }
+  }
+
+  private reroute(): void {
+    const { topology, directory, site } = this.lab
+    const before = this.current
+    const outage = this.outage(this.lab.summary())
+    this.current = { ...topology, outage }
+    // Written first: a link that comes up from now on gets the new routes.
+    outageNote(directory).write(outage)
+    for (const node of topology.nodes)
+      void this.attempt(node, () => changeRoutes(site, before, this.current, node))
+    this.isWaiting = false
+    this.check()
+  }
+
+  private async updateStack(node: LabNode, pid: number): Promise<void> {
+    const { name } = node
+    const { directory } = this.lab
+    const known = this.given.get(name)?.pid === pid ? this.given.get(name) : undefined
+    const from = this.current
+    if (known?.from === from || this.busy.has(name)) return
+    const routes = stackRoutes(from, node)
+    const changes = routeChanges(
+      (known ?? JSON.parse(readFileSync(directory.nodeFile(name), 'utf8'))).routes,
+      routes,
+    )
+    if (changes.add.length + changes.remove.length > 0) {
+      this.busy.add(name)
+      const client = new ControlClient(directory.socket(name))
+      await client.json('POST', '/routes', { op: 'swap', ...changes }).finally(() => this.busy.delete(name))
+    }
+    this.given.set(name, { pid, from, routes })
+  }
+
+  /** One node's failure must not hold up the others, nor fill the log as it repeats. */
+  private async attempt({ name }: LabNode, act: () => unknown): Promise<void> {
+    try {
+      await act()
+    } catch (error) {
+      if (this.failures.get(name) !== String(error)) this.warn(`${name}: ${error}`)
+      this.failures.set(name, String(error))
+    }
+  }
+}

@@ -1,0 +1,23 @@
+/** The process for `routing: shortest`. Its arguments are the lab's name and the state directory. */
+import '../../../client-parts.ts'
+import { setTimeout as delay } from 'node:timers/promises'
+import { readJournal, summarize } from '../../../lab/journal.ts'
+import { LabDirectory } from '../../../lab/lab-directory.ts'
+import { isAlive } from '../../../lab/netns/marks.ts'
+import { NamespaceRouter } from '../../../lab/routing.ts'
+import { RunningLab } from '../../../lab/running-lab.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+
+const [name = '', state] = process.argv.slice(2)
+
+function isComingUp(): boolean {
+  const { up, owner } = summarize(readJournal(new LabDirectory(name, state).journal))
+  return !up && owner !== null && isAlive(owner)
+}
+
+// With a handler, the signal cannot end the process while only some kernels have their new routes.
+process.on('SIGTERM', () => process.exit())
+while (isComingUp()) await delay(50)
+new NamespaceRouter(new RunningLab(name, loadShim(), state), text =>
+  process.stderr.write(`${text}\n`),
+).start()

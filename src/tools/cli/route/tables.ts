@@ -1,0 +1,60 @@
+/** The routing tables of stacks and of kernels, behind one interface. */
+import type { RunningLab } from '../../../lab/running-lab.ts'
+import type { RouteConfig } from '../../../node/config/schema.ts'
+import type { ControlClient } from '../../../node/control/client.ts'
+
+/** A route, with the fields that `node status --json` gives it. */
+export interface ShownRoute {
+  readonly prefix: string
+  readonly interface: string | undefined
+  readonly gateway?: string | undefined
+  readonly metric: number
+  readonly origin: string
+  readonly usable: boolean
+  readonly gatewayDead?: boolean
+  /** Only for a route that does not forward: `local`, `blackhole`, `unreachable` and so on. */
+  readonly type?: string | undefined
+}
+
+export interface NodeTable {
+  readonly name: 'stack' | 'kernel'
+  /** @param to - an address, to get only the route that it takes */
+  read(to?: string): Promise<ShownRoute[]>
+  change(op: 'add' | 'remove', route: RouteConfig): Promise<unknown>
+}
+
+export const stackTable = (client: ControlClient): NodeTable => ({
+  name: 'stack',
+  read: async to =>
+    (
+      await client.json<{ routes: ShownRoute[] }>(
+        'GET',
+        to ? `/routes?to=${encodeURIComponent(to)}` : '/routes',
+      )
+    ).routes,
+  change: (op, route) => client.json('POST', '/routes', { op, route }),
+})
+
+export const kernelTable = (lab: RunningLab, node: string): NodeTable => ({
+  name: 'kernel',
+  read: async address =>
+    lab
+      .links(node, control => control.routes(address))
+      .filter(({ isMain }) => isMain || address !== undefined)
+      .map(({ to, via, device, message: _, isMain: __, ...rest }) => ({
+        prefix: to,
+        interface: device,
+        gateway: via,
+        ...rest,
+      })),
+  async change(op, { to, via, link, metric }) {
+    const route = {
+      to,
+      ...(via && { via }),
+      ...(link && { device: link }),
+      ...(metric && { metric }),
+      isByHand: true,
+    }
+    lab.links(node, control => (op === 'add' ? control.addRoute(route) : control.removeRoute(route)))
+  },
+})
