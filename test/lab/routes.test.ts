@@ -1,0 +1,161 @@
+/** Routes in namespaces, through the command: the lab's own, a user's, and those of FRR and BIRD. */
+import { execFile } from 'node:child_process'
+import { existsSync, readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { afterAll, describe, expect, it } from 'vitest'
+import { pingAllPairs } from '../../src/lab/file/all-pairs.ts'
+import { setLink, setPartition } from '../../src/lab/netns/link-faults.ts'
+import { markedProcesses } from '../../src/lab/netns/marks.ts'
+import { RunningLab } from '../../src/lab/running-lab.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { ROUTE_COMMAND } from '../../src/tools/cli/route/route-commands.ts'
+import { runLine } from '../support/cli/run-line.ts'
+import { until } from '../support/until.ts'
+import { run, temporaryState } from './host-state.ts'
+
+const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
+const EXAMPLES = fileURLToPath(new URL('../../docs/examples/labs/', import.meta.url))
+const reason =
+  missing('shim', 'packet', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist is not built')
+const noFrr = existsSync('/usr/lib/frr/ospfd') && findProgram(['iperf3']) ? '' : 'no frr or iperf3'
+const noBird = existsSync('/usr/sbin/bird') ? '' : 'no bird2'
+
+describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason), () => {
+  const state = reason === '' ? temporaryState() : { path: '', remove: () => {} }
+  const env = { ...process.env, PUTNEXT_STATE_DIR: state.path }
+  const putnext = async (line: string, ...more: string[]): Promise<string> =>
+    (await promisify(execFile)(process.execPath, [CLI, ...line.split(' '), ...more], { env })).stdout
+  const route = (line: string) => runLine({ commands: [ROUTE_COMMAND], groups: [] }, `route ${line}`, { env })
+  const ip = (line: string): string => run('ip', ['-n', ...line.split(' ')]).text
+  const way = async (node: string, to: string): Promise<string | undefined> =>
+    JSON.parse((await route(`${node} get ${to} --json`)).stdout).routes?.at(-1).interface
+  const slowly = (condition: () => Promise<boolean> | boolean, what: string): Promise<void> =>
+    until(async () => (await condition()) || new Promise(resolve => setTimeout(resolve, 50, false)), what)
+  const takes = (node: string, to: string, link: string): Promise<void> =>
+    slowly(async () => (await way(node, to)) === link, `${node} to ${to} by ${link}`)
+
+  async function up(name: string, text: string, ...more: string[]): Promise<RunningLab> {
+    const file = join(state.path, `${name}.yaml`)
+    writeFileSync(file, `version: 1\nname: ${name}\n${text}`)
+    await putnext('lab up', file, ...more)
+    return new RunningLab(name, shim!, state.path)
+  }
+
+  afterAll(async () => {
+    await putnext('lab prune --all')
+    state.remove()
+  })
+
+  it.skipIf(noFrr !== '')(titled('FRR: a download goes on when the main link is cut', noFrr), async () => {
+    const left = (): string[] => (existsSync('/var/tmp/frr') ? readdirSync('/var/tmp/frr') : [])
+    const before = left()
+    await putnext('lab up', join(EXAMPLES, 'two-sites.yaml'))
+    await takes('two-sites/rb', 'pc', 'main')
+    const received = (link: string): number =>
+      JSON.parse(ip(`two-sites-ra -s -j link show ${link}`))[0].stats64.rx.bytes
+    const download = putnext('lab exec two-sites/pc -- iperf3 -c web -R -t 600').catch(() => {})
+    await slowly(() => received('main') > 300_000, 'the download')
+    await putnext('lab fault down two-sites/main')
+    await slowly(() => received('mobile') > 500_000, 'the download over the mobile link')
+    expect((await route('two-sites/rb get pc')).stdout).toMatch(/10.1.0.0\/24 .* mobile +20 +ospf/)
+    expect(left()).toEqual(before)
+    await putnext('lab down two-sites')
+    await download
+  })
+
+  it.skipIf(noBird !== '')(titled('BIRD finds the second way', noBird), async () => {
+    await putnext('lab up', join(EXAMPLES, 'bird.yaml'))
+    await takes('bird/ra', 'b', 'main')
+    await putnext('lab fault down bird/ra:main')
+    await takes('bird/ra', 'b', 'backup')
+    await takes('bird/rb', 'a', 'backup')
+    await putnext('ping bird/a 10.2.0.10 -c 1 -W 60s')
+    expect(ip('bird-ra route show proto static')).toBe('')
+  })
+
+  it.for([false, true])('"shortest" goes around faults, with ethernet: %s', async ethernet => {
+    const name = `ring-${ethernet}`
+    const file = (cost: number): string => `ethernet: ${ethernet}
+routing: { mode: shortest, delay: 10ms }
+nodes: { a: { processors: 2 }, b: , c: { kind: linux } }
+links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost} }]`
+    const lab = await up(name, file(5))
+    const both = async (link: string): Promise<void> => {
+      for (const to of ['c', 'fd77:3::2']) await takes(`${name}/a`, to, link)
+      for (const to of ['a', 'fd77:1::2']) await takes(`${name}/c`, to, link)
+    }
+    const allAnswer = () => until(async () => (await pingAllPairs(lab)).every(({ isReached }) => isReached))
+    await both('near')
+    expect((await route(`${name}/a add 10.9.0.0/16 --via b`)).code).toBe(0)
+    expect((await route(`${name}/a add 10.9.0.0/16 --via c`)).stderr).toContain('another --metric')
+    for (const from of ['b', undefined]) {
+      setLink(lab, 'a--b', 'down', from)
+      await both('far')
+      await takes(`${name}/b`, 'a', 'eth1')
+      await allAnswer()
+      setLink(lab, 'a--b', 'up')
+      await both('near')
+    }
+    expect(await way(`${name}/a`, '10.9.1.1')).toBe('near')
+    await route(`${name}/a remove 10.9.0.0/16`)
+    expect(await route(`${name}/a get 10.9.1.1`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('no route'),
+    })
+    setPartition(lab, [['b']])
+    await both('far')
+    await putnext(`lab fault restart ${name}/a`)
+    expect(await way(`${name}/a`, 'c')).toBe('far')
+    setPartition(lab, null)
+    await both('near')
+    await putnext(`lab fault kill ${name}/b`)
+    await both('far')
+    await putnext(`lab fault start ${name}/b`)
+    await both('near')
+    const { pid } = lab.process('a')!
+    await up(name, file(1), '--reconfigure')
+    await both('far')
+    setLink(lab, 'a--c', 'down')
+    await both('near')
+    expect(lab.process('a')!.pid).toBe(pid)
+    await putnext(`lab down ${name}`)
+    expect(markedProcesses(lab.site.mark)).toEqual([])
+  })
+
+  it('a fault touches only its link, whose routes come back as they were', async () => {
+    const file = (routes: string): string =>
+      `nodes: { a: { kind: linux, routes: [${routes}] }, h1..3: { kind: linux } }\nlinks: [a -- h1, h1 -- h2, h2 -- h3, a -- h1]`
+    const lab = await up('own', file('{to: default, link: eth0}, {to: default, link: eth1, metric: 5}'))
+    const byHand = [
+      'own-a route add 10.8.0.0/16 via 10.76.0.2 mtu 1300 table 7',
+      'own-a route add fd08::/64 via fd76:1::2',
+      'own-a route del 10.77.3.2',
+      'own-h2 route replace blackhole 10.77.1.2',
+      'own-h3 link set eth0 down',
+    ]
+    expect(byHand.map(ip).join('')).toBe('')
+    const tables = (): string[] =>
+      ['a', 'h2', 'h3']
+        .flatMap(node => ip(`own-${node} route show table all`).replaceAll(' linkdown', '').split('\n'))
+        .filter(line => /via|blackhole/.test(line))
+        .sort()
+    const before = tables()
+    const defaults = () => Promise.all(['10.9.0.1', 'fd09::1'].map(to => way('own/a', to)))
+    expect(await defaults()).toEqual(['eth0', 'eth0'])
+    setLink(lab, 'a--h1', 'down')
+    expect(await defaults()).toEqual(['eth1', 'eth1'])
+    setPartition(lab, [['a']])
+    setLink(lab, 'a--h1', 'up')
+    setPartition(lab, null)
+    expect(tables()).toEqual(before)
+    await up('own', file('{to: "::/0", link: eth1}'), '--reconfigure')
+    expect(await defaults()).toEqual([undefined, 'eth1'])
+    ip('own-a route add 10.7.0.0/16 nexthop via 10.76.0.2 nexthop via 10.76.0.14')
+    expect((await route('own/a')).stdout).toMatch(
+      /10.7.0.0\/16 +10.76.0.2 +eth0 .*\n.*10.76.0.14 +eth1[\s\S]*fd08::/,
+    )
+  })
+})
