@@ -14,7 +14,10 @@ links:
   - pc -- swa
   - ra -- swa
   - { name: main, endpoints: [ra, rb], impair: { delay: 10ms, loss: 2%, rate: 2mbit } }
-  - { name: mobile, endpoints: [ra, rb], impair: { delay: 80ms, rate: 2mbit } }
+  - name: mobile
+    endpoints: [ra, rb]
+    impair: { delay: 80ms, trace: ../../docs/examples/labs/mobile.trace, queue: fq_codel }
+    from: { ra: { impair: { rate: 1mbit } } }
   - rb -- swb
   - web -- swb
   - db -- swb

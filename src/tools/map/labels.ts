@@ -113,6 +113,7 @@ export function placeLabel(
         cost += CROSSED_COST
       if (place.pointer.some(line => boxes.some(box => crosses(line, box)))) cost += CROSSED_COST
       if (best === null || cost < best.cost) best = { ...place, cost }
+      if (cost === 0) return best
     }
   return best
 }

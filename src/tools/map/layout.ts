@@ -18,6 +18,8 @@ const PARALLEL_GAP = 36
 const [BADGES, SIGN] = [24, 17]
 /** Factors by which the distances may grow to make room for labels. */
 const STRETCHES = [1, 1.12, 1.3, 1.6].flatMap((x, _, all) => all.map(y => ({ x, y })))
+/** Most labels for which all of these are tried. */
+const STRETCHED_MAX = 24
 /** Least gain in scale for which a less regular layout is chosen. */
 const GAIN_MIN = 1.04
 
@@ -205,11 +207,13 @@ function bestLayout(plans: readonly FloorPlan[], aspect: number, rooms: LabelRoo
     const { width, height } = boundsOf(boxes, boxes)
     return Math.max(width / aspect, height)
   }
+  const stretches = rooms.size > STRETCHED_MAX ? [STRETCHES[0]!, STRETCHES.at(-1)!] : STRETCHES
   let best = { plan: plans[0]!, stretch: STRETCHES[0]!, extent: Number.POSITIVE_INFINITY }
   for (const plan of plans)
-    for (const stretch of STRETCHES) {
-      if (extentOf(boxesOf(plan, stretch)) * GAIN_MIN >= best.extent) continue
-      const { boxes, cost } = drawPlan(plan, stretch, rooms)
+    for (const stretch of stretches) {
+      const costMax = best.extent / (extentOf(boxesOf(plan, stretch)) * GAIN_MIN) - 1
+      if (costMax <= 0) continue
+      const { boxes, cost } = drawPlan(plan, stretch, rooms, costMax)
       const extent = extentOf(boxes) * (1 + cost)
       if (extent * GAIN_MIN < best.extent) best = { plan, stretch, extent }
     }
@@ -241,7 +245,13 @@ const boxesOf = ({ found, measures }: FloorPlan, stretch: CanvasPoint): CentredB
     return { x: Math.round(x * stretch.x), y: Math.round(y * stretch.y), width, height: height + BADGES }
   })
 
-function drawPlan(plan: FloorPlan, stretch: CanvasPoint, rooms: LabelRooms) {
+/** @param costMax - the cost of labels at which the plan has lost, so that the others need no place */
+function drawPlan(
+  plan: FloorPlan,
+  stretch: CanvasPoint,
+  rooms: LabelRooms,
+  costMax = Number.POSITIVE_INFINITY,
+) {
   const boxes = boxesOf(plan, stretch)
   const places = new Map(
     [...plan.found.keys()].map((id, i) => [id, { ...boxes[i]!, ...sizeOf(id, plan.measures) }]),
@@ -265,7 +275,7 @@ function drawPlan(plan: FloorPlan, stretch: CanvasPoint, rooms: LabelRooms) {
   const { x, y, width, height } = boundsOf(boxes, boxes)
   const frame = { x: x + width / 2, y: y + height / 2, width, height }
   const lines = [...cables, ...trunks.flatMap(([, bars]) => bars)]
-  boxes.push(...cables.map(({ middle }) => ({ ...middle, width: SIGN, height: SIGN })))
+  boxes.push(...cables.map(({ middle: { x, y } }) => ({ x, y, width: SIGN, height: SIGN })))
   const labels = new Map<string, PlacedLabel>()
   let cost = 0
   const waiting = [...rooms].sort(([, a], [, b]) => b.height - a.height)
@@ -282,6 +292,7 @@ function drawPlan(plan: FloorPlan, stretch: CanvasPoint, rooms: LabelRooms) {
     boxes.push({ x: label.x, y: label.y, width: size.width + MARGIN, height: size.height + MARGIN })
     lines.push(...label.pointer)
     cost += label.cost
+    if (cost > costMax) break
   }
   return { boxes, places, cables, trunks, labels, cost }
 }

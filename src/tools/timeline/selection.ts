@@ -92,10 +92,14 @@ export class Selection {
   }
 
   private scan(start: number, end: number, step: number, places: number[]): void {
-    const { transfer } = this.table.columns
-    for (let place = start; place !== end; place += step)
-      if (place === this.selected || (this.matches(place) && !this.isFolded(place, transfer[place]!)))
-        places.push(place)
+    const { selected, hasLane, needs } = this
+    const { transfer, lane, kind } = this.table.columns
+    for (let place = start; place !== end; place += step) {
+      // The cheap tests come first.
+      const isHidden =
+        hasLane[lane[place]!] === 0 || needs[kind[place]!] === 0 || this.isFolded(place, transfer[place]!)
+      if (place === selected || (!isHidden && this.matches(place))) places.push(place)
+    }
   }
 
   private matches(place: number): boolean {

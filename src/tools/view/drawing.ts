@@ -36,13 +36,11 @@ export function drawLab(topology: Topology): string {
   }
   const cell = { width: tile.width * 1.6, height: tile.height * 1.5 + 40 }
   const rooms = new Map([...texts].map(([id, lines]) => [id, textSize(lines)]))
-  const { width, height, places, cables, trunks, labels } = layOutMap(outline, ASPECT, rooms, {
-    tile,
-    segment: tile,
-    cell,
-    stub: 50,
-    gap: 24,
-  })
+  // In a rack, each label stands between two cables.
+  const stub = Math.max(0, ...[...rooms.values()].map(room => room.height)) + 44
+  const gap = Math.max(24, ...[...rooms.values()].map(room => room.width + 40 - tile.width))
+  const measures = { tile, segment: tile, cell, stub, gap }
+  const { width, height, places, cables, trunks, labels } = layOutMap(outline, ASPECT, rooms, measures)
   const wires = [...trunks.values(), ...cables.map(cable => [cable])]
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" style="max-width:100%;height:auto" font-family="Liberation Sans, Arial, sans-serif" font-size="11" text-anchor="middle">
 <title>${escaped(topology.name)}</title>

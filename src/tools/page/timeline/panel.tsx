@@ -128,7 +128,6 @@ export function TimelinePanel(): VNode {
       ) : (
         <>
           {(isUnfolded.value || !isPresenting.value) && <Filters />}
-
           <Diagram />
           <PinnedTransfers />
           <Legend />
