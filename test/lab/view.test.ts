@@ -89,7 +89,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
       ({ action, targets }) => action === 'join' && targets[0] === 'n1--n2',
     )
     expect(joined.us >= askedUs && joined.us <= doneUs).toBe(true)
-    await expect(feed.controls.happen('kill host')).rejects.toThrow('there is no process to act on')
+    await expect(feed.controls.happen('start host')).rejects.toThrow('runs already')
     await feed.controls.happen('impair n1--n2 delay=2ms')
     process.kill(lab.process('n1')!.pid, 'SIGKILL')
     await feed.one('fault', ({ action }) => action === 'kill')

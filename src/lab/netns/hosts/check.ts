@@ -18,6 +18,8 @@ const SYSCTL_FAULTS: Readonly<Record<number, string>> = {
 
 /** Tries a setting in a network namespace that ends at once. */
 function trySysctl(path: string, value: string): Verdict {
+  // Linux lets every namespace write this one.
+  if (path.endsWith('/nf_hooks_lwtunnel')) return SYSCTL_FAULTS[4]!
   const script = '[ -f "$0" ] || exit 3; true > "$0" || exit 4; printf "%s\\n" "$1" > "$0" || exit 5'
   const flags = process.geteuid?.() === 0 ? '-n' : '-Urn'
   return SYSCTL_FAULTS[spawnSync('unshare', [flags, 'sh', '-c', script, path, value]).status ?? 0] ?? null

@@ -25,7 +25,8 @@ export function makeOwnRun(directory: LabDirectory, node: string): string {
     const [from, to] = [join('/run', name), join(own, name)]
     try {
       const found = lstatSync(from)
-      if (found.isSymbolicLink()) symlinkSync(readlinkSync(from), to)
+      // /run/shm would lead to the machine's shared memory, which links of the lab use.
+      if (found.isSymbolicLink() && name !== 'shm') symlinkSync(readlinkSync(from), to)
       if (!found.isDirectory()) continue
       mkdirSync(to)
       chmodSync(to, found.mode)
