@@ -122,6 +122,8 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     const recording = join(state, 'lab.jsonl')
     expect(putnext('lab', 'record', '-o', recording, '--seconds', '0.1')).toMatchObject({ code: 0 })
     expect(readFileSync(recording, 'utf8')).toMatch(/"action":"cut".*"type":"counts","node":"host"/s)
+    const listed = putnext('connections', 'host', '--seconds', '0.7')
+    expect(listed).toEqual({ code: 0, text: 'host has no TCP connections\n' })
     const more = text.replace('nodes:', 'nodes:\n  n2:').replace('[n1', '[n2 -- host, n1')
     writeFileSync(file(), more.replace('[echo]', '[echo, discard]'))
     const preview = putnext('lab', 'up', '--reconfigure', '--dry-run', '--json', file()).text

@@ -9,8 +9,10 @@ import { RunningLab } from '../../lab/running-lab.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import type { EntrySink, FindingEntry, Outline, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { INBOUND } from '../../node/watch/taps.ts'
 import { EntryMerger } from '../timeline/merge.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
+import { CableFollower } from './cable-follower.ts'
 import { causeFault } from './fault-command.ts'
 import type { Feed } from './feed.ts'
 import { captureHost } from './host-capture.ts'
@@ -31,6 +33,18 @@ const START_US = 3_000_000
 /** The kernel counts again what a stack sends through its TUN device. Only the stack has its losses and its queue. */
 const countedOnce = (entry: TimelineEntry): TimelineEntry =>
   entry.type === 'counts' && entry.link === TUN_DEVICE ? { ...entry, packets: 0, bytes: 0 } : entry
+
+/** A stack impairs the packets of a kernel host at the other end of a pair as it receives them. */
+function atSender(entry: TimelineEntry, { links }: Outline): TimelineEntry {
+  if (entry.type !== 'queue') return entry
+  const pair = links.find(
+    ({ ends }) =>
+      ends.length === 2 &&
+      ends.some(end => end.node === entry.node && end.interfaces[0] + INBOUND === entry.link),
+  )
+  const sender = pair?.ends.find(({ node }) => node !== entry.node)
+  return sender === undefined ? entry : { ...entry, node: sender.node, link: sender.interfaces[0]! }
+}
 
 const finding = (text: string, isProblem = false): FindingEntry[] => [
   { type: 'finding', us: hostNowUs(), text, isProblem },
@@ -81,13 +95,16 @@ export class NamespaceFeed implements Feed {
     const faults = new JournalFaults(lab.directory.journal, lab.topology)
     const merger = new EntryMerger(sink)
     merger.take(faults.standing(hostNowUs()))
+    const cable = new CableFollower()
+    const take: EntrySink = entries =>
+      merger.take(entries.map(entry => cable.complete(atSender(entry, this.outline))))
     const stacks = lab.topology.nodes.flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
-    this.followers = new Map(stacks.map(node => [node, this.followerOf(node, faults, merger.take)]))
+    this.followers = new Map(stacks.map(node => [node, this.followerOf(node, faults, take)]))
     const turns = new PlumbingTurns(stacks)
     const ended = new AbortController()
     setMaxListeners(0, ended.signal)
     const followed = [...this.followers.values()].map(follower => follower.run(ended.signal))
-    followed.push(followKernels(lab, merger.take, ended.signal))
+    followed.push(followKernels(lab, take, ended.signal), cable.run(lab.directory, merger.take, ended.signal))
     try {
       for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {
         const us = hostNowUs()

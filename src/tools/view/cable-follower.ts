@@ -1,0 +1,53 @@
+/** Follows the cable process of a lab in namespaces: the queues and losses of the links that it impairs. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { LabDirectory } from '../../lab/lab-directory.ts'
+import { askCable } from '../../lab/netns/cable.ts'
+import type { CountsEntry, EntrySink, TimelineEntry } from '../../node/watch/entries.ts'
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { QueueReports, rateQueueOf } from '../../node/watch/taps.ts'
+
+const READ_MS = 100
+/** Time after which news no longer wait for the interface's next counts, in µs. */
+const STILL_US = 400_000
+
+interface CableEnd {
+  readonly reports: QueueReports
+  /** The last counts of the sender's interface, which lack the cable's. */
+  counts: CountsEntry | null
+  lost: number
+  queued: number
+  isNews: boolean
+}
+
+export class CableFollower {
+  private readonly ends = new Map<string, CableEnd>()
+
+  /** Adds the cable's losses and queue to the counts of an interface. */
+  readonly complete = (entry: TimelineEntry): TimelineEntry => {
+    if (entry.type !== 'counts') return entry
+    const end = this.endOf(entry)
+    end.counts = entry
+    end.isNews = false
+    return { ...entry, lost: entry.lost + end.lost, queued: entry.queued + end.queued }
+  }
+
+  async run(directory: LabDirectory, take: EntrySink, signal: AbortSignal): Promise<void> {
+    for (; !signal.aborted; await delay(READ_MS))
+      for (const { node, link, lost, queued, impair, counters = {} } of await askCable(directory)) {
+        const [end, us] = [this.endOf({ node, link }), hostNowUs()]
+        const queue = rateQueueOf(impair ?? {}, counters, 'out')
+        take(end.reports.take(node, us, new Map(queue && [[link, queue]])))
+        end.isNews ||= lost !== end.lost || queued !== end.queued
+        Object.assign(end, { lost, queued })
+        if (end.isNews && end.counts !== null && us - end.counts.us > STILL_US)
+          take([this.complete({ ...end.counts, us })])
+      }
+  }
+
+  private endOf({ node, link }: Pick<CountsEntry, 'node' | 'link'>): CableEnd {
+    const key = `${node} ${link}`
+    if (!this.ends.has(key))
+      this.ends.set(key, { reports: new QueueReports(), counts: null, lost: 0, queued: 0, isNews: false })
+    return this.ends.get(key)!
+  }
+}
