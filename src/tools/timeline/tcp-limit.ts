@@ -44,8 +44,8 @@ interface DataFlow {
   readonly receiver: readonly ConnectionEntry[]
   readonly rate: number
   readonly queue: QueueLoad | undefined
-  /** True if the samples are a lab's, which reports each of its rates. */
-  readonly isLab: boolean
+  /** True if a queue on the way would have samples: in a lab, unless it is too busy to report them. */
+  readonly seesQueues: boolean
 }
 
 type LimitFinding = readonly [cause: LimitCause, text: string]
@@ -72,7 +72,12 @@ export function limitOf({ own, peer = [], queues = [], outline }: LimitEvidence)
   const rate = toUs > fromUs ? Math.round((bytes * 8e6) / (toUs - fromUs)) : 0
   const during = queues.filter(({ us }) => us >= fromUs && us <= toUs)
   const queue = bottleneckOf(during, { from: sender[0]?.node, to: receiver[0]?.node, bytes }, outline)
-  const flow: DataFlow = { sender, receiver, rate, queue, isLab: (outline?.mode ?? 'node') !== 'node' }
+  const isReported =
+    outline?.mode !== 'netns' || (during.at(-1)?.us ?? 0) - (during[0]?.us ?? 0) > (toUs - fromUs) / 2
+  const hasRates = outline?.links.some(({ impair }) => impair?.['rate'] ?? impair?.['trace'])
+  const seesQueues =
+    queue !== undefined || ((outline?.mode ?? 'node') !== 'node' && (!hasRates || isReported))
+  const flow: DataFlow = { sender, receiver, rate, queue, seesQueues }
   const [cause, text] =
     standstill(flow) ?? slowReader(flow) ?? (timed === sender ? atSender(flow) : atReceiver(flow))
   const bottleneck = queue
@@ -149,7 +154,7 @@ function atSender(flow: DataFlow): LimitFinding {
       `${limits('The program', flow)}: ${percent(starved)} of the time, TCP has sent all that it wrote`,
     ]
   const hasQueue = meanOf(sender, one => one.rttUs > 1.25 * one.minRttUs + 3_000) > 0.6
-  if (hasQueue && !flow.isLab && queue === undefined) return unknownRate(flow)
+  if (hasQueue && !flow.seesQueues) return unknownRate(flow)
   if (meanOf(sender, fillsWindow) > 0.5)
     return [
       'window',
