@@ -1,5 +1,6 @@
 /** The client of a single-process lab's control port (`lab-port.ts`). */
 import { ControlClient } from '../node/control/client.ts'
+import type { FaultState } from './file/differences.ts'
 import type { WireStatus } from './inproc/wire-faults.ts'
 import type { LabDirectory } from './lab-directory.ts'
 
@@ -13,7 +14,10 @@ const ANSWER_MS = 60_000
  * @returns the resulting state of the wires
  * @throws StackError from the lab
  */
-export function askLab(directory: LabDirectory, what?: string): Promise<WireStatus> {
+export function askLab(
+  directory: LabDirectory,
+  what?: string,
+): Promise<WireStatus & { readonly state: FaultState }> {
   return labClient(directory).json('POST', '/', what)
 }
 

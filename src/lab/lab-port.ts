@@ -6,6 +6,7 @@ import type { TimelineEntry } from '../node/watch/entries.ts'
 import { StackError } from '../stack/base/errors.ts'
 import { parseJson } from '../stack/base/json.ts'
 import { listenOnSocket } from '../stack/host/socket-file.ts'
+import type { FaultState } from './file/differences.ts'
 import type { Topology } from './file/topology.ts'
 import type { InprocShare } from './inproc/shares.ts'
 import type { WireStatus } from './inproc/wire-faults.ts'
@@ -22,6 +23,7 @@ export interface LiveLab {
   pace?: number | null
   /** The current impairments, cuts and partition of the lab's wires. */
   linkStatus(): WireStatus
+  faultState(): FaultState
   /**
    * Executes an event now.
    * @param what - the event in lab file syntax, such as `cut n1--n2`
@@ -79,7 +81,7 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
     try {
       if (request.url === '/watch') return sendNews(lab, response)
       await obey(lab, request)
-      sendJson(response, 200, lab.linkStatus())
+      sendJson(response, 200, { ...lab.linkStatus(), state: lab.faultState() })
     } catch (error) {
       const isBad = error instanceof RangeError || error instanceof SyntaxError
       const reported = isBad ? new StackError('ERR_BAD_ARGUMENT', error.message) : error

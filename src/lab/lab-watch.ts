@@ -30,6 +30,8 @@ const LASTING: Readonly<Record<string, readonly [kind: string, isFault: boolean]
   restore: ['life', true],
   start: ['life', false],
   restart: ['life', false],
+  clock: ['clock', true],
+  disk: ['disk', true],
   pause: ['pause', true],
   continue: ['pause', false],
 }
@@ -122,8 +124,20 @@ export class LabWatch {
     const [kind, isFault] = LASTING[fault.action] ?? []
     const key = kind === 'partition' ? kind : `${kind} ${fault.targets[0]}`
     if (kind === 'life') this.standing.delete(`pause ${fault.targets[0]}`)
-    if (isFault === true) this.standing.set(key, fault)
+    const from = kind === 'impair' ? fault.options['from'] : undefined
+    if (from !== undefined) return void this.standing.set(`${key} ${from}`, fault)
+    // The impairment of a link replaces those of its directions.
+    for (const other of this.standing.keys()) if (other.startsWith(`${key} `)) this.standing.delete(other)
+    const isMended = (kind === 'clock' || kind === 'disk') && Object.keys(fault.options).length === 0
+    if (isFault === true && !isMended) this.standing.set(key, fault)
     else this.standing.delete(key)
+  }
+
+  /** The nodes that events have left with each of these faults. */
+  nodeFaults(): Record<'pause' | 'clock' | 'disk', string[]> {
+    const nodesWith = (fault: string): string[] =>
+      [...this.standing.values()].flatMap(({ action, targets }) => (action === fault ? targets : []))
+    return { pause: nodesWith('pause'), clock: nodesWith('clock'), disk: nodesWith('disk') }
   }
 
   get isFollowed(): boolean {

@@ -1,6 +1,9 @@
 /** The status of a lab's nodes and links. */
+
+import { shownImpair } from '../stack/module/impair/impair-keys.ts'
 import { cidrAddress } from './file/addressing.ts'
-import { IMPAIR_FAULT } from './file/impairments.ts'
+import { differencesOf, type FaultState, type FileDifference } from './file/differences.ts'
+import type { LinkImpairment } from './file/impairments.ts'
 import type { Partition } from './file/partition.ts'
 import {
   type LabLink,
@@ -13,9 +16,11 @@ import {
 import { type JournalSummary, readJournal, summarize } from './journal.ts'
 import { askLab } from './lab-client.ts'
 import type { LabDirectory } from './lab-directory.ts'
+import { faultState } from './netns/apply-event.ts'
+import { cableState } from './netns/cable.ts'
 import { controlAnswers } from './netns/health.ts'
 import { hostProblem, hostState } from './netns/hosts/state.ts'
-import { isDown, linkFaults, oneWaySender } from './netns/link-faults.ts'
+import { isDown } from './netns/link-faults.ts'
 import {
   askAddresses,
   type LiveAddresses,
@@ -24,6 +29,8 @@ import {
 } from './netns/live-addresses.ts'
 import { type ProcessState, processState } from './netns/node-faults.ts'
 import type { RunningLab } from './running-lab.ts'
+
+export { impairmentText } from './file/differences.ts'
 
 interface NodeStatus {
   readonly name: string
@@ -41,14 +48,13 @@ interface NodeStatus {
   readonly log: string
 }
 
-interface LinkStatus {
+interface LinkStatus extends LinkImpairment {
   readonly name: string
   readonly kind: 'pair' | 'segment'
   readonly ends: readonly string[]
   /** Addresses of each end; none for a switch. */
   readonly addresses: readonly (readonly string[])[]
   readonly state: 'up' | 'down'
-  readonly impair: unknown
 }
 
 export interface LabStatus {
@@ -57,16 +63,11 @@ export interface LabStatus {
   readonly nodes: readonly NodeStatus[]
   readonly links: readonly LinkStatus[]
   readonly partition: Partition | null
+  /** The faults by which the lab differs from its file. */
+  readonly differences: readonly FileDifference[]
+  /** State of the process that impairs links; absent if the lab needs none. */
+  readonly cable?: 'running' | 'dead'
 }
-
-const endsOf = (
-  topology: Topology,
-  link: LabLink,
-  live: LiveAddresses,
-): Pick<LinkStatus, 'ends' | 'addresses'> => ({
-  ends: link.ends.map(end => `${end.node}:${end.interface}`),
-  addresses: linkAddressesNow(topology, link, live),
-})
 
 /** The current addresses of the nodes that answer. */
 async function liveAddressesOf({ nodes }: Topology, statuses: readonly NodeStatus[]): Promise<LiveAddresses> {
@@ -116,35 +117,46 @@ const isMade = ({ name, kind, ends }: LabLink, { pieces }: JournalSummary): bool
   return members.length >= ends.length
 }
 
-export async function labStatus(lab: RunningLab): Promise<LabStatus> {
-  const summary = lab.summary()
-  const faults = linkFaults(summary)
-  const nodes = await Promise.all(lab.topology.nodes.map(node => nodeStatus(lab, node)))
-  const live = await liveAddressesOf(lab.topology, nodes)
-  const links = lab.topology.links.map(link => {
-    const isCut = isDown(link, faults) || oneWaySender(summary, link) !== undefined
-    const changed = summary.faults.get(`${IMPAIR_FAULT}${link.name}`)
+const shown = (impair: LabLink['impair']): LabLink['impair'] => impair && shownImpair(impair)
+
+async function statusOf(
+  topology: Topology,
+  nodes: readonly NodeStatus[],
+  state: FaultState,
+  exists: (link: LabLink) => boolean,
+): Promise<LabStatus> {
+  const { name, mode } = topology
+  const { cuts, partition } = state
+  const live = await liveAddressesOf(topology, nodes)
+  const faults = { down: new Set(cuts.map(({ link }) => link)), partition }
+  const links = topology.links.map((link, i): LinkStatus => {
+    const { impair, impairFrom = {} } = state.links[i]!
+    const directions = Object.entries(impairFrom).map(([node, values]) => [node, shown(values)])
     return {
       name: link.name,
       kind: link.kind,
-      ...endsOf(lab.topology, link, live),
-      state: isCut || !isMade(link, summary) ? ('down' as const) : ('up' as const),
-      impair: changed === undefined ? link.impair : changed,
+      ends: link.ends.map(end => `${end.node}:${end.interface}`),
+      addresses: linkAddressesNow(topology, link, live),
+      state: isDown(link, faults) || !exists(link) ? 'down' : 'up',
+      impair: shown(impair),
+      ...(directions.length > 0 && { impairFrom: Object.fromEntries(directions) }),
     }
   })
-  return {
-    name: lab.name,
-    mode: 'netns',
-    nodes: withAddresses(lab.topology, nodes, live),
-    links,
-    partition: faults.partition,
-  }
+  const differences = differencesOf(topology, state)
+  return { name, mode, nodes: withAddresses(topology, nodes, live), links, partition, differences }
+}
+
+export async function labStatus(lab: RunningLab): Promise<LabStatus> {
+  const [summary, cable] = [lab.summary(), cableState(lab)]
+  const nodes = await Promise.all(lab.topology.nodes.map(node => nodeStatus(lab, node)))
+  const status = await statusOf(lab.topology, nodes, faultState(lab), link => isMade(link, summary))
+  return cable === 'unused' ? status : { ...status, cable }
 }
 
 /** Builds the status of a single-process lab by querying its control sockets. */
 export async function inprocStatus(directory: LabDirectory, topology: Topology): Promise<LabStatus> {
   const { owner } = summarize(readJournal(directory.journal))
-  const { impaired, down, partition } = await askLab(directory)
+  const { state } = await askLab(directory)
   const asked = topology.nodes.map(async (node): Promise<NodeStatus> => {
     const control = directory.socket(node.name)
     const healthy = await controlAnswers(control)
@@ -160,20 +172,17 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
       log: '',
     }
   })
-  const nodes = await Promise.all(asked)
-  const live = await liveAddressesOf(topology, nodes)
-  const faults = { down: new Set(down), partition }
-  const links = topology.links.map(link => ({
-    name: link.name,
-    kind: link.kind,
-    ...endsOf(topology, link, live),
-    state: isDown(link, faults) ? ('down' as const) : ('up' as const),
-    impair: impaired[link.name] ?? null,
-  }))
-  const { name, mode } = topology
-  return { name, mode, nodes: withAddresses(topology, nodes, live), links, partition }
+  return statusOf(topology, await Promise.all(asked), state, () => true)
 }
 
 export function isHealthy(status: LabStatus): boolean {
-  return status.nodes.every(node => node.healthy)
+  return status.cable !== 'dead' && status.nodes.every(node => node.healthy)
+}
+
+export function differenceLines({ name, differences, cable }: LabStatus): string[] {
+  const lines = differences.map(({ text }) => `  ${text}`)
+  if (cable === 'dead') lines.push('  the process that impairs its links has died')
+  return lines.length === 0
+    ? []
+    : [`${name} differs from its file (undo: lab fault reset --lab ${name}):`, ...lines]
 }

@@ -24,7 +24,7 @@ interface EventLab {
 export type PlayEvent = (event: LabEvent, lab: EventLab, say: (text: string) => void) => unknown
 
 export interface ActionRules {
-  /** Kind and number of its targets. For `nodes` and `groups` the number is a minimum. */
+  /** Kind and number of its targets. For `nodes` and `groups` the number is a minimum. With 0, a link is optional. */
   readonly targets: readonly ['link' | 'node' | 'nodes' | 'groups', number]
   /** Its options, each with the form of its value. */
   readonly options?: Readonly<Record<string, RegExp>>
@@ -39,7 +39,7 @@ export interface ActionRules {
   /** The action behind which messages list it. Default: the one before it in its part, or the last of all. */
   readonly after?: LabAction
   /** Checks the nodes of an action that takes `node` or `nodes`. @throws RangeError */
-  checkNodes?(nodes: readonly LabNode[]): void
+  checkNodes?(nodes: readonly LabNode[], mode: Topology['mode']): void
   /** Checks what the forms of `options` cannot. @throws RangeError */
   check?(event: LabEvent, topology: Topology): void
   /** Loads what plays it in the modes `inproc` and `sim`. An action that needs virtual time has a `Player` instead. */
@@ -62,9 +62,10 @@ const ANY = /^/
 const OWN: LabActions<PartActions['core']> = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
   join: { targets: LINK },
-  // Takes the options of the `impair` module.
-  impair: { targets: LINK, undo: 'clear' },
-  clear: { targets: LINK },
+  // Also takes the options of the `impair` module.
+  impair: { targets: LINK, options: { from: ANY, keep: /^yes$/ }, undo: 'clear' },
+  clear: { targets: LINK, options: { from: ANY } },
+  reset: { targets: ['link', 0] },
   partition: { targets: ['groups', 1], undo: 'heal' },
   heal: { targets: ['groups', 0] },
   kill: { targets: NODE, undo: 'start' },
@@ -105,8 +106,9 @@ const OWN: LabActions<PartActions['core']> = {
       if (rate !== undefined && !(parseRate(rate) >= 1))
         throw new RangeError(`iperf: "${rate}" is not a rate: write "rate=2mbit"`)
     },
-    checkNodes([, server]) {
-      if (!server!.services['iperf'])
+    checkNodes([, server], mode) {
+      // A kernel host may start iperf3 itself.
+      if (!server!.services['iperf'] && (mode === 'sim' || server!.exec.length === 0))
         throw new RangeError(`iperf: ${server!.name} has no server for it; write "services: [iperf]" there`)
     },
   },

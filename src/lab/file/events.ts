@@ -3,7 +3,7 @@
 import { didYouMean, suggestion } from '../../stack/base/did-you-mean.ts'
 import { parseTimeMs } from '../../stack/base/units.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
-import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { checkImpairValues, parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { labActions, rulesOf } from './actions.ts'
 import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
 
@@ -57,18 +57,21 @@ function readDuration(action: LabAction, text: string): number {
 
 /** Options as an event has them. Those of a link in the file may have numbers. */
 export const optionTexts = (options: object): Record<string, string> =>
-  Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
+  Object.fromEntries(Object.entries(shownImpair({ ...options })).map(([key, value]) => [key, String(value)]))
 
-/** Formats an event in lab file syntax. */
-export function eventText({ atMs, action, targets, options, forMs }: LabEvent): string {
-  const values = Object.entries(shownImpair(options)).map(pair => pair.join('='))
-  const passing = forMs === undefined ? [] : [`for=${forMs}ms`]
-  return `at ${atMs}ms: ${[action, ...targets, ...values, ...passing].join(' ')}`
+/** Formats an event in lab file syntax, without its time. */
+export function eventWords({ action, targets, options, forMs }: Omit<LabEvent, 'atMs'>): string {
+  const values = Object.entries(options).map(pair => pair.join('='))
+  return [action, ...targets, ...values, ...(forMs === undefined ? [] : [`for=${forMs}ms`])].join(' ')
 }
+
+export const eventText = (event: LabEvent): string =>
+  `at ${event.atMs}ms: ${eventWords({ ...event, options: shownImpair(event.options) })}`
 
 function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
   const rules = rulesOf(action)
-  const [kind, count] = rules.targets
+  const [kind, least] = rules.targets
+  const count = kind === 'link' && targets.length > 0 ? 1 : least
   const isOpen = kind === 'groups' || kind === 'nodes'
   const enough = isOpen ? targets.length >= count : targets.length === count
   if (!enough) throw new RangeError(`${action} takes ${count} ${isOpen ? 'or more ' : ''}${kind}`)
@@ -80,23 +83,27 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
       )
   const idle = targets.find(name => rules.isProgram && nodeOf(topology, name).kind === 'switch')
   if (idle !== undefined) throw new RangeError(`${action}: ${idle} is a switch, and no program runs there`)
-  rules.checkNodes?.(targets.map(name => nodeOf(topology, name)))
+  rules.checkNodes?.(
+    targets.map(name => nodeOf(topology, name)),
+    topology.mode,
+  )
 }
 
 function checkOptions(event: LabEvent, topology: Topology): void {
   const { action, targets, options } = event
-  if (action === 'impair') return void parseImpairOptions(options)
   const rules = rulesOf(action)
   const forms = rules.options ?? {}
   const unknown = Object.keys(options).find(key => !Object.hasOwn(forms, key))
-  if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
+  const { from, keep, ...values } = options
+  // With `keep`, only the link's values at that time show whether all go together.
+  if (action === 'impair') (keep === undefined ? parseImpairOptions : checkImpairValues)(values)
+  else if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
   if (options['every'] !== undefined && !(readTimeMs(options['every'])! > 0))
     throw new RangeError(`"${options['every']}" is not a time: write "every=200ms"`)
   rules.check?.(event, topology)
-  const { from } = options
-  if (action === 'cut' && from !== undefined) {
+  if (rules.targets[0] === 'link' && from !== undefined) {
     const link = findLink(topology, targets[0]!)!
-    const ends = link.kind === 'pair' ? link.ends.map(({ node }) => node) : []
+    const ends = link.kind === 'pair' || action !== 'cut' ? link.ends.map(({ node }) => node) : []
     if (!ends.includes(from))
       throw new RangeError(`"${from}" is not an end of ${link.name}${suggestion(from, ends)}`)
   }

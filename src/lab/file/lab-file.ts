@@ -14,13 +14,14 @@ import type { Complain, Complaint } from './complaints.ts'
 import { asCopy } from './copies.ts'
 import { expandLab } from './expand.ts'
 import { hostField } from './kernel-host.ts'
+import { idleKeys } from './key-support.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
 import { passedIn } from './part-settings.ts'
 import { spellOutRanges } from './ranges.ts'
 import { type LabInput, labSchema } from './schema.ts'
 import { placeServices } from './service-places.ts'
-import type { LabMode, Topology } from './topology.ts'
+import { findLink, type LabEvent, type LabMode, type Topology } from './topology.ts'
 import { unitlessNumbers } from './unitless.ts'
 
 /** The places of services, whose options are checked with the file of each node. */
@@ -66,8 +67,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   )
   const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
-  const lengthensLinks =
-    mode === 'sim' && events?.some(({ action, options }) => action === 'impair' && isLongAndFast(options))
+  const lengthensLinks = mode === 'sim' && events?.some(event => lengthensLink(event, expanded))
   const topology = {
     ...expanded,
     nodes,
@@ -88,9 +88,19 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   // Node files can be built and checked only for a consistent lab.
   refuse(checkNodes(placed))
   if (options.warn !== undefined)
-    for (const { path, message } of [...unitlessNumbers(file.value), ...idleImpairKeys(file.value)])
+    for (const { path, message } of [
+      ...unitlessNumbers(file.value),
+      ...idleImpairKeys(file.value),
+      ...idleKeys(file.value as LabInput, mode),
+    ])
       options.warn(problemText(name, file.problem(path, message)))
   return options.seed === undefined ? placed : { ...placed, seed: options.seed }
+}
+
+function lengthensLink({ action, targets, options }: LabEvent, topology: Topology): boolean {
+  if (action !== 'impair') return false
+  const { delay, rate } = { ...('keep' in options && findLink(topology, targets[0]!)!.impair), ...options }
+  return isLongAndFast({ delay: delay || 0, rate: rate || 0 })
 }
 
 /** @throws {@link StackError} what `readTextFile` and {@link parseLab} throw */

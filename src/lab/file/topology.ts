@@ -118,6 +118,7 @@ export interface PartActions {
     | 'join'
     | 'impair'
     | 'clear'
+    | 'reset'
     | 'partition'
     | 'heal'
     | 'kill'
@@ -197,7 +198,7 @@ export interface Topology {
   readonly code?: Pick<LabNode, 'load' | 'signing'>
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
-  /** Events for mode `sim`, in the order of the file; absent for none. */
+  /** Events for mode `sim` and for `--play`, in the order of the file; absent for none. */
   readonly events?: readonly LabEvent[]
   /** Set in mode `sim` if an event of the file makes a link so long that the nodes need more memory. */
   readonly lengthensLinks?: true

@@ -23,8 +23,8 @@ export interface ForegroundOptions {
   readonly state?: string
   /** A watch that is followed from the lab's start. */
   readonly watch?: LabWatch
-  /** Called when the lab is up. */
-  readonly onUp?: (lab: InprocLab) => void
+  /** Called when the lab is up. The lab stays until a returned promise settles. */
+  readonly onUp?: (lab: InprocLab) => unknown
 }
 
 /** Where a lab in one process can be found. */
@@ -47,7 +47,7 @@ export function runInForeground(topology: Topology, options: ForegroundOptions):
     try {
       for (const node of topology.nodes) opened.push(await forwardPorts(lab, node))
       await site.up(lab)
-      options.onUp?.(lab)
+      await options.onUp?.(lab)
       await untilAborted(signal)
     } catch (error) {
       await lab.close()

@@ -15,9 +15,11 @@ import { StackError } from '../../stack/base/errors.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
 import { labActions } from '../file/actions.ts'
 import { endingTurn, startingWaves } from '../file/dependencies.ts'
+import type { FaultState } from '../file/differences.ts'
 import { readEvent } from '../file/events.ts'
 import { hostsOf } from '../file/hosts.ts'
 import type { Partition } from '../file/partition.ts'
+import { plainEvents } from '../file/plain-events.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
 import type { LiveLab } from '../lab-port.ts'
@@ -86,15 +88,10 @@ export class InprocLab implements LiveLab {
     for (const part of givenParts<InprocPart>())
       if (part.inProcess !== undefined) lab.shares.push(await part.inProcess(topology, lab.place.virtualMs))
     Object.assign(lab, ...lab.shares.map(({ members }) => members))
-    const several = topology.nodes.filter(({ processors }) => processors !== undefined).length
-    if (several > 0)
-      say(`${counted(several, 'node')} with "processors": in one process, each node runs with one`)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux')
           say(`${node.name} is a kernel host: in one process a stack at its addresses stands for it`)
-        if (node.exec.length > 0)
-          say(`${node.name}: its commands are not run, there is no namespace for them`)
         await lab.run(node)
         // The page of a large lab loads and moves while its nodes start.
         lab.watch.report()
@@ -209,24 +206,39 @@ export class InprocLab implements LiveLab {
     return this.faults.status()
   }
 
+  faultState(): FaultState {
+    const ended = this.topology.nodes.flatMap(({ name }) => (this.running.has(name) ? [] : name))
+    return { ...this.faults.state(), nodes: { ...this.watch.nodeFaults(), ended } }
+  }
+
   happen(what: string): Promise<void> {
-    const event = readEvent('at 0s', what, this.topology)
-    return this.watch.during(event, () => this.play(event))
+    return this.perform(readEvent('at 0s', what, this.topology))
+  }
+
+  /**
+   * Executes any event now, and shows it on the timeline.
+   * @param play - executes each plain event that it stands for
+   */
+  async perform(event: LabEvent, play = (plain: LabEvent): unknown => this.play(plain)): Promise<void> {
+    for (const plain of plainEvents(event, this.topology, () => this.faultState()))
+      await this.watch.during(plain, () => play(plain))
   }
 
   /** Executes an event now, ignoring its scheduled time. @throws StackError if it cannot be executed */
   async play(event: LabEvent): Promise<void> {
     const { action, targets, options } = event
+    const { from, ...values } = options
     const [first = ''] = targets
+    if (action === 'reset' || (action === 'impair' && 'keep' in values)) return this.perform(event)
     switch (action) {
       case 'cut':
-        return this.setLink(first, 'down', options['from'])
+        return this.setLink(first, 'down', from)
       case 'join':
         return this.setLink(first, 'up')
       case 'impair':
-        return this.impair(first, options)
+        return this.impair(first, values, from)
       case 'clear':
-        return this.impair(first, null)
+        return this.impair(first, null, from)
       case 'partition':
         return this.setPartition(targets.map(group => group.split(',')))
       case 'heal':

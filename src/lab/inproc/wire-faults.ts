@@ -5,6 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import type { AnyQueue, Queue, Stream } from '../../stack/streams/index.ts'
+import type { FaultState } from '../file/differences.ts'
 import { impairOf, SegmentRates, withImpairment } from '../file/impairments.ts'
 import { checkPartition, groupOf, type Partition } from '../file/partition.ts'
 import type { ImpairInput } from '../file/schema.ts'
@@ -69,6 +70,11 @@ export class WireFaults {
     }
     this.partition = groups
     this.apply()
+  }
+
+  state(): Omit<FaultState, 'nodes'> {
+    const cuts = [...this.down].map(([link, from]) => ({ link, from: from ?? undefined }))
+    return { links: [...this.links.values()], cuts, partition: this.partition }
   }
 
   status(): WireStatus {

@@ -115,8 +115,7 @@ export function continueNode(lab: RunningLab, name: string): void {
 /** The state of a node's process. `stopped`: ended on purpose. `dead`: exited by itself or killed from outside. */
 export type ProcessState = 'running' | 'paused' | 'stopped' | 'dead'
 
-export function processState(lab: RunningLab, node: string): ProcessState {
-  const summary = lab.summary()
+export function processState(lab: RunningLab, node: string, summary = lab.summary()): ProcessState {
   if (lab.topology.nodes.some(({ name, kind }) => name === node && kind === 'linux')) {
     const state = hostState(summary, node)
     return state === 'up' ? 'running' : state

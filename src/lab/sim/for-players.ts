@@ -1,5 +1,5 @@
 /** The tools with which a part plays its events of a simulated lab. */
-export type { IperfReport } from './lab-iperf.ts'
+export { type IperfReport, iperfFigures, iperfParameters, NO_FIGURES } from './lab-iperf.ts'
 export { diskOfKilled } from './lab-machines.ts'
 export * from './lab-programs.ts'
 export { Player, type PlayerReports, type Plays, type ResultLine, type SimStage } from './player.ts'

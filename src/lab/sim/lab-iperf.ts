@@ -12,6 +12,7 @@ import {
 import { endSum } from '../../node/services/iperf/report.ts'
 import { parseRate } from '../../stack/base/units.ts'
 import { rulesOf } from '../file/actions.ts'
+import type { LabEvent } from '../file/topology.ts'
 import { runtimeEnd } from './lab-programs.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'
 
@@ -34,7 +35,7 @@ const TIMEOUT_MS = 10_000
 const INTERVAL_SECONDS = 1
 /** Fewest writes of a sender with a rate. Whole blocks would leave in bursts. */
 const WRITES_PER_SECOND = 50
-const NOTHING = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
+export const NO_FIGURES = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
 
 declare module './player.ts' {
   interface PlayerReports {
@@ -46,8 +47,7 @@ export class LabIperf extends Player {
   override readonly order = 20
   override readonly endingTurn = 1
   readonly plays: Plays = {
-    iperf: ({ targets, options: { rate = '0bit' }, forMs = rulesOf('iperf').lastsMs! }) =>
-      this.begin(targets[0]!, targets[1]!, parametersOf(forMs / 1_000, Math.round(parseRate(rate)))),
+    iperf: event => this.begin(event.targets[0]!, event.targets[1]!, iperfParameters(event)),
   }
   private readonly runs: Promise<IperfReport>[] = []
   /** Reports of the tests that have ended. */
@@ -64,7 +64,7 @@ export class LabIperf extends Player {
     const address = this.addressOf(to)
     const run = this.measure(node, address, port, parameters).then(
       result => ({ from, to, ...result, failed: null }),
-      (error: Error) => ({ from, to, ...NOTHING, failed: error.message }),
+      (error: Error) => ({ from, to, ...NO_FIGURES, failed: error.message }),
     )
     this.runs.push(run)
     void run.then(report => {
@@ -78,7 +78,7 @@ export class LabIperf extends Player {
     address: string,
     port: number,
     parameters: TestParameters,
-  ): Promise<typeof NOTHING> {
+  ): Promise<typeof NO_FIGURES> {
     const network = new TcpNetwork(node.runtime)
     let end: EndLine | null = null
     const options = {
@@ -100,15 +100,7 @@ export class LabIperf extends Player {
     }
     if (end === null)
       throw new Error(this.over.signal.aborted ? 'the lab ended before it' : `${node.name} has died`)
-    const sent = endSum(end, true, 'sent')
-    const received = endSum(end, true, 'received')
-    return {
-      seconds: received.seconds,
-      sent: sent.bytes,
-      received: received.bytes,
-      bitsPerSecond: received.bitsPerSecond,
-      retransmits: sent.retransmits ?? 0,
-    }
+    return iperfFigures(end)
   }
 
   override findings(): (readonly [unknown, ResultLine])[] {
@@ -125,6 +117,15 @@ export class LabIperf extends Player {
     return { iperf: this.all }
   }
 }
+
+export function iperfFigures(end: EndLine): typeof NO_FIGURES {
+  const sent = endSum(end, true, 'sent')
+  const { seconds, bytes: received, bitsPerSecond } = endSum(end, true, 'received')
+  return { seconds, sent: sent.bytes, received, bitsPerSecond, retransmits: sent.retransmits ?? 0 }
+}
+
+export const iperfParameters = ({ options, forMs = rulesOf('iperf').lastsMs! }: LabEvent): TestParameters =>
+  parametersOf(forMs / 1_000, Math.round(parseRate(options['rate'] ?? '0bit')))
 
 function iperfLine({ from, to, bitsPerSecond, retransmits, failed }: IperfReport): ResultLine {
   const result = failed ?? `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s, ${retransmits} sent again`

@@ -9,7 +9,9 @@ import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
 import { rulesOf } from '../file/actions.ts'
-import { readEvent } from '../file/events.ts'
+import type { FaultState } from '../file/differences.ts'
+import { optionTexts, readEvent } from '../file/events.ts'
+import { endingEvents } from '../file/plain-events.ts'
 import type { LabEvent, LabNode, Topology } from '../file/topology.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
@@ -23,7 +25,6 @@ import { LabMachines } from './lab-machines.ts'
 import { keepPace } from './lab-pace.ts'
 import { LabTraffic } from './lab-traffic.ts'
 import { START_WALL_MS } from './machine.ts'
-import { faultEnd } from './machine-faults.ts'
 import { type Player, type PlayerReports, type SimPart, type SimStage, timed } from './player.ts'
 import { World } from './world.ts'
 
@@ -101,8 +102,6 @@ export async function simulateLab(
 /** Adapts a node for simulation. */
 function simulated(node: LabNode, say: (text: string) => void): LabNode {
   if (node.kind === 'switch') return node
-  if (node.ports !== undefined && node.ports.length > 0)
-    say(`${node.name}: its "ports" are not forwarded in virtual time; --mode inproc forwards them`)
   const services = { ...node.services }
   for (const name of notSimulated()) {
     if (services[name] === undefined) continue
@@ -245,6 +244,10 @@ export class Simulation implements LiveLab, SimStage {
     return this.lab.linkStatus()
   }
 
+  faultState(): FaultState {
+    return this.lab.faultState()
+  }
+
   happen(what: string): Promise<void> {
     if (this.ending) throw new StackError('ERR_BUSY', `the lab ${this.topology.name} is ending`)
     return new Promise((resolve, reject) => {
@@ -257,7 +260,7 @@ export class Simulation implements LiveLab, SimStage {
     await this.runTo(Math.ceil(this.world.nowMs))
     const when = `at ${this.world.nowMs}ms`
     await this.play(readEvent(when, what, this.topology))
-    this.commands.push(`${when}: ${what}`)
+    this.commands.push(`${when}: ${what.replace(/ traceData=\S+/, '')}`)
   }
 
   /** Plays all events of the file up to `ms`. */
@@ -292,16 +295,17 @@ export class Simulation implements LiveLab, SimStage {
 
   private async play(event: LabEvent): Promise<void> {
     const { action, targets, options } = event
-    const values = Object.entries(options).map(pair => pair.join('='))
+    const values = Object.entries(optionTexts(options)).map(pair => pair.join('='))
     // A clock or disk event without options restores normal operation.
     const end =
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(timed(this.world, [action, ...targets, ...end].join(' ')))
-    // The lab plays the actions that are the same in real time.
-    const play = this.players.find(({ plays }) => Object.hasOwn(plays, action))?.plays[action]
-    await this.watch.during(event, () => (play === undefined ? this.lab.play(event) : play(event)))
-    if (event.forMs !== undefined && rulesOf(action).undo !== undefined)
-      this.plan(faultEnd(event, this.topology))
+    await this.lab.perform(event, plain => {
+      // The lab plays the actions that are the same in real time.
+      const play = this.players.find(({ plays }) => Object.hasOwn(plays, plain.action))?.plays[plain.action]
+      return play === undefined ? this.lab.play(plain) : play(plain)
+    })
+    for (const ending of endingEvents(event, this.topology)) this.plan(ending)
   }
 
   /** Adds an event to those of the file. */

@@ -1,8 +1,7 @@
-/** Applies a lab file's clock and disk faults, and builds the event that ends a fault of any kind. */
+/** Applies a lab file's clock and disk faults. */
 import type { Random } from '../../stack/base/prng.ts'
-import { rulesOf } from '../file/actions.ts'
 import { readTimeMs } from '../file/events.ts'
-import { findLink, type LabEvent, type Topology } from '../file/topology.ts'
+import type { LabEvent } from '../file/topology.ts'
 import type { VirtualMachine } from './machine.ts'
 
 /** Without options the clock is right again. */
@@ -29,14 +28,4 @@ export function spoilDisk({ disk }: VirtualMachine, options: LabEvent['options']
           if (random.unit() < share) return { kind: 'error' }
           return stallMs > 0 ? { kind: 'stall', ms: random.unit() * stallMs } : null
         }
-}
-
-/** The event that undoes an event with a duration. Links return to the settings in the file. */
-export function faultEnd({ action, targets, atMs, forMs }: LabEvent, topology: Topology): LabEvent {
-  const end = { atMs: atMs + forMs!, targets: action === 'partition' ? [] : targets, options: {} }
-  const impair = action === 'impair' ? findLink(topology, targets[0]!)!.impair : null
-  // The `impair` module accepts the lab file's values unconverted, whether strings or numbers.
-  return impair === null
-    ? { ...end, action: rulesOf(action).undo! }
-    : { ...end, action: 'impair', options: impair as LabEvent['options'] }
 }

@@ -83,7 +83,13 @@ export class Conditions {
     const kind = begun ?? ended
     if (kind === undefined) return
     const target = kind === 'partition' ? '' : (fault.targets[0] ?? '')
-    const key = keyOf(kind, target)
+    const sender = kind === 'impair' ? fault.options['from'] : undefined
+    const key = keyOf(kind, target, sender)
+    // The values of one direction, even none, hide those of its link until the whole link gets new ones.
+    if (sender !== undefined)
+      return void this.begin(key, { kind, target, fault, from: id, until: Number.POSITIVE_INFINITY })
+    if (kind === 'impair')
+      for (const other of this.inForce.keys()) if (other.startsWith(key)) this.end(id, other)
     // A dead node can neither die nor pause.
     const isVoid = (kind === 'dead' || kind === 'paused') && this.inForce.has(keyOf('dead', target))
     // These two end their fault when they have no options.

@@ -1,6 +1,7 @@
 /** The state of a lab's nodes and links at one moment, from the conditions in force and the counts. */
 
 import type { Outline, OutlineLink } from '../../node/watch/entries.ts'
+import { directionOf, joinDirections } from '../../node/watch/link-values.ts'
 import type { LinkState, Moment, NodeState, Rates } from './answers.ts'
 import { type FaultKind, type FaultWords, groupOf, type LabCondition } from './conditions.ts'
 import type { Samples } from './samples.ts'
@@ -42,18 +43,19 @@ export function momentOf(
   }
 
   const linkState = ({ name, kind, ends }: OutlineLink): LinkState => {
-    const [cut, impairing] = [faultOf('cut', name), faultOf('impair', name)]
+    const cut = faultOf('cut', name)
     const isPartitioned =
       partition !== undefined && new Set(ends.map(end => groupOf(partition, end.node))).size > 1
     const isSevered = isPartitioned && kind === 'pair'
     const cutFrom = isSevered ? undefined : cut?.options['from']
-    const options = Object.entries(impairing?.options ?? {}).filter(([key]) => key !== 'for')
+    const values = (byTarget.get(name) ?? []).flatMap(one => (one.kind === 'impair' ? one.fault.options : []))
+    const valuesOf = (node: string): FaultWords['options'] =>
+      directionOf(values.findLast(({ from = node }) => from === node) ?? {}, node)
     return {
       isCut: cut !== undefined || isSevered,
       ...(cutFrom !== undefined && { cutFrom }),
       ...(isPartitioned && { isPartitioned }),
-      impair:
-        options.length === 0 ? null : Object.fromEntries(options.map(([key, value]) => [key, `${value}`])),
+      impair: joinDirections(ends.map(({ node }) => [node, valuesOf(node)])),
       ends: Object.fromEntries(ends.map(({ node, interfaces }) => [node, ratesOf(node, interfaces)])),
     }
   }

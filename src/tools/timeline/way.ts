@@ -52,7 +52,7 @@ export function effectsBetween(
       case 'partition':
         return nodes.some(node => groupOf(fault, node) !== groupOf(fault, from)) ? 'stops' : null
       case 'impair':
-        return hop === undefined ? null : 'hinders'
+        return hop === undefined || fault.action === 'clear' ? null : 'hinders'
       case 'cut': {
         const sender = fault.options['from'] ?? hop?.from
         return hop === undefined ? null : sender === hop.from ? 'stops' : sender === hop.to ? 'hinders' : null

@@ -4,13 +4,13 @@ import type { LabMode } from '../../lab/file/topology.ts'
 import { labActions } from '../../lab/for-views.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
-const FAULTS = ['cut', 'join', 'impair', 'clear', 'partition', 'heal', 'kill', 'start', 'stop', 'restart']
-const PAUSES = ['pause', 'continue']
+const OF_LINKS = ['cut', 'join', 'impair', 'clear', 'reset', 'partition', 'heal']
+const FAULTS = [...OF_LINKS, 'kill', 'start', 'stop', 'restart', 'pause', 'continue']
 
 export function actionsOf(mode: LabMode): readonly string[] {
-  if (mode === 'inproc') return [...FAULTS, ...PAUSES]
+  if (mode === 'inproc') return FAULTS
   const programs = [...labActions()].flatMap(([action, { isOnPage }]) => (isOnPage ? action : []))
-  return [...FAULTS, ...PAUSES, 'power-off', ...(mode === 'sim' ? programs : [])]
+  return [...FAULTS, 'power-off', ...(mode === 'sim' ? programs : [])]
 }
 
 const needsVirtualTime = (what: string): StackError =>
@@ -22,6 +22,10 @@ export function checkHappening(mode: LabMode, what: string): void {
   if (!actionsOf('sim').includes(action))
     throw new StackError('ERR_NOT_SUPPORTED', `the page has no action "${action}"`, {
       hint: `it has ${actionsOf(mode).join(', ')}; other events belong in the lab file`,
+    })
+  if (words.some(word => word.startsWith('trace')))
+    throw new StackError('ERR_NOT_SUPPORTED', 'the page cannot name a trace, which is a file', {
+      hint: 'use the lab file, or "putnext lab fault impair LINK --trace FILE"',
     })
   if (mode === 'sim') return
   if (!actionsOf(mode).includes(action)) throw needsVirtualTime(`"${action}" in this lab`)

@@ -9,14 +9,11 @@ import { readEvent } from '../../lab/file/events.ts'
 import type { RunningLab } from '../../lab/running-lab.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 
-/** The command's names for events that it calls otherwise. */
-const AS_FAULT: Readonly<Record<string, string>> = { cut: 'down', join: 'up' }
-
 /** @param what - an event in the words of a lab file @throws RangeError; the command's StackError */
 export function causeFault({ name, topology, directory }: RunningLab, what: string): Promise<void> {
   const { action, targets, options } = readEvent('at 0s', what, topology)
-  const flags = Object.entries(options).map(([key, value]) => `--${key}=${value}`)
-  const words = ['lab', 'fault', '--json', '--lab', name, ...flags, AS_FAULT[action] ?? action, ...targets]
+  const values = Object.entries(options).map(pair => pair.join('='))
+  const words = ['lab', 'fault', '--json', '--lab', name, action, ...targets, ...values]
   const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }
   return new Promise((resolve, reject) => {
     execFile(process.execPath, [compiledFile('cli/main.js'), ...words], { env }, (error, stdout, stderr) =>

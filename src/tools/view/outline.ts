@@ -2,8 +2,9 @@
 import { cidrAddress } from '../../lab/file/addressing.ts'
 import { optionTexts } from '../../lab/file/events.ts'
 import { isInOneProcess, type LabLink, type LinkEnd, nodeOf, type Topology } from '../../lab/file/topology.ts'
-import { type PlannedWire, wireLinkName, wiresOf } from '../../lab/for-views.ts'
+import { impairOf, type PlannedWire, wireLinkName, wiresOf } from '../../lab/for-views.ts'
 import type { Outline } from '../../node/watch/entries.ts'
+import { joinDirections } from '../../node/watch/link-values.ts'
 
 export function outlineOf(topology: Topology): Outline {
   const { name, mode, nodes, links } = topology
@@ -31,7 +32,7 @@ export function outlineOf(topology: Topology): Outline {
     links: links.map(link => ({
       name: link.name,
       kind: link.kind,
-      impair: link.impair && optionTexts(link.impair),
+      impair: joinDirections(link.ends.map(({ node }) => [node, optionTexts(impairOf(link, node) ?? {})])),
       ends: link.ends.map(end => ({ node: end.node, interfaces: interfacesOf(link, end) })),
     })),
   }

@@ -1,7 +1,7 @@
 /** The client of iperf3. */
 export { runClient } from './client.ts'
 export type { DatagramFigures } from './datagram-header.ts'
-export { iperfPort } from './declaration.ts'
+export { IPERF_PORT, iperfPort } from './declaration.ts'
 export type { EndLine, IntervalLine, IperfLine, StartLine } from './lines.ts'
 export { TCP_BLOCK_BYTES, type TestParameters } from './parameters.ts'
 export { TcpNetwork } from './tcp-network.ts'

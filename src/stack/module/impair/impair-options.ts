@@ -236,6 +236,14 @@ function readSettings(
   return found as Partial<ImpairSettings>
 }
 
+/** Checks each value by itself. An empty one stands for none. @throws StackError `ERR_BAD_CONFIG` */
+export function checkImpairValues(values: Readonly<Record<string, string>>): void {
+  const written = Object.entries(values).filter(
+    ([key, value]) => value !== '' || !Object.hasOwn(READERS, key),
+  )
+  readSettings('', Object.fromEntries(written), [])
+}
+
 function readMatch(value: unknown): IpPrefix[] {
   const list = typeof value === 'string' ? value.split(/[\s,]+/).filter(text => text !== '') : value
   if (!Array.isArray(list) || list.length > MATCH_MAX)

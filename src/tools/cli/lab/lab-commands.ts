@@ -1,6 +1,7 @@
 /** Declarations of the `lab` commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 import { LAB_RECORD } from '../view/view-commands.ts'
+import { FAULT_FLAGS } from './fault-flags.ts'
 
 const NODE_ARGUMENT: ArgumentSpec = {
   name: 'NODE',
@@ -9,17 +10,10 @@ const NODE_ARGUMENT: ArgumentSpec = {
 }
 const LAB_ARGUMENT: ArgumentSpec = { name: 'LAB', summary: 'a lab by its name, or its file', names: 'labs' }
 
-/** Impairments of a link; the module `impair` validates each. */
-const IMPAIR_OPTIONS: Readonly<Record<string, OptionSpec>> = {
-  delay: { type: 'string', value: 'TIME', summary: 'impair: delay of each packet, as 20ms' },
-  jitter: { type: 'string', value: 'TIME', summary: 'impair: random part of the delay, as 2ms' },
-  loss: { type: 'string', value: 'PERCENT', summary: 'impair: packets that get lost, as 1%' },
-  duplicate: { type: 'string', value: 'PERCENT', summary: 'impair: packets that come twice' },
-  reorder: { type: 'string', value: 'PERCENT', summary: 'impair: packets that overtake others' },
-  corrupt: { type: 'string', value: 'PERCENT', summary: 'impair: packets that arrive with a wrong bit' },
-  rate: { type: 'string', value: 'RATE', summary: 'impair: bits a second, as 20mbit' },
-  limit: { type: 'string', value: 'N', summary: 'impair: packets that may wait because of --rate' },
-}
+const FAULT_OPTIONS = FAULT_FLAGS.map(({ flag, value, summary }): [string, OptionSpec] => [
+  flag,
+  value === null ? { type: 'flag', summary } : { type: 'string', value, summary },
+])
 
 const up: CommandSpec = {
   name: 'lab up',
@@ -59,6 +53,7 @@ const up: CommandSpec = {
       summary: 'mode sim: N virtual seconds in each real one, until Ctrl-C; other commands reach the lab',
       fallback: 'to its end at once',
     },
+    play: { type: 'flag', summary: "play the file's events in real time; the lab then stays up" },
     name: {
       type: 'string',
       value: 'NAME',
@@ -114,7 +109,8 @@ const prune: CommandSpec = {
 const status: CommandSpec = {
   name: 'lab status',
   summary: 'show how the nodes of labs are doing',
-  description: 'Exit code 3 if a node is not healthy.',
+  description:
+    'Also lists the faults by which a lab differs from its file. Exit code 3 if a node is not healthy.',
   arguments: [{ ...LAB_ARGUMENT, optional: true }],
   examples: [
     { command: 'lab status', text: 'all labs' },
@@ -191,7 +187,8 @@ const fault: CommandSpec = {
   summary: 'inject faults: cut links, kill nodes, and undo it',
   description:
     'Actions on a link: down, up, impair (with options), clear. Between groups of nodes: partition, heal. ' +
-    'On a node: kill (as kill -9), power-off (peers are not notified), stop (gracefully), start, restart, pause, continue.',
+    'On a node: kill (as kill -9), power-off (peers are not notified), stop (gracefully), start, restart, pause, continue. ' +
+    'reset brings a link, or the whole lab, back to its file. A simulation also takes all other events of lab files, with their KEY=VALUE.',
   arguments: [
     { name: 'ACTION', summary: 'what to do' },
     {
@@ -203,8 +200,7 @@ const fault: CommandSpec = {
   ],
   options: {
     lab: { type: 'string', value: 'LAB', summary: 'which lab, if several are up' },
-    from: { type: 'string', value: 'NODE', summary: 'down: lose only the packets that this end sends' },
-    ...IMPAIR_OPTIONS,
+    ...Object.fromEntries(FAULT_OPTIONS),
   },
   examples: [
     { command: 'lab fault down n1--n2', text: 'cut a link; up joins it' },
@@ -212,8 +208,13 @@ const fault: CommandSpec = {
       command: 'lab fault impair n1--n2 --delay 20ms --loss 1%',
       text: 'make it slow and bad; clear mends it',
     },
+    {
+      command: 'lab fault impair n1--n2 --keep --from n1 --rate 2mbit',
+      text: 'change one value of one direction',
+    },
     { command: 'lab fault partition n1 n2,host', text: 'cut all that joins the groups; heal undoes it' },
     { command: 'lab fault restart n1', text: 'kill -9, and start again' },
+    { command: 'lab fault reset', text: 'undo all faults' },
   ],
   load: async () => (await import('./lab-fault.ts')).labFault,
 }

@@ -1,99 +1,65 @@
-/** `lab fault`: applies a fault to a link, to a node, or between groups of nodes. */
+/** `lab fault`: turns its arguments into an event of a lab file, and has the lab play it. */
 
 import '../../../with-node-parts.ts'
-import { type LabTarget, resolveLabLink, resolveLabNode } from '../../../lab/file/targets.ts'
-import { isInOneProcess } from '../../../lab/file/topology.ts'
+import { eventWords, readEvent } from '../../../lab/file/events.ts'
+import { resolveLabLink, resolveLabNode } from '../../../lab/file/targets.ts'
+import { isInOneProcess, type LabAction, type LabEvent, type Topology } from '../../../lab/file/topology.ts'
 import { askLab } from '../../../lab/lab-client.ts'
 import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
 import {
-  clearImpairment,
-  continueNode,
-  impairLink,
-  killNode,
-  pauseNode,
-  powerOffNode,
-  setLink,
-  setPartition,
-  startAgain,
+  applyEvent,
+  canApply,
+  differencesOf,
+  type FaultState,
+  faultState,
+  labActions,
+  removedValues,
+  rulesOf,
 } from '../../../lab/netns/faults.ts'
 import { runInLab } from '../../../lab/netns/privileges.ts'
-import { RunningLab } from '../../../lab/running-lab.ts'
+import { noSuchLab, RunningLab } from '../../../lab/running-lab.ts'
 import { reportIfSlow } from '../../../lab/waiting.ts'
+import { withTrace } from '../../../node/config/trace-file.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { FAULT_FLAGS } from './fault-flags.ts'
 
-const IMPAIR_KEYS = ['delay', 'jitter', 'loss', 'duplicate', 'reorder', 'corrupt', 'rate', 'limit'] as const
-
-type Act = (lab: RunningLab, name: string, invocation: Invocation) => Promise<void> | void
-
-const ON_LINKS: Readonly<Record<string, Act>> = {
-  down: (lab, name, { args }) => setLink(lab, name, 'down', args.string('from')),
-  up: (lab, name) => setLink(lab, name, 'up'),
-  impair: async (lab, name, { args }) => await impairLink(lab, name, impairOptions(args)),
-  clear: async (lab, name) => await clearImpairment(lab, name),
+function actionOf(word: string): LabAction {
+  const action = (word === 'down' ? 'cut' : word === 'up' ? 'join' : word) as LabAction
+  if (labActions().has(action)) return action
+  throw new UsageError(
+    `there is no fault "${word}"`,
+    didYouMean(word, ['down', 'up', ...labActions().keys()]),
+  )
 }
 
-const ON_NODES: Readonly<Record<string, Act>> = {
-  kill: (lab, name) => killNode(lab, name),
-  'power-off': (lab, name) => powerOffNode(lab, name),
-  stop: (lab, name) => killNode(lab, name, true),
-  start: async (lab, name, { signal }) => void (await startAgain(lab, name, signal)),
-  restart: async (lab, name, { signal }) => {
-    if (lab.process(name) !== null) await killNode(lab, name)
-    await startAgain(lab, name, signal)
-  },
-  pause: (lab, name) => pauseNode(lab, name),
-  continue: (lab, name) => continueNode(lab, name),
+/** The event's options, from flags and from words such as `every=1s`. */
+function optionsOf(action: LabAction, args: Arguments): LabEvent['options'] {
+  const pairs = args.list('TARGET').filter(word => word.includes('='))
+  const options: Record<string, string> = Object.fromEntries(pairs.map(word => word.split(/=(.*)/s)))
+  for (const { flag, key, means } of FAULT_FLAGS) {
+    const value = args.flag(flag) ? means : args.string(flag)
+    if (value === undefined) continue
+    if (action !== 'impair' && rulesOf(action).options?.[key] === undefined)
+      throw new UsageError(
+        `${args.required('ACTION')} takes no --${flag}`,
+        `it is for ${key === 'from' ? 'down, impair and clear' : 'impair'}`,
+      )
+    options[key] = value
+  }
+  if (action !== 'impair') return options
+  if (Object.keys(options).every(key => key === 'from' || key === 'keep'))
+    throw new UsageError('impair needs to know how', 'as --delay 20ms --loss 1%; --help lists all values')
+  // Spaces separate the words of an event. A trace's path is only a name from here on.
+  const values = Object.entries(options['trace'] ? withTrace(options, '.') : options)
+  return Object.fromEntries(values.map(([key, value]) => [key, value.replace(/\s/g, '')]))
 }
 
-/** Event names for these actions in a single-process lab; other actions keep their names. */
-const AS_EVENT: Readonly<Record<string, string>> = { down: 'cut', up: 'join' }
-
-/** Sends the fault, in lab file syntax, to a single-process lab. */
-async function askFor(
-  action: string,
-  targets: readonly string[],
-  directory: LabDirectory,
-  args: Arguments,
-): Promise<void> {
-  const options = action === 'impair' ? Object.entries(impairOptions(args)).map(pair => pair.join('=')) : []
-  if (args.string('from') !== undefined) options.push(`from=${args.string('from')}`)
-  await askLab(directory, [AS_EVENT[action] ?? action, ...targets, ...options].join(' '))
-}
-
-/** Describes what a fault is waiting for. */
-const waitsFor = (action: string, name: string): string =>
-  action.endsWith('start')
-    ? `${name} to be healthy`
-    : action === 'stop'
-      ? `${name} to end`
-      : `${action} of ${name}`
-
-const BETWEEN_GROUPS = ['partition', 'heal']
-
-function impairOptions(args: Arguments): Record<string, string> {
-  const given = IMPAIR_KEYS.flatMap(key => {
-    const value = args.string(key)
-    return value === undefined ? [] : [[key, value] as const]
-  })
-  if (given.length === 0)
-    throw new UsageError(
-      'impair needs to know how',
-      `as --delay 20ms --loss 1%; known: ${IMPAIR_KEYS.join(', ')}`,
-    )
-  return Object.fromEntries(given)
-}
-
-/** Picks the lab for a fault between groups: the lab of the first node named, or the only lab. */
-function labOfGroups(args: Arguments): string {
-  const chosen = args.string('lab')
-  if (chosen !== undefined) return chosen
-  const first = args.list('TARGET')[0]?.split(',')[0]
-  if (first !== undefined) return resolveLabNode(first).lab
+function onlyLab(): string {
   const labs = knownLabs()
   if (labs.length === 1) return labs[0]!
   throw new StackError('ERR_NOT_FOUND', labs.length === 0 ? 'no lab is up' : 'more than one lab is up', {
@@ -104,55 +70,86 @@ function labOfGroups(args: Arguments): string {
   })
 }
 
-function targetOf(args: Arguments, resolve: (word: string) => LabTarget, what: string): LabTarget {
-  const [word, ...more] = args.list('TARGET')
-  if (word === undefined) throw new UsageError(`a ${what} is missing`)
-  if (more.length > 0) throw new UsageError(`one ${what} at a time`)
-  const lab = args.string('lab')
-  return resolve(lab === undefined || word.includes('/') ? word : `${lab}/${word}`)
+/** The first target decides on the lab. */
+function targetsOf(action: LabAction, args: Arguments): { lab: string; targets: string[] } {
+  const [kind, count] = rulesOf(action).targets
+  const words = args.list('TARGET').filter(word => !word.includes('='))
+  if (words.length === 0 && count > 0)
+    throw kind === 'groups'
+      ? new UsageError('groups are missing', 'as: partition n1 n2,n3')
+      : new UsageError(`a ${kind === 'link' ? kind : 'node'} is missing`)
+  let lab = args.string('lab')
+  const nameOf = (word: string): string => {
+    const resolve = kind === 'link' ? resolveLabLink : resolveLabNode
+    const target = resolve(lab === undefined || word.includes('/') ? word : `${lab}/${word}`)
+    lab ??= target.lab
+    if (target.lab !== lab) throw new UsageError(`${word} is not in the lab ${lab}`)
+    return target.name
+  }
+  const targets = words.map(word => word.split(',').filter(Boolean).map(nameOf).join())
+  return { lab: lab ?? onlyLab(), targets }
+}
+
+function checkedEvent(what: string, topology: Topology): LabEvent {
+  try {
+    const event = readEvent('at 0s', what, topology)
+    if (topology.mode === 'sim' || (canApply(event.action, topology.mode) && event.forMs === undefined))
+      return event
+    throw new UsageError(
+      `${event.forMs === undefined ? event.action : '"for="'} is a fault of simulations only`,
+      'bring the lab up with --mode sim --pace 1; "lab up --play" plays ping, iperf and "for=" from the file',
+    )
+  } catch (error) {
+    throw error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
+  }
+}
+
+/** @returns the lab's state before and after */
+async function cause(
+  what: string,
+  topology: Topology,
+  { out, signal }: Invocation,
+): Promise<[FaultState, FaultState]> {
+  const event = checkedEvent(what, topology)
+  const directory = new LabDirectory(topology.name)
+  if (isInOneProcess(topology))
+    return [(await askLab(directory)).state, (await askLab(directory, what)).state]
+  const lab = new RunningLab(topology.name, loadShim())
+  const before = faultState(lab)
+  const [name = lab.name] = event.targets
+  const awaited = event.action.endsWith('start') ? `${name} to be healthy` : `${event.action} of ${name}`
+  await reportIfSlow(text => out.note(text), awaited, applyEvent(lab, event, signal))
+  return [before, faultState(lab)]
 }
 
 export const labFault: CommandRun = async invocation => {
   const { args, out, signal } = invocation
-  const action = args.required('ACTION')
-  const groups = args.list('TARGET').map(group => group.split(',').filter(name => name !== ''))
-  const act = ON_LINKS[action] ?? ON_NODES[action]
-  if (act === undefined && !BETWEEN_GROUPS.includes(action)) {
-    const known = [...Object.keys(ON_LINKS), ...Object.keys(ON_NODES), ...BETWEEN_GROUPS]
-    throw new UsageError(`there is no fault "${action}"`, didYouMean(action, known))
-  }
-  if (args.string('from') !== undefined && action !== 'down')
-    throw new UsageError('--from is for the fault "down"', 'as: down n1--n2 --from n1')
-  const target =
-    act === undefined
-      ? { lab: labOfGroups(args), name: groups.map(group => group.join(',')).join(' | ') }
-      : action in ON_LINKS
-        ? targetOf(args, resolveLabLink, 'link')
-        : targetOf(args, resolveLabNode, 'node')
-  const reported = (): void => {
-    out.note(`${target.lab}: ${action} ${target.name}`.trimEnd())
-    out.report({ lab: target.lab, action, target: target.name })
-  }
-  const again = runInLab(target.lab, signal)
+  const word = args.required('ACTION')
+  const action = actionOf(word)
+  const options = optionsOf(action, args)
+  const { lab, targets } = targetsOf(action, args)
+  const again = runInLab(lab, signal)
   if (again !== null) {
     out.handOver()
     return await again
   }
-  const bare = groups.map(group => group.map(name => name.replace(/^.*\//, '')))
-  if (action === 'partition' && groups.length === 0)
-    throw new UsageError('groups are missing', 'as: partition n1 n2,n3')
-  const directory = new LabDirectory(target.lab)
-  if (isInOneProcess(directory.readTopology())) {
-    const targets = act === undefined ? bare.map(group => group.join(',')) : [target.name]
-    await askFor(action, targets, directory, args)
-    reported()
-    return
+  const topology = new LabDirectory(lab).readTopology()
+  if (topology === null) throw noSuchLab(lab)
+  const [before, after] = await cause(eventWords({ action, targets, options }), topology, invocation)
+  const target = targets.join(rulesOf(action).targets[0] === 'groups' ? ' | ' : ' ')
+  out.note(`${lab}: ${word} ${target}`.trimEnd())
+  const removed = action === 'reset' ? [] : removedValues(before, after)
+  if (removed.length > 0) {
+    const keep = action === 'impair' && !('keep' in options) ? '--keep changes only what you name; ' : ''
+    out.note(
+      `removed ${removed.join(', ')} (${keep}"lab fault reset ${lab}/${target}" goes back to the file)`,
+    )
   }
-  const lab = new RunningLab(target.lab, loadShim())
-  if (act !== undefined) {
-    const what = waitsFor(action, target.name)
-    await reportIfSlow(text => out.note(text), what, Promise.resolve(act(lab, target.name, invocation)))
-  } else setPartition(lab, action === 'heal' ? null : bare)
-  reported()
+  if (action === 'reset') {
+    const [was, is] = [before, after].map(state => differencesOf(topology, state).map(({ text }) => text))
+    const undone = was!.filter(text => !is!.includes(text))
+    out.note(undone.map(text => `undone: ${text}`).join('\n') || 'nothing differed from the file')
+  }
+  out.report({ lab, action: word, target, ...(removed.length > 0 && { removed }) })
   return
 }

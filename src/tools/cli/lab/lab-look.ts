@@ -11,12 +11,18 @@ import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
 import { execInNode, kernelAdvice } from '../../../lab/netns/exec.ts'
 import { runInLab } from '../../../lab/netns/privileges.ts'
 import { noSuchLab, RunningLab } from '../../../lab/running-lab.ts'
-import { inprocStatus, isHealthy, type LabStatus, labStatus } from '../../../lab/status.ts'
+import {
+  differenceLines,
+  impairmentText,
+  inprocStatus,
+  isHealthy,
+  type LabStatus,
+  labStatus,
+} from '../../../lab/status.ts'
 import { conditionOf } from '../../../lab/take-down.ts'
 import { reportIfSlow } from '../../../lab/waiting.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
-import { withUnits } from '../../../stack/module/impair/impair-options.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { type Output, tableText } from '../output.ts'
@@ -34,11 +40,7 @@ function statusText(status: LabStatus, out: Output): string {
     link.name,
     link.state,
     link.ends.map((end, i) => [end, ...link.addresses[i]!.slice(0, 1)].join(' ')).join(', '),
-    link.impair === null
-      ? ''
-      : Object.entries(withUnits(link.impair as Record<string, unknown>))
-          .map(pair => pair.join(' '))
-          .join(', '),
+    impairmentText(link),
   ])
   const parts = [
     `${out.style('bold', status.name)} (${status.mode})`,
@@ -48,7 +50,7 @@ function statusText(status: LabStatus, out: Output): string {
   if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
   if (status.partition !== null)
     parts.push(`partition: ${status.partition.map(group => group.join(',')).join(' | ')}`)
-  return parts.join('\n')
+  return [...parts, ...differenceLines(status)].join('\n')
 }
 
 export const labStatusCommand: CommandRun = async ({ args, out }) => {

@@ -10,19 +10,23 @@ import {
 import { checkOwnOptions, readLab } from '../../../lab/file/lab-file.ts'
 import type { Topology } from '../../../lab/file/topology.ts'
 import { LabDirectory } from '../../../lab/lab-directory.ts'
+import { applyEvent } from '../../../lab/netns/faults.ts'
 import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
 import type { IperfReport } from '../../../lab/sim/for-players.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
-import { isHealthy, labStatus } from '../../../lab/status.ts'
+import { differenceLines, isHealthy, labStatus } from '../../../lab/status.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
+import { EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED } from '../exit-codes.ts'
+import { type Output, tableText } from '../output.ts'
 import { bytesText, rateText } from '../traffic/iperf-text.ts'
+import type { PlayedLab } from './lab-play.ts'
 import { timed } from './timed.ts'
+import type { WorkloadReports } from './workloads.ts'
 
-function describe(topology: Topology): unknown {
+function describe(topology: Topology): object {
   const nodes = topology.nodes.map(({ name, kind, addresses }) => ({ name, kind, addresses }))
   return { name: topology.name, mode: topology.mode, namespaces: namespacesOf(topology), nodes }
 }
@@ -43,28 +47,9 @@ export const labUp: CommandRun = async invocation => {
     ...(seed === undefined ? {} : { seed }),
   })
   await checkOwnOptions(file, topology)
-  if (args.flag('dry-run')) {
-    await checkModuleFiles(topology, topology.nodes)
-    await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
-    const isChange = args.flag('reconfigure') && topology.mode === 'netns'
-    const isUp = isChange && new LabDirectory(topology.name).exists
-    const change = isUp ? previewChange(new RunningLab(topology.name, loadShim()), topology) : null
-    const result = { ...(describe(topology) as object), ...(change === null ? {} : { change: change.nodes }) }
-    out.report(result, () => JSON.stringify(result, null, 2))
-    if (isChange)
-      for (const line of change?.lines ?? [`the lab ${topology.name} is not up: all its nodes are new`])
-        out.note(`dry run: ${line}`)
-    return
-  }
-  if (topology.mode !== 'sim' && topology.events !== undefined)
-    out.note(`the events of ${topology.name} do not happen: they need virtual time, as with --mode sim`)
-  if (topology.mode === 'inproc') {
-    await out.beginDaemon()
-    const { runInForeground } = await import('../../../lab/inproc/inproc-foreground.ts')
-    await runInForeground(topology, { say: timed(out), signal })
-    out.report({ ...(describe(topology) as object), result: 'ended' })
-    return EXIT_DONE
-  }
+  const play = await preparePlay(topology, invocation)
+  if (args.flag('dry-run')) return await dryRun(topology, invocation)
+  if (topology.mode === 'inproc') return await runHere(topology, play, invocation)
   if (topology.mode === 'sim') return await simulate(topology, invocation)
   const isThere = new LabDirectory(topology.name).exists
   const changes = args.flag('reconfigure') && isThere
@@ -86,24 +71,101 @@ export const labUp: CommandRun = async invocation => {
   const shim = loadShim()
   const options = { shim, inUserNamespace: isInside(), say, signal }
   const result = await (changes ? reconfigure(topology, options) : bringUp(topology, options))
-  out.report({ ...(describe(topology) as object), result })
-  if (result !== 'already') {
-    say(`the lab ${topology.name} is up`)
-    return
-  }
-  say(`the lab ${topology.name} is up already, nothing was done`)
-  if (isHealthy(await labStatus(new RunningLab(topology.name, shim)))) return
-  out.note(
-    `but not all of it is healthy: "lab status ${topology.name}" shows details, "lab fault start NODE" starts a node`,
-  )
-  return EXIT_FAILED
+  out.report({ ...describe(topology), result })
+  say(`the lab ${topology.name} is up${result === 'already' ? ' already, nothing was done' : ''}`)
+  const running = new RunningLab(topology.name, shim)
+  if (result !== 'up' && !(await reportState(running, invocation)) && result === 'already') return EXIT_FAILED
+  const played = await play?.({ running, apply: event => applyEvent(running, event, signal) })
+  if (played === undefined) return
+  out.report({ ...describe(topology), result, ...played })
+  say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
+  return signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE
 }
+
+/** Names the faults of a lab that was up before. @returns whether it is healthy */
+async function reportState(lab: RunningLab, { out }: Invocation): Promise<boolean> {
+  const status = await labStatus(lab)
+  for (const line of differenceLines(status)) out.note(line)
+  if (!isHealthy(status))
+    out.note(
+      `but not all of it is healthy: "lab status ${lab.name}" shows details, "lab fault start NODE" starts a node`,
+    )
+  return isHealthy(status)
+}
+
+type PlayFile = (lab: PlayedLab) => Promise<WorkloadReports>
+
+/** Names the options and events that a lab in real time leaves out. @returns null unless it is to play the others */
+async function preparePlay(topology: Topology, { args, out, signal }: Invocation): Promise<PlayFile | null> {
+  if (topology.mode === 'sim') return null
+  const warn = (text: string): void => void (isInside() || out.warn(text))
+  for (const option of ['seconds', 'pace'])
+    if (args.number(option) !== undefined) warn(`--${option} has no effect without --mode sim`)
+  if (!args.flag('play')) {
+    if (topology.events !== undefined && !isInside() && !args.flag('dry-run'))
+      out.note(`the events of ${topology.name} do not happen: they need --play, or --mode sim`)
+    return null
+  }
+  const { playableEvents, playEvents } = await import('./lab-play.ts')
+  const events = playableEvents(topology, warn)
+  return async lab => {
+    const reports = await playEvents({ ...topology, events }, lab, eventPrinter(out), signal)
+    for (const line of workloadLines(reports)) out.line(line)
+    return reports
+  }
+}
+
+async function dryRun(topology: Topology, { args, out }: Invocation): Promise<undefined> {
+  const { name, mode, nodes, links } = topology
+  await checkModuleFiles(topology, nodes)
+  await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
+  const isChange = args.flag('reconfigure') && mode === 'netns'
+  const isUp = isChange && new LabDirectory(name).exists
+  const change = isUp ? previewChange(new RunningLab(name, loadShim()), topology) : null
+  const rows = nodes.map(node => [node.name, node.kind, node.addresses.join(' ')])
+  const sizes = `${counted(nodes.length, 'node')}, ${counted(links.length, 'link')}`
+  out.report(
+    { ...describe(topology), ...(change === null ? {} : { change: change.nodes }) },
+    `${tableText([['NODE', 'KIND', 'ADDRESSES'], ...rows])}\nlab ${name} (${mode}), ${sizes}: nothing wrong`,
+  )
+  if (isChange)
+    for (const line of change?.lines ?? [`the lab ${name} is not up: all its nodes are new`])
+      out.note(`dry run: ${line}`)
+}
+
+async function runHere(
+  topology: Topology,
+  play: PlayFile | null,
+  { out, signal }: Invocation,
+): Promise<number> {
+  await out.beginDaemon()
+  const { runInForeground } = await import('../../../lab/inproc/inproc-foreground.ts')
+  const result = { ...describe(topology), result: 'ended' }
+  await runInForeground(topology, {
+    say: timed(out),
+    signal,
+    onUp: async lab =>
+      Object.assign(result, await play?.({ running: null, apply: event => lab.perform(event) })),
+  })
+  out.report(result)
+  return EXIT_DONE
+}
+
+/** Played events are the result, so they are output instead of progress. */
+const eventPrinter =
+  (out: Output) =>
+  (text: string): void =>
+    out.json || out.quiet ? out.note(text) : out.line(text)
+
+const workloadLines = ({ traffic, iperf }: WorkloadReports): string[] => [
+  ...traffic.map(one => trafficLine(one).text),
+  ...iperf.map(iperfText),
+]
 
 async function simulate(topology: Topology, { args, out, signal }: Invocation): Promise<number> {
   const { simulateLab } = await import('../../../lab/sim/lab.ts')
   const { withSite } = await import('../../../lab/inproc/inproc-foreground.ts')
-  // In virtual time the events are the result, so print them as output instead of progress.
-  const say = (text: string): void => (out.json || out.quiet ? out.note(text) : out.line(text))
+  const say = eventPrinter(out)
   const [seconds, secondsPerSecond] = [args.number('seconds'), args.number('pace')]
   if (secondsPerSecond !== undefined) await out.beginDaemon()
   const results: string[] = []
@@ -115,11 +177,7 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
       : await withSite(topology, { say }, site =>
           simulateLab(topology, { ...options, pace: { secondsPerSecond, signal, site } }),
         )
-  const lines = [
-    ...report.traffic.map(one => trafficLine(one).text),
-    ...report.iperf.map(iperfText),
-    ...results,
-  ]
+  const lines = [...workloadLines(report), ...results]
   if (report.commands.length > 0)
     lines.push('the commands, as events of the lab file:', ...report.commands.map(event => `  - ${event}`))
   out.report(

@@ -68,17 +68,21 @@ async function readToRun(
   const { checkOwnOptions, readLab } = await import('../../../lab/file/lab-file.ts')
   const [mode, seed] = [args.string('mode'), args.number('seed')]
   const options = { ...(mode !== undefined && { mode }), ...(seed !== undefined && { seed }) }
-  const written = readLab(file, { ...options, warn: text => out.warn(text) })
+  const written = readLab(file, options)
   const { name } = written
   if (up.includes(name) && mode === undefined && seed === undefined) return name
   if (written.mode === 'netns')
     out.note(
       `${name} is not up, so it runs in one process; for namespaces, first run: putnext lab up ${file}`,
     )
-  const topology = written.mode === 'netns' ? readLab(file, { ...options, mode: 'inproc' }) : written
+  const topology = readLab(file, {
+    ...options,
+    mode: written.mode === 'sim' ? 'sim' : 'inproc',
+    warn: text => out.warn(text),
+  })
   await checkOwnOptions(file, topology)
   if (topology.mode !== 'sim' && topology.events !== undefined)
-    out.note(`the events of ${name} do not happen: they need virtual time, as with --mode sim`)
+    out.note(`the events of ${name} do not happen: they need --mode sim, or "lab up --play"`)
   return topology
 }
 

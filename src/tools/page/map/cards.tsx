@@ -33,10 +33,6 @@ const IMPAIRMENTS = {
 
 const can = (action: string): boolean => now.value?.abilities?.actions.includes(action) ?? false
 const happen = (what: string): Promise<void> => perform('happen', { what })
-const wordsOf = (options: Readonly<Record<string, string>>): string =>
-  Object.entries(options)
-    .flatMap(([key, value]) => (value === '' ? [] : `${key}=${value.replaceAll(' ', '')}`))
-    .join(' ')
 
 interface ActionProps {
   /** An event in the words of a lab file. */
@@ -245,17 +241,20 @@ function Impairments({ name, moment }: { readonly name: string; readonly moment:
   const state = moment.links[name]
   const impair = state?.impair ?? {}
   const submit = async (values: Readonly<Record<string, string>>): Promise<void> => {
-    const words = wordsOf({ ...impair, ...values })
-    if (words === '' && !state?.impair) throw new Error('Fill in a field, such as 50ms for the delay.')
-    await happen(words === '' ? `clear ${name}` : `impair ${name} ${words}`)
+    const words = Object.entries(values)
+      .filter(([key, value]) => value !== (impair[key] ?? ''))
+      .map(([key, value]) => `${key}=${value.replaceAll(' ', '')}`)
+    if (words.length > 0) await happen(`impair ${name} keep=yes ${words.join(' ')}`)
+    else if (!state?.impair) throw new Error('Fill in a field, such as 50ms for the delay.')
   }
   return (
     <>
       <div class="actions">
-        <Action what={`impair ${name} ${wordsOf({ ...impair, delay: '100ms', rate: '1mbit' })}`}>
-          Slow down
+        <Action what={`impair ${name} keep=yes delay=100ms rate=1mbit`}>Slow down</Action>
+        <Action what={`impair ${name} keep=yes loss=20%`}>Lose 20 %</Action>
+        <Action what={`reset ${name}`} kind="mends">
+          As in the file
         </Action>
-        <Action what={`impair ${name} ${wordsOf({ ...impair, loss: '20%' })}`}>Lose 20 %</Action>
         {state?.impair && (
           <Action what={`clear ${name}`} kind="mends">
             Mend

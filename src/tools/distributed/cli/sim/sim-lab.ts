@@ -25,8 +25,9 @@ interface Campaign {
   readonly seconds: number
 }
 
-function campaignOf({ args }: Invocation, file: string, seconds = SECONDS): Campaign {
-  return { file, topology: readLab(file, { mode: 'sim' }), seconds: args.number('seconds') ?? seconds }
+function campaignOf({ args, out }: Invocation, file: string, seconds = SECONDS): Campaign {
+  const topology = readLab(file, { mode: 'sim', warn: text => out.warn(text) })
+  return { file, topology, seconds: args.number('seconds') ?? seconds }
 }
 
 /** The machine-readable form of a run. */

@@ -1,0 +1,91 @@
+/**
+ * Where each key of a lab file has an effect. Elsewhere it gets a notice, so that one file still runs in every mode,
+ * unless a check has refused it before. A test fails for a key of the schema that is missing here.
+ */
+import type { Complaint, LabKeyPath } from './complaints.ts'
+import type { LabInput } from './schema.ts'
+import type { LabMode, NodeKind } from './topology.ts'
+
+interface KeyUse {
+  readonly mode: LabMode
+  readonly ethernet: boolean
+  readonly kind: NodeKind
+  readonly value: unknown
+}
+
+/** Returns the circumstance in which a key has no effect, or false. */
+type KeyNeed = (use: KeyUse) => string | false
+type KeyRow = readonly [keys: string, ...needs: KeyNeed[]]
+
+const namespaces: KeyNeed = ({ mode }) => mode !== 'netns' && `in mode ${mode}; it needs --mode netns`
+const realTime: KeyNeed = ({ mode }) => mode === 'sim' && 'in mode sim; it needs --mode inproc or netns'
+const stack: KeyNeed = ({ kind }) => kind !== 'stack' && `on a node of kind ${kind}`
+const kernelHost: KeyNeed = ({ kind }) => kind !== 'linux' && `on a node of kind ${kind}`
+const noSwitch: KeyNeed = ({ kind }) => kind === 'switch' && 'on a switch'
+const noKernelHost: KeyNeed = ({ kind }) => kind === 'linux' && 'on a node of kind linux'
+const frames: KeyNeed = ({ ethernet }) => !ethernet && 'without "ethernet: true"'
+const usedKernel: KeyNeed = ({ ethernet, kind }) =>
+  ethernet && kind !== 'linux' && 'with "ethernet: true", where a stack bypasses its kernel'
+const tunDevice: KeyNeed = ({ mode, ethernet, kind }) =>
+  (mode !== 'netns' || ethernet || kind !== 'stack') &&
+  'on links without a TUN device; give the link an "mtu"'
+const usedDriver: KeyNeed = ({ mode, ethernet, value }) => {
+  const driver = mode !== 'netns' ? 'wire' : ethernet ? 'ethernet' : 'tun'
+  const named = Object.keys(value as object).filter(key => !['tcp', 'udp', 'icmp'].includes(key))
+  return (
+    named.length > 0 && !named.includes(driver) && `for ${named.join(', ')}: the links here are "${driver}"`
+  )
+}
+
+const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyNeed[]> =>
+  new Map(rows.flatMap(([keys, ...needs]) => keys.split(' ').map(key => [key, needs] as const)))
+
+/** Single `events` and `services` are named by the code that leaves them out. */
+export const KEY_SUPPORT = {
+  lab: table(
+    ['version name seed mode ethernet addressing defaults modules routing nodes links events'],
+    ['cluster trust centre audit'],
+    ['uplink', namespaces],
+    ['autopush', usedDriver],
+  ),
+  link: table(['name endpoints segment members mtu cost impair modules from at']),
+  node: table(
+    ['kind depends_on power'],
+    ['addresses dns routes trust', noSwitch],
+    ['services modules filter tcp labels centre', stack],
+    ['autopush', stack, usedDriver],
+    ['silent forward', stack, frames],
+    ['ipc wireguard', stack, realTime],
+    ['ports', noSwitch, realTime],
+    ['mtu', tunDevice],
+    ['offload', noKernelHost, namespaces],
+    ['processors', stack, namespaces],
+    ['kernel', stack, namespaces, usedKernel],
+    ['congestion', namespaces, usedKernel],
+    ['exec env sysctls workdir ready image', kernelHost, namespaces],
+  ),
+}
+
+/** Names each key without an effect once, at its first place. @param input - as it is written */
+export function idleKeys(input: LabInput, mode: LabMode): Complaint[] {
+  const ethernet = input.ethernet === true
+  const found = new Map<string, Complaint[]>()
+  const look = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
+    for (const [key, value] of Object.entries(keys)) {
+      const needs = value === undefined ? [] : (KEY_SUPPORT[level].get(key) ?? [])
+      const lacks = kinds.map(kind => needs.map(need => need({ mode, ethernet, kind, value })).find(Boolean))
+      if (lacks.includes(undefined)) continue
+      const message = `has no effect ${lacks[0]}`
+      found.set(key + message, [...(found.get(key + message) ?? []), { path: [...path, key], message }])
+    }
+  }
+  const kinds = Object.values(input.nodes).map(node => node?.kind ?? 'stack')
+  look('lab', input, [], ['stack'])
+  look('node', input.defaults?.node ?? {}, ['defaults', 'node'], kinds)
+  for (const [name, node] of Object.entries(input.nodes))
+    look('node', node ?? {}, ['nodes', name], [node?.kind ?? 'stack'])
+  for (const [i, link] of (input.links ?? []).entries()) look('link', Object(link), ['links', i], ['stack'])
+  return [...found.values()].map(([first, ...more]) =>
+    more.length === 0 ? first! : { ...first!, message: `${first!.message} (and in ${more.length} more)` },
+  )
+}

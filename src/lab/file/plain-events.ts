@@ -1,0 +1,59 @@
+/** Turns `reset`, `keep=yes` and `for=` into plain events, so that no mode and no timeline has to know them. */
+import { overlayImpair } from '../../stack/module/impair/impair-keys.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { rulesOf } from './actions.ts'
+import {
+  differencesOf,
+  type FaultState,
+  impairEvent,
+  impairEvents,
+  type UntimedEvent,
+  undoDifference,
+} from './differences.ts'
+import { impairOf, impairSteps } from './impairments.ts'
+import { findLink, type LabEvent, type LabLink, type Topology } from './topology.ts'
+
+/** @throws StackError `ERR_BAD_CONFIG` if the kept and the new values do not go together */
+export function plainEvents(event: LabEvent, topology: Topology, state: () => FaultState): LabEvent[] {
+  const { atMs, action, targets, options } = event
+  const timed = (one: UntimedEvent): LabEvent => ({ ...one, atMs })
+  if (action === 'impair' && 'keep' in options) return keeping(event, topology, state()).map(timed)
+  if (action !== 'reset') return [event]
+  return differencesOf(topology, state())
+    .filter(({ kind, target }) => targets.every(link => link === target && ['cut', 'impair'].includes(kind)))
+    .flatMap(difference => undoDifference(difference, topology).map(timed))
+}
+
+/** Lays the values of an event over others. An empty value removes its key. @throws StackError `ERR_BAD_CONFIG` */
+function keptValues(base: LabLink['impair'], values: LabEvent['options']): LabLink['impair'] {
+  const entries = Object.entries(values).filter(([, value]) => value !== '')
+  const merged = overlayImpair<Record<string, unknown>>(base, Object.fromEntries(entries))
+  const kept = Object.entries(merged).filter(([key]) => values[key === 'traceData' ? 'trace' : key] !== '')
+  parseImpairOptions(Object.fromEntries(kept))
+  return kept.length === 0 ? null : Object.fromEntries(kept)
+}
+
+function keeping({ targets, options }: LabEvent, { mode }: Topology, state: FaultState): UntimedEvent[] {
+  const { from, keep: _, ...values } = options
+  const link = state.links.find(({ name }) => name === targets[0])!
+  const steps = from === undefined ? impairSteps(link) : [[impairOf(link, from), from] as const]
+  const events = steps.map(([impair, sender]) => impairEvent(link.name, keptValues(impair, values), sender))
+  // In one process, a new impairment also joins its link.
+  const cut = mode !== 'netns' && state.cuts.find(one => one.link === link.name)
+  return cut ? [...events, { action: 'cut', targets, options: cut.from ? { from: cut.from } : {} }] : events
+}
+
+/** The events that undo an event once its `for=` is over. Links return to the settings in the file. */
+export function endingEvents(
+  { action, targets, options, atMs, forMs }: LabEvent,
+  topology: Topology,
+): LabEvent[] {
+  const { undo } = rulesOf(action)
+  if (forMs === undefined || undo === undefined) return []
+  if (action !== 'impair')
+    return [{ atMs: atMs + forMs, action: undo, targets: action === 'partition' ? [] : targets, options: {} }]
+  const [link, from] = [findLink(topology, targets[0]!)!, options['from']]
+  const events =
+    from === undefined ? impairEvents(link) : [impairEvent(link.name, impairOf(link, from), from)]
+  return events.map(event => ({ ...event, atMs: atMs + forMs }))
+}

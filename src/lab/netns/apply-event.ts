@@ -1,0 +1,65 @@
+/** Applies an event to a lab in namespaces: for `lab fault`, for the page, and for `lab up --play`. */
+import { rulesOf } from '../file/actions.ts'
+import type { FaultState } from '../file/differences.ts'
+import { impairedNow } from '../file/impairments.ts'
+import { plainEvents } from '../file/plain-events.ts'
+import type { LabAction, LabEvent, LabMode } from '../file/topology.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { updateCable } from './cable.ts'
+import { linkFaults, oneWaySender, setLink, setPartition } from './link-faults.ts'
+import { clearImpairment, impairLink } from './live-impairments.ts'
+import { continueNode, killNode, pauseNode, powerOffNode, processState, startAgain } from './node-faults.ts'
+
+type ApplyFault = (lab: RunningLab, target: string, event: LabEvent, signal?: AbortSignal) => unknown
+
+const FAULTS: Partial<Record<LabAction, ApplyFault>> = {
+  cut: (lab, link, { options }) => setLink(lab, link, 'down', options['from']),
+  join: (lab, link) => setLink(lab, link, 'up'),
+  impair: (lab, link, { options: { from, ...values } }) => impairLink(lab, link, values, from),
+  clear: (lab, link, { options }) => clearImpairment(lab, link, options['from']),
+  partition: (lab, _, { targets }) =>
+    setPartition(
+      lab,
+      targets.map(group => group.split(',')),
+    ),
+  heal: lab => setPartition(lab, null),
+  kill: (lab, node) => killNode(lab, node),
+  'power-off': (lab, node) => powerOffNode(lab, node),
+  stop: (lab, node) => killNode(lab, node, true),
+  start: (lab, node, _, signal) => startAgain(lab, node, signal),
+  restart: async (lab, node, _, signal) => {
+    if (['running', 'paused'].includes(processState(lab, node))) await killNode(lab, node)
+    await startAgain(lab, node, signal)
+  },
+  pause: (lab, node) => pauseNode(lab, node),
+  continue: (lab, node) => continueNode(lab, node),
+}
+
+/** Whether a lab in real time accepts an action. The events of parts need the nodes in their own process. */
+export const canApply = (action: LabAction, mode: LabMode): boolean =>
+  action in FAULTS || action === 'reset' || (mode !== 'netns' && rulesOf(action).load !== undefined)
+
+export function faultState(lab: RunningLab): FaultState {
+  const summary = lab.summary()
+  const { links, nodes } = lab.topology
+  const { down, partition } = linkFaults(summary)
+  const states = nodes.map(({ name }) => processState(lab, name, summary))
+  const nodesIn = (...wanted: string[]): string[] =>
+    nodes.flatMap(({ name }, i) => (wanted.includes(states[i]!) ? name : []))
+  return {
+    links: links.map(link => impairedNow(link, summary.faults)),
+    cuts: links
+      .map(link => ({ link: link.name, from: oneWaySender(summary, link) }))
+      .filter(({ link, from }) => from !== undefined || down.has(link)),
+    partition,
+    nodes: { pause: nodesIn('paused'), ended: nodesIn('stopped', 'dead') },
+  }
+}
+
+/** @param event - one that {@link canApply} accepts @throws StackError if it is impossible now */
+export async function applyEvent(lab: RunningLab, event: LabEvent, signal?: AbortSignal): Promise<void> {
+  // This starts the cable process again if it has died.
+  if (event.action === 'reset') await updateCable(lab)
+  for (const plain of plainEvents(event, lab.topology, () => faultState(lab)))
+    await FAULTS[plain.action]!(lab, plain.targets[0] ?? '', plain, signal)
+}

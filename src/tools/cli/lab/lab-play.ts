@@ -1,0 +1,68 @@
+/** `lab up --play`: the events of a lab file in real time. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { eventWords } from '../../../lab/file/events.ts'
+import type { LabEvent, Topology } from '../../../lab/file/topology.ts'
+import { canApply, endingEvents } from '../../../lab/netns/faults.ts'
+import type { RunningLab } from '../../../lab/running-lab.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
+import { iperfObstacle, type WorkloadReports, Workloads } from './workloads.ts'
+
+/** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
+const PINGS_GO_ON_MS = 5_000
+/** Longest delay of one of Node's timers, in ms. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+export interface PlayedLab {
+  /** Null for a lab in this process. */
+  readonly running: RunningLab | null
+  apply(event: LabEvent): Promise<void>
+}
+
+const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
+
+/** Picks the events that the lab's mode can play, and names the others. */
+export function playableEvents(topology: Topology, warn: (text: string) => void): LabEvent[] {
+  const obstacleOf = (event: LabEvent): string | null => {
+    if (event.action === 'iperf') return iperfObstacle(event, topology)
+    const isPing = event.action === 'ping' || event.action === 'stop-ping'
+    return isPing || canApply(event.action, topology.mode) ? null : 'it needs --mode sim'
+  }
+  if (topology.events === undefined) warn(`${topology.name} has no events to play`)
+  return (topology.events ?? []).filter(event => {
+    const obstacle = obstacleOf(event)
+    if (obstacle !== null) warn(`"at ${event.atMs / 1_000}s: ${shown(event)}" is left out: ${obstacle}`)
+    return obstacle === null
+  })
+}
+
+/** Plays one event after the other. An impossible one is reported and skipped, together with its end. */
+export async function playEvents(
+  topology: Topology,
+  lab: PlayedLab,
+  say: (text: string) => void,
+  signal: AbortSignal,
+): Promise<WorkloadReports> {
+  const workloads = new Workloads(topology, lab.running, signal)
+  const due = [...(topology.events ?? [])]
+  const beganMs = performance.now()
+  const nowMs = (): number => performance.now() - beganMs
+  const reach = async (ms: number): Promise<boolean> => {
+    while (!signal.aborted && nowMs() < ms)
+      await delay(Math.min(ms - nowMs(), TIMER_MS_MAX), null, { signal }).catch(() => {})
+    return !signal.aborted
+  }
+  while (due.sort((a, b) => a.atMs - b.atMs).length > 0 && (await reach(due[0]!.atMs))) {
+    const event = due.shift()!
+    say(`${(nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
+    try {
+      if (!workloads.play(event)) await lab.apply(event)
+      due.push(...endingEvents(event, topology))
+    } catch (error) {
+      if (error instanceof StackError) say(error.message)
+      else if (!signal.aborted) throw error
+    }
+  }
+  if (workloads.isPinging) await reach(nowMs() + PINGS_GO_ON_MS)
+  return workloads.end()
+}
