@@ -48,7 +48,9 @@ export function momentOf(
       partition !== undefined && new Set(ends.map(end => groupOf(partition, end.node))).size > 1
     const isSevered = isPartitioned && kind === 'pair'
     const cutFrom = isSevered ? undefined : cut?.options['from']
-    const values = (byTarget.get(name) ?? []).flatMap(one => (one.kind === 'impair' ? one.fault.options : []))
+    const values = (byTarget.get(name) ?? []).flatMap(one =>
+      one.kind === 'impair' ? [one.fault.options] : [],
+    )
     const valuesOf = (node: string): FaultWords['options'] =>
       directionOf(values.findLast(({ from = node }) => from === node) ?? {}, node)
     return {
