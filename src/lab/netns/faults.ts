@@ -4,7 +4,7 @@ export { labActions, rulesOf } from '../file/actions.ts'
 export { differencesOf, type FaultState, removedValues } from '../file/differences.ts'
 export { endingEvents } from '../file/plain-events.ts'
 export { applyEvent, canApply, faultState } from './apply-event.ts'
-export { cableState, updateCable } from './cable.ts'
+export { askCable, cableState, updateCable } from './cable.ts'
 export { LINK_FAULT, PARTITION_FAULT, senderOf, setLink, setPartition } from './link-faults.ts'
 export { clearImpairment, impairLink, resetImpairment } from './live-impairments.ts'
 export {
