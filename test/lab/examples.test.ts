@@ -118,8 +118,8 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       return (summary as { received: number }).received
     }
 
-    const impairedLinks = (node: string): string[] =>
-      (result('plumb', `pair/${node}`)['streams'] as StreamView[])
+    const impairedLinks = (): string[] =>
+      (result('plumb', 'pair/fabric', '--all')['streams'] as StreamView[])
         .filter(({ instances }) => instances.some(({ label }) => label === 'impair'))
         .map(({ name }) => name)
 
@@ -142,20 +142,19 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       expect(result('lab', 'status', 'pair')).toMatchObject({
         labs: [{ links: [{ impair: { delay: '15ms' } }, {}] }],
       })
-      expect([impairedLinks('n1'), impairedLinks('n2')]).toEqual([['tun0'], ['tun0']])
+      expect(impairedLinks()).toEqual(['n1:eth0', 'n2:eth0'])
       // Load can make any link slow, so loss shows that the other link is spared.
       expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--loss', '100%')).toMatchObject({ code: 0 })
       expect(stackPing('pair/n1', '10.77.2.2', '300ms')).toBe(0)
       expect(stackPing('pair/n2', '10.77.3.2')).toBe(5)
       expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--loss', 'much').code).toBe(78)
       expect(putnext('lab', 'fault', 'clear', 'n1--n2')).toMatchObject({ code: 0 })
-      expect([impairedLinks('n1'), impairedLinks('n2')]).toEqual([[], []])
+      expect(impairedLinks()).toEqual([])
       expect(stackPing('pair/n1', '10.77.2.2')).toBe(5)
     })
 
-    it("what a kernel host sends over a bad link is spoilt as it arrives at a stack, its own stack's neighbours not", () => {
+    it('a link to a kernel host is impaired in both directions', () => {
       expect(putnext('lab', 'fault', 'impair', 'n2--host', '--delay', '15ms')).toMatchObject({ code: 0 })
-      // 15 ms when the request arrives at n1, 15 ms when the answer leaves it.
       const { text } = inNamespace('pair-host', 'ping', '-q', '-c2', '-i0.2', '10.77.1.2')
       expect(Number(/= ([\d.]+)\//.exec(text)?.[1])).toBeGreaterThanOrEqual(29)
       expect(putnext('lab', 'fault', 'clear', 'n2--host')).toMatchObject({ code: 0 })

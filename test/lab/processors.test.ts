@@ -31,7 +31,8 @@ describe.skipIf(reason !== '')(titled('a lab with several processors in a node',
     expect((await pingAllPairs(lab)).filter(({ isReached }) => !isReached)).toEqual([])
     await impairLink(lab, 'a--b', { loss: '100%' })
     const instances = (await client.plumbing()).streams.flatMap(stream => stream.instances)
-    expect(instances.map(({ module }) => module)).toContain('impair')
+    // Without an Ethernet, the cable process impairs the link.
+    expect(instances.some(({ module }) => module === 'impair')).toBe(ethernet)
     expect(instances.filter(({ onlyOn }) => onlyOn !== undefined)).toEqual([])
     expect((await pingAllPairs(lab)).filter(({ isReached }) => isReached)).toEqual([])
     expect((await client.events()).filter(({ level }) => level === 'error')).toEqual([])

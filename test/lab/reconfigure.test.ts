@@ -9,6 +9,7 @@ import { pingAllPairs } from '../../src/lab/file/all-pairs.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { nodeOf, type Topology } from '../../src/lab/file/topology.ts'
 import { LabDirectory } from '../../src/lab/lab-directory.ts'
+import { askCable } from '../../src/lab/netns/cable.ts'
 import { clearImpairment, impairLink } from '../../src/lab/netns/live-impairments.ts'
 import { pauseNode } from '../../src/lab/netns/node-faults.ts'
 import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
@@ -123,17 +124,13 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     const { ends } = lab().link('lan')
     const [address = ''] = ends.find(({ node }) => node === 'a')!.addresses
     run('ip', ['netns', 'exec', `${LAB}-c`, 'ping', '-c', '1', '-W', '1', cidrAddress(address)])
-    await until(async () => (await lostOnTheWayTo('a')) > 0, 'the loss')
+    await until(async () => (await lostFrom('c')) > 0, 'the loss')
     await clearImpairment(lab(), 'lan')
     expect(await unreached()).toEqual([])
   })
 
-  /** Packets to a node that got lost by what impairs its links. */
-  const lostOnTheWayTo = async (node: string): Promise<number> => {
-    const { streams } = await client(node).plumbing()
-    const all = streams.flatMap(({ instances }) => instances.filter(({ module }) => module === 'impair'))
-    return all.reduce((sum, { counters }) => sum + (counters as Record<string, number>)['in-lost']!, 0)
-  }
+  const lostFrom = async (sender: string): Promise<number> =>
+    (await askCable(lab().directory)).find(({ node }) => node === sender)!.lost
 
   it('a new node with the addresses of one that is gone answers stacks and kernels', async () => {
     const change = (name: string, own = '', ofHost = ''): Topology =>

@@ -2,6 +2,7 @@
 import { putU16, u16 } from '../../stack/base/bytes.ts'
 import {
   ETHERNET_HEADER_SIZE,
+  ETHERTYPE_ARP,
   ETHERTYPE_IPV4,
   ETHERTYPE_IPV6,
   IPPROTO_ICMPV6,
@@ -46,13 +47,16 @@ function isPacket(mp: BorrowedMblk, macs: Uint8Array): boolean {
   if (mp.wptr - rptr < ETHERNET_HEADER_SIZE) return false
   for (let i = 0; i < MACS_BYTES; i++) if (bytes[rptr + i] !== macs[i]) return false
   const type = u16(bytes, rptr + MACS_BYTES)
-  if (type !== ETHERTYPE_IPV6) return type === ETHERTYPE_IPV4
+  return type === ETHERTYPE_IPV4 || (type === ETHERTYPE_IPV6 && !findsNeighbours(mp))
+}
+
+/** Whether a frame is ARP or neighbour discovery. */
+export function findsNeighbours(mp: BorrowedMblk): boolean {
+  const type = (byteAt(mp, MACS_BYTES) << 8) | byteAt(mp, MACS_BYTES + 1)
+  if (type !== ETHERTYPE_IPV6) return type === ETHERTYPE_ARP
+  if (byteAt(mp, ETHERNET_HEADER_SIZE + IPV6_NEXT_HEADER) !== IPPROTO_ICMPV6) return false
   const icmp = byteAt(mp, ETHERNET_HEADER_SIZE + IPV6_HEADER_SIZE)
-  return (
-    byteAt(mp, ETHERNET_HEADER_SIZE + IPV6_NEXT_HEADER) !== IPPROTO_ICMPV6 ||
-    icmp < NDP_FIRST ||
-    icmp > NDP_LAST
-  )
+  return icmp >= NDP_FIRST && icmp <= NDP_LAST
 }
 
 /**

@@ -16,7 +16,7 @@ import type { ImpairInput } from '../file/schema.ts'
 import type { CableReading } from '../netns/cable.ts'
 import { setIfThere } from '../netns/namespaces.ts'
 import type { RunningLab } from '../running-lab.ts'
-import { framing, OFFLOADS, unframing, withinOffloads } from './frames.ts'
+import { findsNeighbours, framing, OFFLOADS, unframing, withinOffloads } from './frames.ts'
 import { CableStage, type FrameSink } from './stage.ts'
 
 /** Frames that the kernel holds for an end while the cable is busy. */
@@ -80,7 +80,14 @@ export class CableSpan {
 
   private openModules(at: number): { down: FrameSink; up: FrameSink } {
     const [end, other] = [this.ends[at]!, this.ends[1 - at]!]
-    let down: FrameSink = mp => (this.directions[at]?.line.down ?? freemsg)(mp)
+    // Without `ethernet`, a lab impairs packets, in every mode: a lost ARP request would hold up all of them.
+    const sparesArp = this.lab.topology.ethernet !== true
+    let down: FrameSink = mp => {
+      const line = this.directions[at]?.line
+      if (line === undefined) freemsg(mp)
+      else if (sparesArp && findsNeighbours(mp)) line.below(mp)
+      else line.down(mp)
+    }
     let up: FrameSink = mp => (this.directions[1 - at]?.tap.down ?? freemsg)(mp)
     const open = (what: string, modules: readonly PushSpec[]): CableStage | null => {
       if (modules.length === 0) return null

@@ -303,10 +303,26 @@ describe('lab/lab-file: what is refused, with line and column', () => {
       'nodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {delay: soon}}]',
       'links[0].impair: impair: delay: "soon" is not a time such as 10ms',
     ],
+    ['a third end', 'nodes: {a: , b: , c: }\nlinks: [{endpoints: [a, b, c]}]', 'a link has two ends'],
     [
-      'an impaired link between kernel hosts',
-      'nodes: {a: {kind: linux}, b: {kind: linux}}\nlinks: [{endpoints: [a, b], impair: {loss: 1%}}]',
-      'a--b joins the kernel hosts a and b',
+      'a direction of another node',
+      'nodes: {a: , b: , c: }\nlinks: [{endpoints: [a, b], from: {c: {}}}]',
+      'links[0].from.c: c is not an end of a--b',
+    ],
+    [
+      'a bad value of a direction',
+      'nodes: {a: , b: }\nlinks: [{endpoints: [a, b], from: {a: {impair: {delay: soon}}}}]',
+      'links[0].from.a.impair',
+    ],
+    [
+      'an unknown module at an end',
+      'nodes: {a: , b: }\nlinks: [{endpoints: [a, b], at: {a: {modules: [nul]}}}]',
+      'links[0].at.a.modules[0]: no module named',
+    ],
+    [
+      'a module for packets between a kernel and a segment',
+      'nodes: {a: , b: }\nlinks: [{segment: s, members: [a, b], at: {a: {modules: [impair]}}}]',
+      'list them after "ether"',
     ],
   ])('%s', (_, text, message) => {
     expect(complaints(HEAD + text).join('\n')).toContain(message)

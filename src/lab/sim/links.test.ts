@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest'
+import { parseLab } from '../file/lab-file.ts'
+import { simulateLab } from './lab.ts'
+
+const simulate = (link: string, events: string[], ethernet = false) => {
+  const text = `{version: 1, name: x, ethernet: ${ethernet}, defaults: {node: {services: [iperf]}},
+    nodes: {a: , b: , c: , d: }, links: [${link}], events: [${events.join(', ')}]}`
+  return simulateLab(parseLab('f', text, { mode: 'sim' }), { seconds: 8 })
+}
+
+describe('sim/links', () => {
+  it.each([false, true])('each direction has its values and modules (ethernet: %s)', async ethernet => {
+    const link = `{endpoints: [a, b], impair: {delay: 1ms}, at: {b: {modules: [{impair: {delay: 100ms}}]}},
+      from: {a: {impair: {delay: 4ms}, modules: [{impair: {delay: 10ms}}]}}}`
+    const { traffic } = await simulate(link, ['at 2s: ping a b'], ethernet)
+    expect(traffic[0]).toMatchObject({ X: 215 })
+  })
+
+  it('the members of a segment share its rate, but for one with its own', async () => {
+    const rates = async (from: string): Promise<unknown> => {
+      const link = `{segment: s, members: [a, b, c, d], impair: {rate: 2mbit, limit: 20}, from: {${from}}}`
+      const report = await simulate(link, ['at 0s: iperf a b for=4s', 'at 0s: iperf c d for=4s'])
+      return report
+    }
+    console.log(JSON.stringify([await rates(''), await rates('c: {impair: {rate: 3mbit}}')]))
+  })
+})

@@ -1,0 +1,194 @@
+/** The cable process, between Linux's own stacks. The cases share one lab, and change its file. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { parseLab } from '../../src/lab/file/lab-file.ts'
+import type { Topology } from '../../src/lab/file/topology.ts'
+import { askCable, cableState } from '../../src/lab/netns/cable.ts'
+import { setLink } from '../../src/lab/netns/link-faults.ts'
+import { clearImpairment, impairLink, resetImpairment } from '../../src/lab/netns/live-impairments.ts'
+import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
+import { bringUp } from '../../src/lab/netns/up.ts'
+import { pruneLabs } from '../../src/lab/prune.ts'
+import { RunningLab } from '../../src/lab/running-lab.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { until } from '../support/until.ts'
+import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
+
+const reason =
+  missing('shim', 'packet', 'namespaces', 'tun', 'ip') ||
+  ['python3', 'ping', 'iperf3'].flatMap(name => (findProgram([name]) === null ? `no ${name}` : [])).join(', ')
+const LAB = 'pcb'
+const B = '10.77.2.2'
+
+/** Counts IPv4 packets, and holds those going down until it has `hold` of them. */
+const TALLY = `import { M_DATA, putnext } from 'putnext/streams'
+const put = way => (q, mp) => {
+  if (mp.type !== M_DATA || mp.bytes[mp.rptr] !== 0x45) return putnext(q, mp)
+  q.state.held.push(mp)
+  if (++q.state.counts[way] >= q.state.hold) for (const one of q.state.held.splice(0)) putnext(q, one)
+}
+export default { name: 'tally', hiwat: 65536, lowat: 16384, close() {}, counters: ({ counts }) => counts,
+  open: (q, options) => ({ counts: { up: 0, down: 0 }, held: [], hold: options?.hold ?? 0 }),
+  read: { put: put('up') }, write: { put: put('down') } }`
+
+/** Sends the frames in its arguments, or prints the test's frames up to the broadcast, with their tags. */
+const FRAMES = `import socket, struct, sys
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+s.setsockopt(263, 8, 1)
+s.bind((sys.argv[1], 3))
+for frame in sys.argv[2:]: s.send(bytes.fromhex(frame))
+sys.stderr.write('ready\\n')
+while len(sys.argv) == 2:
+    f, [(_, _, aux)], _, _ = s.recvmsg(9000, 100)
+    tci, tpid = struct.unpack('16xHH', aux)
+    if f[6:12].hex() != '0200000000aa': continue
+    print((f[:12] + (struct.pack('!HH', tpid, tci) if tci else b'') + f[12:]).hex())
+    if f[0] == 255: break`
+const frame = (to: string, rest: string, bytes = 64): string =>
+  `${to}0200000000aa${rest}`.padEnd(2 * bytes, '5a')
+const STP = frame('0180c2000000', '0026424203')
+const LACP_AND_LLDP = [frame('0180c2000002', '8809'), frame('0180c200000e', '88cc')]
+const TAGGED = [frame('0200000000bb', '8100a00788b5', 1_518), frame('ffffffffffff', '88a800058100000788b5')]
+
+describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
+  let state = NO_STATE
+  let before: HostState
+  const lab = (): RunningLab => new RunningLab(LAB, shim!, state.path)
+  const file = (link: string, more = '', c = '{kind: linux}'): Topology =>
+    parseLab(
+      'f',
+      `{version: 1, name: ${LAB}, ethernet: true, ${more} links: [{${link}}],
+        nodes: {a: {kind: linux}, b: {kind: linux, exec: [iperf3 -s -D]}, c: ${c}}}`,
+      { directory: state.path },
+    )
+  const change = (...what: Parameters<typeof file>) =>
+    reconfigure(file(...what), { shim: shim!, state: state.path })
+  const inside = (node: string, ...command: string[]) =>
+    run('ip', ['netns', 'exec', `${LAB}-${node}`, ...command])
+  /** Load only lengthens a round trip. @returns NaN without an answer */
+  const pingMs = (wait = '20', to = B): number =>
+    Number(/time=([\d.]+)/.exec(inside('a', 'ping', '-c1', '-W', wait, to).text)?.[1])
+  const counters = async (node: string, name: string): Promise<unknown[]> =>
+    (await new ControlClient(lab().directory.socket(node)).plumbing()).streams.flatMap(({ instances }) =>
+      instances.flatMap(({ module, counters }) => (module === name ? [counters] : [])),
+    )
+  const passing = async (frames: string[]): Promise<string[]> => {
+    const reader = spawn('ip', ['netns', 'exec', `${LAB}-b`, 'python3', '-c', FRAMES, 'eth0'])
+    await once(reader.stderr, 'data')
+    const [tap] = /cable-\d+/.exec(inside('a', 'ip', 'link').text)!
+    expect(inside('a', 'python3', '-c', FRAMES, tap, STP).code).toBe(0)
+    expect(inside('a', 'python3', '-c', FRAMES, 'eth0', ...frames).code).toBe(0)
+    return (await text(reader.stdout)).trim().split('\n')
+  }
+
+  beforeAll(async () => {
+    state = temporaryState()
+    writeFileSync(join(state.path, 'tally.mjs'), TALLY)
+    before = hostState(shim!, LAB, state.path)
+    await bringUp(file('endpoints: [a, b]'), { shim: shim!, state: state.path })
+  })
+  afterAll(async () => {
+    await pruneLabs({ shim: shim!, state: state.path, all: true })
+    expect(hostState(shim!, LAB, state.path)).toEqual(before)
+    state.remove()
+  })
+
+  it('starts with the first impairment, passes every frame, and leaves the devices as they were', async () => {
+    const devices = inside('a', 'ip', 'link').text
+    expect(cableState(lab())).toBe('unused')
+    await impairLink(lab(), 'a--b', { delay: '20ms' })
+    expect(pingMs()).toBeGreaterThanOrEqual(39)
+    const frames = [STP, ...LACP_AND_LLDP, ...TAGGED]
+    expect(await passing(frames)).toEqual(frames)
+    await clearImpairment(lab(), 'a--b')
+    expect(inside('a', 'ip', 'link').text).toBe(devices)
+    expect(pingMs()).not.toBeNaN()
+  })
+
+  it('impairs one direction, also after cuts', async () => {
+    await change('endpoints: [a, b], impair: {delay: 1ms}, from: {b: {impair: {delay: 50ms}}}')
+    await impairLink(lab(), 'a--b', { loss: '100%' }, 'b')
+    expect(pingMs('0.1')).toBeNaN()
+    await until(async () => (await askCable(lab().directory))[1]!.lost > 0, 'the lost answer')
+    expect((await askCable(lab().directory))[0]).toMatchObject({ node: 'a', lost: 0 })
+    await resetImpairment(lab(), 'a--b')
+    for (const from of ['a', undefined]) {
+      setLink(lab(), 'a--b', 'down', from)
+      expect(pingMs('0.2')).toBeNaN()
+      setLink(lab(), 'a--b', 'up')
+      expect(pingMs()).toBeGreaterThanOrEqual(50)
+    }
+  })
+
+  it('is started again after its death', async () => {
+    process.kill(lab().summary().cable!.pid, 'SIGKILL')
+    await until(() => cableState(lab()) === 'dead', 'its end')
+    await clearImpairment(lab(), 'a--b', 'a')
+    expect(pingMs()).toBeGreaterThanOrEqual(50)
+  })
+
+  it('runs modules for one direction and on one end', async () => {
+    await change('endpoints: [a, b], from: {a: {modules: [./tally.mjs]}}, at: {b: {modules: [./tally.mjs]}}')
+    expect(pingMs()).not.toBeNaN()
+    expect(await counters('fabric', 'tally')).toEqual([
+      { up: 0, down: 1 },
+      { up: 1, down: 1 },
+    ])
+  })
+
+  it('delivers thousands of packets that a module has held', async () => {
+    await change('endpoints: [a, b], from: {a: {modules: [{./tally.mjs: {hold: 3000}}]}}')
+    const send = `import socket\ns = socket.socket(2, 2)\nfor _ in range(3000): s.sendto(b'x', ('${B}', 9))`
+    inside('a', 'python3', '-c', send)
+    await until(() => /Udp: \d+ 3000 /.test(inside('b', 'cat', '/proc/net/snmp').text), 'all datagrams')
+  })
+
+  it('carries TCP through a cipher, which takes no super-packets', async () => {
+    const cipher = `{${join(import.meta.dirname, '../../docs/examples/modules/cipher.mjs')}: {secret: correct horse battery}}`
+    await change(`endpoints: [a, b], modules: [${cipher}], impair: {loss: 1%}`)
+    expect(inside('a', 'iperf3', '-c', B, '-R', '-n', '2M').code).toBe(0)
+    console.log(await counters('fabric', 'cipher'))
+  })
+
+  it('gives the members of a segment one rate; its bridge drops LACP and LLDP', async () => {
+    await change('segment: lan, members: [a, b, c], impair: {rate: 1mbit}')
+    expect(await passing([STP, ...LACP_AND_LLDP, ...TAGGED])).toEqual([STP, ...TAGGED])
+    inside('c', 'ping', '-c1', B)
+    await impairLink(lab(), 'lan', { rate: '8bit' })
+    inside('c', 'ping', '-c1', '-W0.1', '-s1400', B)
+    const backlogs = async (): Promise<number[]> =>
+      (await askCable(lab().directory)).map(
+        ({ impair }) => (impair as { bottleneck: { out: { bytes: number } } }).bottleneck.out.bytes,
+      )
+    await until(async () => (await backlogs()).every(bytes => bytes > 1_000), 'one backlog for all')
+  })
+
+  it('leaves the end of a stack to that stack, which loads a new module while it runs', async () => {
+    await change('endpoints: [a, c]', '', '{offload: false}')
+    const { pid } = lab().process('c')!
+    await change(
+      'endpoints: [a, c], from: {a: {impair: {delay: 30ms}}, c: {modules: [./tally.mjs]}}',
+      '',
+      '{offload: false}',
+    )
+    expect(pingMs('20', '10.77.3.2')).toBeGreaterThanOrEqual(29)
+    expect(await counters('c', 'tally')).toEqual([{ up: 0, down: 1 }])
+    expect([lab().process('c')!.pid, await askCable(lab().directory)]).toEqual([pid, []])
+  })
+
+  it('runs no unsigned module in a lab with trusted keys', async () => {
+    const trusted = 'modules: {trusted: [RWQf6LRCGA9i53mlYecO4IzT51TGPpvWucNSCh1CBM0QTaLn73Y7GFO3]},'
+    await expect(change('endpoints: [a, b], at: {a: {modules: [./tally.mjs]}}', trusted)).rejects.toThrow(
+      /sign/,
+    )
+    await change('endpoints: [a, b], impair: {delay: 1ms}', trusted)
+    const load = { op: 'load', file: join(state.path, 'tally.mjs') } as const
+    await expect(new ControlClient(lab().directory.socket('fabric')).change(load)).rejects.toThrow(/sign/)
+  })
+})
