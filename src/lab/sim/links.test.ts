@@ -13,15 +13,23 @@ describe('sim/links', () => {
     const link = `{endpoints: [a, b], impair: {delay: 1ms}, at: {b: {modules: [{impair: {delay: 100ms}}]}},
       from: {a: {impair: {delay: 4ms}, modules: [{impair: {delay: 10ms}}]}}}`
     const { traffic } = await simulate(link, ['at 2s: ping a b'], ethernet)
-    expect(traffic[0]).toMatchObject({ X: 215 })
+    // ARP passes the link once, and no module.
+    expect(traffic[0]).toMatchObject({ maxMs: ethernet ? 220 : 215 })
   })
 
   it('the members of a segment share its rate, but for one with its own', async () => {
-    const rates = async (from: string): Promise<unknown> => {
+    const rates = async (from: string): Promise<number> => {
       const link = `{segment: s, members: [a, b, c, d], impair: {rate: 2mbit, limit: 20}, from: {${from}}}`
       const report = await simulate(link, ['at 0s: iperf a b for=4s', 'at 0s: iperf c d for=4s'])
-      return report
+      return report.iperf.reduce((sum, { bitsPerSecond }) => sum + bitsPerSecond / 1e6, 0)
     }
-    console.log(JSON.stringify([await rates(''), await rates('c: {impair: {rate: 3mbit}}')]))
+    expect(await rates('')).toBeCloseTo(1.87, 1)
+    expect(await rates('c: {impair: {rate: 3mbit}}')).toBeGreaterThan(3.5)
+  })
+
+  it('a fast clock does not delay the other members of a segment', async () => {
+    const events = ['at 0s: clock a speed=1.1', 'at 0s: ping a b']
+    const { traffic } = await simulate('{segment: s, members: [a, b], impair: {rate: 2mbit}}', events)
+    expect(traffic[0]!.maxMs).toBeLessThan(2)
   })
 })
