@@ -1,10 +1,12 @@
 /** The cable process, between Linux's own stacks. The cases share one lab, and change its file. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { compiledFile } from '../../src/lab/compiled-file.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import type { Topology } from '../../src/lab/file/topology.ts'
 import { askCable, cableState } from '../../src/lab/netns/cable.ts'
@@ -27,7 +29,7 @@ const LAB = 'pcb'
 const B = '10.77.2.2'
 
 /** Counts IPv4 packets, and holds those going down until it has `hold` of them. */
-const TALLY = `import { M_DATA, putnext } from 'putnext/streams'
+const TALLY = `import { M_DATA, putnext } from '${compiledFile('streams/index.js')}'
 const put = way => (q, mp) => {
   if (mp.type !== M_DATA || mp.bytes[mp.rptr] !== 0x45) return putnext(q, mp)
   q.state.held.push(mp)
@@ -153,20 +155,17 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     const cipher = `{${join(import.meta.dirname, '../../docs/examples/modules/cipher.mjs')}: {secret: correct horse battery}}`
     await change(`endpoints: [a, b], modules: [${cipher}], impair: {loss: 1%}`)
     expect(inside('a', 'iperf3', '-c', B, '-R', '-n', '2M').code).toBe(0)
-    console.log(await counters('fabric', 'cipher'))
+    const [atA] = (await counters('fabric', 'cipher')) as Record<string, number>[]
+    expect([atA!['opened']! > 1_000, atA!['refused']]).toEqual([true, 0])
   })
 
   it('gives the members of a segment one rate; its bridge drops LACP and LLDP', async () => {
     await change('segment: lan, members: [a, b, c], impair: {rate: 1mbit}')
     expect(await passing([STP, ...LACP_AND_LLDP, ...TAGGED])).toEqual([STP, ...TAGGED])
-    inside('c', 'ping', '-c1', B)
-    await impairLink(lab(), 'lan', { rate: '8bit' })
-    inside('c', 'ping', '-c1', '-W0.1', '-s1400', B)
-    const backlogs = async (): Promise<number[]> =>
-      (await askCable(lab().directory)).map(
-        ({ impair }) => (impair as { bottleneck: { out: { bytes: number } } }).bottleneck.out.bytes,
-      )
-    await until(async () => (await backlogs()).every(bytes => bytes > 1_000), 'one backlog for all')
+    await impairLink(lab(), 'lan', { rate: '8bit', limit: '4kb' })
+    // The frames of each sender alone fit the queue.
+    for (const node of ['a', 'c']) inside(node, 'python3', '-c', FRAMES, 'eth0', TAGGED[0]!, TAGGED[0]!)
+    await until(async () => (await askCable(lab().directory)).some(({ lost }) => lost > 0), 'a full queue')
   })
 
   it('leaves the end of a stack to that stack, which loads a new module while it runs', async () => {

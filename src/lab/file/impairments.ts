@@ -73,17 +73,20 @@ export function stackImpairment(topology: Topology, link: LabLink, node: string)
 
 /** A segment is one medium, whose members share its rate. A member with another rate has that one to itself. */
 export class SegmentRates {
+  /** Nodes that share no rate with others. */
+  readonly apart = new Set<string>()
   private readonly rates = new Map<string, { readonly rate: unknown; readonly medium: SharedNumber }>()
 
   /** @returns null on a link between two nodes */
   of(link: LabLink, node: string): SharedNumber | null {
     if (link.kind === 'pair') return null
     const rate = rateOf(impairOf(link, node))
-    const key = rate === rateOf(link.impair) ? link.name : `${link.name} ${node}`
+    const key = rate === rateOf(link.impair) && !this.apart.has(node) ? link.name : `${link.name} ${node}`
     if (this.rates.get(key)?.rate !== rate) this.rates.set(key, { rate, medium: new SharedNumber() })
     return this.rates.get(key)!.medium
   }
 }
 
-const rateOf = (impair: Readonly<Record<string, unknown>> | null): unknown =>
+/** The rate or the trace as it is written; 0 for none. */
+export const rateOf = (impair: Readonly<Record<string, unknown>> | null): unknown =>
   impair?.['traceData'] ?? impair?.['rate'] ?? 0

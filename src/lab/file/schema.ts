@@ -230,7 +230,10 @@ const directionKeys = {
 const longLink = v.strictObject({
   endpoints: v.pipe(
     v.tupleWithRest([v.string(), v.string()], v.string()),
-    v.maxLength(2, 'a link has two ends; for more, write {segment: NAME, members: [a, b, c]}'),
+    v.check(
+      ends => ends.length === 2,
+      'a link has two ends; for more, write {segment: NAME, members: [a, b, c]}',
+    ),
     v.description('The two ends, as n1 or n1:eth1'),
   ),
   name: v.optional(name),

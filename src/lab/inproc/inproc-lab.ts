@@ -202,6 +202,11 @@ export class InprocLab implements LiveLab {
     return this.faults.link(link)
   }
 
+  /** Not for programs: see {@link WireFaults.noteSkew}. */
+  noteSkew(node: string): void {
+    this.faults.noteSkew(node)
+  }
+
   linkStatus(): WireStatus {
     return this.faults.status()
   }

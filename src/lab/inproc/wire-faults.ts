@@ -6,7 +6,7 @@ import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import type { AnyQueue, Queue, Stream } from '../../stack/streams/index.ts'
 import type { FaultState } from '../file/differences.ts'
-import { impairOf, SegmentRates, withImpairment } from '../file/impairments.ts'
+import { impairOf, impairSteps, rateOf, SegmentRates, withImpairment } from '../file/impairments.ts'
 import { checkPartition, groupOf, type Partition } from '../file/partition.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import type { LabLink, Topology } from '../file/topology.ts'
@@ -107,7 +107,18 @@ export class WireFaults {
 
   /** Makes the wires of each segment share its rate, which no node file can say. */
   shareRates(): void {
-    this.apply(this.wires.filter(({ link }) => link.kind === 'segment' && (link.impair ?? link.impairFrom)))
+    this.apply(
+      this.wires.filter(
+        ({ link }) =>
+          link.kind === 'segment' && impairSteps(this.link(link.name)).some(([impair]) => rateOf(impair)),
+      ),
+    )
+  }
+
+  /** A rate is shared as a time, so a node whose clock drifts gets a segment's rate to itself. */
+  noteSkew(node: string): void {
+    this.rates.apart.add(node)
+    this.shareRates()
   }
 
   private applyTo(wire: PlannedWire, name: string, impair: ImpairInput | null): void {

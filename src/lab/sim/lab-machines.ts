@@ -14,7 +14,10 @@ export async function diskOfKilled({ lab, world }: SimStage, name: string): Prom
 
 export class LabMachines extends Player {
   readonly plays: Plays = {
-    clock: event => skewClock(this.machineOf(event), event.options),
+    clock: event => {
+      skewClock(this.machineOf(event), event.options)
+      if ('speed' in event.options) this.stage.lab.noteSkew(event.targets[0]!)
+    },
     disk: event => spoilDisk(this.machineOf(event), event.options, this.stage.random),
     'power-off': async ({ targets }) => (await diskOfKilled(this.stage, targets[0]!)).losePower(),
     backup: event => this.backups.set(event.targets[0]!, this.machineOf(event).disk.platter.copy()),
