@@ -31,7 +31,7 @@ describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason)
   const route = (line: string) => runLine({ commands: [ROUTE_COMMAND], groups: [] }, `route ${line}`, { env })
   const ip = (line: string): string => run('ip', ['-n', ...line.split(' ')]).text
   const way = async (node: string, to: string): Promise<string | undefined> =>
-    JSON.parse((await route(`${node} get ${to} --json`)).stdout).routes?.at(-1).interface
+    JSON.parse((await route(`${node} get ${to} --json`)).stdout).result?.routes.at(-1).interface
   const slowly = (condition: () => Promise<boolean> | boolean, what: string): Promise<void> =>
     until(async () => (await condition()) || new Promise(resolve => setTimeout(resolve, 50, false)), what)
   const takes = (node: string, to: string, link: string): Promise<void> =>
@@ -80,7 +80,7 @@ describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason)
     const name = `ring-${ethernet}`
     const file = (cost: number): string => `ethernet: ${ethernet}
 routing: { mode: shortest, delay: 10ms }
-nodes: { a: { processors: 2 }, b: , c: { kind: linux } }
+nodes: { a: { processors: 2, services: [echo] }, b: , c: { kind: linux } }
 links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost} }]`
     const lab = await up(name, file(5))
     const both = async (link: string): Promise<void> => {
@@ -96,6 +96,9 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
       await both('far')
       await takes(`${name}/b`, 'a', 'eth1')
       await allAnswer()
+      // Connections spread over both processors, and each needs the new route to answer.
+      const connect = 'for i in {1..16}; do : </dev/tcp/10.77.1.2/7 || exit; done'
+      expect(run('ip', ['netns', 'exec', `${name}-c`, 'bash', '-c', connect]).code).toBe(0)
       setLink(lab, 'a--b', 'up')
       await both('near')
     }
