@@ -114,6 +114,7 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     expect(await way(`${name}/a`, 'c')).toBe('far')
     setPartition(lab, null)
     await both('near')
+    await allAnswer()
     await putnext(`lab fault kill ${name}/b`)
     await both('far')
     await putnext(`lab fault start ${name}/b`)

@@ -187,6 +187,7 @@ async function searchNodes(): Promise<void> {
     'audit show @audit',
     'audit head c1',
     'filter n1',
+    'route n1',
     'connections n1 --seconds 0.2',
   )
   await runAll(

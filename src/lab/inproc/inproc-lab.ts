@@ -12,6 +12,7 @@ import { givenParts } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
 import { counted } from '../../stack/base/counted.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { afterRealTime } from '../../stack/host/idle.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
 import { labActions } from '../file/actions.ts'
 import { endingTurn, startingWaves } from '../file/dependencies.ts'
@@ -73,7 +74,7 @@ export class InprocLab implements LiveLab {
       wires: this.wires,
       nodeOf: name => this.running.get(name)?.node ?? null,
       faults: () => this.faults.status(),
-      after: this.place.after ?? ((ms, callback) => setTimeout(callback, ms).unref()),
+      after: this.place.after ?? afterRealTime,
       say: text => options.say?.(text),
     })
   }

@@ -14,7 +14,7 @@ import { updateCable } from './cable.ts'
 import { removeContainers } from './hosts/container.ts'
 import { updateHosts } from './hosts/life.ts'
 import { removeStaleRoutes, setRoutes } from './kernel-routes.ts'
-import { applyLinkFaults, LINK_FAULT } from './link-faults.ts'
+import { applyLinkFaults, LINK_FAULT, startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
@@ -104,7 +104,9 @@ export async function changeLab(
   const isStarting = new Set(plan.starting.map(({ name }) => name))
   const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
   updateHosts(after, isStarting)
-  await startNodes(place, journal, { say, signal, healthTimeoutMs, nodes })
+  await startDespiteCuts(after, nodes, () =>
+    startNodes(place, journal, { say, signal, healthTimeoutMs, nodes }),
+  )
   startRouter(topology, lab.directory, lab.site.mark)
 }
 

@@ -6,11 +6,11 @@ import { StackError } from '../../stack/base/errors.ts'
 import { cidrAddress } from '../file/addressing.ts'
 import { checkPartition, groupOf, type Partition } from '../file/partition.ts'
 import { portName } from '../file/pieces.ts'
-import { FABRIC, type LabLink } from '../file/topology.ts'
+import { FABRIC, type LabLink, type LabNode } from '../file/topology.ts'
 import type { JournalSummary } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { bridgeName } from './bridge-name.ts'
-import { setEnd } from './kernel-routes.ts'
+import { isOfKernel, setEnd } from './kernel-routes.ts'
 
 export const LINK_FAULT = 'link '
 export const PARTITION_FAULT = 'partition'
@@ -118,6 +118,21 @@ export function applyLinkFaults(lab: RunningLab, links = lab.topology.links): vo
     // Neighbours disappear whenever their link is down.
     if (up && oneWaySender(summary, link) !== undefined) pinNeighbours(lab, link, true)
   }
+}
+
+/** A stack cannot open an interface that is down. So its end of a cut link is up, without a carrier, while it starts. */
+export async function startDespiteCuts<T>(
+  lab: RunningLab,
+  nodes: readonly LabNode[],
+  start: () => Promise<T>,
+): Promise<T> {
+  const faults = linkFaults(lab.summary())
+  const stacks = nodes.filter(node => !isOfKernel(lab.topology, node)).map(({ name }) => name)
+  const cut = lab.topology.links.filter(
+    link => isDown(link, faults) && link.ends.some(({ node }) => stacks.includes(node)),
+  )
+  for (const end of cut.flatMap(({ ends }) => ends)) if (stacks.includes(end.node)) setEnd(lab, end, true)
+  return await start().finally(() => applyLinkFaults(lab, cut))
 }
 
 /** Splits a segment by moving each group's ports to a separate bridge. */

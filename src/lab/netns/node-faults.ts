@@ -11,6 +11,7 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import { signalHost, startHostAgain, stopHost } from './hosts/life.ts'
 import { hostState } from './hosts/state.ts'
+import { startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow } from './live-impairments.ts'
 import {
   endProcesses,
@@ -90,10 +91,12 @@ export async function startStackAgain(
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, lab.summary()) }
   await prepareNode(place, node)
   const ports = await openHostPorts(node)
-  const started: StartedNode = lab.record(journal => startNode(place, journal, node, ports.published))
-  ports.close()
-  await untilHealthy(lab.place, node, started, HEALTH_TIMEOUT_MS, signal)
-  return started.record
+  return await startDespiteCuts(lab, [node], async () => {
+    const started: StartedNode = lab.record(journal => startNode(place, journal, node, ports.published))
+    ports.close()
+    await untilHealthy(lab.place, node, started, HEALTH_TIMEOUT_MS, signal)
+    return started.record
+  })
 }
 
 function signalNode(lab: RunningLab, name: string, action: 'pause' | 'continue'): void {

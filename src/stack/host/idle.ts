@@ -23,3 +23,6 @@ export async function untilIdle(isReady: () => boolean, maxMs: number, signal: A
     if (wasReady && performance.eventLoopUtilization().idle > idle) return
   }
 }
+
+/** Sets a timer that does not keep the process alive. */
+export const afterRealTime = (ms: number, callback: () => void): void => void setTimeout(callback, ms).unref()

@@ -320,7 +320,7 @@ export function encodeRouteRestore(sequence: number, message: string): Uint8Arra
   const body = Buffer.from(message, 'base64')
   const writer = new NetlinkWriter(RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, sequence)
   writer.fixed(body.length, (view, at) => {
-    attributeBytes(view).set(body, at)
+    new Uint8Array(view.buffer, view.byteOffset).set(body, at)
     // The other flags report a state, and the kernel refuses them.
     view.setUint32(at + 8, view.getUint32(at + 8, LITTLE_ENDIAN) & RTNH_F_ONLINK, LITTLE_ENDIAN)
   })

@@ -1,4 +1,5 @@
 /** `putnext route`: shows and changes the routes of a stack or a kernel host. */
+import '../../../with-node-parts.ts'
 import { isIP } from 'node:net'
 import { asHostRoute, cidrAddress, familyOf, isCidr, subnetOf } from '../../../lab/file/addressing.ts'
 import { resolveLabNode } from '../../../lab/file/targets.ts'
@@ -22,7 +23,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { tableText } from '../output.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { kernelTable, type NodeTable, type ShownRoute, stackTable } from './tables.ts'
+import { kernelTable, type RouteSource, type ShownRoute, stackTable } from './tables.ts'
 
 const ACTIONS = ['list', 'get', 'add', 'remove']
 
@@ -111,7 +112,7 @@ function spelledOut(route: RouteConfig, place: NodeInLab | null): RouteConfig {
 }
 
 /** Behind a TUN device the kernel routes, unless the route names one of the stack's own links. */
-async function add(tables: readonly NodeTable[], route: RouteConfig): Promise<string> {
+async function add(tables: readonly RouteSource[], route: RouteConfig): Promise<string> {
   const isOfFirst = (await tables[0]!.read()).some(one => one.interface === route.link)
   const table = tables.at(isOfFirst ? 0 : -1)!
   // A stack would accept it, and go on using the older one.
@@ -126,7 +127,10 @@ async function add(tables: readonly NodeTable[], route: RouteConfig): Promise<st
 }
 
 /** Removes the best route that matches, as Linux does; the kernel's before the stack's. */
-async function remove(tables: readonly NodeTable[], { to, via, link, metric }: RouteConfig): Promise<string> {
+async function remove(
+  tables: readonly RouteSource[],
+  { to, via, link, metric }: RouteConfig,
+): Promise<string> {
   const matches = (one: ShownRoute): boolean =>
     one.prefix === to &&
     (via ?? one.gateway) === one.gateway &&
@@ -145,7 +149,7 @@ async function remove(tables: readonly NodeTable[], { to, via, link, metric }: R
 
 async function show(
   { args, out }: Invocation,
-  tables: readonly NodeTable[],
+  tables: readonly RouteSource[],
   to?: string,
 ): Promise<undefined> {
   const routes: (ShownRoute & { table: string })[] = []

@@ -16,14 +16,14 @@ export interface ShownRoute {
   readonly type?: string | undefined
 }
 
-export interface NodeTable {
+export interface RouteSource {
   readonly name: 'stack' | 'kernel'
   /** @param to - an address, to get only the route that it takes */
   read(to?: string): Promise<ShownRoute[]>
   change(op: 'add' | 'remove', route: RouteConfig): Promise<unknown>
 }
 
-export const stackTable = (client: ControlClient): NodeTable => ({
+export const stackTable = (client: ControlClient): RouteSource => ({
   name: 'stack',
   read: async to =>
     (
@@ -35,7 +35,7 @@ export const stackTable = (client: ControlClient): NodeTable => ({
   change: (op, route) => client.json('POST', '/routes', { op, route }),
 })
 
-export const kernelTable = (lab: RunningLab, node: string): NodeTable => ({
+export const kernelTable = (lab: RunningLab, node: string): RouteSource => ({
   name: 'kernel',
   read: async address =>
     lab
