@@ -12,7 +12,7 @@ const TRAFFIC = ['88.8 Mbit/s', '888/s lost', '88.8 KiB queued']
 
 export const isCrowdedLab = ({ nodes, links }: Outline): boolean =>
   nodes.length > ROOMY_MAX ||
-  links.flatMap(({ kind, ends }) => (kind === 'pair' ? [ends[0]] : ends)).length > LABELLED_MAX
+  links.flatMap(({ kind, ends }) => (kind === 'pair' ? ends.slice(1) : ends)).length > LABELLED_MAX
 
 export class LabelledMap {
   layout: MapLayout
