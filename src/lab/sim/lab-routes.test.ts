@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { parseLab } from '../file/lab-file.ts'
-import { simulateLab } from '../sim/lab.ts'
+import { simulateLab } from './lab.ts'
 
 const SHORTEST = 'routing: { mode: shortest, delay: 2s }'
 const RING = 'nodes: {a: , b: , c: , d: }\nlinks: [{endpoints: [a, d], cost: 5}, d -- c, a -- b, b -- c]'
