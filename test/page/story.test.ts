@@ -3,44 +3,13 @@
  * node vote. With `PUTNEXT_FILM=FILE`, Chromium also films it.
  */
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import type { Page } from 'puppeteer-core'
-import { expect, it, onTestFinished } from 'vitest'
+import { it, onTestFinished } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { Film } from '../pictures/film.mjs'
 import { findBrowser, startBrowser, visit } from './browser.ts'
+import { textsOf, UserShell } from './view-command.ts'
 
 const FILM = process.env['PUTNEXT_FILM']
-
-/** @returns the URL that the command prints */
-async function view(lab: string): Promise<string> {
-  const state = mkdtempSync(join(tmpdir(), 'putnext-story-'))
-  const child = spawn(process.execPath, ['dist/cli/main.js', 'view', lab, '--no-open'], {
-    env: { ...process.env, PUTNEXT_STATE_DIR: state },
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  const ended = once(child, 'exit')
-  onTestFinished(async () => {
-    child.kill('SIGINT')
-    await ended
-    rmSync(state, { recursive: true, force: true })
-  })
-  for await (const line of createInterface(child.stdout)) {
-    const [url] = /http:[\w/.:]+/.exec(line) ?? []
-    if (url !== undefined) return url
-  }
-  throw new Error('the command printed no URL')
-}
-
-const textsOf = (page: Page, selector: string) =>
-  expect.poll(() => page.$$eval(selector, all => all.map(one => one.textContent).join('\n')), {
-    timeout: 120_000,
-  })
 
 for (const name of ['chrome', 'firefox'] as const)
   it.skipIf(findBrowser(name) === null)(
@@ -48,7 +17,7 @@ for (const name of ['chrome', 'firefox'] as const)
     async () => {
       const browser = await startBrowser(name)
       onTestFinished(() => browser.close())
-      const page = await visit(browser, await view('docs/examples/labs/leader.yaml'), {
+      const page = await visit(browser, await new UserShell().serve('view docs/examples/labs/leader.yaml'), {
         width: 1_180,
         height: 720,
       })

@@ -46,7 +46,7 @@ export const chartsOf = ({ lines, sacks, retransmissions, queues }: PlotsAnswer)
     title: 'Windows',
     text: bytesText,
     // The window that does not limit may be a hundred times the other, and would flatten it.
-    ceiling: 2 * Math.max(...lines.peerWindow.map((peer, at) => Math.min(peer!, lines.cwnd[at] ?? peer!))),
+    ceiling: 1.3 * Math.max(...lines.peerWindow.map((peer, at) => Math.min(peer!, lines.cwnd[at] ?? peer!))),
     curves: [
       { label: 'in flight', colour: 'accent', values: lines.inFlight, shape: 'area' },
       { label: 'cwnd', colour: 'pink', values: lines.cwnd },

@@ -110,7 +110,7 @@ export function optionsOf(host: HTMLElement, latest: () => ChartProps): UPlot.Op
         space: 5 * rem,
       },
       {
-        ...axis(chart.text),
+        ...axis(chart.curves.length > 0 ? chart.text : () => ''),
         size: MARGINS.left * rem,
         space: 1.3 * rem,
         ...(chart.text === bytesText && { incrs: POWERS_OF_TWO }),

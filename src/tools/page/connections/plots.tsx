@@ -7,7 +7,7 @@ import { isPlaying, seekTime } from '../timeline/steps.ts'
 import { Chart } from './chart.tsx'
 import { chartsOf } from './charts.ts'
 import { MARGINS } from './drawing.ts'
-import { listing, plots, showsConnections, zoom, zoomTo } from './state.ts'
+import { listing, plots, showConnections, zoom, zoomTo } from './state.ts'
 
 /** Presses of an arrow key that cross the plots. */
 const STEPS = 40
@@ -91,7 +91,7 @@ export function Plots(): VNode {
   const { name, sender, receiver, limit, judged, span } = answer
   const showPackets = (): void => {
     filter.value = { connection: name }
-    showsConnections.value = false
+    showConnections(false)
   }
   return (
     <div class="plots">

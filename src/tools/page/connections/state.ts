@@ -1,5 +1,5 @@
 /** The connection that is plotted, and the part of its life that is in view. */
-import { batch, computed, signal } from '@preact/signals'
+import { batch, computed, effect, signal } from '@preact/signals'
 import type { ConnectionsAnswer, PlotsAnswer, SecondsSpan } from '../../timeline/connection-answers.ts'
 import { answerTo } from '../server.ts'
 import { isRunning, selected } from '../state.ts'
@@ -23,8 +23,15 @@ export const listing = answerTo<ConnectionsAnswer>(
   repeatMs,
 )
 
-/** The busiest connection, until the user chooses one. */
-export const plotted = computed(() => chosen.value ?? listing.value?.connections[0]?.name ?? null)
+/** The connection to plot until the user chooses one. Only a far busier one replaces it, or equals would take turns. */
+const busiest = signal<string | null>(null)
+effect(() => {
+  const all = listing.value?.connections ?? []
+  const bytes = all.find(({ name }) => name === busiest.peek())?.bytes ?? -1
+  if (all[0] !== undefined && all[0].bytes > 2 * bytes) busiest.value = all[0].name
+})
+
+export const plotted = computed(() => chosen.value ?? busiest.value)
 
 export const plots = answerTo<PlotsAnswer>(
   'plots',
@@ -39,10 +46,16 @@ export function zoomTo(from: number, until: number): void {
   zoom.value = [from, Math.max(until, from + ZOOM_MIN_SECONDS)]
 }
 
+/** The button that asked for this disappears, so the focus goes to the one that leads back. */
+export function showConnections(shows: boolean): void {
+  if (shows !== showsConnections.value) document.getElementById('connections')!.focus({ preventScroll: true })
+  showsConnections.value = shows
+}
+
 export function plot(connection: string): void {
   batch(() => {
     chosen.value = connection
     zoom.value = null
-    showsConnections.value = true
+    showConnections(true)
   })
 }
