@@ -28,7 +28,7 @@ const UNDRAWN = `[...document.querySelectorAll('figcaption span')].filter(entry 
 
 /** Rows change places while a lab runs, so this click needs no coordinates. */
 async function choose(page: Page, sender: string): Promise<void> {
-  await page.evaluate(`document.querySelector('.connections button[aria-label^="${sender}:"]').click()`)
+  await page.$eval(`.connections button::-p-text(→ ${sender.replace('1', '2')}:)`, button => button.click())
   await textsOf(page, '.plots h3').toMatch(`${sender}:`)
 }
 
@@ -60,7 +60,7 @@ describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () =
     await choose(page, 'b1')
     expect(await shell.run(CONNECTIONS!)).toContain(':5201')
     await shell.run(FAULT!)
-    await textsOf(page, '.plots .fault').toContain('impair b')
+    await textsOf(page, '.plots .fault').toContain('impair radio')
     await textsOf(page, '.verdict').toMatch(/^The link's rate limits it to 3\.\d+ Mbit/)
     expect(await page.$('.verdict[aria-live=off]')).not.toBeNull()
   })
@@ -72,14 +72,16 @@ describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () =
     await textsOf(page, '.notices').toContain('the lab ended before it')
     while (await page.$('.dismiss')) await page.evaluate('document.querySelector(".dismiss")?.click()')
     await page.click('#connections')
+    await page.click('.scrubber input')
+    await eventually(page, `Math.abs(${CLOCK} - 10)`).toBeLessThan(1.5)
     await moveTo(page, 10)
     const causes = { d1: 'The program', c1: "The peer's window", b1: 'Loss', a1: "The link's rate" }
     for (const [sender, cause] of Object.entries(causes)) {
       await choose(page, sender)
       await textsOf(page, '.verdict').toMatch(new RegExp(`^${cause} limits it to [12][.\\d]* Mbit`))
     }
-    await textsOf(page, '.plots .fault').toBe('cut a\njoin a')
-    await textsOf(page, 'figcaption').toMatch(/queuea [\d.]+ KiB/)
+    await textsOf(page, '.plots .fault').toBe('cut dsl\njoin dsl')
+    await textsOf(page, 'figcaption').toMatch(/queuedsl [\d.]+ KiB/)
     await page.mouse.move(0, 0)
     for (const theme of ['dark', 'light']) {
       await page.select('[aria-label=Colours]', theme)
@@ -97,7 +99,7 @@ describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () =
 
     const reader = await ScreenReader.start(page)
     await page.focus('#live')
-    await reader.pressUntil('Tab', /^button cut a$/)
+    await reader.pressUntil('Tab', /^button cut dsl$/)
     await page.keyboard.press('Enter')
     await eventually(page, 'announced.join()').toContain('The path is cut')
     await reader.pressUntil('Tab', /^slider Time in the plots$/)
@@ -105,7 +107,7 @@ describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () =
     await eventually(page, CLOCK).toBeCloseTo(12.2, 1)
     await reader.pressUntil('Shift+Tab', /^button Packets$/)
     await page.keyboard.press('Enter')
-    await textsOf(page, '.event').toContain('to a2 again')
+    await textsOf(page, '.event').toMatch(/^a1:\d+ → a2:5201/m)
     expect(await reader.focused()).toBe('button Connections')
     await page.locator('.why ::-p-text(Plot it)').click()
     await page.waitForSelector('.plots canvas')

@@ -10,7 +10,6 @@ function Row({ name, sender, receiver, bytes, phase, limit }: ListedConnection):
       <th scope="row">
         <button
           type="button"
-          aria-label={`${sender} to ${receiver}`}
           aria-pressed={name === plotted.value}
           onClick={() => plot(name)}
         >
