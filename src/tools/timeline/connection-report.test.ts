@@ -12,11 +12,32 @@ const OUTLINE: Outline = {
 
 /** A sample of a sender of 800 kbit/s, after some tenths of a second. */
 const sent = (tenths: number, other: Partial<ConnectionEntry> = {}): ConnectionEntry => ({
-  type: 'connection', node: 'a', us: tenths * 1e5, local: '[fd00::a]:80', remote: '[fd00::b]:4000',
-  owner: 'kernel', state: 'ESTABLISHED', congestion: 'cubic', isSlowStart: false, isBufferFull: false,
-  mss: 1_000, cwnd: 9_000, ssthresh: 0, peerWindow: 64_000, ownWindow: 32_000, rttUs: 1, minRttUs: 1,
-  sent: tenths * 1e4, acked: tenths * 1e4, received: 0, retransmits: 0, backoff: 0,
-  sacked: 0, unsent: 0, unread: 0, ...other,
+  type: 'connection',
+  node: 'a',
+  us: tenths * 1e5,
+  local: '[fd00::a]:80',
+  remote: '[fd00::b]:4000',
+  owner: 'kernel',
+  state: 'ESTABLISHED',
+  congestion: 'cubic',
+  isSlowStart: false,
+  isBufferFull: false,
+  mss: 1_000,
+  cwnd: 9_000,
+  ssthresh: 0,
+  peerWindow: 64_000,
+  ownWindow: 32_000,
+  rttUs: 1,
+  minRttUs: 1,
+  sent: tenths * 1e4,
+  acked: tenths * 1e4,
+  received: 0,
+  retransmits: 0,
+  backoff: 0,
+  sacked: 0,
+  unsent: 0,
+  unread: 0,
+  ...other,
 })
 const received = (tenths: number): ConnectionEntry =>
   sent(tenths, {

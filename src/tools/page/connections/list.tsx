@@ -8,11 +8,7 @@ function Row({ name, sender, receiver, bytes, phase, limit }: ListedConnection):
   return (
     <tr>
       <th scope="row">
-        <button
-          type="button"
-          aria-pressed={name === plotted.value}
-          onClick={() => plot(name)}
-        >
+        <button type="button" aria-pressed={name === plotted.value} onClick={() => plot(name)}>
           {`${sender} → ${receiver}`}
         </button>
       </th>

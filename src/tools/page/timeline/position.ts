@@ -1,6 +1,7 @@
 /** The part of the history that the lanes show, and the events in it. */
 import { batch, computed, effect, signal } from '@preact/signals'
 import type { EventKind, RowsAnswer, RowsQuestion } from '../../timeline/answers.ts'
+import { showsConnections } from '../connections/state.ts'
 import { answerTo } from '../server.ts'
 import { filter, now, selected } from '../state.ts'
 import { WORDY_MAX } from './grid.ts'
@@ -34,7 +35,8 @@ export const presentKinds = computed((): EventKind[] => {
 export const openedTransfers = signal<readonly number[]>([])
 export const appliedFilter = computed(() => ({
   ...withStory(filter.value, presentKinds.value),
-  opened: openedTransfers.value,
+  // Above the plots, the scrubber and the steps must reach the moments within a transfer.
+  ...(!showsConnections.value && { opened: openedTransfers.value }),
 }))
 
 /** Each new object asks again. */
