@@ -89,10 +89,13 @@ export class InprocLab implements LiveLab {
     for (const part of givenParts<InprocPart>())
       if (part.inProcess !== undefined) lab.shares.push(await part.inProcess(topology, lab.place.virtualMs))
     Object.assign(lab, ...lab.shares.map(({ members }) => members))
+    const several = topology.nodes.filter(({ processors }) => processors !== undefined).length
+    if (several > 0)
+      say(`${counted(several, 'node')} with "processors": in one process, each node runs with one`)
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux')
-          say(`${node.name} is a kernel host: in one process a stack at its addresses stands for it`)
+          say(`${node.name} is a kernel host: in one process a stack stands for it, and runs no programs`)
         await lab.run(node)
         // The page of a large lab loads and moves while its nodes start.
         lab.watch.report()

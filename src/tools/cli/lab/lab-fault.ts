@@ -56,7 +56,8 @@ function optionsOf(action: LabAction, args: Arguments): LabEvent['options'] {
     throw new UsageError('impair needs to know how', 'as --delay 20ms --loss 1%; --help lists all values')
   // Spaces separate the words of an event. A trace's path is only a name from here on.
   const values = Object.entries(options['trace'] ? withTrace(options, '.') : options)
-  return Object.fromEntries(values.map(([key, value]) => [key, value.replace(/\s/g, '')]))
+  const asWord = (value: string): string => value.replace(/(?<=[\d%])\s+(?=\d)/g, ',').replace(/\s/g, '')
+  return Object.fromEntries(values.map(([key, value]) => [key, asWord(value)]))
 }
 
 function onlyLab(): string {

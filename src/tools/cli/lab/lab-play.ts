@@ -10,8 +10,8 @@ import { iperfObstacle, type WorkloadReports, Workloads } from './workloads.ts'
 
 /** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
 const PINGS_GO_ON_MS = 5_000
-/** Longest delay of one of Node's timers, in ms. */
-const TIMER_MS_MAX = 2 ** 31 - 1
+/** Interval between checks that no other command has removed the lab, in ms. */
+const CHECK_MS = 1_000
 
 export interface PlayedLab {
   /** Null for a lab in this process. */
@@ -47,10 +47,12 @@ export async function playEvents(
   const due = [...(topology.events ?? [])]
   const beganMs = performance.now()
   const nowMs = (): number => performance.now() - beganMs
+  const id = lab.running?.summary().id
+  const goesOn = (): boolean => !signal.aborted && lab.running?.summary().id === id
   const reach = async (ms: number): Promise<boolean> => {
-    while (!signal.aborted && nowMs() < ms)
-      await delay(Math.min(ms - nowMs(), TIMER_MS_MAX), null, { signal }).catch(() => {})
-    return !signal.aborted
+    while (goesOn() && nowMs() < ms)
+      await delay(Math.min(ms - nowMs(), CHECK_MS), null, { signal }).catch(() => {})
+    return goesOn()
   }
   while (due.sort((a, b) => a.atMs - b.atMs).length > 0 && (await reach(due[0]!.atMs))) {
     const event = due.shift()!

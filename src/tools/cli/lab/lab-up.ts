@@ -54,7 +54,7 @@ export const labUp: CommandRun = async invocation => {
   const isThere = new LabDirectory(topology.name).exists
   const changes = args.flag('reconfigure') && isThere
   // Re-run inside the lab if needed: a non-root user's lab keeps its network namespaces in its own user namespace.
-  const inLab = changes ? runInLab(topology.name, signal) : null
+  const inLab = changes || (isThere && play !== null) ? runInLab(topology.name, signal) : null
   if (inLab !== null) {
     out.handOver()
     return await inLab
@@ -78,7 +78,8 @@ export const labUp: CommandRun = async invocation => {
   const played = await play?.({ running, apply: event => applyEvent(running, event, signal) })
   if (played === undefined) return
   out.report({ ...describe(topology), result, ...played })
-  say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
+  if (running.directory.exists)
+    say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
   return signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE
 }
 

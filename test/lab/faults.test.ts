@@ -1,0 +1,101 @@
+/** `lab up --play`, `lab fault` and `lab status` as processes, in namespaces and in one process. */
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { until } from '../support/until.ts'
+import { NO_STATE, temporaryState } from './host-state.ts'
+
+const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
+const reason =
+  missing('shim', 'namespaces') ||
+  (existsSync(CLI) ? '' : 'dist/ is not compiled') ||
+  (findProgram(['iperf3']) && findProgram(['ping']) ? '' : 'iperf3 or ping is missing')
+const LAB = `version: 1
+name: pnfault
+nodes: { a: { kind: linux }, b: { services: [iperf] }, c: { kind: linux } }
+links:
+  - a -- b
+  - { name: w, endpoints: [b, c], impair: { delay: 5ms, rate: 10mbit } }
+events:
+  - at 0s: cut w
+  - at 0s: ping b c every=10min for=100ms
+  - at 0s: ping a b every=200ms for=1s
+  - at 0s: iperf a b rate=1mbit
+  - at 0s: impair a--b from=a delay=1ms for=200ms
+  - at 0s: start b
+  - at 1s: clock b speed=2
+`
+
+let state = NO_STATE
+const wordsOf = (line: string): string[] => [
+  ...['-C', state.path, `PUTNEXT_STATE_DIR=${state.path}/s`, process.execPath, CLI, 'lab'],
+  ...line.split(' '),
+]
+function lab(line: string, ...more: string[]): { code: number | null; text: string } {
+  const { status, stdout, stderr } = spawnSync('env', [...wordsOf(line), ...more], { encoding: 'utf8' })
+  return { code: status, text: line.endsWith('--json') ? stdout : stdout + stderr }
+}
+const status = () => JSON.parse(lab('status pnfault --json').text).result.labs[0]
+
+describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode %s', reason), mode => {
+  let said = ''
+  let ended: Promise<unknown>
+  beforeAll(async () => {
+    state = temporaryState()
+    writeFileSync(`${state.path}/lab.yaml`, LAB)
+    const child = spawn('env', wordsOf(`up --play --mode ${mode} lab.yaml`))
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (said += chunk))
+    ended = once(child, 'close')
+    await (mode === 'netns' ? ended : until(() => said.includes('iperf a -> b')))
+  })
+  afterAll(async () => {
+    lab('prune --all')
+    await ended
+    state.remove()
+  })
+
+  it('--play names what it leaves out first, plays the rest, and leaves the lab up', () => {
+    expect(said).toMatch(/^.*"at 1s: clock b speed=2" is left out/)
+    expect(said).toMatch(/^(the node )?b .*runs/m)
+    expect(said).toMatch(/ping b -> c: 0 of 1 answered\nping a -> b: [1-9]/)
+    expect(said).toMatch(/iperf a -> b: +[1-9].* sent again/)
+    expect(status().differences).toEqual([{ kind: 'cut', target: 'w', text: 'w is cut' }])
+  })
+
+  it('impair names what it removes, and --keep and --from remove nothing', () => {
+    expect(lab('fault impair w --loss 5%').text).toContain('removed delay 5ms, rate 10mbit (--keep')
+    writeFileSync(`${state.path}/a b.trace`, '1\n2\n')
+    expect(lab('fault impair w --keep --from c --queue fq_codel --no-ecn --trace', 'a b.trace')).toEqual({
+      code: 0,
+      text: 'pnfault: impair w\n',
+    })
+    const { impair, impairFrom } = status().links[1]
+    expect(impair).toEqual({ loss: '5%' })
+    expect(impairFrom).toEqual({ c: { loss: '5%', trace: 'ab.trace', queue: 'fq_codel', ecn: 'false' } })
+    expect(lab(mode === 'netns' ? 'up lab.yaml' : 'status').text).toMatch(
+      /w has loss 5%; from c: .*\(file: delay 5ms, rate 10mbit\)/,
+    )
+  })
+
+  it('a fault refuses what it would not use', () => {
+    for (const line of ['down w --loss 1%', 'down w for=1s', 'clock b'])
+      expect(lab(`fault ${line}`).code).toBe(2)
+  })
+
+  it('reset undoes every fault', () => {
+    for (const line of ['kill c', 'pause b', 'partition a']) expect(lab(`fault ${line}`).code).toBe(0)
+    expect(lab('fault reset').text).toContain('undone: c does not run')
+    expect(status().differences).toEqual([])
+    expect(lab('ping pnfault').code).toBe(0)
+  })
+
+  it('--name runs the file a second time', () => {
+    expect(lab('up lab.yaml --name pnfault2').code).toBe(0)
+    expect(lab('down lab.yaml').text).toContain('the lab pnfault is gone')
+    expect(lab('ping pnfault2').code).toBe(0)
+  })
+})
