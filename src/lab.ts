@@ -16,9 +16,9 @@ export {
   pauseNode,
   setLink,
   setPartition,
+  startHostAgain,
   startStackAgain as startAgain,
 } from './lab/netns/faults.ts'
-export { startHostAgain } from './lab/netns/hosts/life.ts'
 export { RunningLab } from './lab/running-lab.ts'
 export { type LabStatus, labStatus } from './lab/status.ts'
 export { type PrunedLab, type PruneOptions, pruneLabs, type Removal, removeLab } from './lab/take-down.ts'

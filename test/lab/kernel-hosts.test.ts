@@ -142,6 +142,19 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     expect(answers(60)).toEqual([true, true])
   })
 
+  it('ping from the page', async () => {
+    const feed = new NamespaceFeed(new RunningLab('pnhosts', shim!, STATE))
+    const ended = new AbortController()
+    let shown = ''
+    const running = feed.run(entries => { shown += JSON.stringify(entries) }, ended.signal)
+    await feed.controls.happen('ping pc web')
+    await until(() => /"action":"ping".*"packet","node":"web"/.test(shown), 'a request')
+    await feed.controls.happen('stop-ping pc web')
+    await until(() => shown.includes('stop-ping'), 'its end')
+    ended.abort()
+    await running
+  })
+
   it('pause, stop, and start again with an empty /run', async () => {
     const first = server()
     fault('pause', 'web')

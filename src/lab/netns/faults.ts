@@ -1,5 +1,6 @@
 /** Faults of links and nodes in a lab of namespaces. */
 
+export { startHostAgain } from './hosts/life.ts'
 export { labActions, rulesOf } from '../file/actions.ts'
 export { differencesOf, type FaultState, removedValues } from '../file/differences.ts'
 export { endingEvents } from '../file/plain-events.ts'

@@ -1,5 +1,7 @@
-/** Summary statistics for a series of echo requests. */
-import type { EchoResult } from '../network/network.ts'
+/** A series of echo requests, and its statistics. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { EchoResult, Network } from '../network/network.ts'
+import type { PingRequest } from './requests.ts'
 
 /** The final summary, in the terms of ping(8). */
 export interface PingSummary {
@@ -38,6 +40,41 @@ export class PingStatistics {
     const lossPercent = sent === 0 ? 0 : Math.round(((sent - received) / sent) * 1_000) / 10
     return { kind: 'summary', address: this.address, sent, received, lossPercent, rtt: roundTrips(times) }
   }
+}
+
+/** Checks a request as the control port does, and adds the defaults. @throws StackError `ERR_BAD_ARGUMENT` */
+export async function checkPing(asked: object): Promise<PingRequest> {
+  const { checkRequest } = await import('./check-request.ts')
+  return checkRequest((await import('./requests.ts')).pingRequest, asked) as PingRequest
+}
+
+/** Sends the requests and reports each result; ends early, with the statistics so far, when `signal` is aborted. */
+export async function pingSeries(
+  network: Pick<Network, 'ping'>,
+  request: PingRequest,
+  signal: AbortSignal,
+  report: (line: EchoResult | PingSummary) => void,
+): Promise<void> {
+  const statistics = new PingStatistics(request.address)
+  const { address, bytes, timeoutMs, ttl } = request
+  for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
+    const began = performance.now()
+    const result = await network.ping({
+      address,
+      sequence,
+      bytes,
+      timeoutMs,
+      signal,
+      ...(ttl === undefined ? {} : { ttl }),
+    })
+    // A request that was aborted before its timeout does not count as lost.
+    if (signal.aborted && result.kind === 'timeout') break
+    statistics.add(result)
+    report(result)
+    const rest = request.intervalMs - (performance.now() - began)
+    if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
+  }
+  report(statistics.summary())
 }
 
 function roundTrips(times: readonly number[]): PingSummary['rtt'] {

@@ -4,45 +4,10 @@
  */
 
 import { setMaxListeners } from 'node:events'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { StackError } from '../../stack/base/errors.ts'
-import type { EchoResult, Network } from '../network/network.ts'
-import { checkRequest } from './check-request.ts'
 import type { ControlContext } from './context.ts'
-import { PingStatistics, type PingSummary } from './ping-statistics.ts'
-import { type PingRequest, pingRequest, type ReachRequest } from './requests.ts'
-
-/** Adds the defaults. @throws StackError `ERR_BAD_ARGUMENT` */
-export const checkPing = (asked: object): PingRequest => checkRequest(pingRequest, asked) as PingRequest
-
-/** Sends the requests and reports each result; ends early, with the statistics so far, when `signal` is aborted. */
-export async function pingSeries(
-  network: Pick<Network, 'ping'>,
-  request: PingRequest,
-  signal: AbortSignal,
-  report: (line: EchoResult | PingSummary) => void,
-): Promise<void> {
-  const statistics = new PingStatistics(request.address)
-  const { address, bytes, timeoutMs, ttl } = request
-  for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
-    const began = performance.now()
-    const result = await network.ping({
-      address,
-      sequence,
-      bytes,
-      timeoutMs,
-      signal,
-      ...(ttl === undefined ? {} : { ttl }),
-    })
-    // A request that was aborted before its timeout does not count as lost.
-    if (signal.aborted && result.kind === 'timeout') break
-    statistics.add(result)
-    report(result)
-    const rest = request.intervalMs - (performance.now() - began)
-    if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
-  }
-  report(statistics.summary())
-}
+import { pingSeries } from './ping-statistics.ts'
+import type { PingRequest, ReachRequest } from './requests.ts'
 
 export async function postPing({ node, body, response, signal }: ControlContext): Promise<void> {
   // Send the headers with the first result, so that a bad address can still get an error status.

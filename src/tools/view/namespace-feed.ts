@@ -15,7 +15,7 @@ import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { CableFollower } from './cable-follower.ts'
 import { causeFault } from './fault-command.ts'
 import type { Feed } from './feed.ts'
-import { captureHost } from './host-capture.ts'
+import { captureHost, PagePings } from './node-commands.ts'
 import { JournalFaults } from './journal-faults.ts'
 import { followKernels } from './kernel-follower.ts'
 import { labNodeClient } from './lab-clients.ts'
@@ -54,6 +54,7 @@ export class NamespaceFeed implements Feed {
   outline: Outline
   readonly origin = 'namespaces'
   readonly controls: LabControls
+  private readonly pings = new PagePings()
   private lab: RunningLab
   private followers: ReadonlyMap<string, WatchFollower> = new Map()
 
@@ -67,8 +68,9 @@ export class NamespaceFeed implements Feed {
         this.lab.node(at.node).kind === 'linux'
           ? captureHost(this.lab, at.node, signal)
           : ofStacks.capture(at, signal),
-      abilities: () => ({ actions: actionsOf('netns'), canPlumb: true, pace: null }),
+      abilities: () => ({ actions: [...actionsOf('netns'), 'ping', 'stop-ping'], canPlumb: true, pace: null }),
       happen: async what => {
+        if (/^(stop-)?ping /.test(what)) return await this.pings.happen(this.lab, what)
         checkHappening('netns', what)
         await causeFault(this.lab, what)
       },
@@ -108,7 +110,7 @@ export class NamespaceFeed implements Feed {
     try {
       for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {
         const us = hostNowUs()
-        merger.take(faults.news(us))
+        merger.take([...faults.news(us), ...this.pings.news.splice(0)])
         if (faults.changes > changes && this.isOutdated()) {
           if (endsAtChange) return true
           merger.take(finding('the lab has changed; its first map stays, and new nodes are left out'))
@@ -119,6 +121,7 @@ export class NamespaceFeed implements Feed {
       }
     } finally {
       ended.abort()
+      this.pings.stop()
       await Promise.all(followed)
     }
     merger.take(faults.news(hostNowUs()))

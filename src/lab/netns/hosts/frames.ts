@@ -24,7 +24,7 @@ export function hostFrames(lab: RunningLab, node: string): CapSocket {
   const closers: (() => void)[] = []
   const open = (devices: string, filterText: string, bufferBytes: number, frame: Buffer): string => {
     const filter = filterText.trim() === '' ? null : parseCaptureFilter(filterText)
-    const packet = { bytes: frame as Uint8Array, rptr: ETHERNET_HEADER_SIZE, wptr: 0, cont: null }
+    const packet = { bytes: frame, rptr: ETHERNET_HEADER_SIZE, wptr: 0, cont: null }
     const doing = `capture the frames of ${node}`
     const arena = orThrow(shim.bindArena(frame), doing)
     const timer = setInterval(
@@ -52,7 +52,7 @@ export function hostFrames(lab: RunningLab, node: string): CapSocket {
         for (let left = BATCH; left > 0 && closers.length > 0; left--) {
           packet.wptr = shim.streamRead(port, DESC_WORDS, 1)
           if (packet.wptr < 0) return
-          if (filter === null || filter(packet as BorrowedMblk)) events.emit('packet', packet.wptr)
+          if (filter === null || filter(packet as unknown as BorrowedMblk)) events.emit('packet', packet.wptr)
         }
       }
       const fragment = Int32Array.from([...Array<number>(DESC_WORDS).fill(0), 0, 0, frame.length])

@@ -1,11 +1,12 @@
 /** `ping` and `capture` on a kernel host of a lab, which has no control port. */
+import '../../../with-node-parts.ts'
 import { cidrAddress } from '../../../lab/file/addressing.ts'
 import { linksOf } from '../../../lab/file/topology.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import { hostFrames } from '../../../lab/netns/hosts/frames.ts'
 import { runInLab } from '../../../lab/netns/privileges.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
-import { checkPing, pingSeries } from '../../../node/control/ping.ts'
+import { checkPing, pingSeries } from '../../../node/control/ping-statistics.ts'
 import type { KernelHostName } from '../../../node/control/state-dir.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -44,7 +45,7 @@ export class KernelHostTarget {
       throw new StackError('ERR_NOT_FOUND', `the node ${name} of ${lab.name} does not run`, {
         hint: `use: putnext lab fault ${stopped.has(name) ? 'start' : 'continue'} ${lab.name}/${name}`,
       })
-    await pingSeries({ ping: hostEcho(lab, name) }, checkPing(asked), signal, line => {
+    await pingSeries({ ping: hostEcho(lab, name) }, await checkPing(asked), signal, line => {
       if (line.kind !== 'summary') report(line)
     })
   }

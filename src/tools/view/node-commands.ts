@@ -1,0 +1,62 @@
+/** The page's pings and captures in namespaces. They run as commands, which find their way into a lab without root. */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { dirname } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { compiledFile } from '../../lab/compiled-file.ts'
+import { readEvent } from '../../lab/file/events.ts'
+import type { FaultEntry } from '../../node/watch/entries.ts'
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import type { RunningLab } from '../../lab/running-lab.ts'
+import { StackError } from '../../stack/base/errors.ts'
+
+const PINGS_MAX = 16
+
+function putnext({ directory }: RunningLab, words: string[], signal?: AbortSignal): ChildProcessWithoutNullStreams {
+  const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }
+  return spawn(process.execPath, [compiledFile('cli/main.js'), ...words], { env, signal })
+}
+
+export class PagePings {
+  /** Starts and ends that the timeline has yet to show. */
+  readonly news: FaultEntry[] = []
+  private readonly running = new Map<string, ChildProcessWithoutNullStreams>()
+
+  /** @param what - `ping A B` or `stop-ping A B` @throws RangeError, StackError */
+  async happen(lab: RunningLab, what: string): Promise<void> {
+    const { action, targets, options } = readEvent('at 0s', what, lab.topology)
+    const pair = targets.join()
+    if (action === 'stop-ping') return void this.running.get(pair)?.kill()
+    if (this.running.has(pair)) return
+    if (this.running.size >= PINGS_MAX || Object.keys(options).length > 0)
+      throw new StackError('ERR_NOT_SUPPORTED', `the page runs up to ${PINGS_MAX} pings, without options`)
+    const child = putnext(lab, ['ping', `${lab.name}/${targets[0]}`, targets[1]!, '--count', '1000000'])
+    const show = (action: string): void => void this.news.push({ type: 'fault', us: hostNowUs(), action, targets, options })
+    this.running.set(pair, child)
+    show('ping')
+    child.on('error', () => {}).on('close', () => this.running.delete(pair) && show('stop-ping'))
+    const first = await Promise.race([once(child.stdout.resume(), 'data'), text(child.stderr)])
+    if (typeof first === 'string' && !child.killed) throw new StackError('ERR_HOST', first.trim())
+  }
+
+  stop(): void {
+    for (const child of this.running.values()) child.kill()
+  }
+}
+
+/** Captures on all links of a kernel host. */
+export async function* captureHost(
+  lab: RunningLab,
+  node: string,
+  signal: AbortSignal,
+): AsyncIterable<Uint8Array> {
+  const child = putnext(lab, ['capture', `${lab.name}/${node}`], signal)
+  const ended = Promise.all([text(child.stderr), once(child, 'exit').catch(() => [0])])
+  try {
+    yield* child.stdout
+    const [message, [code]] = await ended
+    if (code !== 0) throw new StackError('ERR_HOST', message.trim())
+  } finally {
+    child.kill()
+  }
+}
