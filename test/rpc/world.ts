@@ -77,10 +77,9 @@ export class World extends Stacks {
     return true
   }
 
-  /** Memory of the arena in use, in blocks, and how many views there are of it. */
-  get memory(): { readonly blocks: number; readonly views: number } {
-    const { blocksInUse, viewsInUse } = this.arena.state()
-    return { blocks: blocksInUse, views: viewsInUse }
+  /** Memory of the arena in use, in blocks. */
+  get memory(): { readonly blocks: number } {
+    return { blocks: this.arena.blocksInUse }
   }
 
   /** Closes everything and checks that every block came home. @throws AssertionError */

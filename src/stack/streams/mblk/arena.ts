@@ -275,10 +275,13 @@ export class Arena {
     sizeClass.free = dblk
   }
 
-  /** The blocks in use, and their holders. */
+  get blocksInUse(): number {
+    return this.classes.reduce((sum, { inUse }) => sum + inUse, 0)
+  }
+
+  /** The blocks in use, and their holders. Scans all blocks. */
   state(): ArenaState {
-    let blocksInUse = 0
-    for (const sizeClass of this.classes) blocksInUse += sizeClass.inUse
+    const { blocksInUse } = this
     const holders: string[] = []
     for (const dblk of this.dblks) {
       if (dblk.ref > 0 && holders.length < 16) {
