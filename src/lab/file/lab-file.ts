@@ -2,9 +2,8 @@
 
 import { dirname } from 'node:path'
 import * as v from 'valibot'
-import { idleImpairKeys } from '../../node/config/impair-places.ts'
+import { idleImpairKeys, loadTraces } from '../../node/config/config.ts'
 import { servicesSchema } from '../../node/config/services.ts'
-import { loadTraces } from '../../node/config/trace-file.ts'
 import { ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
 import { checkOwnServices } from '../../node/services/check-own-services.ts'
 import { StackError } from '../../stack/base/errors.ts'

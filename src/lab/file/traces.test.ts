@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { checkNodeConfig, readNodeConfig } from '../../node/config/config.ts'
-import { packTrace } from '../../stack/module/impair/rate-trace.ts'
+import { packTrace } from '../../stack/module/impair/impair-options.ts'
 import { eventText, readEvent } from './events.ts'
 import { parseLab } from './lab-file.ts'
 

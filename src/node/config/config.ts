@@ -8,6 +8,7 @@ import { loadTraces } from './trace-file.ts'
 import { ConfigFile, problemText } from './yaml-reader.ts'
 
 export { readTextFile as readConfigText } from '../../stack/host/text-file.ts'
+export { idleImpairKeys } from './impair-places.ts'
 export type {
   DeviceLinkConfig,
   EthernetLinkConfig,
@@ -19,6 +20,7 @@ export type {
   TunLinkConfig,
   WireLinkConfig,
 } from './schema.ts'
+export { loadTraces, withTrace } from './trace-file.ts'
 
 /**
  * Reads and checks a configuration file.

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
-import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/rate-trace.ts'
+import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/impair-options.ts'
 import { type ImpairRemark, impairPlaces } from './impair-places.ts'
 
 const FILE_BYTES_MAX = 32 * 1024 * 1024

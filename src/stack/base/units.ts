@@ -25,7 +25,7 @@ export const parseTimeMs = (text: string): number => parseTime(text, 1_000)
 
 const RATE_PREFIXES: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9, t: 1e12 }
 
-/** What to write in place of a rate that {@link parseRate} refuses. */
+/** Forms of a rate, for the message when {@link parseRate} refuses one. */
 export const RATE_FORMS = '20mbit, 20 Mbit/s, 20Mbps or 2.5 MB/s (not mbps, which tc reads as bytes)'
 
 /**

@@ -8,6 +8,8 @@ import { parseRate, parseTime, RATE_FORMS } from '../../base/units.ts'
 import { IMPAIR_KEYS, RIVALS } from './impair-keys.ts'
 import { type RateTrace, unpackTrace } from './rate-trace.ts'
 
+export { packTrace, TRACE_STEPS_MAX } from './rate-trace.ts'
+
 /** Impairments of one direction. Probabilities are from 0 to 1, times in microseconds. */
 export interface ImpairSettings {
   readonly delay: number

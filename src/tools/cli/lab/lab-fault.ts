@@ -19,7 +19,7 @@ import {
 import { runInLab } from '../../../lab/netns/privileges.ts'
 import { noSuchLab, RunningLab } from '../../../lab/running-lab.ts'
 import { reportIfSlow } from '../../../lab/waiting.ts'
-import { withTrace } from '../../../node/config/trace-file.ts'
+import { withTrace } from '../../../node/config/config.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
