@@ -61,7 +61,8 @@ function answerTo(socket: Socket, question: Question): Promise<number | null> {
       if (error.code === 'ECONNREFUSED') answered()
     })
     socket.on('message', answered)
-    socket.connect(PROBE_PORT, address, ask)
+    // Connecting fails at once if there is no route.
+    socket.connect(PROBE_PORT, address, (error?: Error) => (error ? finish(null) : ask()))
   })
 }
 

@@ -88,6 +88,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
 
   it('reset undoes every fault', () => {
     for (const line of ['kill c', 'pause b', 'partition a']) expect(lab(`fault ${line}`).code).toBe(0)
+    if (mode === 'netns') expect(lab('ping pnfault').code).toBe(3)
     expect(lab('fault reset').text).toContain('undone: c does not run')
     expect(status().differences).toEqual([])
     expect(lab('ping pnfault').code).toBe(0)

@@ -40,6 +40,7 @@ import {
   parseRoute,
   type RouteChange,
   type RouteInfo,
+  withOnLink,
 } from './rtnetlink.ts'
 import type { ShimNamespaces, ShimPorts } from './shim.ts'
 
@@ -51,6 +52,8 @@ const LIST_TRIES = 20
 const LACKS_QDISC: readonly string[] = ['ERR_BAD_ARGUMENT', 'ERR_NOT_FOUND', 'ERR_NOT_SUPPORTED']
 /** A kernel's answers for an address without a route, or with one of type unreachable, blackhole or prohibit. */
 const NO_ROUTE = /\b(ENETUNREACH|EHOSTUNREACH|EINVAL|EACCES)\b/
+/** A kernel's answer for a gateway behind a blackhole. One that is on no link gives ENETUNREACH. */
+const HIDDEN_GATEWAY = /invalid gateway \(EINVAL\)/
 const NOTHING = new Uint8Array(0)
 /** Reply buffer shared by all instances. That is safe because a reply is copied out before the next request. */
 const REPLY = new Uint8Array(REPLY_BYTES)
@@ -339,9 +342,21 @@ export class LinkControl {
     }
   }
 
+  /** Linux checks an IPv4 gateway by a lookup, which fails under {@link setBlackholeRule}. `onlink` skips that. */
+  #talkRoute(doing: string, encode: (sequence: number) => Uint8Array): void {
+    try {
+      this.#talk(doing, encode)
+    } catch (error) {
+      if (!HIDDEN_GATEWAY.test((error as Error).message)) throw error
+      this.#talk(doing, sequence => withOnLink(encode(sequence)))
+    }
+  }
+
   addRoute(route: KernelRoute, options: { readonly replace?: boolean } = {}): void {
     const change = this.#route(route)
-    this.#talk(`add the route to ${route.to}`, sequence => encodeRouteAdd(sequence, change, options.replace))
+    this.#talkRoute(`add the route to ${route.to}`, sequence =>
+      encodeRouteAdd(sequence, change, options.replace),
+    )
   }
 
   /**
@@ -362,7 +377,12 @@ export class LinkControl {
       this.#sequence += some.length
       const messages = changes.map((change, i) => encodeRouteAdd(first + i, change, options.replace))
       for (const message of messages.slice(0, -1)) withoutAcknowledgement(message)
-      this.#add(some, first, Buffer.concat(messages))
+      try {
+        this.#add(some, first, Buffer.concat(messages))
+      } catch (error) {
+        if (!options.replace || !HIDDEN_GATEWAY.test((error as Error).message)) throw error
+        for (const route of some) this.addRoute(route, options)
+      }
     }
   }
 
@@ -396,7 +416,7 @@ export class LinkControl {
 
   /** @param message - from {@link routes} */
   restoreRoute(message: string): void {
-    this.#talk('restore a route', sequence => encodeRouteRestore(sequence, message))
+    this.#talkRoute('restore a route', sequence => encodeRouteRestore(sequence, message))
   }
 
   removeRoute(route: KernelRoute): void {

@@ -327,6 +327,12 @@ export function encodeRouteRestore(sequence: number, message: string): Uint8Arra
   return writer.finish()
 }
 
+/** Marks the gateway in a request for a route as directly reachable. The flags follow 16 + 8 bytes of headers. */
+export function withOnLink(request: Uint8Array): Uint8Array {
+  new DataView(request.buffer, request.byteOffset).setUint32(24, RTNH_F_ONLINK, LITTLE_ENDIAN)
+  return request
+}
+
 export interface RouteInfo {
   /** Destination prefix, such as `10.0.0.0/24`. */
   readonly to: string
