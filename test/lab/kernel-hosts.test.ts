@@ -146,7 +146,9 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     const feed = new NamespaceFeed(new RunningLab('pnhosts', shim!, STATE))
     const ended = new AbortController()
     let shown = ''
-    const running = feed.run(entries => { shown += JSON.stringify(entries) }, ended.signal)
+    const running = feed.run(entries => {
+      shown += JSON.stringify(entries)
+    }, ended.signal)
     await feed.controls.happen('ping pc web')
     await until(() => /"action":"ping".*"packet","node":"web"/.test(shown), 'a request')
     await feed.controls.happen('stop-ping pc web')

@@ -15,10 +15,10 @@ import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { CableFollower } from './cable-follower.ts'
 import { causeFault } from './fault-command.ts'
 import type { Feed } from './feed.ts'
-import { captureHost, PagePings } from './node-commands.ts'
 import { JournalFaults } from './journal-faults.ts'
 import { followKernels } from './kernel-follower.ts'
 import { labNodeClient } from './lab-clients.ts'
+import { captureHost, PagePings } from './node-commands.ts'
 import { outlineOf } from './outline.ts'
 import { portControls } from './port-controls.ts'
 import type { LabControls } from './service/index.ts'
@@ -68,7 +68,11 @@ export class NamespaceFeed implements Feed {
         this.lab.node(at.node).kind === 'linux'
           ? captureHost(this.lab, at.node, signal)
           : ofStacks.capture(at, signal),
-      abilities: () => ({ actions: [...actionsOf('netns'), 'ping', 'stop-ping'], canPlumb: true, pace: null }),
+      abilities: () => ({
+        actions: [...actionsOf('netns'), 'ping', 'stop-ping'],
+        canPlumb: true,
+        pace: null,
+      }),
       happen: async what => {
         if (/^(stop-)?ping /.test(what)) return await this.pings.happen(this.lab, what)
         checkHappening('netns', what)

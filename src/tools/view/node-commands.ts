@@ -5,14 +5,18 @@ import { dirname } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { compiledFile } from '../../lab/compiled-file.ts'
 import { readEvent } from '../../lab/file/events.ts'
+import type { RunningLab } from '../../lab/running-lab.ts'
 import type { FaultEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
-import type { RunningLab } from '../../lab/running-lab.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
 const PINGS_MAX = 16
 
-function putnext({ directory }: RunningLab, words: string[], signal?: AbortSignal): ChildProcessWithoutNullStreams {
+function putnext(
+  { directory }: RunningLab,
+  words: string[],
+  signal?: AbortSignal,
+): ChildProcessWithoutNullStreams {
   const env = { ...process.env, PUTNEXT_STATE_DIR: dirname(directory.path) }
   return spawn(process.execPath, [compiledFile('cli/main.js'), ...words], { env, signal })
 }
@@ -31,7 +35,8 @@ export class PagePings {
     if (this.running.size >= PINGS_MAX || Object.keys(options).length > 0)
       throw new StackError('ERR_NOT_SUPPORTED', `the page runs up to ${PINGS_MAX} pings, without options`)
     const child = putnext(lab, ['ping', `${lab.name}/${targets[0]}`, targets[1]!, '--count', '1000000'])
-    const show = (action: string): void => void this.news.push({ type: 'fault', us: hostNowUs(), action, targets, options })
+    const show = (action: string): void =>
+      void this.news.push({ type: 'fault', us: hostNowUs(), action, targets, options })
     this.running.set(pair, child)
     show('ping')
     child.on('error', () => {}).on('close', () => this.running.delete(pair) && show('stop-ping'))
