@@ -114,7 +114,9 @@ export class CableSpan {
     if (impair === null && this.stages.flat().length === 0) return this.closeDirection(at)
     const direction = this.directions[at] ?? this.openDirection(at)
     const q = direction.line.stream.find('impair')
-    const { out } = q.state as Impair
+    const state = q.state as Impair
+    const { out } = state
+    state.isInCable = true
     if (!isDeepStrictEqual(direction.impair, impair)) {
       // New values must not disturb the medium that this end may be leaving.
       out.shareRate(null)

@@ -25,6 +25,8 @@ export class Timer {
 export class Timers {
   /** Number of owners whose timers must not be rounded to milliseconds. */
   precise = 0
+  /** Median time that the process takes to wake, in µs, as precise alarms have measured it. */
+  wakeUs = 0
   private readonly heap: Timer[] = []
   private size = 0
   private armed = 0
@@ -120,6 +122,10 @@ export class Timers {
     this.heap[index] = lower
   }
 }
+
+/** Moves the estimate of a median, in whole µs, one step towards a sample. */
+export const towardsMedian = (estimate: number, sample: number, most: number): number =>
+  Math.max(1, Math.min(most, estimate + (sample > estimate ? 1 : -1) * (1 + (estimate >> 4))))
 
 function isEarlier(a: Timer, b: Timer): boolean {
   return a.at < b.at || (a.at === b.at && ((a.sequence - b.sequence) | 0) < 0)

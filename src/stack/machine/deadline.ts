@@ -40,6 +40,7 @@ export class Deadline {
 
   private setPrecisely(due: Instant): boolean {
     if (this.precise === undefined) this.precise = this.machine.preciseAlarm?.(this.run) ?? null
+    this.timers.wakeUs = this.precise?.lead ?? 0
     return this.precise?.set(due) ?? false
   }
 

@@ -2,7 +2,9 @@
  * An alarm that is right to a few µs, where Node's timers count whole milliseconds. It sleeps on a timerfd.
  * Waking takes time, so it wakes that much earlier, and spins for what is left.
  */
+
 import type { Clock, Instant } from '../base/time.ts'
+import { towardsMedian } from '../base/timers.ts'
 import { DESC_WORDS, POLL_READABLE, type Shim } from '../host/shim.ts'
 
 /** Longest time by which the alarm wakes early, and so the longest spin, in µs. */
@@ -22,7 +24,7 @@ export class PreciseAlarm {
   private at = Number.POSITIVE_INFINITY
   private rangAt = 0
   /** Estimate of the median time that waking takes, in µs. */
-  private lead = LEAD_US_MAX / 4
+  lead = LEAD_US_MAX / 4
   private isLeading = false
 
   constructor(shim: Shim, clock: Clock, ring: () => void) {
@@ -59,7 +61,7 @@ export class PreciseAlarm {
   private wake(): void {
     const { shim, clock, at } = this
     let now = clock.now()
-    if (this.isLeading) this.lead = Math.max(1, Math.min(LEAD_US_MAX, this.lead + (now > at ? 1 : -1)))
+    if (this.isLeading) this.lead = towardsMedian(this.lead, this.lead + now - at, LEAD_US_MAX)
     while (now < at && at - now <= LEAD_US_MAX) now = clock.now()
     this.rangAt = now
     this.at = Number.POSITIVE_INFINITY

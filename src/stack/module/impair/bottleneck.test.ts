@@ -118,6 +118,20 @@ describe.each(['droptail', 'fq_codel'])('the queue %s', queue => {
   })
 })
 
+it.each([
+  ['200us', 0.168],
+  ['5ms', 5],
+])('in a cable, %s leaves %d ms beside the way through the process', (delay, ms) => {
+  const { send, wait, times, impair, test } = linkWith({ delay })
+  impair.isInCable = true
+  test.runtime.timers.wakeUs = 30
+  for (const _ of [0, 1]) {
+    send(1)
+    wait(10)
+  }
+  expect(times[1]).toBeCloseTo(10 + ms, 4)
+})
+
 const MACS = '460000000001620000000002'
 describe.each([
   { family: 4, link: '' },

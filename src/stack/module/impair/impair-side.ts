@@ -33,6 +33,8 @@ import { Transmitter } from './transmitter.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
+/** Delay in µs from which `transit` is ignored: it matters little there, and an estimate can make a packet early. */
+const SHORT_DELAY_US = 5_000
 
 const COUNTERS = [
   'packets',
@@ -55,6 +57,8 @@ type CounterName = (typeof COUNTERS)[number]
 export class ImpairSide {
   readonly line: ImpairLine
   readonly counters: Counters<CounterName> = makeCounters(COUNTERS)
+  /** Time in µs that a packet spends on the link outside this module. */
+  transit = 0
   private readonly q: AnyQueue
   private random: Random
   private harmless = true
@@ -234,6 +238,8 @@ export class ImpairSide {
   private dueAt(sentAt: number, now: Instant): Instant {
     const { settings } = this
     let due = sentAt + settings.delay
+    // Some delay is left, because only a timer that runs corrects the estimate.
+    if (settings.delay < SHORT_DELAY_US) due -= Math.min(0.9 * settings.delay, this.transit)
     if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)
     // Round the delay, not the due time, because the host's clock has fractional microseconds.
     due = now + Math.max(0, Math.round(due - now))

@@ -12,9 +12,11 @@
  * On a node with several processors, the instances on one link share its rate. Each has a queue of its own, and draws
  * other random numbers from the same seed.
  */
+
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
+import { towardsMedian } from '../../base/timers.ts'
 import {
   type AnyDriver,
   answerIoctl,
@@ -61,6 +63,8 @@ import { ImpairSide, pass } from './impair-side.ts'
 
 /** Ioctl command that takes optional partial options and replies with the current ones. */
 const IOC_IMPAIR = 'impair'
+/** Largest lateness of the timer that counts as the cost of the code, and not as a busy host, in µs. */
+const LATE_US_MAX = 60
 
 export class Impair {
   options: ImpairOptions
@@ -72,6 +76,10 @@ export class Impair {
   readonly runtime: Runtime
   readonly q: Queue<Impair>
   closed = false
+  /** The process is itself a part of the link, so an outgoing packet's way through it counts towards the delay. */
+  isInCable = false
+  /** Median time from a deadline until its packets are passed on, in µs. */
+  private lateUs = 0
   private isPrecise = false
 
   constructor(q: Queue<Impair>, options: ImpairOptions) {
@@ -99,7 +107,18 @@ export class Impair {
   expire(now: Instant): void {
     this.out.expire(now)
     this.in.expire(now)
+    if (this.isInCable) this.measureTransit()
     this.arm()
+  }
+
+  /**
+   * Devices give no time of arrival. But a packet wakes the process and gets here in the same way as an alarm does, and
+   * it is late by that way once more when it leaves.
+   */
+  private measureTransit(): void {
+    const { clock, timers } = this.runtime
+    this.lateUs = towardsMedian(this.lateUs, clock.now() - this.timer.at, LATE_US_MAX)
+    this.out.transit = timers.wakeUs + 2 * this.lateUs
   }
 
   /** Arms the single timer for the earliest due packet. */

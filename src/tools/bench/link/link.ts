@@ -38,7 +38,6 @@ const LAB = {
 const LINK = 'client--server'
 /** Bytes that the rate counts for each byte of TCP with timestamps. */
 const WIRE_BYTES = 1_514 / 1_448
-const PINGS_PER_SECOND = 100
 
 /** @throws StackError `ERR_PERMISSION` without root or TUN, `ERR_HOST` if a load fails */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
@@ -73,7 +72,9 @@ function scenarios(labOf: () => RunningLab): Measured[] {
     run: times => load(labOf(), times),
   })
   const delayArm = (delay: string): Arm =>
-    arm(delay, { delay }, async (lab, { seconds, signal }) => {
+    arm(delay, { delay }, async (lab, { seconds, warmupSeconds, signal }) => {
+      // V8 compiles the cable's code during its first packets, which only a short delay would show.
+      if (parseTime(delay, 1) <= 1_000) await pingMs(lab, 'server', warmupSeconds, signal, 1_000)
       const plain = await pingMs(lab, 'plain', seconds / 10, signal)
       const us = 500 * ((await pingMs(lab, 'server', seconds / 3, signal)) - plain)
       return { 'delay µs': us, 'error µs': Math.abs(us - parseTime(delay, 1)) }
@@ -129,12 +130,9 @@ async function pingMs(
   to: string,
   seconds: number,
   signal: LoadTimes['signal'],
+  perSecond = 100,
 ): Promise<number> {
-  const args = [
-    `-nc${Math.ceil(seconds * PINGS_PER_SECOND)}`,
-    `-i${1 / PINGS_PER_SECOND}`,
-    addressOf(lab, to),
-  ]
+  const args = [`-nc${1 + Math.floor(seconds * perSecond)}`, `-i${1 / perSecond}`, addressOf(lab, to)]
   const limitMs = limitMsOf({ seconds, warmupSeconds: seconds })
   const text = await outputIn(siteOf(lab, 'client'), 'env', ['LC_ALL=C', 'ping', ...args], limitMs, signal)
   return median([...text.matchAll(/time=([\d.]+)/g)].map(([, ms]) => Number(ms)))
