@@ -2,7 +2,7 @@
 import { batch, computed, effect, signal } from '@preact/signals'
 import type { ConnectionsAnswer, PlotsAnswer, SecondsSpan } from '../../timeline/connection-answers.ts'
 import { answerTo } from '../server.ts'
-import { isRunning, selected } from '../state.ts'
+import { isRunning, now, selected } from '../state.ts'
 
 const REPEAT_MS = 400
 const ZOOM_MIN_SECONDS = 0.5
@@ -17,11 +17,15 @@ const chosen = signal<string | null>(null)
 
 const repeatMs = (): number | null => (isRunning.value ? REPEAT_MS : null)
 
-export const listing = answerTo<ConnectionsAnswer>(
-  'connections',
-  () => (showsConnections.value ? { at: selected.value ?? undefined } : null),
-  repeatMs,
-)
+/** A recording grows while it is loaded. */
+const loadedSeconds = computed(() => (isRunning.value ? null : now.value?.extent.seconds))
+
+function whileShown(question: object): object | null {
+  void loadedSeconds.value
+  return showsConnections.value ? { ...question, at: selected.value ?? undefined } : null
+}
+
+export const listing = answerTo<ConnectionsAnswer>('connections', () => whileShown({}), repeatMs)
 
 /** The connection to plot until the user chooses one. Only a far busier one replaces it, or equals would take turns. */
 const busiest = signal<string | null>(null)
@@ -35,10 +39,7 @@ export const plotted = computed(() => chosen.value ?? busiest.value)
 
 export const plots = answerTo<PlotsAnswer>(
   'plots',
-  () =>
-    showsConnections.value && plotted.value !== null
-      ? { name: plotted.value, at: selected.value ?? undefined, span: zoom.value ?? undefined }
-      : null,
+  () => (plotted.value === null ? null : whileShown({ name: plotted.value, span: zoom.value ?? undefined })),
   repeatMs,
 )
 
