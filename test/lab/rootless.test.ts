@@ -117,6 +117,8 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(putnext(...forwarding)).toEqual({ code: 0, text: '1\n' })
     expect(putnext('lab', 'exec', 'host', '--', 'pwd')).toEqual({ code: 0, text: `${process.cwd()}\n` })
     expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1')).toMatchObject({ code: 0 })
+    expect(putnext('lab', 'fault', 'impair', 'n1--host', '--delay', '1ms')).toMatchObject({ code: 0 })
+    expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1', '-W', '20s')).toMatchObject({ code: 0 })
     expect(putnext('lab', 'fault', 'down', 'n1--host')).toMatchObject({ code: 0 })
     expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1', '-W', '200ms')).toMatchObject({ code: 1 })
     const recording = join(state, 'lab.jsonl')

@@ -1,5 +1,5 @@
 /** A stream of modules in the cable. Both of its ends lead to other streams. */
-import { driverControl } from '../../stack/driver/driver-control.ts'
+import { driverControl } from '../../stack/driver/index.ts'
 import { pushable } from '../../stack/module/outbound.ts'
 import {
   type AnyQueue,
@@ -38,7 +38,7 @@ export class CableStage {
   /** Number of frames that found the modules' queues full. */
   lost = 0
 
-  /** @param bottom - the options of a TAP device, or the link that the modules are told of */
+  /** @param bottom - the options of a TAP device, or the link that is reported to the modules */
   constructor(
     runtime: Runtime,
     name: string,
