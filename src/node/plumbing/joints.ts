@@ -34,7 +34,7 @@ export async function changeStream(
     events.add(
       'info',
       'link.impaired',
-      `${change.stream}: ${impair === null ? 'mended' : JSON.stringify(impair)}`,
+      `${change.stream}: ${impair === null ? 'mended' : JSON.stringify(impair, (key, value) => (key === 'traceData' ? undefined : value))}`,
     )
     return stream
   }

@@ -36,13 +36,16 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 
+/** Largest node file. A lab writes the traces of a node's links into it. */
+const FILE_BYTES_MAX = 16 * 1024 * 1024
+
 export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   if (!args.flag('dry-run')) await out.beginDaemon()
   const parts = givenParts<ProcessPart>()
   const child = await firstOf(parts, part => part.joinParent?.(host.env))
-  const text = child?.text ?? readTextFile(file)
+  const text = child?.text ?? readTextFile(file, { maxBytes: FILE_BYTES_MAX })
   const local = child?.text === undefined ? { directory: dirname(file), warn: out.warn.bind(out) } : undefined
   const config = withPort(
     await readConfig(file, text, local),
