@@ -74,7 +74,9 @@ export function limitOf({ own, peer = [], queues = [], outline }: LimitEvidence)
   const queue = bottleneckOf(during, { from: sender[0]?.node, to: receiver[0]?.node, bytes }, outline)
   const isReported =
     outline?.mode !== 'netns' || (during.at(-1)?.us ?? 0) - (during[0]?.us ?? 0) > (toUs - fromUs) / 2
-  const hasRates = outline?.links.some(({ impair }) => impair?.['rate'] ?? impair?.['trace'])
+  const hasRates = outline?.links.some(({ impair }) =>
+    Object.keys(impair ?? {}).some(key => /(rate|trace)$/.test(key)),
+  )
   const seesQueues =
     queue !== undefined || ((outline?.mode ?? 'node') !== 'node' && (!hasRates || isReported))
   const flow: DataFlow = { sender, receiver, rate, queue, seesQueues }
@@ -113,7 +115,9 @@ function standstill({ sender, rate }: DataFlow): LimitFinding | null {
       'path',
       `The path is cut or the peer is gone: ${waiting}, with no ACK for at least ${usText(stalledUs)}`,
     ]
-  return rate > 0 ? null : ['unknown', `It is too early to say: ${waiting} for an ACK`]
+  return rate > 0 || growthOf(sender, 'retransmits') > 0
+    ? null
+    : ['unknown', `It is too early to say: ${waiting} for an ACK`]
 }
 
 function slowReader(flow: DataFlow): LimitFinding | null {
@@ -144,10 +148,12 @@ function atSender(flow: DataFlow): LimitFinding {
     one.unsent < one.mss && one.sent - one.acked + one.mss <= one.cwnd && /^(EST|CLOSE-)/.test(one.state)
   const starved = meanOf(sender, one => isDry(one) && !one.isBufferFull)
   if (isFull && (starved < 0.3 || rate > FULL * queue.carried)) return linkRate(flow)
+  // A sender that paces leaves a part of the window unused, even if that is the smaller of the two.
   const fillsWindow = (one: ConnectionEntry): boolean =>
     one.unsent > 0 &&
     one.sacked === 0 &&
-    Math.max(one.sent - one.acked + one.mss, (rate * one.rttUs) / 8e6) >= 0.75 * one.peerWindow
+    Math.max(one.sent - one.acked + one.mss, (rate * one.rttUs) / 8e6) >=
+      (one.cwnd > one.peerWindow ? 0.4 : 0.75) * one.peerWindow
   if (starved >= 0.3)
     return [
       'program',
@@ -166,7 +172,7 @@ function atSender(flow: DataFlow): LimitFinding {
   if (meanOf(sender, fillsBuffer) > 0.5)
     return ['send-buffer', `${limits('The send buffer', flow)}: it holds ${perTrip(flow, pendingOf)}`]
   const unknown = `No link, loss or window explains its ${bitsText(rate)}: the processors may limit it`
-  return congestion(flow) ?? (hasQueue ? unknownRate(flow) : ['unknown', unknown])
+  return congestion(flow) ?? (hasQueue && queue === undefined ? unknownRate(flow) : ['unknown', unknown])
 }
 
 /** Explains a congestion window that does not fill the link. */
@@ -175,7 +181,10 @@ function congestion(flow: DataFlow): LimitFinding | null {
   const last = sender.at(-1)!
   const window = perTrip(flow, one => one.cwnd)
   const losses = sender.filter((one, at) => one.retransmits > (sender[at - 1] ?? one).retransmits)
-  const drops = queue?.samples.filter((one, at, all) => one.dropped > (all[at - 1] ?? one).dropped) ?? []
+  // The first retransmissions may follow drops from before the span.
+  const earlier = sender[0]!.retransmits
+  const drops =
+    queue?.samples.filter((one, at, all) => one.dropped > (all[at - 1]?.dropped ?? 0.8 * earlier)) ?? []
   if (losses.length > 0) {
     // Moments count, not segments: one overflow after slow start outnumbers a minute of random losses.
     const overflows = losses.filter(({ us, rttUs }) =>
@@ -216,7 +225,9 @@ function linkRate(flow: DataFlow): LimitFinding {
   const dropped =
     last.dropped > first.dropped ? `, which dropped or marked ${last.dropped - first.dropped}` : ''
   const use =
-    load >= FULL ? `is full at ${bitsText(carried)}${shared}` : `reaches its ${bitsText(last.rate)} at times`
+    load >= FULL
+      ? `is full at ${bitsText(carried)}${shared}`
+      : `is full only in bursts (${percent(load)} on average)`
   const wait = usText((meanOf(samples, one => one.queued) * 8e6) / carried)
   return [
     'rate',

@@ -8,6 +8,8 @@ import { kernelConnections } from '../../stack/host/tcp-diag.ts'
 
 /** The pause after a round is at least this many times its processor time. So a large lab is sampled less often. */
 const PAUSE_FACTOR = 10
+/** Rounds that a host without connections is left out: the kernel walks its whole table for each list. */
+const EMPTY_RESTS = 1
 /** Failures in a row that become a finding. A namespace that is being replaced causes a few. */
 const FAILURES_REPORTED = 5
 
@@ -17,12 +19,15 @@ export function kernelSampler(lab: RunningLab, hiddenPort: number): () => Timeli
     name,
     reports: new ConnectionReports(name, hiddenPort),
     failures: 0,
+    rests: 0,
   }))
   const sample = (host: (typeof hosts)[number]): TimelineEntry[] => {
+    if (host.rests-- > 0) return []
     const path = lab.namespacePath(host.name)
     try {
       const samples = kernelConnections(lab.site.shim, path)
       host.failures = 0
+      host.rests = samples.samples.length === 0 ? EMPTY_RESTS : 0
       return host.reports.take(samples, hostNowUs())
     } catch (error) {
       if (!existsSync(path) || ++host.failures !== FAILURES_REPORTED) return []
