@@ -94,6 +94,14 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     return run('unshare', ['-m', 'sh', '-c', script, 'sh', 'setpriv', ...asUser(), ...environment(), ...args])
   }
 
+  it('--play enters a lab that is up already', () => {
+    const hosts = TEXT.replace('services: [echo]', 'kind: linux')
+    writeFileSync(file(), `${hosts}events: [at 0s: cut n1--host]`)
+    expect(putnext('lab', 'up', file()).code).toBe(0)
+    expect(putnext('lab', 'up', '--play', file()).code).toBe(0)
+    expect(putnext('lab', 'status').text).toContain('n1--host is cut')
+  })
+
   it('comes up in a user namespace, is found by later commands, and leaves nothing', async () => {
     const port = await freePort()
     const text = TEXT.replace('[echo]', `[echo], ports: ["${port}:7"]`)
