@@ -102,10 +102,12 @@ export class Transfers {
       : [Math.max(0, run.firstId - first), run.lastId - first]
   }
 
-  /** The transfers that have events on both sides of a place. */
+  /** The transfers that are under way at a place, which is -1 for none. */
   across(place: number): number[] {
-    const id = place < 0 ? -1 : this.table.first + place
-    return [...this.bulk.values()].flatMap(run => (run.firstId < id && run.lastId > id ? run.number : []))
+    const [id, us] = [this.table.first + place, this.table.columns.us[place] ?? Number.POSITIVE_INFINITY]
+    return [...this.bulk.values()].flatMap(run =>
+      run.firstId < id && us - run.lastUs < IDLE_US ? run.number : [],
+    )
   }
 
   /** @param number - of a known transfer */
