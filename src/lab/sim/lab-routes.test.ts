@@ -28,7 +28,7 @@ describe.each([false, true])('routes in one process, with ethernet: %s', etherne
   })
 
   it('are current in a node that starts again', async () => {
-    expect(await lost(`${SHORTEST}\n${ring}`, 'at 5s: cut b--c', 'at 10s: restart c')).toBe(2)
+    expect(await lost(`${SHORTEST}\n${ring}`, 'at 5s: cut b--c', 'at 10s: restart a')).toBe(2)
   })
 
   it('cross a segment, and go around it', async () => {
