@@ -3,12 +3,14 @@
  * that end's modules, its `impair`, and up the other end's modules, and return through the TAP device into the veth.
  * So the veth keeps its state, addresses and routes, and daemons notice no change.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import { unless } from '../../node/links/index.ts'
 import { LinkMeter } from '../../node/watch/index.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
+import type { Tun } from '../../stack/driver/tun.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { freemsg, LINK_FRAMES, type Runtime } from '../../stack/streams/index.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'
@@ -130,8 +132,10 @@ export class CableSpan {
     const { lab } = this
     const { node, device } = this.ends[at]!
     const namespace = lab.namespacePath(node)
-    const name = `cable-${lab.links(node, control => control.get(device).index)}`
-    const tap = new CableStage(this.runtime, `${node}:${name}`, { tap: { name, namespace, mtu: MTU_MAX } })
+    // The kernel picks the number: the devices of a dead cable process take a while to go.
+    const options = { name: 'cable-%d', namespace, mtu: MTU_MAX }
+    const tap = new CableStage(this.runtime, `${node}:${device}:tap`, { tap: options })
+    const { name } = (tap.stream.driverState as Tun).device
     const line = this.stage(at, '', [{ module: 'impair' }])
     tap.above = this.entrances[at]!.down
     line.below = this.entrances[1 - at]!.up
@@ -143,7 +147,8 @@ export class CableSpan {
         // Daemons send on every device, and their frames for this one must not enter the link.
         control.redirect(name, 'egress', 'lo', device)
         control.redirect(name, 'ingress', device)
-        control.set(name, { up: true, transmitQueueLength: TAP_FRAMES })
+        control.set(name, { transmitQueueLength: TAP_FRAMES })
+        control.setUp(name)
         control.redirect(device, 'egress', name, name)
       })
     } catch (cause) {

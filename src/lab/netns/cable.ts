@@ -19,6 +19,8 @@ import { logTail } from './node-process.ts'
 
 /** Longest wait for the start and for an update, and for a reading, in ms. */
 const [UPDATE_MS, READ_MS] = [60_000, 2_000]
+/** Further time for each end of a link, in ms: the kernel pauses for each device and filter. */
+const END_MS = 1_000
 const POLL_MS = 20
 
 /** The state of one direction in the cable. */
@@ -59,7 +61,8 @@ export async function updateCable(lab: RunningLab, link: LabLink | null = null):
   if (cable === null && cableState(lab) === 'unused' && !(link && needsCable(lab.topology, link))) return
   if (cable !== null && !isDeepStrictEqual(cable.code, lab.topology.code))
     await endProcesses(() => [cable].filter(isAlive))
-  const client = new ControlClient(cableSocket(lab.directory), UPDATE_MS)
+  const ends = lab.topology.links.flatMap(({ ends }) => ends).length
+  const client = new ControlClient(cableSocket(lab.directory), UPDATE_MS + ends * END_MS)
   const starts = cableState(lab) !== 'running'
   if (starts) await startCable(lab)
   if (starts && link !== null) await client.json('POST', '/', { link: null })
@@ -68,6 +71,10 @@ export async function updateCable(lab: RunningLab, link: LabLink | null = null):
 
 async function startCable(lab: RunningLab): Promise<void> {
   const { directory, name, site } = lab
+  const end = performance.now() + UPDATE_MS
+  // A dying cable process still holds the socket, and so does one that another command is starting.
+  for (; performance.now() < end && (await isListening(cableSocket(directory))); await delay(POLL_MS))
+    if (cableState(lab) === 'running') return
   const args = [compiledFile('lab/cable.js'), name, resolve(dirname(directory.path))]
   withholdDescriptors()
   const log = openSync(directory.log(FABRIC), 'a', 0o600)
@@ -75,7 +82,7 @@ async function startCable(lab: RunningLab): Promise<void> {
   const child = spawn(process.execPath, args, { detached: true, stdio: ['ignore', log, log], env })
   closeSync(log)
   child.on('error', () => {}).unref()
-  for (const end = performance.now() + UPDATE_MS; cableState(lab) !== 'running'; await delay(POLL_MS)) {
+  for (; cableState(lab) !== 'running'; await delay(POLL_MS)) {
     const mayCome =
       (child.exitCode ?? child.signalCode) === null || (await isListening(cableSocket(directory)))
     if (mayCome && performance.now() < end) continue
