@@ -14,13 +14,13 @@ import type { LabNode, Topology } from './topology.ts'
  * that is in no file
  */
 export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
-  for (const { name, modules = [], modulesFrom = {}, modulesAt = {} } of topology.links) {
-    const pushed = [modules, ...Object.values(modulesFrom), ...Object.values(modulesAt)]
-      .flat()
-      .map(pushSpecOf)
-    const code = topology.code ?? topology.nodes.find(({ kind }) => kind !== 'linux')
-    if (pushed.length > 0)
-      await checkModules(code?.load ?? [], { [`link ${name}`]: pushed }, '/', code?.signing)
+  for (const { ends, modules = [], modulesFrom = {}, modulesAt = {} } of topology.links) {
+    for (const { node } of ends) {
+      const pushed = [...modules, ...(modulesFrom[node] ?? []), ...(modulesAt[node] ?? [])].map(pushSpecOf)
+      const code = topology.code ?? topology.nodes.find(({ kind }) => kind !== 'linux')
+      if (pushed.length > 0)
+        await checkModules(code?.load ?? [], { [`node ${node}`]: pushed }, '/', code?.signing)
+    }
   }
   for (const node of nodes) {
     const pushed = [...node.modules, ...Object.values(node.autopush ?? {}).flat()].map(pushSpecOf)
