@@ -12,7 +12,7 @@ import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
-import { freemsg, LINK_FRAMES, type Runtime } from '../../stack/streams/index.ts'
+import { freemsg, LINK_FRAMES, putnext, type Runtime } from '../../stack/streams/index.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import type { CableReading } from '../netns/cable.ts'
@@ -37,6 +37,7 @@ export interface SpanEnd {
 interface SpanDirection {
   readonly tap: CableStage
   readonly line: CableStage
+  readonly side: Impair['out']
   readonly meter: LinkMeter
   impair: ImpairInput | null
 }
@@ -85,10 +86,12 @@ export class CableSpan {
     // Without `ethernet`, a lab impairs packets, in every mode: a lost ARP request would hold up all of them.
     const sparesArp = this.lab.topology.ethernet !== true
     let down: FrameSink = mp => {
-      const line = this.directions[at]?.line
-      if (line === undefined) freemsg(mp)
-      else if (sparesArp && findsNeighbours(mp)) line.below(mp)
-      else line.down(mp)
+      const direction = this.directions[at]
+      if (!direction) freemsg(mp)
+      else if (sparesArp && findsNeighbours(mp)) direction.line.below(mp)
+      else if (direction.side.idle) direction.line.down(mp)
+      // `impair` has its own bounds. A burst that leaves the link must not cost the frames that enter it.
+      else putnext(direction.line.stream.top.other, mp)
     }
     let up: FrameSink = mp => (this.directions[1 - at]?.tap.down ?? freemsg)(mp)
     const open = (what: string, modules: readonly PushSpec[]): CableStage | null => {
@@ -121,11 +124,11 @@ export class CableSpan {
     state.isInCable = true
     if (!isDeepStrictEqual(direction.impair, impair)) {
       // New values must not disturb the medium that this end may be leaving.
-      out.shareRate(null)
+      direction.side.shareRate(null)
       q.info.configure!(q, { ...impair, direction: 'out', reset: true })
     }
     direction.impair = impair
-    out.shareRate(medium)
+    direction.side.shareRate(medium)
   }
 
   private openDirection(at: number): SpanDirection {
@@ -140,7 +143,8 @@ export class CableSpan {
     tap.above = this.entrances[at]!.down
     line.below = this.entrances[1 - at]!.up
     line.waitFor(tap)
-    this.directions[at] = { tap, line, meter: new LinkMeter(), impair: null }
+    const side = (line.stream.find('impair').state as Impair).out
+    this.directions[at] = { tap, line, side, meter: new LinkMeter(), impair: null }
     try {
       setIfThere(lab.site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
       lab.links(node, control => {
