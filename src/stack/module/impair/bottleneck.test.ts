@@ -139,10 +139,10 @@ describe.each([
   { family: 4, link: `${MACS}0800` },
   { family: 6, link: `${MACS}8100000586dd` },
 ])('FQ-CoDel with %j', kind => {
-  it('lets a new flow pass a long one', () => {
+  it('lets a new flow pass long ones', () => {
     const { send, wait, packets } = linkWith(FAIR)
-    send(50, packet(kind))
-    wait(10.5)
+    for (let port = 10; port < 18; port++) send(10, packet({ ...kind, port }))
+    wait(30.5)
     send(1, packet({ ...kind, port: 2 }))
     wait(2)
     expect(packets.at(-1)).toEqual(packet({ ...kind, port: 2 }))
