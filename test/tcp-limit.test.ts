@@ -4,7 +4,7 @@ import { Stacks } from '../src/lab/sim/stacks.ts'
 import { withTrace } from '../src/node/config/trace-file.ts'
 import { EventLog } from '../src/node/status/event-log.ts'
 import { REPORTED_MAX } from '../src/node/watch/connection-reports.ts'
-import type { ConnectionEntry, Outline, QueueEntry } from '../src/node/watch/entries.ts'
+import type { ConnectionEntry, Outline, RateQueueEntry } from '../src/node/watch/entries.ts'
 import { NodeWatch } from '../src/node/watch/node-watch.ts'
 import { milliseconds } from '../src/stack/base/time.ts'
 import { impairModule } from '../src/stack/driver/index.ts'
@@ -46,7 +46,7 @@ function begin({ link, delay = '20ms', sender = {}, window, writes, reads, isUnw
     tcp: [{}, window === undefined ? {} : { receiveBytes: window, receiveBytesMax: window }],
   })
   onTestFinished(() => stacks.close())
-  const entries: (ConnectionEntry | QueueEntry)[] = []
+  const entries: (ConnectionEntry | RateQueueEntry)[] = []
   const watches = (isUnwatched ? [] : stacks.sides).map(
     ({ runtime, link }, at) =>
       new NodeWatch(

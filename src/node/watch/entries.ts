@@ -75,7 +75,7 @@ export interface ConnectionEntry extends NodeEntry, TcpSample {
 }
 
 /** The queue in front of a rate, in the direction in which `node` sends. It is sent when it has changed. */
-export interface QueueEntry extends NodeEntry {
+export interface RateQueueEntry extends NodeEntry {
   readonly type: 'queue'
   /** The node's interface. With ` (in)` after it, the queue has the packets that the node receives. */
   readonly link: string
@@ -153,7 +153,7 @@ export interface FindingEntry {
 /** Entries that stand on the timeline. */
 export type EventEntry = PacketEntry | MarkEntry | GapEntry | FaultEntry | FindingEntry
 
-export type TimelineEntry = EventEntry | CountsEntry | PlumbingEntry | ConnectionEntry | QueueEntry
+export type TimelineEntry = EventEntry | CountsEntry | PlumbingEntry | ConnectionEntry | RateQueueEntry
 
 /** Takes entries. Those of one node come in their order. */
 export type EntrySink = (entries: readonly TimelineEntry[]) => void

@@ -1,8 +1,8 @@
 /** The queues in front of the rates of `impair`. */
 import type { Stream } from '../../stack/streams/stream.ts'
-import type { QueueEntry } from './entries.ts'
+import type { RateQueueEntry } from './entries.ts'
 
-export type RateQueue = Pick<QueueEntry, 'rate' | 'queued' | 'bytes' | 'dropped'>
+export type RateQueue = Pick<RateQueueEntry, 'rate' | 'queued' | 'bytes' | 'dropped'>
 
 /** Follows an interface's name for the queue of the packets that it receives. */
 export const INBOUND = ' (in)'
@@ -38,10 +38,10 @@ export function rateQueuesOf(
 export class QueueReports {
   private reported: ReadonlyMap<string, RateQueue> = new Map()
 
-  take(node: string, us: number, queues: ReadonlyMap<string, RateQueue>): QueueEntry[] {
+  take(node: string, us: number, queues: ReadonlyMap<string, RateQueue>): RateQueueEntry[] {
     const { reported } = this
     this.reported = queues
-    return [...new Set([...reported.keys(), ...queues.keys()])].flatMap((link): QueueEntry[] => {
+    return [...new Set([...reported.keys(), ...queues.keys()])].flatMap((link): RateQueueEntry[] => {
       const last = reported.get(link)
       const now = queues.get(link) ?? { ...last!, rate: 0, queued: 0 }
       return now.bytes === last?.bytes && now.queued === last.queued

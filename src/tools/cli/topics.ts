@@ -5,7 +5,7 @@ import type { CommandSpec, CommandsPart, Topic } from './command.ts'
 const FIRST: readonly Topic[] = [
   {
     title: 'Nodes in namespaces',
-    words: ['lab', 'node', 'route', 'view', 'doctor'],
+    words: ['lab', 'node', 'route', 'connections', 'view', 'doctor'],
     start: 'putnext lab new office; sudo putnext lab up office.yaml',
   },
   {

@@ -1,11 +1,11 @@
 /** Finds the busiest queue on the way of a connection's data. */
-import type { Outline, OutlineLink, QueueEntry } from '../../node/watch/entries.ts'
+import type { Outline, OutlineLink, RateQueueEntry } from '../../node/watch/entries.ts'
 
 /** Bytes from which a queue holds more than the packet that is leaving. */
 const STANDING_BYTES = 1_600
 
 export interface QueueLoad {
-  readonly samples: readonly QueueEntry[]
+  readonly samples: readonly RateQueueEntry[]
   /** The link's name. */
   readonly name: string
   /** The rate of all that has passed, in bit/s. */
@@ -39,7 +39,7 @@ export function meanOf<Sample extends { readonly us: number }>(
 }
 
 export function bottleneckOf(
-  queues: readonly QueueEntry[],
+  queues: readonly RateQueueEntry[],
   delivery: Delivery,
   outline?: Outline,
 ): QueueLoad | undefined {

@@ -1,5 +1,5 @@
 /** Keeps the samples of TCP connections, both ends as one, and those of the links' queues. */
-import type { ConnectionEntry, QueueEntry } from '../../node/watch/entries.ts'
+import type { ConnectionEntry, RateQueueEntry } from '../../node/watch/entries.ts'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import type { Lanes } from './lanes.ts'
 import { Series } from './samples.ts'
@@ -28,7 +28,7 @@ export interface SampledConnection {
 
 export class ConnectionLog {
   readonly connections = new Map<string, SampledConnection>()
-  private readonly queues = new BoundedMap<string, Series<QueueEntry>>(QUEUES_MAX)
+  private readonly queues = new BoundedMap<string, Series<RateQueueEntry>>(QUEUES_MAX)
   private readonly lanes: Lanes
   /** Samples that may come before all are counted again. */
   private room = SAMPLES_MAX
@@ -49,17 +49,17 @@ export class ConnectionLog {
     if (--this.room === 0) this.thin()
   }
 
-  addQueue(entry: QueueEntry): void {
+  addQueue(entry: RateQueueEntry): void {
     const series = this.queueOf(entry)
     this.queues.set(`${entry.node} ${entry.link}`, series)
     series.add(entry, SAMPLES_MAX / this.queues.size)
   }
 
-  queueOf({ node, link }: Pick<QueueEntry, 'node' | 'link'>): Series<QueueEntry> {
+  queueOf({ node, link }: Pick<RateQueueEntry, 'node' | 'link'>): Series<RateQueueEntry> {
     return this.queues.get(`${node} ${link}`) ?? new Series()
   }
 
-  queuesBetween(fromUs: number, untilUs: number): QueueEntry[] {
+  queuesBetween(fromUs: number, untilUs: number): RateQueueEntry[] {
     return [...this.queues.values()].flatMap(series => series.between(fromUs, untilUs))
   }
 

@@ -1,5 +1,5 @@
 /** Says what limits a TCP connection over a span of samples. */
-import type { ConnectionEntry, Outline, QueueEntry } from '../../node/watch/entries.ts'
+import type { ConnectionEntry, Outline, RateQueueEntry } from '../../node/watch/entries.ts'
 import { bottleneckOf, meanOf, type QueueLoad } from './bottleneck.ts'
 import { bitsText, bytesText, usText } from './figures.ts'
 
@@ -21,7 +21,7 @@ export interface LimitEvidence {
   /** Samples of the other end, if it is watched. */
   readonly peer?: readonly ConnectionEntry[]
   /** Samples of all the lab's queues. */
-  readonly queues?: readonly QueueEntry[]
+  readonly queues?: readonly RateQueueEntry[]
   readonly outline?: Outline
 }
 

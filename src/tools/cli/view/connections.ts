@@ -1,6 +1,6 @@
 /** `putnext connections`: watches a node for a moment, with its lab, and lists its TCP connections. */
 import { TUN_DEVICE } from '../../../lab/file/topology.ts'
-import type { ConnectionEntry, QueueEntry, TimelineEntry } from '../../../node/watch/entries.ts'
+import type { ConnectionEntry, RateQueueEntry, TimelineEntry } from '../../../node/watch/entries.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { groupsOf } from '../../timeline/bottleneck.ts'
 import { bitsText, bytesText, usText } from '../../timeline/figures.ts'
@@ -48,7 +48,7 @@ async function collect(
   node: string,
   { args, out, signal }: Invocation,
 ): Promise<TimelineEntry[]> {
-  const kept: (ConnectionEntry | QueueEntry)[] = []
+  const kept: (ConnectionEntry | RateQueueEntry)[] = []
   const done = new AbortController()
   let timer = setTimeout(() => done.abort(), ANSWER_MS)
   // A stack's kernel reports counts even while the stack does not answer.
