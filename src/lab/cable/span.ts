@@ -120,7 +120,6 @@ export class CableSpan {
     const direction = this.directions[at] ?? this.openDirection(at)
     const q = direction.line.stream.find('impair')
     const state = q.state as Impair
-    const { out } = state
     state.isInCable = true
     if (!isDeepStrictEqual(direction.impair, impair)) {
       // New values must not disturb the medium that this end may be leaving.

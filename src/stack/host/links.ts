@@ -17,7 +17,7 @@ import {
   parseMessages,
 } from './netlink.ts'
 import { encodeBlackhole, encodeBlackholeRule, encodeNeighbour, type KernelNeighbour } from './one-way.ts'
-import { encodeClsact, encodeFilter, encodeFiltersDelete, type FilterHook } from './redirect.ts'
+import { encodeClsact, encodeFilter, encodeFiltersDelete, type TcHook } from './redirect.ts'
 import {
   type AddressChange,
   AF_INET,
@@ -249,7 +249,7 @@ export class LinkControl {
   }
 
   /** Sends the frames that a link sends or receives out through `to` instead, except those that came from `spared`. */
-  redirect(name: string, hook: FilterHook, to: string, spared?: string): void {
+  redirect(name: string, hook: TcHook, to: string, spared?: string): void {
     const { index } = this.get(name)
     const doing = `redirect the frames of ${name}`
     this.#talk(doing, sequence => encodeClsact(sequence, index))
@@ -258,7 +258,7 @@ export class LinkControl {
       this.#talk(doing, sequence => encodeFilter(sequence, index, hook, rule))
   }
 
-  endRedirect(name: string, hook: FilterHook): void {
+  endRedirect(name: string, hook: TcHook): void {
     const { index } = this.get(name)
     try {
       this.#talk(`remove the filters of ${name}`, sequence => encodeFiltersDelete(sequence, index, hook))

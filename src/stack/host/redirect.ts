@@ -10,7 +10,7 @@ const CLSACT_HANDLE = 0xffff_0000
 /** A priority after those that tc(8) chooses, and ETH_P_ALL in network byte order. */
 const FILTER_INFO = 0xff00_0000 + (LITTLE_ENDIAN ? 0x0300 : 0x0003)
 
-export type FilterHook = 'ingress' | 'egress'
+export type TcHook = 'ingress' | 'egress'
 
 function message(type: number, sequence: number, link: number, parent: keyof typeof PARENTS): NetlinkWriter {
   const flags = type === RTM_DELTFILTER ? NLM_F_ACK : NLM_F_ACK | NLM_F_CREATE
@@ -25,14 +25,14 @@ function message(type: number, sequence: number, link: number, parent: keyof typ
 export const encodeClsact = (sequence: number, link: number): Uint8Array =>
   message(RTM_NEWQDISC, sequence, link, 'clsact').string(TCA_KIND, 'clsact').finish()
 
-export const encodeFiltersDelete = (sequence: number, link: number, hook: FilterHook): Uint8Array =>
+export const encodeFiltersDelete = (sequence: number, link: number, hook: TcHook): Uint8Array =>
   message(RTM_DELTFILTER, sequence, link, hook).finish()
 
 /** @param rule - lets the frames pass that came from a link, or sends all frames out through a link */
 export function encodeFilter(
   sequence: number,
   link: number,
-  hook: FilterHook,
+  hook: TcHook,
   rule: { readonly from: string } | { readonly to: number },
 ): Uint8Array {
   const writer = message(RTM_NEWTFILTER, sequence, link, hook).string(TCA_KIND, 'u32')
