@@ -35,7 +35,7 @@ function bindExport(code, list) {
   const [variable] = pairs.find(([inner]) => variables.has(inner)) ?? []
   if (variable !== undefined)
     throw new Error(`no importer would see the variable ${variable} change: export a function that reads it`)
-  const values = pairs.map(([inner, outer]) => `${outer}: ${inner}`).join(', ')
+  const values = pairs.map(([inner, outer]) => (inner === outer ? inner : `${outer}: ${inner}`)).join(', ')
   const constants = pairs.map(([, outer], at) => `${outer}: $out${at}`).join(', ')
   const names = pairs.map(([, outer], at) => `$out${at} as ${outer}`).join(', ')
   return `return { ${values} }; }), import.meta.url); const { ${constants} } = $chunk; export { ${names} };`

@@ -233,8 +233,11 @@ export function planChunks(graph, inputs, urgent, runs = []) {
   joinAlike(chunks, usersWhere(isUrgent), spare)
   // The files that an urgent user has saved so far buy no bytes: it would spend them all.
   for (const [user, is] of isUrgent.entries()) if (is) spare[user] = SPARE_BYTES.urgent
-  for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes))
+  for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes)) {
+    // A node's run loads nothing that it does not need, unless that very join saves it a file.
+    spare.fill(0, starts.length)
     if (!chunk.isAlone && partnersOf(chunk, chunks).some(other => tryJoin(other, chunk, spare)))
       chunks.delete(chunk)
+  }
   return [...chunks].filter(({ isAlone }) => !isAlone).map(({ modules }) => modules)
 }

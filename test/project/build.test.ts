@@ -133,7 +133,7 @@ describe('the names of a chunk', () => {
   it('become constants, and all other lines stay', () => {
     expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e };\n`)).toBe(
       'import { a as a$in, b as c$in } from "./d.js"; const a = a$in, c = c$in;\n' +
-        `const $chunk = ${RUN_ONCE}((function () { ${body}return { text: text, e: a }; }), import.meta.url); ` +
+        `const $chunk = ${RUN_ONCE}((function () { ${body}return { text, e: a }; }), import.meta.url); ` +
         'const { text: $out0, e: $out1 } = $chunk; export { $out0 as text, $out1 as e };\n',
     )
   })
