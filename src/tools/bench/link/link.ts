@@ -1,5 +1,7 @@
 /** `putnext bench link`: how closely a lab's link between two kernel hosts keeps its delay and rate. Needs root. */
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import '../../../with-parts.ts'
@@ -145,30 +147,45 @@ async function download<T>(
   meanwhile: () => Promise<T>,
 ): Promise<[number, T]> {
   const { shim, namespace } = siteOf(lab, 'client')
-  const listener = insideNamespace(shim, namespace, () => createServer().listen(0))
+  const listener = insideNamespace(shim, namespace, () => createServer({ pauseOnConnect: true }).listen(0))
   const to = `/dev/tcp/${addressOf(lab, 'client')}/${(listener.address() as AddressInfo).port}`
   const sender = spawnIn(siteOf(lab, 'server'), 'bash', ['-c', `exec cat /dev/zero >${to}`], {
     stdio: 'ignore',
   })
   sender.on('error', error => listener.emit('error', error))
-  const next = (of: NodeJS.EventEmitter, event: string): Promise<unknown[]> =>
-    once(of, event, { signal: AbortSignal.timeout(PATIENCE_MS) }).catch(cause => {
-      times.signal?.throwIfAborted()
-      throw new StackError('ERR_HOST', `the download got no ${event}; it needs bash and cat`, { cause })
-    })
-  let socket: Socket | undefined
+  let receiver: ChildProcess | undefined
   try {
-    socket = ((await next(listener, 'connection'))[0] as Socket).resume()
+    const [socket] = (await once(listener, 'connection', { signal: AbortSignal.timeout(PATIENCE_MS) })) as [
+      Socket,
+    ]
+    // Node's sockets allocate for each read, and would be the bottleneck.
+    receiver = spawn('dd', ['bs=1M'], { stdio: [socket, 'ignore', 'ignore'] })
+    socket.destroy()
+    await once(receiver, 'spawn')
     await setTimeout(1_000 * times.warmupSeconds)
-    await next(socket, 'data')
-    const [begin, before] = [performance.now(), socket.bytesRead]
+    const first = await nextArrival(receiver, times)
     const result = await meanwhile()
-    times.signal?.throwIfAborted()
-    await next(socket, 'data')
-    return [(8_000 * WIRE_BYTES * (socket.bytesRead - before)) / (performance.now() - begin), result]
+    const last = await nextArrival(receiver, times)
+    return [(8_000 * WIRE_BYTES * (last.bytes - first.bytes)) / (last.ms - first.ms), result]
   } finally {
-    socket?.resetAndDestroy()
     listener.close()
+    if (receiver?.pid !== undefined) await endChild(receiver)
     await endChild(sender)
   }
+}
+
+/** Waits until a process reads again. @returns the time, and all bytes that it has read */
+async function nextArrival(
+  { pid }: ChildProcess,
+  { signal }: LoadTimes,
+): Promise<{ ms: number; bytes: number }> {
+  const read = (): number => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1])
+  const [before, end] = [read(), performance.now() + PATIENCE_MS]
+  while (performance.now() < end) {
+    await setTimeout(1)
+    signal?.throwIfAborted()
+    const bytes = read()
+    if (bytes > before) return { ms: performance.now(), bytes }
+  }
+  throw new StackError('ERR_HOST', 'the download stands still')
 }
