@@ -98,6 +98,8 @@ function checkOptions(event: LabEvent, topology: Topology): void {
   // With `keep`, only the link's values at that time show whether all go together.
   if (action === 'impair') (keep === undefined ? parseImpairOptions : checkImpairValues)(values)
   else if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
+  // The page passes events on to `lab fault`, which would open the file.
+  if (values['trace'] && !values['traceData']) parseImpairOptions({ trace: values['trace'] })
   if (options['every'] !== undefined && !(readTimeMs(options['every'])! > 0))
     throw new RangeError(`"${options['every']}" is not a time: write "every=200ms"`)
   rules.check?.(event, topology)

@@ -50,9 +50,10 @@ it("reads a trace for a node's own file, and not for a configuration or an event
   writeFileSync(join(directory, 'n.yaml'), JSON.stringify(node('x.trace')))
   expect(JSON.stringify(readNodeConfig(join(directory, 'n.yaml')))).toContain(packTrace([1]))
   expect(() => checkNodeConfig(node(trace))).toThrow('a trace is read only for')
-  expect(() => readEvent('at 0s', `impair a--b trace=${trace}`, labWith(''))).toThrow(
-    'a trace is read only for',
-  )
+  for (const keep of ['', 'keep=yes'])
+    expect(() => readEvent('at 0s', `impair a--b trace=${trace} ${keep}`, labWith(''))).toThrow(
+      'a trace is read only for',
+    )
 })
 
 it('warns of released keys that do nothing', () => {
