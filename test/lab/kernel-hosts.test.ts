@@ -6,9 +6,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { hostFrames } from '../../src/lab/netns/hosts/frames.ts'
 import { isAlive, isPaused, recordOf } from '../../src/lab/netns/marks.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
+import { startKernelCapture } from '../../src/stack/driver/index.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { JournalFaults } from '../../src/tools/view/journal-faults.ts'
@@ -33,8 +35,8 @@ nodes:
     env: { GREETING: hello }
     sysctls: { net.ipv4.ip_default_ttl: 33, net.ipv4.conf.eth0.arp_ignore: 1 }
     exec:
-      - ip address add 192.0.2.1/32 dev lo
-      - echo $GREETING > index.html; echo web >> /run/who
+      - ip address add 192.0.2.1/32 dev lo && echo web >> /run/who
+      - echo $GREETING > index.html
       - sh -c 'echo $$ > pid; exec busybox httpd -f' &
     ready: curl -sf --noproxy '*' localhost
     ports: ["${port}:80"]
@@ -126,6 +128,14 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     expect(putnext('plumb', 'web').text).toMatch(/pnhosts\/web is a kernel host.*lab exec/s)
   })
 
+  it('count the frames that a capture had no room for', () => {
+    const socket = hostFrames(new RunningLab('pnhosts', shim!, STATE), 'pc')
+    const sink = { startedAtUs: 0, write: () => {} }
+    const capture = startKernelCapture({ interface: 'lo', socket, sink, bufferBytes: 1 })
+    run('ip', ['netns', 'exec', 'pnhosts-pc', 'ping', '-fc10', '-s9000', '127.0.0.1'])
+    expect(capture.stop().notRecorded).toBeGreaterThanOrEqual(19)
+  })
+
   it('are captured and powered off from the page, and then forward nothing', async () => {
     const lab = new RunningLab('pnhosts', shim!, STATE)
     const { controls } = new NamespaceFeed(lab)
@@ -169,6 +179,8 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     expect([isAlive(first), page(), sh('web', 'cat /run/who')]).toEqual([false, 'hello\n', 'web\n'])
     process.kill(server().pid, 'SIGKILL')
     await until(() => /not healthy.*exit code 137/s.test(putnext('lab', 'status').text), 'the failure')
+    fault('reset')
+    expect(page()).toBe('hello\n')
     fault('stop', 'web')
     expect([page(), putnext('lab', 'status').text]).toEqual([
       '',

@@ -12,6 +12,7 @@ const NODE_FAULTS = {
   clock: ['has a wrong clock', 'clock'],
   disk: ['has a failing disk', 'disk'],
   ended: ['does not run', 'start'],
+  failed: ['has a program that failed', 'start'],
 } as const
 
 /** All that faults can change, in any mode. */
@@ -73,7 +74,7 @@ export function differencesOf(topology: Topology, state: FaultState): FileDiffer
   }
   if (state.partition !== null)
     found.push({ kind: 'partition', target: '', text: `partition ${state.partition.join(' | ')}` })
-  return [...found, ...ofNodes('ended')]
+  return [...found, ...ofNodes('ended'), ...ofNodes('failed')]
 }
 
 export function undoDifference({ kind, target }: FileDifference, { links }: Topology): UntimedEvent[] {

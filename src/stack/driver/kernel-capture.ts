@@ -47,6 +47,8 @@ export interface KernelCapture {
 export interface CapSocket {
   open(device: string, filter: string, bufferBytes: number, packet: Buffer): string
   close(): void
+  /** Packets that the kernel has dropped. `cap` lacks this. */
+  drops?(): number
   setMinBytes?(bytes: number): void
   on(event: 'packet', listener: (bytes: number, truncated: boolean) => void): void
   on(event: 'error', listener: (error: Error) => void): void
@@ -90,6 +92,9 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     if (!running) return totals
     running = false
     clearInterval(timer)
+    const drops = socket.drops?.() ?? 0
+    totals.seen += drops
+    totals.notRecorded += drops
     socket.close()
     try {
       write()

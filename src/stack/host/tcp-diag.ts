@@ -1,11 +1,10 @@
 /** Samples the kernel's TCP connections, as `ss -ti` does. @see sock_diag(7), struct tcp_info in linux/tcp.h */
 import { addressText } from '../base/address-bytes.ts'
 import type { TcpSample, TcpSamples } from '../base/tcp-sample.ts'
-import { orThrow } from './host-error.ts'
 import * as netlink from './netlink.ts'
 import type { Shim } from './shim.ts'
+import { listSockets } from './socket-diag.ts'
 
-const NETLINK_SOCK_DIAG = 4
 /** The older request, which lists both families in one walk through the kernel's table. */
 const TCPDIAG_GETSOCK = 18
 const [REQUEST_BYTES, MESSAGE_BYTES] = [60, 72]
@@ -28,7 +27,6 @@ const LISTED_MAX = 4_096
 
 const { LITTLE_ENDIAN } = netlink
 const bitsOf = (numbers: readonly number[]): number => numbers.reduce((bits, one) => bits | (1 << one), 0)
-const REPLY = new Uint8Array(32 * 1024)
 const REQUEST = new netlink.NetlinkWriter(TCPDIAG_GETSOCK, netlink.NLM_F_DUMP, 1)
   .fixed(REQUEST_BYTES, (view, at) => {
     // BBR answers the request for VEGASINFO.
@@ -39,25 +37,13 @@ const REQUEST = new netlink.NetlinkWriter(TCPDIAG_GETSOCK, netlink.NLM_F_DUMP, 1
 
 /** @param namespace - path of a network namespace; '' for the own one @throws StackError */
 export function kernelConnections(shim: Shim, namespace: string): TcpSamples {
-  const doing = "list the kernel's TCP connections"
-  const fd = orThrow(shim.netlinkOpen(namespace, NETLINK_SOCK_DIAG), doing)
   const samples: TcpSample[] = []
-  try {
-    for (let request = REQUEST; samples.length < LISTED_MAX; request = new Uint8Array()) {
-      const length = orThrow(shim.netlinkTalk(fd, request, REPLY), doing)
-      for (const message of netlink.parseMessages(REPLY.subarray(0, length))) {
-        if (message.type !== TCPDIAG_GETSOCK) {
-          orThrow(-netlink.parseAcknowledgement(message).errno, doing)
-          return { samples, isPartial: false }
-        }
-        const attributes = netlink.parseAttributes(message.body, MESSAGE_BYTES)
-        if (attributes.has(INFO)) samples.push(sampleOf(message.body, attributes))
-      }
-    }
-    return { samples, isPartial: true }
-  } finally {
-    shim.fdClose(fd)
+  for (const body of listSockets(shim, namespace, REQUEST, "list the kernel's TCP connections")) {
+    if (samples.length === LISTED_MAX) return { samples, isPartial: true }
+    const attributes = netlink.parseAttributes(body, MESSAGE_BYTES)
+    if (attributes.has(INFO)) samples.push(sampleOf(body, attributes))
   }
+  return { samples, isPartial: false }
 }
 
 /** A mapped IPv4 address is written as its peer writes it. */

@@ -1,5 +1,6 @@
 /** The frames of a kernel host for a capture, from packet sockets, which need no libpcap. @see packet(7) */
 import { EventEmitter } from 'node:events'
+import { fstatSync } from 'node:fs'
 import { StackError } from '../../../stack/base/errors.ts'
 import { ETHERNET_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import type { CapSocket } from '../../../stack/driver/index.ts'
@@ -7,6 +8,7 @@ import { orThrow } from '../../../stack/host/host-error.ts'
 import { PACKET_IGNORE_OUTGOING, widenReceiveBuffer } from '../../../stack/host/packet.ts'
 import { ARPHRD_ETHER } from '../../../stack/host/rtnetlink.ts'
 import { DESC_WORDS, POLL_READABLE, type PortId } from '../../../stack/host/shim.ts'
+import { packetDrops } from '../../../stack/host/socket-diag.ts'
 import { parseCaptureFilter } from '../../../stack/module/capture.ts'
 import type { BorrowedMblk } from '../../../stack/streams/index.ts'
 import type { RunningLab } from '../../running-lab.ts'
@@ -22,6 +24,7 @@ export function hostFrames(lab: RunningLab, node: string): CapSocket {
   const { shim } = lab.site
   const events = new EventEmitter()
   const closers: (() => void)[] = []
+  const inodes: number[] = []
   const open = (devices: string, filterText: string, bufferBytes: number, frame: Buffer): string => {
     const filter = filterText.trim() === '' ? null : parseCaptureFilter(filterText)
     const packet = { bytes: frame, rptr: ETHERNET_HEADER_SIZE, wptr: 0, cont: null }
@@ -43,6 +46,7 @@ export function hostFrames(lab: RunningLab, node: string): CapSocket {
           hint: `use: putnext lab exec ${lab.name}/${node} -- tcpdump -ni ${name}`,
         })
       const fd = orThrow(shim.packetOpen(lab.namespacePath(node)), doing)
+      inodes.push(fstatSync(fd).ino)
       widenReceiveBuffer(shim, fd, bufferBytes)
       if (name === 'lo') shim.packetOption(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1)
       orThrow(shim.packetBind(fd, index), doing)
@@ -65,5 +69,9 @@ export function hostFrames(lab: RunningLab, node: string): CapSocket {
   const close = (): void => {
     while (closers.length > 0) closers.pop()!()
   }
-  return Object.assign(events, { open, close })
+  return Object.assign(events, {
+    open,
+    close,
+    drops: () => packetDrops(shim, lab.namespacePath(node), inodes),
+  })
 }

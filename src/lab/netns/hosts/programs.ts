@@ -1,15 +1,7 @@
 /** Runs the commands of a kernel host, and decides whether the host is ready. */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  appendFileSync,
-  closeSync,
-  existsSync,
-  openSync,
-  readFileSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { appendFileSync, closeSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
 import { statFields } from '../../../stack/host/processes.ts'
@@ -25,14 +17,20 @@ const POLL_MS = 100
 const SETTLE_POLLS = 20
 
 const IN_BACKGROUND = /[^&\\]&\s*$/
-/** The answers of ip(8) and tc(8) when a command of an earlier start has done the work. */
-const DONE_BEFORE = /(File exists|already (assigned|exists)|Exclusivity flag).*$/
+/** For a later start: `ip` and `tc` succeed in adding what an earlier start has added, so the command goes on. */
+const ADD_AGAIN = `add_again() {
+  case " $* " in *' add '* | *' a '*) ;; *) command "$@"; return ;; esac
+  { refusal=$(LC_ALL=C command "$@" 2>&1 >&7); } 7>&1 && return
+  case $refusal in *exists* | *'already assigned'* | *'Exclusivity flag'*) ;; *) echo "$refusal" >&2; false ;; esac
+}
+ip() { add_again ip "$@"; }; tc() { add_again tc "$@"; }
+`
 
-/** Scripts that run the command `$1`. Descriptor 3 takes its output, also after a container's `exec` has returned. */
-const PLAIN = 'exec /bin/sh -c "$1" >&3 2>&3 3>&- 4>&-'
+/** Scripts that run `$2` and the command `$1`. Descriptor 3 takes the output, also after a container's `exec` ends. */
+const PLAIN = 'exec /bin/sh -c "$2$1" >&3 2>&3 3>&- 4>&-'
 /** A shell stays as the parent of the background program, and reports its failure on descriptor 4. */
 const WATCHED = `{ (
-  trap 'echo $? >&9' EXIT; eval "$1"; trap - EXIT; echo 0 >&9
+  trap 'echo $? >&9' EXIT; eval "$2$1"; trap - EXIT; echo 0 >&9
   wait $! || printf '"%s" ended with exit code %s\\n' "$1" $? >&8
 ) 9>&1 8>&4 >&3 2>&3 3>&- 4>&- & } | { read code; exit \${code:-1}; }`
 
@@ -47,11 +45,12 @@ export interface HostStart {
 }
 
 /** @param output - a descriptor, which this function closes */
-function startShell({ place, node }: HostStart, command: string, output: number): ChildProcess {
+function startShell({ place, node, isAgain }: HostStart, command: string, output: number): ChildProcess {
   const { directory } = place
   const failures = openSync(directory.hostFile(node.name, 'failures'), 'a')
   try {
     const words = ['/bin/sh', '-c', IN_BACKGROUND.test(command) ? WATCHED : PLAIN, '/bin/sh', command]
+    if (isAgain) words.push(ADD_AGAIN)
     const cwd = readFileSync(directory.hostFile(node.name, 'folder'), 'utf8')
     const stdio = ['ignore' as const, output, output, output, failures]
     return spawnProgram(place, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
@@ -80,9 +79,7 @@ async function failureOf(
 
 async function runCommand(start: HostStart, command: string): Promise<void> {
   const { place, node, signal } = start
-  const log = place.directory.log(node.name)
-  const output = openSync(log, 'a', 0o600)
-  const { size } = statSync(log)
+  const output = openSync(place.directory.log(node.name), 'a', 0o600)
   const end = await failureOf(startShell(start, command, output), EXEC_TIMEOUT_MS, signal)
   if (end === null) return
   const tail = logTail(place.directory, node.name)
@@ -91,8 +88,11 @@ async function runCommand(start: HostStart, command: string): Promise<void> {
     throw new StackError('ERR_HOST', `${what} still runs after ${EXEC_TIMEOUT_MS / 1_000} s\n${tail}`, {
       ...(!IN_BACKGROUND.test(command) && { hint: 'end the command of a server with &' }),
     })
-  if (start.isAgain && statSync(log).size > size && DONE_BEFORE.test(tail)) return
-  throw new StackError('ERR_HOST', `${what} ended with ${end}\n${tail}`)
+  throw new StackError('ERR_HOST', `${what} ended with ${end}\n${tail}`, {
+    ...(start.isAgain && {
+      hint: 'a host keeps its interfaces and files, so its commands must be repeatable',
+    }),
+  })
 }
 
 function checkBackground({ place, node, signal }: HostStart): void {
