@@ -28,6 +28,7 @@ import {
   nodeAddressesNow,
 } from './netns/live-addresses.ts'
 import { type ProcessState, processState } from './netns/node-faults.ts'
+import { routerState } from './netns/router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 
 export { impairmentText } from './file/differences.ts'
@@ -67,6 +68,8 @@ export interface LabStatus {
   readonly differences: readonly FileDifference[]
   /** State of the process that impairs links; absent if the lab needs none. */
   readonly cable?: 'running' | 'dead'
+  /** The same for the process of `routing: shortest`. */
+  readonly router?: 'running' | 'dead'
 }
 
 /** The current addresses of the nodes that answer. */
@@ -147,10 +150,10 @@ async function statusOf(
 }
 
 export async function labStatus(lab: RunningLab): Promise<LabStatus> {
-  const [summary, cable] = [lab.summary(), cableState(lab)]
+  const [summary, cable, router] = [lab.summary(), cableState(lab), routerState(lab)]
   const nodes = await Promise.all(lab.topology.nodes.map(node => nodeStatus(lab, node)))
   const status = await statusOf(lab.topology, nodes, faultState(lab), link => isMade(link, summary))
-  return cable === 'unused' ? status : { ...status, cable }
+  return { ...status, ...(cable !== 'unused' && { cable }), ...(router !== 'unused' && { router }) }
 }
 
 /** Builds the status of a single-process lab by querying its control sockets. */
@@ -176,12 +179,13 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
 }
 
 export function isHealthy(status: LabStatus): boolean {
-  return status.cable !== 'dead' && status.nodes.every(node => node.healthy)
+  return status.cable !== 'dead' && status.router !== 'dead' && status.nodes.every(node => node.healthy)
 }
 
-export function differenceLines({ name, differences, cable }: LabStatus): string[] {
+export function differenceLines({ name, differences, cable, router }: LabStatus): string[] {
   const lines = differences.map(({ text }) => `  ${text}`)
   if (cable === 'dead') lines.push('  the process that impairs its links has died')
+  if (router === 'dead') lines.push('  the process that routes around faults does not run')
   return lines.length === 0
     ? []
     : [`${name} differs from its file (undo: lab fault reset --lab ${name}):`, ...lines]

@@ -8,7 +8,9 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { pingAllPairs } from '../../src/lab/file/all-pairs.ts'
 import { setLink, setPartition } from '../../src/lab/netns/link-faults.ts'
 import { markedProcesses } from '../../src/lab/netns/marks.ts'
+import { stopRouter } from '../../src/lab/netns/router-state.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
+import { isHealthy, labStatus } from '../../src/lab/status.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROUTE_COMMAND } from '../../src/tools/cli/route/route-commands.ts'
@@ -119,6 +121,12 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     await both('far')
     await putnext(`lab fault start ${name}/b`)
     await both('near')
+    setLink(lab, 'b--c', 'down')
+    await both('far')
+    await stopRouter(lab.directory)
+    expect(isHealthy(await labStatus(lab))).toBe(false)
+    await putnext(`lab fault reset --lab ${name}`)
+    await both('near')
     const { pid } = lab.process('a')!
     await up(name, file(1), '--reconfigure')
     await both('far')
@@ -127,6 +135,14 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     expect(lab.process('a')!.pid).toBe(pid)
     await putnext(`lab down ${name}`)
     expect(markedProcesses(lab.site.mark)).toEqual([])
+  })
+
+  it('a host with IPv6 turned off takes one-way cuts and new links', async () => {
+    const nodes = 'nodes: { h1..2: { kind: linux, sysctls: { net.ipv6.conf.all.disable_ipv6: 1 } } }'
+    const lab = await up('four', `${nodes}\nlinks: [{endpoints: [h1, h2], cost: 2}]`)
+    setLink(lab, 'h1--h2', 'down', 'h1')
+    await up('four', `${nodes}\nlinks: [{endpoints: [h1, h2], cost: 2}, h1 -- h2]`, '--reconfigure')
+    expect([await way('four/h1', 'h2'), ip('four-h1 -6 address')]).toEqual(['eth1', ''])
   })
 
   it('a fault touches only its link, whose routes come back as they were', async () => {
@@ -157,6 +173,9 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     expect(tables()).toEqual(before)
     await up('own', file('{to: "::/0", link: eth1}'), '--reconfigure')
     expect(await defaults()).toEqual([undefined, 'eth1'])
+    await route('own/a add ::/0 --link eth0 --metric 5')
+    expect(await defaults()).toEqual([undefined, 'eth1'])
+    expect((await route('own/a remove ::/0 --metric 5')).code).toBe(0)
     ip('own-a route add 10.7.0.0/16 nexthop via 10.76.0.2 nexthop via 10.76.0.14')
     expect((await route('own/a')).stdout).toMatch(
       /10.7.0.0\/16 +10.76.0.2 +eth0 .*\n.*10.76.0.14 +eth1[\s\S]*fd08::/,

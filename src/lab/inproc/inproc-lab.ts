@@ -73,7 +73,7 @@ export class InprocLab implements LiveLab {
       topology,
       wires: this.wires,
       nodeOf: name => this.running.get(name)?.node ?? null,
-      faults: () => this.faults.status(),
+      faults: () => this.faults.state(),
       after: this.place.after ?? afterRealTime,
       say: text => options.say?.(text),
     })

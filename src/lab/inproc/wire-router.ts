@@ -1,7 +1,7 @@
 /** Changes the routes of a lab in one process after faults and repairs. */
-import type { RouteConfig } from '../../node/config/schema.ts'
-import { routeChanges, swapRoutes } from '../../node/live-changes.ts'
+import { replaceRoutes } from '../../node/live-changes.ts'
 import type { Node } from '../../node/node.ts'
+import type { FaultState } from '../file/differences.ts'
 import { isRoutedAround } from '../file/outage.ts'
 import type { LabOutage, Topology } from '../file/topology.ts'
 import { type PlannedWire, wireFinder } from './inproc-wiring.ts'
@@ -12,7 +12,7 @@ interface RoutedLab {
   readonly wires: readonly PlannedWire[]
   /** @returns null if the node is not running */
   nodeOf(name: string): Node | null
-  faults(): Omit<LabOutage, 'dead'>
+  faults(): Pick<FaultState, 'cuts' | 'partition'>
   after(ms: number, callback: () => void): void
   say(text: string): void
 }
@@ -20,8 +20,6 @@ interface RoutedLab {
 export class WireRouter {
   private readonly lab: RoutedLab
   private current: Topology
-  /** The lab's routes in each life of a node. A life begins with those of the file. */
-  private readonly given = new WeakMap<Node, readonly RouteConfig[]>()
   private isWaiting = false
 
   constructor(lab: RoutedLab) {
@@ -43,13 +41,12 @@ export class WireRouter {
 
   private outage(): LabOutage {
     const { topology, nodeOf, faults } = this.lab
-    const { down, partition } = faults()
-    if (topology.routing?.mode !== 'shortest') return { down, partition, dead: [] }
-    return {
-      down,
-      partition,
-      dead: topology.nodes.flatMap(({ name }) => (nodeOf(name) === null ? name : [])),
-    }
+    const { cuts, partition } = faults()
+    const isShortest = topology.routing?.mode === 'shortest'
+    // A link that is cut one way keeps its carrier, so only `shortest` notices.
+    const down = cuts.flatMap(({ link, from }) => (isShortest || from === undefined ? link : []))
+    const dead = topology.nodes.flatMap(({ name }) => (isShortest && nodeOf(name) === null ? name : []))
+    return { down, partition, dead }
   }
 
   private reroute(): void {
@@ -64,12 +61,8 @@ export class WireRouter {
     const node = nodeOf(name)
     if (node === null || this.current === topology || node.config.kind === 'switch') return
     const planned = topology.nodes.find(one => one.name === name)!
-    const wireTo = wireFinder(wires, name)
-    const before = this.given.get(node) ?? wireRoutes(topology, planned, wireTo)
-    const after = wireRoutes(this.current, planned, wireTo)
-    this.given.set(node, after)
     try {
-      swapRoutes(node, routeChanges(before, after))
+      replaceRoutes(node, wireRoutes(this.current, planned, wireFinder(wires, name)))
     } catch (error) {
       say(`${name}: ${(error as Error).message}`)
     }

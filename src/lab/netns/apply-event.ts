@@ -6,9 +6,11 @@ import { plainEvents } from '../file/plain-events.ts'
 import type { LabAction, LabEvent, LabMode } from '../file/topology.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { updateCable } from './cable.ts'
+import { hostProblem } from './hosts/state.ts'
 import { linkFaults, oneWaySender, setLink, setPartition } from './link-faults.ts'
 import { clearImpairment, impairLink } from './live-impairments.ts'
 import { continueNode, killNode, pauseNode, powerOffNode, processState, startAgain } from './node-faults.ts'
+import { routerState, startRouter } from './router-state.ts'
 
 type ApplyFault = (lab: RunningLab, target: string, event: LabEvent, signal?: AbortSignal) => unknown
 
@@ -46,13 +48,14 @@ export function faultState(lab: RunningLab): FaultState {
   const states = nodes.map(({ name }) => processState(lab, name, summary))
   const nodesIn = (...wanted: string[]): string[] =>
     nodes.flatMap(({ name }, i) => (wanted.includes(states[i]!) ? name : []))
+  const failed = nodesIn('running', 'paused').filter(name => hostProblem(lab.directory, name) !== null)
   return {
     links: links.map(link => impairedNow(link, summary.faults)),
     cuts: links
       .map(link => ({ link: link.name, from: oneWaySender(summary, link) }))
       .filter(({ link, from }) => from !== undefined || down.has(link)),
     partition,
-    nodes: { pause: nodesIn('paused'), ended: nodesIn('stopped', 'dead') },
+    nodes: { pause: nodesIn('paused'), ended: nodesIn('stopped', 'dead'), failed },
   }
 }
 
@@ -60,6 +63,7 @@ export function faultState(lab: RunningLab): FaultState {
 export async function applyEvent(lab: RunningLab, event: LabEvent, signal?: AbortSignal): Promise<void> {
   // This starts the cable process again if it has died.
   if (event.action === 'reset') await updateCable(lab)
+  if (event.action === 'reset' && routerState(lab) === 'dead') await startRouter(lab)
   for (const plain of plainEvents(event, lab.topology, () => faultState(lab)))
     await FAULTS[plain.action]!(lab, plain.targets[0] ?? '', plain, signal)
 }

@@ -87,14 +87,14 @@ export async function changeLab(
   const routed = asRoutedNow(topology, lab.directory)
   await endNodes(lab, plan)
   await removeGone(lab, plan, journal, signal)
-  for (const node of topology.nodes)
-    if (plan.difference.stay.has(`namespace ${namespaceName(lab.name, node.name)}`))
-      removeStaleRoutes(lab.site, routedBefore, routed, node)
+  const stays = ({ name }: LabNode): boolean =>
+    plan.difference.stay.has(`namespace ${namespaceName(lab.name, name)}`)
+  for (const node of topology.nodes.filter(stays)) removeStaleRoutes(lab.site, routedBefore, routed, node)
   await changeImpairments(lab, topology, plan, say)
   lab.directory.writeTopology(topology)
   await makePieces(lab.site, journal, plan.difference.missing, signal)
   const after = new RunningLab(topology.name, shim, state)
-  for (const node of topology.nodes) setRoutes(lab.site, routed, node)
+  for (const node of topology.nodes) setRoutes(lab.site, routed, node, stays(node))
   applyLinkFaults(after)
   updateUplink(after.site, topology)
   await updateCable(after)
@@ -107,7 +107,7 @@ export async function changeLab(
   await startDespiteCuts(after, nodes, () =>
     startNodes(place, journal, { say, signal, healthTimeoutMs, nodes }),
   )
-  startRouter(topology, lab.directory, lab.site.mark)
+  await startRouter(after)
 }
 
 /** Names of the nodes that a change ends, restarts and adds. */

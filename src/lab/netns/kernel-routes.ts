@@ -1,6 +1,6 @@
 /** Routes of the kernel in the namespaces of a lab. */
 import { StackError } from '../../stack/base/errors.ts'
-import type { KernelRoute, LinkControl } from '../../stack/host/links.ts'
+import type { KernelRoute } from '../../stack/host/links.ts'
 import { cidrAddress, familyOf } from '../file/addressing.ts'
 import { routesOf } from '../file/routes.ts'
 import {
@@ -20,7 +20,7 @@ export const isOfKernel = ({ ethernet }: Topology, { kind }: LabNode): boolean =
   ethernet !== true || kind === 'linux'
 
 /** Linux reads an IPv6 metric of 0 as 1024, so all are raised by that to keep their order. */
-const kernelMetric = (to: string, metric = 0): number => metric + (familyOf(to) === 6 ? 1024 : 0)
+export const kernelMetric = (to: string, metric = 0): number => metric + (familyOf(to) === 6 ? 1024 : 0)
 
 function plannedRoutes(topology: Topology, node: LabNode): KernelRoute[] {
   if (!isOfKernel(topology, node) || linksOf(topology, node.name).length === 0) return []
@@ -50,28 +50,23 @@ function without<R extends KernelRoute>(
   return routes.filter(route => !keys.has(key(route)))
 }
 
-/** The kernel refuses a route over a link that is down. */
-function usable(control: LinkControl, routes: readonly KernelRoute[]): KernelRoute[] {
-  const up = new Set(control.list().flatMap(({ name, up }) => (up ? name : [])))
-  return routes.filter(({ device }) => up.has(device!))
-}
-
-/** Skips the routes that the kernel refuses: a user may have changed the host's addresses and routes. */
-function eachPossible<T>(routes: readonly T[], act: (route: T) => void): void {
-  for (const route of routes)
+/** Skips the entries that the kernel refuses: a user may have changed the host's addresses, or turned IPv6 off. */
+export function eachPossible<T>(entries: readonly T[], act: (entry: T) => void): void {
+  for (const entry of entries)
     try {
-      act(route)
+      act(entry)
     } catch (error) {
       if (!(error instanceof StackError) || error.code === 'ERR_PERMISSION') throw error
     }
 }
 
-/** Sets the routes of a node's namespace; may be called again. */
-export function setRoutes(site: NamespaceSite, topology: Topology, node: LabNode): void {
+/** Sets the routes of a node's namespace. @param isInUse - its links may be cut, and its addresses changed */
+export function setRoutes(site: NamespaceSite, topology: Topology, node: LabNode, isInUse = false): void {
   const routes = plannedRoutes(topology, node)
   if (routes.length === 0) return
   using(site, namespaceName(topology.name, node.name), control => {
-    control.addRoutes(usable(control, routes), { replace: true })
+    if (isInUse) eachPossible(routes, route => control.addRoute(route, { replace: true }))
+    else control.addRoutes(routes, { replace: true })
   })
 }
 

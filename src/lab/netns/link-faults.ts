@@ -10,7 +10,7 @@ import { FABRIC, type LabLink, type LabNode } from '../file/topology.ts'
 import type { JournalSummary } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { bridgeName } from './bridge-name.ts'
-import { isOfKernel, setEnd } from './kernel-routes.ts'
+import { eachPossible, isOfKernel, setEnd } from './kernel-routes.ts'
 
 export const LINK_FAULT = 'link '
 export const PARTITION_FAULT = 'partition'
@@ -82,8 +82,9 @@ function pinNeighbours(lab: RunningLab, { ends }: LabLink, isPermanent: boolean)
     const other = ends[1 - at]!
     const { hardwareAddress } = lab.links(other.node, control => control.get(other.interface))
     lab.links(end.node, control => {
-      for (const address of other.addresses.map(cidrAddress).map(addressBytes))
-        control.setNeighbour(end.interface, { address, hardwareAddress, isPermanent })
+      eachPossible(other.addresses.map(cidrAddress).map(addressBytes), address =>
+        control.setNeighbour(end.interface, { address, hardwareAddress, isPermanent }),
+      )
     })
   }
 }

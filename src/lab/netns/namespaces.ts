@@ -166,6 +166,9 @@ function finishEnd(site: NamespaceSite, end: CableEnd): void {
   // If the kernel uses the link, it needs a link-local address to send solicitations for the packets that it forwards.
   const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)
+  // A running host may have IPv6 off. Its `sysctls` turn it off again.
+  if (!isSilent && addresses.some(address => address.includes(':')))
+    setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/disable_ipv6`, 0)
   // Turn off SCTP segmentation offload: a stack at the other end has a packet socket, which cannot receive SCTP
   // super-packets.
   if (!isSilent)

@@ -17,6 +17,7 @@ import {
   planChange,
 } from './change.ts'
 import { isAlive, isPaused, recordOf } from './marks.ts'
+import { routerState } from './router-state.ts'
 import { bringUp, type UpOptions } from './up.ts'
 import { forThisKernel } from './without-ipv6.ts'
 
@@ -42,8 +43,8 @@ export async function reconfigure(
     await removeLab(lab.directory, shim, say)
     return bringUp(topology, options)
   }
-  if (plan.summary.isWhole && isDeepStrictEqual(lab.topology, topology) && cableState(lab) !== 'dead')
-    return 'already'
+  const isWhole = plan.summary.isWhole && cableState(lab) !== 'dead' && routerState(lab) !== 'dead'
+  if (isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
   refusePaused(lab, plan)
   await checkModuleFiles(topology, plan.starting)
   const journal = new Journal(lab.directory.journal, options.onJournal)

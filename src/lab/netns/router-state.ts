@@ -1,7 +1,7 @@
 /** The process that reroutes a lab with `routing: shortest`, as commands see it. */
 import { spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { withholdDescriptors } from '../../stack/host/processes.ts'
 import { replaceFile } from '../../stack/host/replace-file.ts'
@@ -9,6 +9,7 @@ import { compiledFile } from '../compiled-file.ts'
 import { FABRIC, type LabOutage, type Topology } from '../file/topology.ts'
 import type { ProcessRecord } from '../journal.ts'
 import type { LabDirectory } from '../lab-directory.ts'
+import type { RunningLab } from '../running-lab.ts'
 import { endProcesses, isAlive, MARK_VARIABLE, recordOf } from './marks.ts'
 
 /** A value that the commands of a lab pass to each other in its directory. */
@@ -38,19 +39,27 @@ export function asRoutedNow(topology: Topology, directory: LabDirectory): Topolo
   return outage === undefined ? topology : { ...topology, outage }
 }
 
-/** Starts the process if the lab needs it. It carries the lab's mark, and so ends with the lab. */
-export function startRouter({ routing, name }: Topology, directory: LabDirectory, mark: string): void {
-  if (routing?.mode !== 'shortest') {
-    outageNote(directory).write(undefined)
-    return
-  }
+export function routerState({ topology, directory }: RunningLab): 'unused' | 'running' | 'dead' {
+  if (topology.routing?.mode !== 'shortest') return 'unused'
+  const record = routerNote(directory).read()
+  return record !== undefined && isAlive(record) ? 'running' : 'dead'
+}
+
+/** Starts the process anew if the lab needs it. It carries the lab's mark, and so ends with the lab. */
+export async function startRouter({ topology, name, directory, site }: RunningLab): Promise<void> {
+  await stopRouter(directory)
+  if (topology.routing?.mode !== 'shortest') return outageNote(directory).write(undefined)
   withholdDescriptors()
   const log = openSync(directory.log(`${FABRIC}.router`), 'a', 0o600)
-  const child = spawn(process.execPath, [compiledFile('lab/router.js'), name, dirname(directory.path)], {
-    detached: true,
-    stdio: ['ignore', log, log],
-    env: { ...process.env, [MARK_VARIABLE]: mark },
-  })
+  const child = spawn(
+    process.execPath,
+    [compiledFile('lab/router.js'), name, resolve(dirname(directory.path))],
+    {
+      detached: true,
+      stdio: ['ignore', log, log],
+      env: { ...process.env, [MARK_VARIABLE]: site.mark },
+    },
+  )
   closeSync(log)
   child.on('error', () => {}).unref()
   const record = child.pid === undefined ? null : recordOf(child.pid)

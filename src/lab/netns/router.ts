@@ -2,10 +2,8 @@
  * `routing: shortest` in namespaces. One process follows the lab's journal and changes the routes, so that no command
  * has to wait for the delay, and no two compute routes at once.
  */
-import { existsSync, readFileSync, watch } from 'node:fs'
-import type { RouteConfig } from '../../node/config/schema.ts'
+import { existsSync, watch } from 'node:fs'
 import { ControlClient } from '../../node/control/client.ts'
-import { routeChanges } from '../../node/live-changes.ts'
 import { isRoutedAround } from '../file/outage.ts'
 import { stackRoutes } from '../file/routes.ts'
 import type { LabNode, LabOutage, Topology } from '../file/topology.ts'
@@ -24,8 +22,8 @@ export class NamespaceRouter {
   private readonly warn: (text: string) => void
   private current: Topology
   private isWaiting = false
-  /** By stack: the routes that its process has confirmed, and the topology that they came from. */
-  private readonly given = new Map<string, { pid: number; from: Topology; routes: readonly RouteConfig[] }>()
+  /** By stack: the topology whose routes its process has confirmed. */
+  private readonly given = new Map<string, { pid: number; from: Topology }>()
   private readonly busy = new Set<string>()
   private readonly failures = new Map<string, string>()
 
@@ -91,21 +89,13 @@ export class NamespaceRouter {
 
   private async updateStack(node: LabNode, pid: number): Promise<void> {
     const { name } = node
-    const { directory } = this.lab
-    const known = this.given.get(name)?.pid === pid ? this.given.get(name) : undefined
-    const from = this.current
-    if (known?.from === from || this.busy.has(name)) return
-    const routes = stackRoutes(from, node)
-    const changes = routeChanges(
-      (known ?? JSON.parse(readFileSync(directory.nodeFile(name), 'utf8'))).routes,
-      routes,
-    )
-    if (changes.add.length + changes.remove.length > 0) {
-      this.busy.add(name)
-      const client = new ControlClient(directory.socket(name))
-      await client.json('POST', '/routes', { op: 'swap', ...changes }).finally(() => this.busy.delete(name))
-    }
-    this.given.set(name, { pid, from, routes })
+    const [known, from] = [this.given.get(name), this.current]
+    if ((known?.pid === pid && known.from === from) || this.busy.has(name)) return
+    const request = { op: 'replace', routes: stackRoutes(from, node) }
+    const client = new ControlClient(this.lab.directory.socket(name))
+    this.busy.add(name)
+    await client.json('POST', '/routes', request).finally(() => this.busy.delete(name))
+    this.given.set(name, { pid, from })
   }
 
   /** One node's failure must not hold up the others, nor fill the log as it repeats. */

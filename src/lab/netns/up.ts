@@ -124,7 +124,8 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   say(`made ${counted(topology.nodes.length, 'namespace')} and ${counted(topology.links.length, 'link')}`)
   const { memories } = summarize(readJournal(directory.journal))
   const place: LabPlace = { site, directory, topology, memories }
-  await updateCable(new RunningLab(topology.name, options.shim, options.state, true))
+  const lab = new RunningLab(topology.name, options.shim, options.state, true)
+  await updateCable(lab)
   await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
-  startRouter(topology, directory, mark)
+  await startRouter(lab)
 }

@@ -43,6 +43,10 @@ describe.each([false, true])('routes in one process, with ethernet: %s', etherne
     expect(
       await lost(`${start}\nnodes: {a: ${node}, c: ${node}}`, 'at 5s: cut one', 'at 27s: cut a:two'),
     ).toBe(3)
+    // A one-way cut withdraws no route. Only ARP finds that the next hop is dead.
+    expect(await lost(`${start}\nnodes: {a: ${node}, c: ${node}}`, 'at 20s: cut one from=a')).toBe(
+      ethernet ? 4 : 10,
+    )
   })
 })
 

@@ -110,7 +110,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'POST',
     path: '/routes',
-    summary: 'add, remove or swap routes',
+    summary: 'add, remove or replace routes',
     load: async () => (await import('./ip-routes.ts')).postRoutes,
   },
   posted('/config', 'take over the links, routes and hosts of a changed node file'),

@@ -12,7 +12,15 @@ import {
 } from '../../../lab/file/topology.ts'
 import { LabDirectory } from '../../../lab/lab-directory.ts'
 import { runInLab } from '../../../lab/netns/privileges.ts'
-import { interfaceOf, isOfKernel, onWire, resolveRoute, wireFinder, wiresOf } from '../../../lab/routing.ts'
+import {
+  interfaceOf,
+  isOfKernel,
+  kernelMetric,
+  onWire,
+  resolveRoute,
+  wireFinder,
+  wiresOf,
+} from '../../../lab/routing.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
 import type { RouteConfig } from '../../../node/config/schema.ts'
 import { knownNodes, stateDirectory } from '../../../node/control/state-dir.ts'
@@ -111,18 +119,20 @@ function spelledOut(route: RouteConfig, place: NodeInLab | null): RouteConfig {
   }
 }
 
+const metricIn = ({ name }: RouteSource, to: string, metric = 0): number =>
+  name === 'kernel' ? kernelMetric(to, metric) : metric
+
 /** Behind a TUN device the kernel routes, unless the route names one of the stack's own links. */
 async function add(tables: readonly RouteSource[], route: RouteConfig): Promise<string> {
   const isOfFirst = (await tables[0]!.read()).some(one => one.interface === route.link)
   const table = tables.at(isOfFirst ? 0 : -1)!
+  const metric = metricIn(table, route.to, route.metric)
   // A stack would accept it, and go on using the older one.
-  if (
-    (await table.read()).some(({ prefix, metric }) => prefix === route.to && metric === (route.metric ?? 0))
-  )
+  if ((await table.read()).some(one => one.prefix === route.to && one.metric === metric))
     throw new StackError('ERR_ALREADY', `there is a route to ${route.to} with this metric`, {
       hint: 'remove it first, or give the new one another --metric',
     })
-  await table.change('add', route)
+  await table.change('add', { ...route, metric })
   return table.name
 }
 
@@ -131,13 +141,13 @@ async function remove(
   tables: readonly RouteSource[],
   { to, via, link, metric }: RouteConfig,
 ): Promise<string> {
-  const matches = (one: ShownRoute): boolean =>
+  const matches = (table: RouteSource, one: ShownRoute): boolean =>
     one.prefix === to &&
     (via ?? one.gateway) === one.gateway &&
     (link ?? one.interface) === one.interface &&
-    (metric ?? one.metric) === one.metric
+    [metric ?? one.metric, metricIn(table, to, metric)].includes(one.metric)
   for (const table of [...tables].reverse()) {
-    const found = (await table.read()).find(matches)
+    const found = (await table.read()).find(one => matches(table, one))
     if (found === undefined) continue
     await table.change('remove', { to, via: found.gateway, link: found.interface, metric: found.metric })
     return table.name
