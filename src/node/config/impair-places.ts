@@ -1,5 +1,5 @@
 /** Finds the impairments in the content of a lab's or a node's file. */
-import type { ConfigPath } from './yaml-reader.ts'
+import type { ConfigPath } from './network.ts'
 
 export interface ImpairRemark {
   readonly path: ConfigPath
