@@ -11,6 +11,7 @@ export type JournalEntry =
   /** The first entry. `pid` and `startTime` identify the command that brings the lab up. */
   | {
       readonly kind: 'lab'
+      readonly version?: 2
       readonly name: string
       readonly id: string
       readonly pid: number
@@ -168,6 +169,8 @@ export interface JournalSummary {
   /** Nodes that were paused on purpose. */
   readonly paused: ReadonlySet<string>
   readonly up: boolean
+  /** 1 up to Putnext 0.3.0, whose stacks impair all links themselves. */
+  readonly version: number
   /** The latest of each kind of fault, in the order in which they happened. */
   readonly faults: ReadonlyMap<string, unknown>
 }
@@ -203,6 +206,7 @@ class Summary implements JournalSummary {
   readonly stopped = new Set<string>()
   readonly paused = new Set<string>()
   up = false
+  version = 1
   readonly faults = new Map<string, unknown>()
   #lab = ''
   #memoryCount = 0
@@ -211,6 +215,7 @@ class Summary implements JournalSummary {
     if (entry.kind === 'lab') {
       this.#lab = entry.name
       this.id = entry.id
+      this.version = entry.version ?? 1
       this.owner = recordIn(entry)
     } else if (entry.kind === 'change') {
       this.changer = recordIn(entry)

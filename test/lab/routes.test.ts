@@ -1,6 +1,6 @@
 /** Routes in namespaces, through the command: the lab's own, a user's, and those of FRR and BIRD. */
 import { execFile } from 'node:child_process'
-import { existsSync, readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
@@ -143,6 +143,14 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     setLink(lab, 'h1--h2', 'down', 'h1')
     await up('four', `${nodes}\nlinks: [{endpoints: [h1, h2], cost: 2}, h1 -- h2]`, '--reconfigure')
     expect([await way('four/h1', 'h2'), ip('four-h1 -6 address')]).toEqual(['eth1', ''])
+  })
+
+  it('a lab of 0.3.0 gets no second impairment beside that of its stacks', async () => {
+    const file = 'nodes: { h1..2: { kind: linux } }\nlinks: [h1 -- h2]'
+    const { journal } = (await up('old', file)).directory
+    writeFileSync(journal, readFileSync(journal, 'utf8').replace('"version":2,', ''))
+    await expect(putnext('lab fault impair old/h1--h2 --delay 1ms')).rejects.toThrow('an earlier version')
+    expect((await up('old', file, '--reconfigure')).summary().version).toBe(2)
   })
 
   it('a fault touches only its link, whose routes come back as they were', async () => {

@@ -10,7 +10,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { withholdDescriptors } from '../../stack/host/processes.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import { compiledFile } from '../compiled-file.ts'
-import { impairedNow, needsCable } from '../file/impairments.ts'
+import { impairedNow, isImpairedInCable, needsCable } from '../file/impairments.ts'
 import { FABRIC, type LabLink } from '../file/topology.ts'
 import type { LabDirectory } from '../lab-directory.ts'
 import type { RunningLab } from '../running-lab.ts'
@@ -45,7 +45,8 @@ export const askCable = (directory: LabDirectory): Promise<CableReading[]> =>
 
 /** `dead`: links need the cable process, and carry nothing without it. */
 export function cableState(lab: RunningLab): 'unused' | 'running' | 'dead' {
-  const { cable, faults } = lab.summary()
+  const { cable, faults, version } = lab.summary()
+  if (version === 1) return 'unused'
   if (cable !== null && isAlive(cable)) return 'running'
   return lab.topology.links.some(link => needsCable(lab.topology, impairedNow(link, faults)))
     ? 'dead'
@@ -57,7 +58,11 @@ export function cableState(lab: RunningLab): 'unused' | 'running' | 'dead' {
  * @param link - the only link that has changed, with values that the journal does not have yet
  */
 export async function updateCable(lab: RunningLab, link: LabLink | null = null): Promise<void> {
-  const { cable } = lab.summary()
+  const { cable, version } = lab.summary()
+  if (version === 1 && link !== null && isImpairedInCable(lab.topology, link))
+    throw new StackError('ERR_NOT_SUPPORTED', `an earlier version of Putnext made the lab ${lab.name}`, {
+      hint: 'to change impairments, first restart it with: putnext lab up --reconfigure FILE',
+    })
   if (cable === null && cableState(lab) === 'unused' && !(link && needsCable(lab.topology, link))) return
   if (cable !== null && !isDeepStrictEqual(cable.code, lab.topology.code))
     await endProcesses(() => [cable].filter(isAlive))

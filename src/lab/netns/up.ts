@@ -49,7 +49,7 @@ export async function bringUp(asked: Topology, options: UpOptions): Promise<'up'
   const directory = new LabDirectory(topology.name, options.state)
   const owner = recordOf(process.pid)!
   const id = randomBytes(8).toString('hex')
-  const first: JournalEntry = { kind: 'lab', name: topology.name, id, ...owner }
+  const first: JournalEntry = { kind: 'lab', version: 2, name: topology.name, id, ...owner }
   while (!directory.claim(first, owner)) if (await alreadyUp(directory, topology, options)) return 'already'
   const journal = new Journal(directory.journal, options.onJournal)
   try {
