@@ -116,7 +116,7 @@ async function preparePlay(topology: Topology, { args, out, signal }: Invocation
   }
 }
 
-async function dryRun(topology: Topology, { args, out }: Invocation): Promise<undefined> {
+async function dryRun(topology: Topology, { args, out, host }: Invocation): Promise<undefined> {
   const { name, mode, nodes, links } = topology
   await checkModuleFiles(topology, nodes)
   await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
@@ -125,10 +125,11 @@ async function dryRun(topology: Topology, { args, out }: Invocation): Promise<un
   const change = isUp ? previewChange(new RunningLab(name, loadShim()), topology) : null
   const rows = nodes.map(node => [node.name, node.kind, node.addresses.join(' ')])
   const sizes = `${counted(nodes.length, 'node')}, ${counted(links.length, 'link')}`
-  out.report(
-    { ...describe(topology), ...(change === null ? {} : { change: change.nodes }) },
-    `${tableText([['NODE', 'KIND', 'ADDRESSES'], ...rows])}\nlab ${name} (${mode}), ${sizes}: nothing wrong`,
-  )
+  const result = { ...describe(topology), ...(change === null ? {} : { change: change.nodes }) }
+  const table = tableText([['NODE', 'KIND', 'ADDRESSES'], ...rows])
+  const text = `${table}\nlab ${name} (${mode}), ${sizes}: nothing wrong`
+  // Released scripts read JSON here, also without --json.
+  out.report(result, host.stdout.isTTY === true ? text : JSON.stringify(result, null, 2))
   if (isChange)
     for (const line of change?.lines ?? [`the lab ${name} is not up: all its nodes are new`])
       out.note(`dry run: ${line}`)
