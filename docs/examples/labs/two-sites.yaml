@@ -26,6 +26,10 @@ nodes:
     exec: ["iperf3 -s &"]
 links:
   - pc -- ra:lan
-  - { name: main, endpoints: ["ra:main", "rb:main"], impair: { delay: 10ms, rate: 20mbit, limit: 50ms } }
-  - { name: mobile, endpoints: ["ra:mobile", "rb:mobile"], impair: { delay: 30ms, trace: mobile.trace, limit: 60 } }
+  - name: main
+    endpoints: ["ra:main", "rb:main"]
+    impair: { delay: 10ms, rate: 20mbit, limit: 50ms }
+  - name: mobile
+    endpoints: ["ra:mobile", "rb:mobile"]
+    impair: { delay: 30ms, trace: mobile.trace, limit: 60 }
   - rb:lan -- web
