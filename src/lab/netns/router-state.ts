@@ -9,7 +9,6 @@ import { compiledFile } from '../compiled-file.ts'
 import { FABRIC, type LabOutage, type Topology } from '../file/topology.ts'
 import type { ProcessRecord } from '../journal.ts'
 import type { LabDirectory } from '../lab-directory.ts'
-import type { RunningLab } from '../running-lab.ts'
 import { endProcesses, isAlive, MARK_VARIABLE, recordOf } from './marks.ts'
 
 /** A value that the commands of a lab pass to each other in its directory. */
@@ -39,14 +38,21 @@ export function asRoutedNow(topology: Topology, directory: LabDirectory): Topolo
   return outage === undefined ? topology : { ...topology, outage }
 }
 
-export function routerState({ topology, directory }: RunningLab): 'unused' | 'running' | 'dead' {
+interface LabToRoute {
+  readonly topology: Topology
+  readonly directory: LabDirectory
+  readonly name: string
+  readonly site: { readonly mark: string }
+}
+
+export function routerState({ topology, directory }: LabToRoute): 'unused' | 'running' | 'dead' {
   if (topology.routing?.mode !== 'shortest') return 'unused'
   const record = routerNote(directory).read()
   return record !== undefined && isAlive(record) ? 'running' : 'dead'
 }
 
 /** Starts the process anew if the lab needs it. It carries the lab's mark, and so ends with the lab. */
-export async function startRouter({ topology, name, directory, site }: RunningLab): Promise<void> {
+export async function startRouter({ topology, name, directory, site }: LabToRoute): Promise<void> {
   await stopRouter(directory)
   if (topology.routing?.mode !== 'shortest') return outageNote(directory).write(undefined)
   withholdDescriptors()

@@ -92,9 +92,8 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
     if (!running) return totals
     running = false
     clearInterval(timer)
-    const drops = socket.drops?.() ?? 0
-    totals.seen += drops
-    totals.notRecorded += drops
+    totals.notRecorded += socket.drops?.() ?? 0
+    totals.seen = totals.recorded + totals.notRecorded
     socket.close()
     try {
       write()
@@ -126,7 +125,6 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
   })
   socket.on('packet', size => {
     if (!running) return
-    totals.seen++
     const captured = Math.min(size, snaplen)
     const at = ring.reserve(packetBlockBytes(captured))
     if (at < 0) {
