@@ -17,6 +17,7 @@ import { type LimitCause, limitOf } from '../src/tools/timeline/tcp-limit.ts'
 
 interface Transfer {
   readonly link?: object
+  readonly back?: object
   readonly delay?: string
   readonly sender?: Partial<ConnectionSettings>
   readonly window?: number
@@ -39,10 +40,13 @@ const outlineOf = (...links: string[]): Outline => ({
   })),
 })
 
-function begin({ link, delay = '20ms', sender = {}, window, writes, reads, isUnwatched }: Transfer) {
+function begin({ link, back, delay = '20ms', sender = {}, window, writes, reads, isUnwatched }: Transfer) {
   const stacks = new Stacks({
     arena: { poison: false },
-    impair: [{ delay, rate: '8mbit', limit: 60, ...link }, { delay }],
+    impair: [
+      { delay, rate: '8mbit', limit: 60, ...link },
+      { delay, ...back },
+    ],
     tcp: [{}, window === undefined ? {} : { receiveBytes: window, receiveBytesMax: window }],
   })
   onTestFinished(() => stacks.close())
@@ -142,6 +146,22 @@ describe('the limit', () => {
     const { run, evidence } = begin(transfer)
     run(3)
     expect(limitOf(evidence(from))).toMatchObject({ cause })
+  })
+
+  it.each([30, 1_000])('is the way back, if ACKs fill it and its queue of %i', limit => {
+    const { run, evidence } = begin({ back: { rate: '20kbit', limit } })
+    run(8)
+    expect(limitOf(evidence(5))).toMatchObject({
+      cause: 'rate',
+      text: expect.stringMatching(/way back .* a--b from b is full/),
+      bottleneck: { node: 'b' },
+    })
+  })
+
+  it('is none once the connection has closed, even with bytes left', () => {
+    const { run, evidence } = begin({})
+    run(1)
+    expect(limitOf({ own: [{ ...evidence().own.at(-1)!, state: 'CLOSED' }] }).text).toBe('It has ended.')
   })
 
   it('is the path after a cut', () => {

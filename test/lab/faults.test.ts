@@ -81,6 +81,12 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
     )
   })
 
+  it('a fault that misses its aim says what would work', () => {
+    expect(lab('fault heal').text).toContain('no partition, but w is cut')
+    expect(lab('fault reset pnfault').text).toContain('--lab pnfault')
+    expect(lab('fault impair w --keep --gap 2').text).toContain('gap does nothing without reorder')
+  })
+
   it('a fault refuses what it would not use', () => {
     for (const line of ['down w --loss 1%', 'down w for=1s', 'clock b'])
       expect(lab(`fault ${line}`).code).toBe(2)

@@ -61,7 +61,7 @@ describe.skipIf(findBrowser('chrome') === null)(
       await page.keyboard.press('Enter')
       await page.waitForSelector('.card:focus')
       expect(await textOf(page, '.card')).toContain('n1 sends80 kbit/s, 50 packets/s')
-      expect(await textOf(page, '.card')).toContain('Lost, queued2/s, 0 B')
+      expect(await textOf(page, '.card')).toContain('Lost, in transit2/s, 0 B')
       expect(await page.$$('.card button, .card input')).toHaveLength(1)
       await page.keyboard.press('Escape')
       await page.waitForSelector('.card', { hidden: true })

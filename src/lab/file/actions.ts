@@ -107,9 +107,15 @@ const OWN: LabActions<PartActions['core']> = {
         throw new RangeError(`iperf: "${rate}" is not a rate: write "rate=2mbit"`)
     },
     checkNodes([, server], mode) {
+      const { name, kind, services, exec } = server!
       // A kernel host may start iperf3 itself.
-      if (!server!.services['iperf'] && (mode === 'sim' || server!.exec.length === 0))
-        throw new RangeError(`iperf: ${server!.name} has no server for it; write "services: [iperf]" there`)
+      if (services['iperf'] || (mode !== 'sim' && exec.length > 0)) return
+      const onHost =
+        mode === 'netns'
+          ? 'start "iperf3 -s -D" in its "exec"'
+          : `mode ${mode} runs no "exec", so replace its "kind: linux" and the keys of a kernel host with "services: [iperf]"`
+      const advice = kind === 'linux' ? onHost : 'write "services: [iperf]" there'
+      throw new RangeError(`iperf: ${name} has no server for it; ${advice}`)
     },
   },
   reload: {

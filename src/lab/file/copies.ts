@@ -6,14 +6,16 @@ import type { PortOnHost } from './topology.ts'
 export interface CopyInput extends LabInput {
   /** True if the name is not that of the file. */
   readonly isCopy: boolean
+  readonly portOffset: number
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function asCopy(input: LabInput, name = input.name, portOffset = 0): CopyInput {
+export function asCopy(input: LabInput, offsetOf: (name: string) => number, name = input.name): CopyInput {
   if (!isName(name))
     throw new StackError('ERR_BAD_ARGUMENT', `"${name}" cannot be the name of a lab`, {
       hint: 'a name has 1 to 15 lower-case letters, digits and inner dashes',
     })
+  const portOffset = offsetOf(name)
   const moved = (at: PortOnHost): PortOnHost => {
     if (at.port + portOffset <= 65_535) return { ...at, port: at.port + portOffset }
     throw new StackError('ERR_BAD_ARGUMENT', `an offset of ${portOffset} moves port ${at.port} beyond 65535`)
@@ -22,5 +24,5 @@ export function asCopy(input: LabInput, name = input.name, portOffset = 0): Copy
     key,
     node?.ports === undefined ? node : { ...node, ports: node.ports.map(moved) },
   ])
-  return { ...input, name, nodes: Object.fromEntries(nodes), isCopy: name !== input.name }
+  return { ...input, name, nodes: Object.fromEntries(nodes), isCopy: name !== input.name, portOffset }
 }

@@ -5,11 +5,14 @@ import { parseTimeMs } from '../../stack/base/units.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { checkImpairValues, parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { labActions, rulesOf } from './actions.ts'
-import { findLink, type LabAction, type LabEvent, nodeOf, type Topology } from './topology.ts'
+import { findLink, type LabAction, type LabEvent, linkChoice, nodeOf, type Topology } from './topology.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
   /(?<=\b(?:for|every|stall|delay|jitter|loss|rate|burst|limit|target|interval)=[\d.]+)\s+(?=(?:[mu\u00b5\u03bc]?s|min|%|[kmg]i?b|[kmg]?(?:bit|b(?:it)?[/p]s))(?:\s|$))/gi
+
+/** The action that a word of `lab fault` stands for. */
+export const actionWord = (word: string): string => (word === 'down' ? 'cut' : word === 'up' ? 'join' : word)
 
 /** Parses a time such as 200ms, 5s or 2min. @returns milliseconds, or null if the text is invalid */
 export function readTimeMs(text: string): number | null {
@@ -29,7 +32,9 @@ export function readEvent(when: string, what: string, topology: Topology): LabEv
   const [first = '', ...words] = what.trim().replace(SPACE_BEFORE_UNIT, '').split(/\s+/)
   const action = first as LabAction
   if (!labActions().has(action))
-    throw new RangeError(`nothing is called "${action}"; ${didYouMean(action, [...labActions().keys()])}`)
+    throw new RangeError(
+      `nothing is called "${action}"; ${didYouMean(actionWord(action), [...labActions().keys()])}`,
+    )
   const named = words.filter(word => !word.includes('='))
   const targets = named.map(name => findLink(topology, name)?.name ?? name)
   const { for: time, ...options } = Object.fromEntries(
@@ -79,7 +84,8 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
   for (const name of targets.flatMap(target => (kind === 'groups' ? target.split(',') : [target])))
     if (!known.includes(name))
       throw new RangeError(
-        `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
+        (kind === 'link' && linkChoice(topology, name)) ||
+          `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
       )
   const idle = targets.find(name => rules.isProgram && nodeOf(topology, name).kind === 'switch')
   if (idle !== undefined) throw new RangeError(`${action}: ${idle} is a switch, and no program runs there`)
@@ -89,6 +95,17 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
   )
 }
 
+/** Checks values that replace all of a link's. A value that they lack may be one that the link has. */
+function checkReplacement(values: LabEvent['options']): void {
+  try {
+    parseImpairOptions(values)
+  } catch (error) {
+    if (error instanceof Error && / needs (a rate|loss|the queue)/.test(error.message))
+      error.message += `; to keep the link's other values, add --keep (in an event: keep=yes)`
+    throw error
+  }
+}
+
 function checkOptions(event: LabEvent, topology: Topology): void {
   const { action, targets, options } = event
   const rules = rulesOf(action)
@@ -96,7 +113,7 @@ function checkOptions(event: LabEvent, topology: Topology): void {
   const unknown = Object.keys(options).find(key => !Object.hasOwn(forms, key))
   const { from, keep, ...values } = options
   // With `keep`, only the link's values at that time show whether all go together.
-  if (action === 'impair') (keep === undefined ? parseImpairOptions : checkImpairValues)(values)
+  if (action === 'impair') (keep === undefined ? checkReplacement : checkImpairValues)(values)
   else if (unknown !== undefined) throw new RangeError(`${action} takes no "${unknown}"`)
   // The page passes events on to `lab fault`, which would open the file.
   if (values['trace'] && !values['traceData']) parseImpairOptions({ trace: values['trace'] })

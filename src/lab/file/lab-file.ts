@@ -11,6 +11,7 @@ import { readTextFile } from '../../stack/host/text-file.ts'
 import { isLongAndFast } from '../inproc/inproc-wiring.ts'
 import type { Complain, Complaint } from './complaints.ts'
 import { asCopy } from './copies.ts'
+import { droppedByEvents } from './dropped-by-events.ts'
 import { expandLab } from './expand.ts'
 import { hostField } from './kernel-host.ts'
 import { idleKeys } from './key-support.ts'
@@ -36,7 +37,7 @@ export interface LabFileOptions {
   readonly seed?: number
   /** Overrides the file's name. The nodes of such a copy keep their data in folders of their own. */
   readonly name?: string | undefined
-  /** Number that is added to each port of the host under `ports`. */
+  /** Number that is added to each port of the host under `ports`. Default: that of the running lab. */
   readonly portOffset?: number | undefined
   /** Base directory for paths in the file; the working directory by default. */
   readonly directory?: string
@@ -53,16 +54,17 @@ export interface LabFileOptions {
 export function parseLab(name: string, text: string, options: LabFileOptions = {}): Topology {
   const file = new ConfigFile(name, text)
   const { input: written, refuse } = inputOf(file)
-  const input = asCopy(written, options.name, options.portOffset)
-  const mode = labMode(options.mode ?? input.mode)
+  const mode = labMode(options.mode ?? written.mode)
+  // A simulation must give the same run for the same file, whatever other labs are up.
+  const running = mode === 'netns' ? options.running : undefined
+  const input = asCopy(written, lab => options.portOffset ?? running?.(lab)?.portOffset ?? 0, options.name)
   const directory = options.directory ?? '.'
   refuse(loadTraces(input, directory))
   const { links, complaints: ofLinks } = placeLinkModules(input, directory)
   const { topology: expanded, complaints: misfits } = expandLab(
     { ...input, links },
     mode,
-    // A simulation must give the same run for the same file, whatever other labs are up.
-    mode === 'netns' ? options.running?.(input.name)?.numbers : undefined,
+    running?.(input.name)?.numbers,
   )
   const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
@@ -70,6 +72,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   const topology = {
     ...expanded,
     nodes,
+    ...(input.portOffset > 0 && { portOffset: input.portOffset }),
     ...(code && { code }),
     ...(events && { events }),
     ...(lengthensLinks && { lengthensLinks }),
@@ -90,6 +93,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     for (const { path, message } of [
       ...unitlessNumbers(file.value),
       ...idleImpairKeys(file.value),
+      ...droppedByEvents(input, placed),
       ...idleKeys(file.value as LabInput, mode),
     ])
       options.warn(problemText(name, file.problem(path, message)))

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { knownLabs, LabDirectory } from '../lab-directory.ts'
-import { findLink, type Topology } from './topology.ts'
+import { findLink, linkChoice, type Topology } from './topology.ts'
 
 function looksLikeFile(word: string): boolean {
   return word.includes('/') || /\.ya?ml$/.test(word)
@@ -38,11 +38,10 @@ function resolve(
   const slash = word.indexOf('/')
   const name = word.slice(slash + 1)
   const labs = slash < 0 ? knownLabs(state) : [word.slice(0, slash)]
-  const known = labs.flatMap(lab => {
-    const topology = new LabDirectory(lab, state).readTopology()
-    if (topology === null) return []
+  const topologies = labs.flatMap(lab => new LabDirectory(lab, state).readTopology() ?? [])
+  const known = topologies.flatMap(topology => {
     const names = new Set([...namesIn(topology), ...(hasAlias(topology, name) ? [name] : [])])
-    return [...names].map(one => ({ lab, name: one }))
+    return [...names].map(one => ({ lab: topology.name, name: one }))
   })
   const found = known.filter(one => one.name === name)
   if (found.length === 1) return found[0]!
@@ -51,14 +50,17 @@ function resolve(
       hint: `say which: ${found.map(one => `${one.lab}/${one.name}`).join(', ')}`,
     })
   }
+  const choice = what === 'link' && topologies.map(topology => linkChoice(topology, name)).find(Boolean)
+  if (choice) throw new StackError('ERR_NOT_FOUND', `${word}: ${choice}`)
+  if (what === 'link' && labs.includes(word))
+    throw new StackError('ERR_NOT_FOUND', `${word} is a lab, not a link`, {
+      hint: `name a lab with --lab ${word}`,
+    })
   throw new StackError('ERR_NOT_FOUND', `no lab that is up has a ${what} ${word}`, {
     hint:
       known.length === 0
         ? 'bring a lab up with: putnext lab up FILE'
-        : didYouMean(
-            name,
-            known.map(one => one.name),
-          ),
+        : didYouMean(name, [...new Set(known.map(one => one.name))]),
   })
 }
 

@@ -186,6 +186,8 @@ export interface Topology {
   readonly links: readonly LabLink[]
   /** The numbering from which omitted addresses and interfaces are derived. Absent for a lab without a file. */
   readonly numbers?: GivenNumbers
+  /** The number that was added to the file's ports of the host; absent for 0. */
+  readonly portOffset?: number
   /** Whether links carry frames between the stacks. Absent if they carry packets, or a kernel forwards them. */
   readonly ethernet?: boolean
   /** Absent for fixed routes along the shortest paths. */
@@ -220,6 +222,12 @@ export function findLink({ links }: Topology, name: string): LabLink | undefined
     link => pairNames(link).includes(name) || link.ends.some(end => `${end.node}:${end.interface}` === name),
   )
   return found.length === 1 ? found[0] : undefined
+}
+
+/** Says which links a name such as `a--b` may mean. @returns null unless there are several */
+export function linkChoice({ links }: Topology, name: string): string | null {
+  const names = links.filter(link => pairNames(link).includes(name)).map(link => link.name)
+  return names.length > 1 ? `${names.length} links join these nodes; say which: ${names.join(', ')}` : null
 }
 
 const pairNames = ({ kind, ends: [a, b] }: LabLink): string[] =>

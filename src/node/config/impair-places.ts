@@ -1,4 +1,5 @@
 /** Finds the impairments in the content of a lab's or a node's file. */
+import { parseBytes } from '../../stack/base/size.ts'
 import type { ConfigPath } from './network.ts'
 
 export interface ImpairRemark {
@@ -22,6 +23,9 @@ export function impairPlaces(value: unknown, path: ConfigPath = []): ImpairPlace
 /** Keys that only modify another. Released files may have them alone, so that is no error. */
 const MODIFIERS = Object.entries({ jitterReorder: 'jitter', burst: 'rate', gap: 'reorder' })
 
+/** 68 bytes is the smallest MTU (RFC 791). */
+const isBelowPacket = (bytes: number): boolean => bytes > 0 && bytes < 68
+
 /** The link or module whose directions are laid over each other. */
 const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+ )?impair( in| out)?$/, '')
 
@@ -30,10 +34,17 @@ export function idleImpairKeys(content: unknown): ImpairRemark[] {
   const places = impairPlaces(content)
   const has = (owner: string, key: string): boolean =>
     places.some(([path, values]) => values[key] !== undefined && ownerOf(path) === owner)
-  return places.flatMap(([path, values]) =>
+  const small = places
+    .filter(([, { burst }]) => isBelowPacket(parseBytes(String(burst))))
+    .map(([path, { burst }]) => ({
+      path: [...path, 'burst'],
+      message: `burst counts bytes, and ${burst} is less than a packet; for losses in a row, use lossBurst`,
+    }))
+  const alone = places.flatMap(([path, values]) =>
     MODIFIERS.filter(([key, needed]) => values[key] && !has(ownerOf(path), needed)).map(([key, needed]) => ({
       path: [...path, key],
       message: `${key} does nothing without ${needed}`,
     })),
   )
+  return [...alone, ...small]
 }

@@ -31,7 +31,7 @@ export interface TcpLimit {
   readonly text: string
   /** Throughput in the busier direction, in bit/s. */
   readonly rate: number
-  /** The busiest queue on the data's way, by the `node` and `link` of its entries, and the link's name. */
+  /** The busiest queue on the data's way, or the ACKs' if that is the limit: `node` and `link` of its entries, and the link's name. */
   readonly bottleneck: { readonly node: string; readonly link: string; readonly name: string } | null
 }
 
@@ -44,11 +44,14 @@ interface DataFlow {
   readonly receiver: readonly ConnectionEntry[]
   readonly rate: number
   readonly queue: QueueLoad | undefined
+  /** The busiest queue on the way back. */
+  readonly ackQueue: QueueLoad | undefined
+  readonly hasEnded: boolean
   /** True if a queue on the way would have samples: in a lab, unless it is too busy to report them. */
   readonly seesQueues: boolean
 }
 
-type LimitFinding = readonly [cause: LimitCause, text: string]
+type LimitFinding = readonly [cause: LimitCause, text: string, queue?: QueueLoad]
 
 const growthOf = (samples: readonly ConnectionEntry[], total: 'acked' | 'received' | 'retransmits'): number =>
   Math.max(0, (samples.at(-1)?.[total] ?? 0) - (samples[0]?.[total] ?? 0))
@@ -72,6 +75,8 @@ export function limitOf({ own, peer = [], queues = [], outline }: LimitEvidence)
   const rate = toUs > fromUs ? Math.round((bytes * 8e6) / (toUs - fromUs)) : 0
   const during = queues.filter(({ us }) => us >= fromUs && us <= toUs)
   const queue = bottleneckOf(during, { from: sender[0]?.node, to: receiver[0]?.node, bytes }, outline)
+  const ackQueue = bottleneckOf(during, { from: receiver[0]?.node, to: sender[0]?.node, bytes: 0 }, outline)
+  const hasEnded = [own, peer].some(end => end.at(-1)?.state === 'CLOSED')
   const isReported =
     outline?.mode !== 'netns' || (during.at(-1)?.us ?? 0) - (during[0]?.us ?? 0) > (toUs - fromUs) / 2
   const hasRates = outline?.links.some(({ impair }) =>
@@ -79,11 +84,11 @@ export function limitOf({ own, peer = [], queues = [], outline }: LimitEvidence)
   )
   const seesQueues =
     queue !== undefined || ((outline?.mode ?? 'node') !== 'node' && (!hasRates || isReported))
-  const flow: DataFlow = { sender, receiver, rate, queue, seesQueues }
-  const [cause, text] =
+  const flow: DataFlow = { sender, receiver, rate, queue, ackQueue, hasEnded, seesQueues }
+  const [cause, text, busiest = queue] =
     standstill(flow) ?? slowReader(flow) ?? (timed === sender ? atSender(flow) : atReceiver(flow))
-  const bottleneck = queue
-    ? { node: queue.samples[0]!.node, link: queue.samples[0]!.link, name: queue.name }
+  const bottleneck = busiest
+    ? { node: busiest.samples[0]!.node, link: busiest.samples[0]!.link, name: busiest.name }
     : null
   return { cause, text: `${text}.`, rate, bottleneck }
 }
@@ -96,12 +101,12 @@ function whileSending(samples: readonly ConnectionEntry[]): readonly ConnectionE
   return active.length > 2 ? active : samples
 }
 
-function standstill({ sender, rate }: DataFlow): LimitFinding | null {
+function standstill({ sender, rate, hasEnded }: DataFlow): LimitFinding | null {
   const last = sender.at(-1)
   if (last?.state === 'SYN-SENT') return ['path', `It waits for ${last.remote} to answer its SYN`]
   if (last === undefined || pendingOf(last) === 0) {
     if (rate > 0) return null
-    return ['idle', last?.state === 'CLOSED' ? 'It has ended' : 'It is idle: there is nothing to send']
+    return ['idle', hasEnded ? 'It has ended' : 'It is idle: there is nothing to send']
   }
   const stalledUs = last.us - sender.find(({ acked }) => acked === last.acked)!.us
   const isLong = last.backoff > 3 || stalledUs >= Math.max(1e6, 4 * last.rttUs, (last.us - sender[0]!.us) / 3)
@@ -115,9 +120,8 @@ function standstill({ sender, rate }: DataFlow): LimitFinding | null {
       'path',
       `The path is cut or the peer is gone: ${waiting}, with no ACK for at least ${usText(stalledUs)}`,
     ]
-  return rate > 0 || growthOf(sender, 'retransmits') > 0
-    ? null
-    : ['unknown', `It is too early to say: ${waiting} for an ACK`]
+  if (rate > 0 || growthOf(sender, 'retransmits') > 0) return null
+  return hasEnded ? ['idle', 'It has ended'] : ['unknown', `It is too early to say: ${waiting} for an ACK`]
 }
 
 function slowReader(flow: DataFlow): LimitFinding | null {
@@ -160,6 +164,7 @@ function atSender(flow: DataFlow): LimitFinding {
       `${limits('The program', flow)}: ${percent(starved)} of the time, TCP has sent all that it wrote`,
     ]
   const hasQueue = meanOf(sender, one => one.rttUs > 1.25 * one.minRttUs + 3_000) > 0.6
+  if (hasQueue && (flow.ackQueue?.load ?? 0) >= FULL) return ackRate(flow)
   if (hasQueue && !flow.seesQueues) return unknownRate(flow)
   if (meanOf(sender, fillsWindow) > 0.5)
     return [
@@ -218,6 +223,19 @@ function congestion(flow: DataFlow): LimitFinding | null {
   ]
 }
 
+const waitIn = ({ samples, carried }: QueueLoad): string =>
+  usText((meanOf(samples, one => one.queued) * 8e6) / carried)
+
+function ackRate(flow: DataFlow): LimitFinding {
+  const queue = flow.ackQueue!
+  const full = `${queue.name} from ${queue.samples[0]!.node} is full at ${bitsText(queue.carried)}`
+  return [
+    'rate',
+    `${limits('The rate of the way back', flow)}: ${full}, and ACKs wait ${waitIn(queue)} in its queue`,
+    queue,
+  ]
+}
+
 function linkRate(flow: DataFlow): LimitFinding {
   const { name, samples, carried, load } = flow.queue!
   const [first, last] = [samples[0]!, samples.at(-1)!]
@@ -228,10 +246,9 @@ function linkRate(flow: DataFlow): LimitFinding {
     load >= FULL
       ? `is full at ${bitsText(carried)}${shared}`
       : `is full only in bursts (${percent(load)} on average)`
-  const wait = usText((meanOf(samples, one => one.queued) * 8e6) / carried)
   return [
     'rate',
-    `${limits("The link's rate", flow)}: ${name} ${use}, and packets wait ${wait} in its queue${dropped}`,
+    `${limits("The link's rate", flow)}: ${name} ${use}, and packets wait ${waitIn(flow.queue!)} in its queue${dropped}`,
   ]
 }
 

@@ -1,9 +1,15 @@
 /** `lab fault`: turns its arguments into an event of a lab file, and has the lab play it. */
 
 import '../../../with-node-parts.ts'
-import { eventWords, readEvent } from '../../../lab/file/events.ts'
+import { actionWord, eventWords, readEvent } from '../../../lab/file/events.ts'
 import { resolveLabLink, resolveLabNode } from '../../../lab/file/targets.ts'
-import { isInOneProcess, type LabAction, type LabEvent, type Topology } from '../../../lab/file/topology.ts'
+import {
+  findLink,
+  isInOneProcess,
+  type LabAction,
+  type LabEvent,
+  type Topology,
+} from '../../../lab/file/topology.ts'
 import { askLab } from '../../../lab/lab-client.ts'
 import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
 import {
@@ -19,7 +25,7 @@ import {
 import { runInLab } from '../../../lab/netns/privileges.ts'
 import { noSuchLab, RunningLab } from '../../../lab/running-lab.ts'
 import { reportIfSlow } from '../../../lab/waiting.ts'
-import { withTrace } from '../../../node/config/config.ts'
+import { idleImpairKeys, withTrace } from '../../../node/config/config.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
@@ -29,7 +35,7 @@ import { UsageError } from '../exit-codes.ts'
 import { FAULT_FLAGS } from './fault-flags.ts'
 
 function actionOf(word: string): LabAction {
-  const action = (word === 'down' ? 'cut' : word === 'up' ? 'join' : word) as LabAction
+  const action = actionWord(word) as LabAction
   if (labActions().has(action)) return action
   throw new UsageError(
     `there is no fault "${word}"`,
@@ -146,6 +152,15 @@ export const labFault: CommandRun = async invocation => {
       `removed ${removed.join(', ')} (${keep}"lab fault reset ${lab}/${target}" goes back to the file)`,
     )
   }
+  if (action === 'impair') {
+    const { impair, impairFrom = {} } = findLink({ ...topology, links: after.links }, target)!
+    const values = Object.assign({}, impair, ...Object.values(impairFrom))
+    for (const { path, message } of idleImpairKeys({ impair: impairFrom[options['from'] ?? ''] ?? values }))
+      if (path.at(-1)! in options) out.warn(message)
+  }
+  if (action === 'heal' && before.partition === null)
+    for (const { link } of after.cuts)
+      out.note(`there was no partition, but ${link} is cut: "lab fault up ${lab}/${link}" joins it`)
   if (action === 'reset') {
     const [was, is] = [before, after].map(state => differencesOf(topology, state).map(({ text }) => text))
     const undone = was!.filter(text => !is!.includes(text))

@@ -105,5 +105,9 @@ function textOf(listed: readonly ListedConnection[]): string {
     'RETRANS',
   ]
   const [head, ...lines] = tableText([heads, ...rows]).split('\n')
-  return [head, ...listed.map(({ limit }, at) => `${lines[at]}\n  ${limit.text}`)].join('\n')
+  const remark = ({ rate, received, sent }: ListedConnection): string =>
+    rate > 0 && received > 2 * sent
+      ? '\n  This end mostly receives; RTT to RETRANS describe only what it sends.'
+      : ''
+  return [head, ...listed.map((one, at) => `${lines[at]}\n  ${one.limit.text}${remark(one)}`)].join('\n')
 }

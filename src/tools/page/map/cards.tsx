@@ -116,7 +116,7 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
     ['Services', services.join(', ')],
     ['Addresses', addresses.slice(0, 6).join(', ') + (addresses.length > 6 ? ', …' : '')],
     ['Sends', ratesText(at)],
-    ['Lost, queued', lossText([at])],
+    ['Lost, in transit', lossText([at])],
   ]
   return (
     <Card title={name} note={[KIND_TEXTS[kind], state, groupText(moment, name)].filter(Boolean).join(', ')}>
@@ -200,7 +200,7 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
       <Facts
         facts={[
           ...listed.map((node): Fact => [`${node} sends`, ratesText(state?.ends[node])]),
-          ['Lost, queued', lossText((member === null ? ends : listed).map(node => state?.ends[node]))],
+          ['Lost, in transit', lossText((member === null ? ends : listed).map(node => state?.ends[node]))],
         ]}
       />
       <PastNote />

@@ -8,7 +8,7 @@ import type { LabelLine } from './looks.ts'
 /** Most cables of a map that writes rates beside them, and whose traffic moves smoothly. */
 const LABELLED_MAX = 24
 /** The lines that traffic adds to a label, as wide as they get. */
-const TRAFFIC = ['88.8 Mbit/s', '888/s lost', '88.8 KiB queued']
+const TRAFFIC = ['88.8 Mbit/s', '888/s lost', '88.8 KiB in transit']
 
 export const isCrowdedLab = ({ nodes, links }: Outline): boolean =>
   nodes.length > ROOMY_MAX ||

@@ -177,7 +177,7 @@ export function cableLook(cable: Cable, moment: Moment, links: readonly OutlineL
               isOpen && !isMember && sum('bitsPerSecond') > 0 && bitsText(sum('bitsPerSecond')),
             ]),
             ...linesOf('cut', [sum('lostPerSecond') > 0 && `${countText(sum('lostPerSecond'))}/s lost`]),
-            ...linesOf('none', [sum('queuedBytes') > 0 && `${bytesText(sum('queuedBytes'))} queued`]),
+            ...linesOf('none', [sum('queuedBytes') > 0 && `${bytesText(sum('queuedBytes'))} in transit`]),
           ],
     spoken: `${name}, ${fault === 'parted' ? 'cut by a partition' : linkStateText(state)}`,
   }

@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest'
+import { type LabFileOptions, parseLab } from './lab-file.ts'
+
+const FILE = `version: 1
+name: t
+routing: shortest
+nodes: { a: { ports: ["8080:80"] }, b: { kind: linux } }
+links:
+  - { name: main, endpoints: [a, b], impair: { delay: 1ms }, from: { a: { impair: { rate: 1mbit } } } }
+  - { name: lte, endpoints: [a, b] }
+`
+const withEvent = (event: string): string => `${FILE}events:\n  - at 1s: ${event}`
+
+function warningsOf(text: string): string {
+  const told: string[] = []
+  parseLab('f', text, { warn: one => void told.push(one) })
+  return told.join('\n')
+}
+
+it('a running lab keeps its port offset until another is given', () => {
+  const read = (options: LabFileOptions) => parseLab('f', FILE, { name: 'two', ...options })
+  const first = read({ portOffset: 100 })
+  const running = (name: string) => (name === 'two' ? first : null)
+  expect(read({ running })).toEqual(first)
+  expect(read({ running, portOffset: 0 })).toEqual(read({}))
+})
+
+it.each([
+  ['main loss=1%', /^f:9:.*main loses its delay, rate; add keep=yes/],
+  ['main from=b loss=1%', /loses its delay;/],
+  ['main keep=yes loss=1%', /^$/],
+  ['main delay=0ms rate=0', /^$/],
+  ['lte loss=1%', /^$/],
+])('impair %s warns of just the values that it drops', (words, warning) => {
+  expect(warningsOf(withEvent(`impair ${words}`))).toMatch(warning)
+})
+
+it('warns of a burst that is less than a packet', () => {
+  expect(warningsOf(FILE.replace('1mbit', '1mbit, burst: 4'))).toContain('use lossBurst')
+})
+
+it.each([
+  ['down main', 'sim', 'did you mean "cut"?'],
+  ['cut b--a', 'sim', 'say which: main, lte'],
+  ['impair main queue=fq_codel', 'sim', 'keep=yes'],
+  ['iperf a b', 'sim', 'replace its "kind: linux"'],
+  ['iperf a b', 'netns', 'iperf3 -s'],
+])('refuses "%s" in mode %s with advice', (event, mode, advice) => {
+  expect(() => parseLab('f', withEvent(event), { mode })).toThrow(advice)
+})
