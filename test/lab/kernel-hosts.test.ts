@@ -87,6 +87,10 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     expect(readdirSync(`${STATE}/pnhosts`).filter(name => name.startsWith('router'))).toEqual([])
   })
 
+  it('have one link-local address on a link', () => {
+    expect(sh('pc', 'ip -6 address show eth0').match(/fe80::/g)).toHaveLength(1)
+  })
+
   it("may empty their /run: the machine's stays, and commands and a resolv.conf in it still work", () => {
     // All of it happens above a /run and an /etc of the test's own.
     const machine = `mount -t tmpfs t /run; mount -t tmpfs t /etc; mkdir /run/resolve; touch /run/mine /etc/hosts

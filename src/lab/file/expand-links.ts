@@ -68,9 +68,10 @@ export function expandLinks(
       complain(path, 'a link is written "n1 -- n2", or as {endpoints: [n1, n2]}')
       continue
     }
-    const name = freeName(raw.name ?? raw.endpoints.map(nodeOfEnd).join('--'), names)
-    if (raw.name !== null && raw.name !== name && input.links.some(other => hasName(other, raw.name)))
-      complain(path, `another link is called ${raw.name}: give each its own name`)
+    const wanted = raw.name ?? raw.endpoints.map(nodeOfEnd).join('--')
+    const name = freeName(wanted, names)
+    if (wanted !== name && input.links.some(other => hasName(other, wanted)))
+      complain(path, `another link is called ${wanted}: give each its own name`)
     const free = (node: string, isFree: (n: number) => boolean): number =>
       numbers.give(`interfaces of ${node}`, [name], 0, isFree)
     const ends = raw.endpoints.map(text => readEndpoint(text, known, free, path, complain))
@@ -113,7 +114,7 @@ export function expandLinks(
   return links
 }
 
-const hasName = (link: LinkInput, name: string | null): boolean =>
+const hasName = (link: LinkInput, name: string): boolean =>
   typeof link !== 'string' && 'name' in link && link.name === name
 
 const nodeOfEnd = (text: string): string => text.split(':')[0]!

@@ -51,6 +51,7 @@ describe('routes in a lab file', () => {
     ['{routes: [{to: default, link: main}, {to: "::/0", link: lte}]}', '', /another metric/],
     ['{kind: linux, tcp: {}}', '', /f:4:\d+: .*sysctls/],
     ['', '  - { name: main, endpoints: [a, c] }', /f:11:\d+: .*another link is called main/],
+    ['', '  - { name: a--c, endpoints: [a, b] }\n  - a -- c', /f:12:\d+: .*another link is called a--c/],
     ['', 'routing: none', /f:8:\d+: .*routing daemon/],
     ['', 'routing: { mode: shortest, delay: soon }', /f:11:\d+: .*must be a time/],
   ])('refuses %s%s', (a, more, message) => {

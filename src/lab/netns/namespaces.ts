@@ -163,6 +163,12 @@ function makePort(site: NamespaceSite, journal: Journal, piece: PieceOf<'port'>)
  */
 function finishEnd(site: NamespaceSite, end: CableEnd): void {
   const { namespace, interface: device, addresses, isSilent } = end
+  const mac = isSilent ? null : macOfEnd(addresses)
+  // The MAC address comes first, since the kernel derives the link-local address from it at once.
+  if (mac !== null) {
+    const hardwareAddress = Buffer.from(mac.replaceAll(':', ''), 'hex')
+    using(site, namespace, control => control.set(device, { hardwareAddress }))
+  }
   // If the kernel uses the link, it needs a link-local address to send solicitations for the packets that it forwards.
   const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)
@@ -173,13 +179,8 @@ function finishEnd(site: NamespaceSite, end: CableEnd): void {
   // super-packets.
   if (!isSilent)
     turnOffFeature(site.shim, netnsPath(namespace, site.directory), device, 'tx-sctp-segmentation')
-  const mac = isSilent ? null : macOfEnd(addresses)
   using(site, namespace, control => {
-    control.set(device, {
-      alias: site.mark,
-      up: true,
-      ...(mac === null ? {} : { hardwareAddress: Buffer.from(mac.replaceAll(':', ''), 'hex') }),
-    })
+    control.set(device, { alias: site.mark, up: true })
     if (!isSilent) for (const address of addresses) control.addAddress(device, address)
   })
 }

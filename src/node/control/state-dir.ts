@@ -126,7 +126,7 @@ export function resolveNode(node: string, env: Environment = process.env): strin
   if (found.length === 0) found.push(...kernelHostsNamed(node, stateDirectory(env)))
   if (found.length === 1)
     throw new StackError('ERR_NOT_FOUND', `${found[0]} is a kernel host, and this command needs a stack`, {
-      hint: `run Linux's tools there: putnext lab exec ${found[0]} -- COMMAND; ping, capture, lab status, lab logs and lab fault work on it too`,
+      hint: `run Linux's tools there: putnext lab exec ${found[0]} -- COMMAND; ping, capture, route, connections, lab status, lab logs and lab fault work on it too`,
     })
   if (found.length > 1)
     throw new StackError('ERR_NOT_FOUND', `more than one node is named ${node}`, {
