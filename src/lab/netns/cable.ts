@@ -1,20 +1,17 @@
 /** Starts, updates and reads a lab's cable process (`../cable/main.ts`). It runs from the first link that needs it. */
-import { spawn } from 'node:child_process'
-import { closeSync, openSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
 import type { Counters } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { withholdDescriptors } from '../../stack/host/processes.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import { compiledFile } from '../compiled-file.ts'
 import { impairedNow, isImpairedInCable, needsCable } from '../file/impairments.ts'
 import { FABRIC, type LabLink } from '../file/topology.ts'
 import type { LabDirectory } from '../lab-directory.ts'
 import type { RunningLab } from '../running-lab.ts'
-import { endProcesses, isAlive, MARK_VARIABLE } from './marks.ts'
+import { endProcesses, isAlive, spawnMarked } from './marks.ts'
 import { logTail } from './node-process.ts'
 
 /** Longest wait for the start and for an update, and for a reading, in ms. */
@@ -81,12 +78,7 @@ async function startCable(lab: RunningLab): Promise<void> {
   for (; performance.now() < end && (await isListening(cableSocket(directory))); await delay(POLL_MS))
     if (cableState(lab) === 'running') return
   const args = [compiledFile('lab/cable.js'), name, resolve(dirname(directory.path))]
-  withholdDescriptors()
-  const log = openSync(directory.log(FABRIC), 'a', 0o600)
-  const env = { ...process.env, [MARK_VARIABLE]: site.mark }
-  const child = spawn(process.execPath, args, { detached: true, stdio: ['ignore', log, log], env })
-  closeSync(log)
-  child.on('error', () => {}).unref()
+  const child = spawnMarked(site.mark, process.execPath, args, directory.log(FABRIC))
   for (; cableState(lab) !== 'running'; await delay(POLL_MS)) {
     const mayCome =
       (child.exitCode ?? child.signalCode) === null || (await isListening(cableSocket(directory)))

@@ -4,16 +4,28 @@
  * process id is valid only together with its start time.
  */
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { KEEPER_VARIABLE } from '../../node/keeper-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
-import { statFields } from '../../stack/host/processes.ts'
+import { statFields, withholdDescriptors } from '../../stack/host/processes.ts'
 import { GUARD_VARIABLE } from '../../stack/host/waiting-guard.ts'
 import type { ProcessRecord } from '../journal.ts'
 
 /** The environment variable that every process of a lab has, and hands on to its children. */
 export const MARK_VARIABLE = 'PUTNEXT_LAB'
+
+/** Starts a process that outlives this command and ends with the lab. */
+export function spawnMarked(mark: string, program: string, args: string[], log = '/dev/null'): ChildProcess {
+  withholdDescriptors()
+  const output = openSync(log, 'a', 0o600)
+  const env = { ...process.env, [MARK_VARIABLE]: mark }
+  const child = spawn(program, args, { detached: true, stdio: ['ignore', output, output], env })
+  closeSync(output)
+  child.on('error', () => {}).unref()
+  return child
+}
 
 /** @param id - generated anew each time a lab is brought up */
 export function labMark(lab: string, id: string): string {

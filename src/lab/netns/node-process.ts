@@ -18,7 +18,7 @@ import type { Journal, NodeStart, ProcessRecord } from '../journal.ts'
 import type { LabDirectory } from '../lab-directory.ts'
 import type { HostPorts } from './host-ports.ts'
 import { withLinkMemory } from './link-memory.ts'
-import { MARK_VARIABLE, recordOf } from './marks.ts'
+import { MARK_VARIABLE, recordOf, spawnMarked } from './marks.ts'
 import type { NamespaceSite } from './namespaces.ts'
 import { asRoutedNow } from './router-state.ts'
 
@@ -162,14 +162,7 @@ export function logTail(directory: LabDirectory, node: string): string {
 /** Keeps the user namespace of a lab open when the command that made it has ended. */
 export function startHolder(journal: Journal, mark: string): ProcessRecord {
   journal.write({ kind: 'process', node: '(holder)' })
-  withholdDescriptors()
-  const child = spawn('sleep', ['infinity'], {
-    detached: true,
-    stdio: 'ignore',
-    env: { ...process.env, [MARK_VARIABLE]: mark },
-  })
-  child.on('error', () => {})
-  child.unref()
+  const child = spawnMarked(mark, 'sleep', ['infinity'])
   const record = child.pid === undefined ? null : recordOf(child.pid)
   if (record === null)
     throw new StackError('ERR_HOST', 'cannot start a process that holds the user namespace')

@@ -1,15 +1,13 @@
 /** The process that reroutes a lab with `routing: shortest`, as commands see it. */
-import { spawn } from 'node:child_process'
-import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { withholdDescriptors } from '../../stack/host/processes.ts'
 import { replaceFile } from '../../stack/host/replace-file.ts'
 import { compiledFile } from '../compiled-file.ts'
 import { FABRIC, type LabOutage, type Topology } from '../file/topology.ts'
 import type { ProcessRecord } from '../journal.ts'
 import type { LabDirectory } from '../lab-directory.ts'
-import { endProcesses, isAlive, MARK_VARIABLE, recordOf } from './marks.ts'
+import { endProcesses, isAlive, recordOf, spawnMarked } from './marks.ts'
 
 /** A value that the commands of a lab pass to each other in its directory. */
 export class LabNote<T> {
@@ -51,23 +49,12 @@ export function routerState({ topology, directory }: LabToRoute): 'unused' | 'ru
   return record !== undefined && isAlive(record) ? 'running' : 'dead'
 }
 
-/** Starts the process anew if the lab needs it. It carries the lab's mark, and so ends with the lab. */
+/** Starts the process anew if the lab needs it. */
 export async function startRouter({ topology, name, directory, site }: LabToRoute): Promise<void> {
   await stopRouter(directory)
   if (topology.routing?.mode !== 'shortest') return outageNote(directory).write(undefined)
-  withholdDescriptors()
-  const log = openSync(directory.log(`${FABRIC}.router`), 'a', 0o600)
-  const child = spawn(
-    process.execPath,
-    [compiledFile('lab/router.js'), name, resolve(dirname(directory.path))],
-    {
-      detached: true,
-      stdio: ['ignore', log, log],
-      env: { ...process.env, [MARK_VARIABLE]: site.mark },
-    },
-  )
-  closeSync(log)
-  child.on('error', () => {}).unref()
+  const args = [compiledFile('lab/router.js'), name, resolve(dirname(directory.path))]
+  const child = spawnMarked(site.mark, process.execPath, args, directory.log(`${FABRIC}.router`))
   const record = child.pid === undefined ? null : recordOf(child.pid)
   if (record === null) throw new StackError('ERR_HOST', 'cannot start the process for "routing: shortest"')
   routerNote(directory).write(record)
