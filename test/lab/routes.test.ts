@@ -4,13 +4,15 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, vi } from 'vitest'
 import { pingAllPairs } from '../../src/lab/file/all-pairs.ts'
+import { changeRoutes } from '../../src/lab/netns/kernel-routes.ts'
 import { setLink, setPartition } from '../../src/lab/netns/link-faults.ts'
 import { markedProcesses } from '../../src/lab/netns/marks.ts'
 import { stopRouter } from '../../src/lab/netns/router-state.ts'
 import { RunningLab } from '../../src/lab/running-lab.ts'
 import { isHealthy, labStatus } from '../../src/lab/status.ts'
+import { LinkControl } from '../../src/stack/host/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROUTE_COMMAND } from '../../src/tools/cli/route/route-commands.ts'
@@ -151,6 +153,25 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     writeFileSync(journal, readFileSync(journal, 'utf8').replace('"version":2,', ''))
     await expect(putnext('lab fault impair old/h1--h2 --delay 1ms')).rejects.toThrow('an earlier version')
     expect((await up('old', file, '--reconfigure')).summary().version).toBe(2)
+  })
+
+  it('a link that comes up in the middle of rerouting gets its routes', async () => {
+    const lab = await up(
+      'race',
+      'routing: shortest\nnodes: { h1..2: { kind: linux } }\nlinks: [h1 -- h2, h1 -- h2]',
+    )
+    await stopRouter(lab.directory)
+    const around = { ...lab.topology, outage: { down: ['h1--h2'], partition: null, dead: [] } }
+    setLink(lab, 'h1--h2', 'down')
+    changeRoutes(lab.site, lab.topology, around, lab.node('h1'))
+    const removal = vi.spyOn(LinkControl.prototype, 'removeRoute')
+    removal.mockImplementation(function (this: LinkControl, first) {
+      removal.mockRestore()
+      setLink(lab, 'h1--h2', 'up')
+      this.removeRoute(first)
+    })
+    changeRoutes(lab.site, around, lab.topology, lab.node('h1'))
+    expect(await way('race/h1', 'h2')).toBe('eth0')
   })
 
   it('a fault touches only its link, whose routes come back as they were', async () => {

@@ -78,6 +78,8 @@ export function changeRoutes(site: NamespaceSite, before: Topology, after: Topol
     // Replace first, so that no packet finds a gap.
     eachPossible(without(wanted, had), route => control.addRoute(route, { replace: true }))
     eachPossible(without(had, wanted), route => control.removeRoute(route))
+    // A link may have come up in between, and found the old routes in the place of its own.
+    eachPossible(without(wanted, had), route => control.addRoute(route, { replace: true }))
   })
 }
 
