@@ -82,6 +82,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
   })
 
   it('a fault that misses its aim says what would work', () => {
+    lab('fault down w')
     expect(lab('fault heal').text).toContain('no partition, but w is cut')
     expect(lab('fault reset pnfault').text).toContain('--lab pnfault')
     expect(lab('fault impair w --keep --gap 2').text).toContain('gap does nothing without reorder')
