@@ -148,6 +148,8 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     expect((await reader.next()).value.toString('hex', 0, 4)).toBe('0a0d0d0a')
     await reader.return?.()
     expect(answers(60)).toEqual([true, true])
+    // A fault that was undone does not stand.
+    await controls.happen('clear pc--router')
     await controls.happen('power-off router')
     expect(answers(0.1)).toEqual([false, false])
     const standing = new JournalFaults(lab.directory.journal, lab.topology).standing(0)

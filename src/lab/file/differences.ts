@@ -57,6 +57,8 @@ export const impairEvents = (link: LabLink): UntimedEvent[] =>
 const fingerprint = (link: LabLink): string =>
   link.ends.map(({ node }) => Object.entries(withUnits(impairOf(link, node) ?? {})).sort()).join(';')
 
+export const isImpairedAlike = (a: LabLink, b: LabLink): boolean => fingerprint(a) === fingerprint(b)
+
 /** In the order in which they can be undone: a paused node accepts no change, and a starting node needs its links. */
 export function differencesOf(topology: Topology, state: FaultState): FileDifference[] {
   const names = startingWaves(topology.nodes).flatMap(wave => wave.map(({ name }) => name))
@@ -68,7 +70,7 @@ export function differencesOf(topology: Topology, state: FaultState): FileDiffer
   for (const { link, from } of state.cuts)
     found.push({ kind: 'cut', target: link, text: `${link} is cut${from ? ` from ${from}` : ''}` })
   for (const [i, link] of topology.links.entries()) {
-    if (fingerprint(link) === fingerprint(state.links[i]!)) continue
+    if (isImpairedAlike(link, state.links[i]!)) continue
     const [is, was] = [state.links[i]!, link].map(one => impairmentText(one) || 'no impairment')
     found.push({ kind: 'impair', target: link.name, text: `${link.name} has ${is} (file: ${was})` })
   }

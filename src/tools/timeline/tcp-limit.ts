@@ -223,12 +223,13 @@ function congestion(flow: DataFlow): LimitFinding | null {
   ]
 }
 
+const rateOf = ({ samples }: QueueLoad): string => bitsText(meanOf(samples, one => one.rate))
 const waitIn = ({ samples, carried }: QueueLoad): string =>
   usText((meanOf(samples, one => one.queued) * 8e6) / carried)
 
 function ackRate(flow: DataFlow): LimitFinding {
   const queue = flow.ackQueue!
-  const full = `${queue.name} from ${queue.samples[0]!.node} is full at ${bitsText(queue.carried)}`
+  const full = `${queue.name} from ${queue.samples[0]!.node} is full at ${rateOf(queue)}`
   return [
     'rate',
     `${limits('The rate of the way back', flow)}: ${full}, and ACKs wait ${waitIn(queue)} in its queue`,
@@ -244,7 +245,7 @@ function linkRate(flow: DataFlow): LimitFinding {
     last.dropped > first.dropped ? `, which dropped or marked ${last.dropped - first.dropped}` : ''
   const use =
     load >= FULL
-      ? `is full at ${bitsText(carried)}${shared}`
+      ? `is full at ${rateOf(flow.queue!)}${shared}`
       : `is full only in bursts (${percent(load)} on average)`
   return [
     'rate',

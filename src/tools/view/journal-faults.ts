@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { optionTexts } from '../../lab/file/events.ts'
 import { findLink, type Topology } from '../../lab/file/topology.ts'
-import { IMPAIR_FAULT } from '../../lab/for-views.ts'
+import { IMPAIR_FAULT, impairedNow, isImpairedAlike } from '../../lab/for-views.ts'
 import { type JournalEntry, type ProcessRecord, readJournal, summarize } from '../../lab/journal.ts'
 import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/faults.ts'
 import { isAlive, isPaused } from '../../lab/netns/marks.ts'
@@ -66,7 +66,13 @@ export class JournalFaults {
       latest.delete(entry.what)
       latest.set(entry.what, happening)
     }
-    const ofLinks = [...latest.values()].filter(({ action }) => action !== 'join' && action !== 'heal')
+    const { faults } = summarize(readJournal(this.path))
+    const changed = this.topology.links.filter(link => !isImpairedAlike(link, impairedNow(link, faults)))
+    const ofLinks = [...latest.values()].filter(({ action, targets }) =>
+      action === 'impair' || action === 'clear'
+        ? changed.some(({ name }) => name === targets[0])
+        : action !== 'join' && action !== 'heal',
+    )
     return [
       ...ofLinks.map(one => ({ type: 'fault', us, ...one }) as const),
       ...this.ofProcesses(us),
