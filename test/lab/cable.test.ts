@@ -135,6 +135,13 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     expect(pingMs()).toBeGreaterThanOrEqual(50)
   })
 
+  it('puts back an impair that was removed by hand', async () => {
+    const fabric = new ControlClient(lab().directory.socket('fabric'))
+    await fabric.change({ op: 'remove', stream: 'b:eth0', module: 'impair' })
+    await resetImpairment(lab(), 'a--b')
+    expect(pingMs()).toBeGreaterThanOrEqual(50)
+  })
+
   it('runs modules for one direction and on one end', async () => {
     await change('endpoints: [a, b], from: {a: {modules: [./tally.mjs]}}, at: {b: {modules: [./tally.mjs]}}')
     expect(pingMs()).not.toBeNaN()

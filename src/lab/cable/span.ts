@@ -12,7 +12,7 @@ import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
-import { freemsg, LINK_FRAMES, putnext, type Runtime } from '../../stack/streams/index.ts'
+import { freemsg, LINK_FRAMES, putnext, type Queue, type Runtime } from '../../stack/streams/index.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import type { CableReading } from '../netns/cable.ts'
@@ -37,7 +37,7 @@ export interface SpanEnd {
 interface SpanDirection {
   readonly tap: CableStage
   readonly line: CableStage
-  readonly side: Impair['out']
+  readonly q: Queue<Impair>
   readonly meter: LinkMeter
   impair: ImpairInput | null
 }
@@ -89,7 +89,7 @@ export class CableSpan {
       const direction = this.directions[at]
       if (!direction) freemsg(mp)
       else if (sparesArp && findsNeighbours(mp)) direction.line.below(mp)
-      else if (direction.side.idle) direction.line.down(mp)
+      else if (direction.q.state.out.idle) direction.line.down(mp)
       // `impair` has its own bounds. A burst that leaves the link must not cost the frames that enter it.
       else putnext(direction.line.stream.top.other, mp)
     }
@@ -117,17 +117,17 @@ export class CableSpan {
   /** Sets the impairment of the frames that an end sends. @param medium - the rate that it shares with others */
   impair(at: number, impair: ImpairInput | null, medium: SharedNumber | null): void {
     if (impair === null && this.stages.flat().length === 0) return this.closeDirection(at)
+    // `putnext plumb` can take the module away.
+    if (this.directions[at]?.q.removed) this.closeDirection(at)
     const direction = this.directions[at] ?? this.openDirection(at)
-    const q = direction.line.stream.find('impair')
-    const state = q.state as Impair
-    state.isInCable = true
+    const { q } = direction
     if (!isDeepStrictEqual(direction.impair, impair)) {
       // New values must not disturb the medium that this end may be leaving.
-      direction.side.shareRate(null)
+      q.state.out.shareRate(null)
       q.info.configure!(q, { ...impair, direction: 'out', reset: true })
     }
     direction.impair = impair
-    direction.side.shareRate(medium)
+    q.state.out.shareRate(medium)
   }
 
   private openDirection(at: number): SpanDirection {
@@ -142,8 +142,9 @@ export class CableSpan {
     tap.above = this.entrances[at]!.down
     line.below = this.entrances[1 - at]!.up
     line.waitFor(tap)
-    const side = (line.stream.find('impair').state as Impair).out
-    this.directions[at] = { tap, line, side, meter: new LinkMeter(), impair: null }
+    const q: Queue<Impair> = line.stream.find('impair')
+    q.state.isInCable = true
+    this.directions[at] = { tap, line, q, meter: new LinkMeter(), impair: null }
     try {
       setIfThere(lab.site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
       lab.links(node, control => {
@@ -183,8 +184,8 @@ export class CableSpan {
       const direction = this.directions[at]
       const lost = this.stages[at]!.reduce((sum, stage) => sum + stage.lost, this.lost[at]!)
       const idle = { node, link: device, lost, queued: 0, impair: null }
-      if (!direction) return lost === 0 ? [] : idle
-      const { info, state } = direction.line.stream.find('impair')
+      if (!direction || direction.q.removed) return lost === 0 ? [] : idle
+      const { info, state } = direction.q
       const { queued } = direction.meter.read(direction.line.stream)
       return {
         ...idle,

@@ -27,6 +27,16 @@ describe('sim/links', () => {
     expect(await rates('c: {impair: {rate: 3mbit}}')).toBeGreaterThan(3.5)
   })
 
+  it.each(['endpoints:', 'segment: s, members:'])(
+    'a fault elsewhere leaves the queue of {%s} alone',
+    async kind => {
+      const links = `{${kind} [a, b], impair: {rate: 1mbit, limit: 50}}, c -- d`
+      const transfer = async (...faults: string[]) =>
+        (await simulate(links, ['at 0s: iperf a b for=3s', ...faults])).iperf
+      expect(await transfer('at 1s: cut c--d for=1s')).toEqual(await transfer())
+    },
+  )
+
   it('a fast clock does not delay the other members of a segment', async () => {
     const events = ['at 0s: clock a speed=1.1', 'at 0s: ping a b']
     const { traffic } = await simulate('{segment: s, members: [a, b], impair: {rate: 2mbit}}', events)

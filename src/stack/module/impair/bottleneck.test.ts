@@ -81,6 +81,26 @@ describe.each(['droptail', 'fq_codel'])('the queue %s', queue => {
     expect(times).toEqual([2, 2, 2, 5, 10, 10, 12, 26, 31])
   })
 
+  it.each([{ rate: '12mbit' }, traced(1)])('keeps to %j and its limit while other values change', rate => {
+    const { send, wait, change, times, impair } = linkWith({ ...rate, queue, limit: 10 })
+    for (const gap of [1, 2, 3, 4]) {
+      send(10, packet({ size: 1_500 }))
+      change({ gap })
+    }
+    expect(impair.out.waiting.packets).toBeLessThanOrEqual(11)
+    wait(50)
+    expect(times).toEqual(times.map((_, i) => i + 1))
+  })
+
+  it.each([{ rate: '12mbit' }, traced(1)])('is free at %j once a partition has emptied it', rate => {
+    const { send, wait, change, times } = linkWith({ ...rate, queue })
+    send(100)
+    for (const partition of [true, false]) change({ partition })
+    send(1, packet({ size: 1_500 }))
+    wait(100)
+    expect(times).toEqual([1])
+  })
+
   it.each([10, '10kb', '10ms'])('holds %s', limit => {
     const { send, counters } = linkWith({ ...FAIR, queue, limit, delay: '1s' })
     send(10)

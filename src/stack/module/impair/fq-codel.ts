@@ -59,7 +59,8 @@ export class FqCodel {
   private okToDrop = false
 
   constructor(holderName: string, counters: QueueCounters, salt: number) {
-    this.flows = Array.from({ length: FLOWS }, () => new FlowQueue(holderName))
+    const pool = { free: null }
+    this.flows = Array.from({ length: FLOWS }, () => new FlowQueue(holderName, pool))
     this.counters = counters
     this.salt = salt
   }

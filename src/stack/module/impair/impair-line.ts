@@ -15,11 +15,13 @@ export class ImpairLine implements Holder {
   readonly holderName: string
   private first: Entry | null = null
   private last: Entry | null = null
-  private free: Entry | null = null
+  private readonly pool: { free: Entry | null }
   packets = 0
   bytes = 0
 
-  constructor(holderName: string) {
+  /** @param pool - unused entries. Many lines share them, or each would keep as many as it has ever held */
+  constructor(holderName: string, pool = { free: null }) {
+    this.pool = pool
     this.holderName = holderName
   }
 
@@ -40,8 +42,8 @@ export class ImpairLine implements Holder {
 
   /** Queues a packet after all those due earlier or at the same time. @param mp - consumed */
   add(mp: Mblk, due: Instant): void {
-    const entry = this.free ?? { mp: null, due, bytes: 0, previous: null, next: null }
-    this.free = entry.next
+    const entry = this.pool.free ?? { mp: null, due, bytes: 0, previous: null, next: null }
+    this.pool.free = entry.next
     let before = this.last
     while (before !== null && before.due > due) before = before.previous
     const next = before === null ? this.first : before.next
@@ -68,8 +70,8 @@ export class ImpairLine implements Holder {
     if (this.first === null) this.last = null
     else this.first.previous = null
     entry.mp = null
-    entry.next = this.free
-    this.free = entry
+    entry.next = this.pool.free
+    this.pool.free = entry
     this.packets--
     this.bytes -= entry.bytes
     mp.at = null

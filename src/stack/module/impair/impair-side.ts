@@ -124,8 +124,7 @@ export class ImpairSide {
   }
 
   private changeQueue(now: Instant): void {
-    this.transmitter.change(this.settings, now)
-    this.freeAt = now
+    if (!this.transmitter.change(this.settings, now)) this.freeAt = now
     if (this.settings.queue === 'fq_codel')
       this.fair ??= new FqCodel(`${this.q.holderName} fq_codel`, this.counters, this.random.int32())
     else {

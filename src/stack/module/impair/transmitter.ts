@@ -33,7 +33,9 @@ export class Transmitter {
   share(medium: SharedNumber | null, now: number): void {
     if (this.shared === (medium ?? this.own)) return
     this.shared = medium ?? this.own
-    if (medium === null || medium.value[TRACE_BYTES] === 0) this.restart(now)
+    const { traceData, partition } = this.settings
+    if (medium === null || (traceData === null ? partition : medium.value[TRACE_BYTES] === 0))
+      this.restart(now)
   }
 
   private restart(now: number): void {
@@ -43,17 +45,21 @@ export class Transmitter {
     value[TRACE_BYTES] = 0
   }
 
-  /** Forgets the backlog, unless the trace stays the same. */
-  change(settings: ImpairSettings, now: number): void {
+  /** Forgets the backlog, unless the rate or trace stays the same. @returns whether the backlog is kept */
+  change(settings: ImpairSettings, now: number): boolean {
     const rate = settings.traceData?.meanRate ?? settings.rate
-    const playsOn =
-      settings.traceData !== null && settings.traceData.packed === this.settings.traceData?.packed
+    const isSame =
+      settings.rate === this.settings.rate && settings.traceData?.packed === this.settings.traceData?.packed
+    const isKept = isSame && rate > 0 && !settings.partition
     this.settings = settings
-    if (!playsOn) this.restart(now)
+    // A trace plays on through a partition, which only empties the queue.
+    if (!isKept) this.restart(isSame && settings.traceData !== null ? this.shared.value[TRACE_START]! : now)
     this.isLimited = rate > 0
     this.queueBytes = settings.queueBytes + (settings.queueTime * rate) / US_BITS
+    if (isKept && this.leavesAt.length === settings.limit) return true
     this.leavesAt = new Float64Array(this.isLimited ? settings.limit : 0)
     this.oldest = 0
+    return isKept
   }
 
   /** Whether a drop-tail queue has room. A single packet always fits an empty one. */

@@ -138,7 +138,8 @@ const published = (args: Arguments): [fd: number, port: number][] =>
  * without it.
  */
 async function readConfig(file: string, text: string, local: LocalFile | undefined): Promise<NodeConfig> {
-  const config = validNodeConfig(writtenByProgram(text))
+  const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
+  const config = lacksTraces ? null : validNodeConfig(writtenByProgram(text))
   if (config !== null) return config
   if (isWireguardConf(text)) {
     const { nodeOfConf } = await import('../../../node/links/wireguard-link.ts')
