@@ -207,6 +207,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
 
   it.each([
     ['exec: ["no-such-server &"]', /not healthy.*exit code 127.*not found/s],
+    ['exec: ["no-such-server & # web"]', /not healthy.*exit code 127/s],
     ['exec: ["exit 3"]', /^[^&]*exit code 3[^&]*$/],
     ['sysctls: { vm.none: 1 }', /:4:\d+.*only the settings under net/s],
     [

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -27,6 +28,11 @@ it('reads the traces of links and events beside the lab file, also with BOM and 
   const loaded = { trace: 'x.trace', traceData: packTrace([0, 3, 3]) }
   expect([links[0]!.impair, events![0]!.options]).toEqual([loaded, { ...loaded, delay: '2ms' }])
   expect(eventText(events![0]!)).toBe('at 1000ms: impair a--b trace=x.trace delay=2ms')
+})
+
+it.skipIf(process.platform === 'win32')('refuses a pipe as a trace', () => {
+  execFileSync('mkfifo', [`${trace}.pipe`])
+  expect(() => labWith('trace: x.trace.pipe')).toThrow('is a pipe')
 })
 
 it.each([

@@ -1,4 +1,5 @@
 /** Reads the traces that a user's own file or command names. Never call this for a request from a port or the page. */
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
@@ -10,8 +11,12 @@ const FORMAT = 'each line is a time in whole ms at which 1500 bytes may pass'
 
 /** @returns the trace, packed. @throws StackError with the line and column of the first mistake */
 export function readTrace(file: string, directory: string): string {
+  const path = resolve(directory, file)
+  // A pipe without a writer would block for ever, and a command without root reads the file twice.
+  if (existsSync(path) && statSync(path).isFIFO())
+    throw new StackError('ERR_BAD_CONFIG', `${file} is a pipe; save the trace in a file`)
   const times: number[] = []
-  const lines = readTextFile(resolve(directory, file), { maxBytes: FILE_BYTES_MAX }).trimEnd().split('\n')
+  const lines = readTextFile(path, { maxBytes: FILE_BYTES_MAX }).trimEnd().split('\n')
   const mistake = (i: number, message: string, at = /\S|$/): StackError =>
     new StackError('ERR_BAD_CONFIG', `${file}:${i + 1}:${lines[i]!.search(at) + 1}: ${message}`)
   for (const [i, line] of lines.entries()) {

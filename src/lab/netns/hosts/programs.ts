@@ -16,7 +16,7 @@ const POLL_MS = 100
 /** Most polls for which a host is watched while its programs are busy. */
 const SETTLE_POLLS = 20
 
-const IN_BACKGROUND = /[^&\\]&\s*$/
+const IN_BACKGROUND = /[^&\\]&\s*(#.*\s*)?$/
 /** For a later start: `ip` and `tc` succeed in adding what an earlier start has added, so the command goes on. */
 const ADD_AGAIN = `add_again() {
   case " $* " in *' add '* | *' a '*) ;; *) command "$@"; return ;; esac

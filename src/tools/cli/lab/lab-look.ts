@@ -5,7 +5,7 @@ import { existsSync, fstatSync, watch } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { isatty } from 'node:tty'
 import { labNameOf, resolveLabNode } from '../../../lab/file/targets.ts'
-import { isInOneProcess } from '../../../lab/file/topology.ts'
+import { FABRIC, isInOneProcess } from '../../../lab/file/topology.ts'
 import { readJournal, summarize } from '../../../lab/journal.ts'
 import { knownLabs, LabDirectory } from '../../../lab/lab-directory.ts'
 import { execInNode, kernelAdvice } from '../../../lab/netns/exec.ts'
@@ -113,7 +113,11 @@ export const labExec: CommandRun = async ({ args, out, signal, host }) => {
 }
 
 export const labLogs: CommandRun = async ({ args, out, signal }) => {
-  const { lab, name } = resolveLabNode(args.required('NODE'))
+  const word = args.required('NODE')
+  const [first, second] = word.split('/')
+  // The cable process has a log too.
+  const isCable = second === FABRIC && knownLabs().includes(first!)
+  const { lab, name } = isCable ? { lab: first!, name: FABRIC } : resolveLabNode(word)
   const path = new LabDirectory(lab).log(name)
   if (!existsSync(path))
     throw new StackError('ERR_NOT_FOUND', `${lab}/${name} has printed nothing`, {
