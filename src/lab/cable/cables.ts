@@ -61,7 +61,7 @@ export class Cables {
     }
     for (const [key, { link, ends }] of wanted) {
       const span =
-        this.spans.get(key)?.span ?? new CableSpan(lab, this.node.runtime, await this.loaded(ends), link.mtu)
+        this.spans.get(key)?.span ?? new CableSpan(lab, this.node.loop, await this.loaded(ends), link.mtu)
       this.spans.set(key, { link: link.name, span })
       for (const [at, { node }] of ends.entries()) {
         const isOwn = node !== FABRIC && isImpairedInCable(topology, link)

@@ -4,10 +4,13 @@
  * So the veth keeps its state, addresses and routes, and daemons notice no change.
  */
 
+import { availableParallelism } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { unless } from '../../node/links/index.ts'
+import type { Node } from '../../node/node.ts'
 import { LinkMeter } from '../../node/watch/index.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { towardsMedian } from '../../stack/base/running-median.ts'
 import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
@@ -23,6 +26,12 @@ import { CableStage, type FrameSink } from './stage.ts'
 
 /** Frames that the kernel holds for an end while the cable is busy. */
 const TAP_FRAMES = 10_000
+/** Delay below which waking an idle processor would add more than 5 %, in µs. */
+const AWAKE_BELOW_US = 2_000
+/** Time for which the process polls after a frame on such a link, in µs. */
+const AWAKE_US = 50_000
+/** Longest time that counts as the cost of reading a frame, and not as other work, in µs. */
+const READ_US_MAX = 100
 
 export interface SpanEnd {
   /** A node, or the fabric for the port of a bridge. */
@@ -40,6 +49,8 @@ interface SpanDirection {
   readonly q: Queue<Impair>
   readonly meter: LinkMeter
   impair: ImpairInput | null
+  /** Its module, if the delay is so short that the process must not sleep. */
+  short: Impair | null
 }
 
 const macsOf = (to: SpanEnd, from: SpanEnd): Uint8Array =>
@@ -47,6 +58,7 @@ const macsOf = (to: SpanEnd, from: SpanEnd): Uint8Array =>
 
 export class CableSpan {
   private readonly lab: RunningLab
+  private readonly loop: Node['loop']
   private readonly runtime: Runtime
   private readonly ends: readonly SpanEnd[]
   private readonly mtu: number
@@ -58,9 +70,10 @@ export class CableSpan {
   /** By sending end: packets lost in directions that have closed since. */
   private readonly lost = [0, 0]
 
-  constructor(lab: RunningLab, runtime: Runtime, ends: readonly SpanEnd[], mtu: number) {
+  constructor(lab: RunningLab, loop: Node['loop'], ends: readonly SpanEnd[], mtu: number) {
     this.lab = lab
-    this.runtime = runtime
+    this.loop = loop
+    this.runtime = loop.runtime
     this.ends = ends
     this.mtu = mtu
     try {
@@ -87,6 +100,7 @@ export class CableSpan {
     const sparesArp = this.lab.topology.ethernet !== true
     let down: FrameSink = mp => {
       const direction = this.directions[at]
+      if (direction?.short) this.keepPrecise(direction.tap, direction.short)
       if (!direction) freemsg(mp)
       else if (sparesArp && findsNeighbours(mp)) direction.line.below(mp)
       else if (direction.q.state.out.idle) direction.line.down(mp)
@@ -114,6 +128,11 @@ export class CableSpan {
     return { down, up: frames?.up ?? up }
   }
 
+  private keepPrecise(tap: CableStage, impair: Impair): void {
+    this.lab.site.shim.stayAwake((tap.stream.driverState as Tun).port, AWAKE_US)
+    impair.readUs = towardsMedian(impair.readUs, this.runtime.clock.now() - this.loop.wokeAt, READ_US_MAX)
+  }
+
   /** Sets the impairment of the frames that an end sends. @param medium - the rate that it shares with others */
   impair(at: number, impair: ImpairInput | null, medium: SharedNumber | null): void {
     if (impair === null && this.stages.flat().length === 0) return this.closeDirection(at)
@@ -126,6 +145,8 @@ export class CableSpan {
       q.state.out.shareRate(null)
       q.info.configure!(q, { ...impair, direction: 'out', reset: true })
     }
+    const { delay } = q.state.options.out
+    direction.short = delay > 0 && delay < AWAKE_BELOW_US && availableParallelism() > 1 ? q.state : null
     direction.impair = impair
     q.state.out.shareRate(medium)
   }
@@ -144,7 +165,7 @@ export class CableSpan {
     line.waitFor(tap)
     const q: Queue<Impair> = line.stream.find('impair')
     q.state.isInCable = true
-    this.directions[at] = { tap, line, q, meter: new LinkMeter(), impair: null }
+    this.directions[at] = { tap, line, q, meter: new LinkMeter(), impair: null, short: null }
     try {
       setIfThere(lab.site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
       lab.links(node, control => {

@@ -158,6 +158,11 @@ export class NodeLoop {
     }
   }
 
+  /** When the event loop last called {@link run}, in µs. Negative while work is left over from that turn. */
+  get wokeAt(): number {
+    return this.tickUntil - HOLD_US
+  }
+
   private turn(): void {
     if (this.state === 'running' || this.state === 'closed') return
     const { runtime, busyPoll } = this

@@ -123,10 +123,6 @@ export class Timers {
   }
 }
 
-/** Moves the estimate of a median, in whole µs, one step towards a sample. */
-export const towardsMedian = (estimate: number, sample: number, most: number): number =>
-  Math.max(1, Math.min(most, estimate + (sample > estimate ? 1 : -1) * (1 + (estimate >> 4))))
-
 function isEarlier(a: Timer, b: Timer): boolean {
   return a.at < b.at || (a.at === b.at && ((a.sequence - b.sequence) | 0) < 0)
 }

@@ -3,8 +3,8 @@
  * Waking takes time, so it wakes that much earlier, and spins for what is left.
  */
 
+import { towardsMedian } from '../base/running-median.ts'
 import type { Clock, Instant } from '../base/time.ts'
-import { towardsMedian } from '../base/timers.ts'
 import { DESC_WORDS, POLL_READABLE, type Shim } from '../host/shim.ts'
 
 /** Longest time by which the alarm wakes early, and so the longest spin, in µs. */

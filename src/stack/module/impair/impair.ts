@@ -15,8 +15,8 @@
 
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
+import { towardsMedian } from '../../base/running-median.ts'
 import type { Instant } from '../../base/time.ts'
-import { towardsMedian } from '../../base/timers.ts'
 import {
   type AnyDriver,
   answerIoctl,
@@ -80,6 +80,8 @@ export class Impair {
   isInCable = false
   /** Median time from a deadline until its packets are passed on, in µs. */
   private lateUs = 0
+  /** Median time from the process's waking until a packet gets here, in µs; 0 unless the cable measures it. */
+  readUs = 0
   private isPrecise = false
 
   constructor(q: Queue<Impair>, options: ImpairOptions) {
@@ -112,13 +114,13 @@ export class Impair {
   }
 
   /**
-   * Devices give no time of arrival. But a packet wakes the process and gets here in the same way as an alarm does, and
-   * it is late by that way once more when it leaves.
+   * Devices give no time of arrival. But a packet wakes the process as an alarm does, needs at least as long to get
+   * here, and is as late as the alarm when it leaves.
    */
   private measureTransit(): void {
     const { clock, timers } = this.runtime
     this.lateUs = towardsMedian(this.lateUs, clock.now() - this.timer.at, LATE_US_MAX)
-    this.out.transit = timers.wakeUs + 2 * this.lateUs
+    this.out.transit = timers.wakeUs + Math.max(this.readUs, this.lateUs) + this.lateUs
   }
 
   /** Arms the single timer for the earliest due packet. */
