@@ -21,7 +21,7 @@ interface CacheHeader {
 }
 
 const { existsSync, readFileSync, statSync } = process.getBuiltinModule('node:fs')
-const { dirname, join } = process.getBuiltinModule('node:path')
+const { dirname, join, sep } = process.getBuiltinModule('node:path')
 const { pathToFileURL } = process.getBuiltinModule('node:url')
 const { Script } = process.getBuiltinModule('node:vm')
 
@@ -76,7 +76,8 @@ async function loadFile(path: string): Promise<unknown> {
 
 function load(folder: string, name: string, options?: ImportCallOptions): Promise<unknown> {
   if (!name.startsWith('.')) return import(name, options)
-  const path = join(folder, name)
+  // Chunks import each other hundreds of times, and `join` is slow until V8 has optimized it.
+  const path = name.lastIndexOf('/') === 1 ? folder + sep + name.slice(2) : join(folder, name)
   if (!loading.has(path)) {
     const loaded = loadFile(path)
     loading.set(path, loaded)
