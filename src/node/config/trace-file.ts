@@ -2,6 +2,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
+import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
 import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/impair-options.ts'
 import { type ImpairRemark, impairPlaces } from './impair-places.ts'
@@ -13,7 +14,7 @@ const FORMAT = 'each line is a time in whole ms at which 1500 bytes may pass'
 export function readTrace(file: string, directory: string): string {
   const path = resolve(directory, file)
   // A pipe without a writer would block for ever, and a command without root reads the file twice.
-  if (existsSync(path) && statSync(path).isFIFO())
+  if (existsSync(path) && statSync(path, SOCKET_SAFE).isFIFO())
     throw new StackError('ERR_BAD_CONFIG', `${file} is a pipe; save the trace in a file`)
   const times: number[] = []
   const lines = readTextFile(path, { maxBytes: FILE_BYTES_MAX }).trimEnd().split('\n')

@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   realpathSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -37,6 +38,8 @@ it.each([
   mkdirSync(join(folder, 'real'))
   symlinkSync('real', join(folder, 'link'))
   for (const name of ['first.js', 'second.js']) writeFileSync(join(folder, 'real', name), '')
+  // The last plain stat of an earlier file in this process may have been that of a socket or a pipe.
+  statSync(folder)
   const socket = join(folder, 'n1.sock')
   await leaveSocket(socket)
   expect(await isListening(socket)).toBe(false)
