@@ -75,7 +75,7 @@ export function Arrows(props: ArrowsProps): VNode {
   const svg = useRef<SVGSVGElement>(null)
   // An observer reports once at its start, between layout and paint.
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(() => draw(svg.current!, props))
+    const observer = new ResizeObserver(() => svg.current && draw(svg.current, props))
     observer.observe(svg.current!.parentElement!)
     return () => observer.disconnect()
   }, [props])

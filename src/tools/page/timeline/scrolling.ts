@@ -63,12 +63,14 @@ export class Scrolling {
   /** Call when the panel has another size. */
   resized(): void {
     if (selected.peek() !== null || follows.peek()) this.restore()
-    else this.onMoved()
+    else if (this.box !== null) this.onMoved()
   }
 
   /** Call when the lanes have scrolled. */
   scrolled({ events, hasEarlier, hasLater }: RowsAnswer): void {
-    const { scrollTop, scrollHeight, clientHeight } = this.box!
+    // A scroll event can arrive after the plots have replaced the lanes.
+    if (this.box === null) return
+    const { scrollTop, scrollHeight, clientHeight } = this.box
     const by = scrollTop - this.lastTop
     const below = scrollHeight - clientHeight - scrollTop
     this.lastTop = scrollTop
