@@ -1,0 +1,65 @@
+/** The description of a packet for the builder. A number that is left out is 0, unless its comment has a default. */
+
+export type TcpOptionSpec =
+  | { readonly mss: number }
+  | { readonly windowScale: number }
+  | { readonly sackPermitted: true }
+  | { readonly sack: readonly (readonly [left: number, right: number])[] }
+  | { readonly timestamps: readonly [value: number, echo: number] }
+  /** Verbatim bytes, as `[1]` for a no-operation. */
+  | readonly number[]
+
+export interface PortsSpec {
+  /** Default 40000. */
+  readonly sourcePort?: number
+  /** Default 7. */
+  readonly destinationPort?: number
+}
+
+export interface TcpSpec extends PortsSpec {
+  readonly sequence?: number
+  readonly acknowledgment?: number
+  /** Control bits, as `SYN | ACK`. Default `ACK`. */
+  readonly flags?: number
+  /** Default 65535. */
+  readonly window?: number
+  readonly urgent?: number
+  readonly options?: readonly TcpOptionSpec[]
+}
+
+export interface PacketSpec {
+  /** Makes a frame. `vlans` has the tags, outermost first. */
+  readonly ethernet?: {
+    readonly source?: string
+    readonly destination?: string
+    readonly vlans?: readonly number[]
+  }
+  /** IP addresses, which also choose the family. */
+  readonly source: string
+  readonly destination: string
+  /** Makes an ARP frame from `source` about `destination`, in place of an IP packet. */
+  readonly arp?: 'request' | 'reply'
+  /** Time to live. Default 64. */
+  readonly hopLimit?: number
+  /** Type of service, with the ECN bits. */
+  readonly trafficClass?: number
+  /** Identification of IPv4, or of IPv6 fragments. */
+  readonly identification?: number
+  readonly dontFragment?: boolean
+  /** Bytes of IPv4 options. They are padded with zeros, as are TCP options and extension headers. */
+  readonly ipOptions?: ArrayLike<number>
+  /** IPv6 extension headers. `data` follows the length field. */
+  readonly extensions?: readonly { readonly type: number; readonly data?: ArrayLike<number> }[]
+  /** Protocol number. Default: that of `tcp`, `udp` or `icmp`, or 253. */
+  readonly protocol?: number
+  readonly tcp?: TcpSpec
+  readonly udp?: PortsSpec
+  /** `word` follows the checksum. An error's `payload` is the packet that it quotes. */
+  readonly icmp?: { readonly type: number; readonly code?: number; readonly word?: number }
+  /** Bytes, text, or a number of bytes of a pattern. */
+  readonly payload?: Uint8Array | string | number
+  /** The transport's checksum: `unfinished` is left to the device, `none` is zero. Default `finished`. */
+  readonly checksum?: 'finished' | 'unfinished' | 'none' | 'wrong'
+  /** Payload bytes per segment. Makes a super-packet, whose checksum is unfinished. */
+  readonly gsoSize?: number
+}
