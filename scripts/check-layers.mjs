@@ -10,7 +10,7 @@ import { codeOnly, filesUnder, importsOf, isMain, readSource, report } from './p
 /** @param {string} floor @param {string} names @returns {string[]} */
 const on = (floor, names) => names.split(' ').map(name => `${floor}/${name}`)
 
-const STACK = on('stack', 'base streams host machine transport inet module driver socket ipc kernel')
+const STACK = on('stack', 'base streams host machine transport inet packet module driver socket ipc kernel')
 const CORE = [...STACK, 'node', 'node/services', 'lab', 'lab/sim']
 const LAYER = on('distributed', 'rpc store cluster trust lecture service parts')
 /** A service sees sockets, and not the protocols behind them. */
@@ -29,7 +29,8 @@ export const ALLOWED = {
   'stack/machine': on('stack', 'base host streams'),
   'stack/transport': on('stack', 'base streams'),
   'stack/inet': on('stack', 'base streams transport'),
-  'stack/module': on('stack', 'base streams'),
+  'stack/packet': on('stack', 'base streams inet'),
+  'stack/module': on('stack', 'base streams packet'),
   'stack/driver': on('stack', 'base host streams module'),
   'stack/socket': on('stack', 'base streams transport'),
   'stack/ipc': on('stack', 'base streams host machine driver transport socket'),
@@ -49,7 +50,7 @@ export const ALLOWED = {
   'distributed/service': [...FOR_SERVICES, 'node', 'node/services', ...LAYER.slice(0, -2)],
   'distributed/parts': [...CORE, ...LAYER],
 
-  'tools/timeline': ['stack/base', 'node'],
+  'tools/timeline': ['stack/base', 'stack/packet', 'node'],
   'tools/map': ['node'],
   'tools/page': ['stack/base', 'node', 'tools/map', 'tools/timeline'],
   'tools/view': [...CORE, 'tools/map', 'tools/timeline'],

@@ -6,18 +6,18 @@ import { ARP_REPLY, ARP_REQUEST, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { putMac } from './ethernet.ts'
 
 const HARDWARE = 0
-const PROTOCOL = 2
-const LENGTHS = 4
-const OPERATION = 6
+export const PROTOCOL = 2
+export const LENGTHS = 4
+export const OPERATION = 6
 const SENDER_MAC = 8
-const SENDER = 14
+export const SENDER = 14
 const TARGET_MAC = 18
-const TARGET = 24
+export const TARGET = 24
 export const ARP_SIZE = 28
 
 const HARDWARE_ETHERNET = 1
 /** The two address length fields: 6 bytes for hardware and 4 for IPv4. */
-const LENGTHS_ETHERNET_IPV4 = 0x0604
+export const LENGTHS_ETHERNET_IPV4 = 0x0604
 
 /** @param contiguous - number of contiguous bytes starting at `at` */
 export function isArp(bytes: ReadonlyBytes, at: number, contiguous: number): boolean {

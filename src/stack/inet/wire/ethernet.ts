@@ -3,8 +3,8 @@
 import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 
-const DESTINATION = 0
-const SOURCE = 6
+export const DESTINATION = 0
+export const SOURCE = 6
 const TYPE = 12
 
 /** Smallest EtherType. A lower value is the length of an IEEE 802.2 frame. */

@@ -3,11 +3,11 @@
 import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 
-const TYPE = 0
-const CODE = 1
-const CHECKSUM = 2
-const IDENTIFIER = 4
-const SEQUENCE = 6
+export const ICMP_TYPE = 0
+export const ICMP_CODE = 1
+export const ICMP_CHECKSUM = 2
+export const ICMP_IDENTIFIER = 4
+export const ICMP_SEQUENCE = 6
 /** The second word: unused, a pointer, or an MTU. */
 const REST = 4
 
@@ -38,15 +38,15 @@ export const ICMP6_ROUTER_SOLICITATION = 133
 export const ICMP6_REDIRECT = 137
 export const ICMP6_MLD2_REPORT = 143
 
-export const icmpType = (bytes: ReadonlyBytes, at: number): number => bytes[at + TYPE]!
-export const icmpCode = (bytes: ReadonlyBytes, at: number): number => bytes[at + CODE]!
-export const icmpChecksum = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + CHECKSUM)
+export const icmpType = (bytes: ReadonlyBytes, at: number): number => bytes[at + ICMP_TYPE]!
+export const icmpCode = (bytes: ReadonlyBytes, at: number): number => bytes[at + ICMP_CODE]!
+export const icmpChecksum = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + ICMP_CHECKSUM)
 /** The identifier of an echo. */
-export const icmpIdentifier = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + IDENTIFIER)
+export const icmpIdentifier = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + ICMP_IDENTIFIER)
 /** The sequence number of an echo. */
-export const icmpSequence = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SEQUENCE)
+export const icmpSequence = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + ICMP_SEQUENCE)
 /** The next-hop MTU in a "fragmentation needed" message (RFC 1191). */
-export const icmp4NextHopMtu = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + SEQUENCE)
+export const icmp4NextHopMtu = (bytes: ReadonlyBytes, at: number): number => u16(bytes, at + ICMP_SEQUENCE)
 /** The MTU in a Packet Too Big message (RFC 4443 §3.2), clamped from 32 unsigned bits to 31. */
 export const icmp6Mtu = (bytes: ReadonlyBytes, at: number): number => {
   const mtu = i32(bytes, at + REST)
@@ -54,17 +54,17 @@ export const icmp6Mtu = (bytes: ReadonlyBytes, at: number): number => {
 }
 
 export const setIcmpChecksum = (bytes: Uint8Array, at: number, checksum: number): void =>
-  putU16(bytes, at + CHECKSUM, checksum)
+  putU16(bytes, at + ICMP_CHECKSUM, checksum)
 
 export const setIcmpType = (bytes: Uint8Array, at: number, type: number): void => {
-  bytes[at + TYPE] = type
+  bytes[at + ICMP_TYPE] = type
 }
 
 /** Writes the first 8 bytes, checksum 0. @param rest - the second word */
 export function emitIcmp(bytes: Uint8Array, at: number, type: number, code: number, rest: number): void {
-  bytes[at + TYPE] = type
-  bytes[at + CODE] = code
-  putU16(bytes, at + CHECKSUM, 0)
+  bytes[at + ICMP_TYPE] = type
+  bytes[at + ICMP_CODE] = code
+  putU16(bytes, at + ICMP_CHECKSUM, 0)
   putI32(bytes, at + REST, rest)
 }
 

@@ -14,7 +14,7 @@ import {
   IPV4_TYPE_OF_SERVICE,
 } from '../../base/wire.ts'
 
-const TIME_TO_LIVE = 8
+export const TIME_TO_LIVE = 8
 export const IPV4_HEADER_SIZE_MAX = 60
 
 export type Ipv4Drop =

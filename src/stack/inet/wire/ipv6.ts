@@ -12,7 +12,7 @@ import {
 
 export { addressSum6 } from '../../base/zone.ts'
 
-const HOP_LIMIT = 7
+export const HOP_LIMIT = 7
 
 export type Ipv6Drop = 'ipv6-truncated' | 'ipv6-version' | 'ipv6-payload-length'
 

@@ -1,0 +1,29 @@
+import { parseAddress } from '../base/address.ts'
+import { StackError } from '../base/errors.ts'
+
+/** A host's address in one family or in both, as int32 words. A packet uses that of its own family. */
+export interface PacketAddress {
+  readonly v4: Int32Array | null
+  readonly v6: Int32Array | null
+}
+
+/**
+ * Parses addresses once, for comparing and setting them in many packets.
+ * @param texts - an IPv4 address, an IPv6 address, or one of each
+ * @throws {@link StackError} `ERR_BAD_ADDRESS`
+ */
+export function packetAddress(...texts: readonly string[]): PacketAddress {
+  let v4: Int32Array | null = null
+  let v6: Int32Array | null = null
+  for (const text of texts) {
+    const address = typeof text !== 'string' || text.includes('%') ? null : parseAddress(text)
+    if (address === null)
+      throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
+    if ((address.family === 4 ? v4 : v6) !== null)
+      throw new StackError('ERR_BAD_ADDRESS', `"${text}" is a second IPv${address.family} address`)
+    if (address.family === 4) v4 = Int32Array.of(address.words[3])
+    else v6 = Int32Array.from(address.words)
+  }
+  if (texts.length === 0) throw new StackError('ERR_BAD_ADDRESS', 'no address is given')
+  return { v4, v6 }
+}

@@ -1,0 +1,224 @@
+/** The fields of a packet by name. */
+
+import { fromV4Word, fromWords, type IpAddress } from '../base/address.ts'
+import type { MacAddress } from '../base/mac.ts'
+import { isTagType, TAG_AT } from '../base/vlan.ts'
+import * as wire from '../base/wire.ts'
+import * as arp from '../inet/wire/arp.ts'
+import * as ethernet from '../inet/wire/ethernet.ts'
+import * as icmp from '../inet/wire/icmp.ts'
+import { TIME_TO_LIVE } from '../inet/wire/ipv4.ts'
+import { HOP_LIMIT } from '../inet/wire/ipv6.ts'
+import * as tcp from '../inet/wire/tcp.ts'
+import type { PacketAddress } from './address.ts'
+import { PacketLayout } from './layout.ts'
+
+export const VLAN_MASK = 0x0fff
+const OPTION_MSS = 2
+
+/**
+ * A cursor that reads one packet after another. A field that the packet lacks is -1, and fields of 32 bits are int32.
+ * In ARP, source and destination are the sender's and the target's IPv4 addresses.
+ */
+export class PacketReader extends PacketLayout {
+  /** The cursor on the ICMP error that quotes this packet. */
+  protected outer: this | null = null
+  protected inner: this | null = null
+
+  /** VLAN ID in the outermost tag. */
+  get vlan(): number {
+    return this.etherType >= 0 && isTagType(this.u16(TAG_AT)) ? this.u16(TAG_AT + 2) & VLAN_MASK : -1
+  }
+
+  get arpOperation(): number {
+    return this.family === 0 && this.networkAt >= 0 ? this.u16(this.networkAt + arp.OPERATION) : -1
+  }
+
+  get destinationAt(): number {
+    if (this.family !== 0) return this.sourceAt + (this.family === 4 ? 4 : 16)
+    return this.networkAt < 0 ? -1 : this.networkAt + arp.TARGET
+  }
+
+  /** Hop limit, or IPv4's time to live. */
+  get hopLimit(): number {
+    return this.u8(this.hopLimitAt)
+  }
+
+  /** DSCP and ECN. */
+  get trafficClass(): number {
+    return this.family === 0 ? -1 : (this.u16(this.networkAt) >> (this.family === 4 ? 0 : 4)) & 0xff
+  }
+
+  get identification(): number {
+    if (this.family === 4) return this.u16(this.networkAt + wire.IPV4_IDENTIFICATION)
+    const at = this.extensionAt(wire.NH_FRAGMENT)
+    return at < 0 ? -1 : this.i32(at + wire.FRAGMENT_IDENTIFICATION)
+  }
+
+  get isFragment(): boolean {
+    return this.fragment !== 0
+  }
+
+  /** Offset of a fragment in its datagram, in bytes. */
+  get fragmentOffset(): number {
+    return this.fragment & wire.FRAGMENT_OFFSET_MASK
+  }
+
+  get moreFragments(): boolean {
+    return (this.fragment & wire.FRAGMENT_MORE) !== 0
+  }
+
+  /** Bytes from `payloadAt` to `end`. */
+  get payloadBytes(): number {
+    return Math.max(0, this.end - this.payloadAt)
+  }
+
+  get sourcePort(): number {
+    return this.u16(this.portAt(tcp.SOURCE_PORT))
+  }
+
+  get destinationPort(): number {
+    return this.u16(this.portAt(tcp.DESTINATION_PORT))
+  }
+
+  /** Bits such as `SYN`; 0 without a TCP header, so that a test for a bit is false. */
+  get tcpFlags(): number {
+    return Math.max(0, this.u8(this.tcpAt(wire.TCP_FLAGS, 1)))
+  }
+
+  get sequence(): number {
+    return this.i32(this.tcpAt(wire.TCP_SEQUENCE, 4))
+  }
+
+  get acknowledgment(): number {
+    return this.i32(this.tcpAt(tcp.ACKNOWLEDGMENT, 4))
+  }
+
+  get window(): number {
+    return this.u16(this.tcpAt(tcp.WINDOW, 2))
+  }
+
+  /** Maximum segment size that a SYN announces. */
+  get mss(): number {
+    return this.u16(this.mssAt)
+  }
+
+  get icmpType(): number {
+    return this.u8(this.icmpAt(icmp.ICMP_TYPE, 1))
+  }
+
+  get icmpCode(): number {
+    return this.u8(this.icmpAt(icmp.ICMP_CODE, 1))
+  }
+
+  get icmpIdentifier(): number {
+    return this.u16(this.echoAt(icmp.ICMP_IDENTIFIER))
+  }
+
+  get icmpSequence(): number {
+    return this.u16(this.echoAt(icmp.ICMP_SEQUENCE))
+  }
+
+  /** A cursor on the packet that an ICMP error quotes. It has a `fault` if the quote is cut short, as most are. */
+  get quoted(): this | null {
+    return this.isIcmp ? this.readQuote() : null
+  }
+
+  /** Offset of a TCP option's kind; its length and value follow. */
+  tcpOptionAt(kind: number): number {
+    const at = this.tcpAt(wire.TCP_HEADER_SIZE, 1)
+    return at < 0 ? -1 : this.optionAt(kind, at, this.payloadAt)
+  }
+
+  sourceIs(address: PacketAddress): boolean {
+    return this.hasAddress(this.sourceAt, address)
+  }
+
+  destinationIs(address: PacketAddress): boolean {
+    return this.hasAddress(this.destinationAt, address)
+  }
+
+  sourceMacIs(mac: MacAddress): boolean {
+    return this.hasMac(ethernet.SOURCE, mac)
+  }
+
+  destinationMacIs(mac: MacAddress): boolean {
+    return this.hasMac(ethernet.DESTINATION, mac)
+  }
+
+  /** Allocates its result: for logs and tests. */
+  source(): IpAddress | null {
+    return this.addressAt(this.sourceAt)
+  }
+
+  /** Allocates its result: for logs and tests. */
+  destination(): IpAddress | null {
+    return this.addressAt(this.destinationAt)
+  }
+
+  protected get hopLimitAt(): number {
+    return this.family === 0 ? -1 : this.networkAt + (this.family === 4 ? TIME_TO_LIVE : HOP_LIMIT)
+  }
+
+  protected get mssAt(): number {
+    const at = (this.tcpFlags & wire.SYN) === 0 ? -1 : this.tcpOptionAt(OPTION_MSS)
+    return at >= 0 && this.u8(at + 1) === 4 ? at + 2 : -1
+  }
+
+  protected portAt(field: number): number {
+    const hasPorts = this.protocol === wire.IPPROTO_UDP || this.protocol === wire.IPPROTO_SCTP
+    return hasPorts ? this.fieldAt(field, 2) : this.tcpAt(field, 2)
+  }
+
+  protected tcpAt(field: number, size: number): number {
+    return this.protocol === wire.IPPROTO_TCP ? this.fieldAt(field, size) : -1
+  }
+
+  protected echoAt(field: number): number {
+    const type = this.icmpType
+    const request = this.family === 4 ? icmp.ICMP4_ECHO_REQUEST : icmp.ICMP6_ECHO_REQUEST
+    const reply = this.family === 4 ? icmp.ICMP4_ECHO_REPLY : icmp.ICMP6_ECHO_REPLY
+    return type === request || type === reply ? this.fieldAt(field, 2) : -1
+  }
+
+  private icmpAt(field: number, size: number): number {
+    return this.isIcmp ? this.fieldAt(field, size) : -1
+  }
+
+  private fieldAt(field: number, size: number): number {
+    const at = this.transportAt
+    return at >= 0 && at + field + size <= this.limit ? at + field : -1
+  }
+
+  private readQuote(): this | null {
+    const type = this.icmpType
+    const isError = this.family === 4 ? icmp.isIcmp4Error(type) : type >= 0 && type < icmp.ICMP6_ECHO_REQUEST
+    if (!isError || this.outer !== null) return null
+    this.inner ??= new (this.constructor as new () => this)()
+    const { inner } = this
+    inner.outer = this
+    this.shareView(inner)
+    inner.parse(this.payloadAt, this.limit, false)
+    return inner.family === this.family ? inner : null
+  }
+
+  protected shareView(inner: this): void {
+    inner.view(this.bytes, this.base, this.base + Math.min(this.contiguous, this.limit), this.rest)
+  }
+
+  private hasAddress(at: number, address: PacketAddress): boolean {
+    const words = this.family === 6 ? address.v6 : address.v4
+    if (at < 0 || words === null) return false
+    for (let i = words.length - 1; i >= 0; i--) if (this.i32(at + 4 * i) !== words[i]) return false
+    return true
+  }
+
+  private hasMac(at: number, mac: MacAddress): boolean {
+    return this.etherType >= 0 && this.u16(at) === mac.high && this.i32(at + 2) === mac.low
+  }
+
+  private addressAt(at: number): IpAddress | null {
+    if (this.family !== 6) return at < 0 ? null : fromV4Word(this.i32(at))
+    return fromWords(6, this.i32(at), this.i32(at + 4), this.i32(at + 8), this.i32(at + 12))
+  }
+}
