@@ -299,18 +299,31 @@ export function cut(bytes: Uint8Array, size: number): Uint8Array[] {
   return parts
 }
 
+/** A prime, so that no shift by whole segments, buffers or wraps of the sequence numbers hides. */
+const PERIOD = 1_000_003
+
 /** Byte `i` of what {@link Sender} writes. */
-export const patternByte = (i: number): number => (Math.imul(i, 0x9e3779b1) >>> 24) ^ (i & 0xff)
+export const patternByte = (i: number): number =>
+  (Math.imul(i % PERIOD, 0x9e3779b1) >>> 24) ^ ((i % PERIOD) & 0xff)
+
+const PATTERN = new Uint8Array(PERIOD).map((_, i) => patternByte(i))
+
+/** The next `length` bytes of the pattern, or those up to the end of its period. */
+const patternAt = (from: number, length: number): Uint8Array =>
+  PATTERN.subarray(from % PERIOD, (from % PERIOD) + length)
 
 function fillWithPattern(bytes: Uint8Array, from: number): void {
-  const { length } = bytes
-  for (let i = 0, at = from | 0; i < length; i++, at = (at + 1) | 0) bytes[i] = patternByte(at)
+  for (let at = 0; at < bytes.length; ) {
+    const piece = patternAt(from + at, bytes.length - at)
+    bytes.set(piece, at)
+    at += piece.length
+  }
 }
 
 function comparePattern(bytes: Uint8Array, from: number): void {
-  const { length } = bytes
-  for (let i = 0, at = from | 0; i < length; i++, at = (at + 1) | 0)
-    if (bytes[i] !== patternByte(at)) throw new Error(`byte ${from + i} is wrong`)
+  if (Buffer.compare(bytes, patternAt(from, bytes.length)) === 0) return
+  for (let i = 0; i < bytes.length; i++)
+    if (bytes[i] !== patternByte(from + i)) throw new Error(`byte ${from + i} is wrong`)
 }
 
 /** A program that writes so many bytes of a pattern, as fast as it may. */
