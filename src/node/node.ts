@@ -44,7 +44,7 @@ import { NodeLoop } from './loop/loop.ts'
 import { registerBuiltinModules } from './modules/builtin-modules.ts'
 import { OwnModules } from './modules/own-modules.ts'
 import type { Reloaded } from './modules/reload.ts'
-import { inetNetwork } from './network/inet-network.ts'
+import { inetNetwork, loadSwitchNetwork } from './network/inet-network.ts'
 import type { Network, PartCounters } from './network/network.ts'
 import type { CloseReport, NodeOptions, NodeStatus, StartHooks } from './node-types.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing/plumbing.ts'
@@ -147,7 +147,9 @@ export class Node {
    * @throws StackError naming the part that failed to start; nothing stays open then
    */
   static async start(config: NodeConfig, options: NodeOptions & StartHooks<Node> = {}): Promise<Node> {
-    const node = new Node(checkedConfig(config), options)
+    const checked = checkedConfig(config)
+    const network = options.network ?? (checked.kind === 'switch' ? await loadSwitchNetwork() : inetNetwork)
+    const node = new Node(checked, { ...options, network })
     try {
       options.onCreated?.(node)
       await node.setUp(options)

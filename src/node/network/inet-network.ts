@@ -14,7 +14,7 @@ import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import { openDatagramEndpoint } from '../control/datagram-endpoint.ts'
 import { prefixOf } from '../links/kernel-side.ts'
 import { EchoClient } from './echo-client.ts'
-import { FrameSwitch } from './frame-switch.ts'
+import type { FrameSwitch } from './frame-switch.ts'
 import type {
   AttachOptions,
   DatagramEndpoint,
@@ -36,6 +36,12 @@ const REASSEMBLY_SHARE = 0.75
 
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
 
+/** Loads the network of a switch, which most nodes never need. */
+export async function loadSwitchNetwork(): Promise<NetworkFactory> {
+  const loaded = await import('./frame-switch.ts')
+  return (runtime, config) => new InetNetwork(runtime, config, loaded.FrameSwitch)
+}
+
 class InetNetwork implements Network {
   readonly stack: InetStack
   private readonly runtime: Runtime
@@ -45,11 +51,11 @@ class InetNetwork implements Network {
   private readonly endpoints = new Set<DatagramEndpoint>()
   private readonly listeners = new Set<StreamListener>()
 
-  constructor(runtime: Runtime, config: NodeConfig) {
+  constructor(runtime: Runtime, config: NodeConfig, Switch?: typeof FrameSwitch) {
     this.runtime = runtime
     this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp: config.tcp })
     this.stack.setForwarding(config.forwarding)
-    this.ports = config.kind === 'switch' ? new FrameSwitch(runtime) : null
+    this.ports = Switch === undefined ? null : new Switch(runtime)
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
     if (ttl !== undefined) this.stack.setHopLimit(ttl)
     if (perSecond !== undefined) this.stack.setErrorLimit({ perSecond })
