@@ -96,9 +96,9 @@ function sizesOfDependencies() {
     .flatMap(folder => filesUnder(folder, '.', /./).map(path => statSync(join(folder, path)).size))
 }
 
-/** @param {string} script @returns {string[]} its source map, if it has code of its own and so names one */
+/** @param {string} script @returns {string[]} the file of its source map, if it names one */
 const mapOf = script =>
-  readFileSync(script, 'utf8').includes('\n//# sourceMappingURL=') ? [`${script}.map`] : []
+  /\n\/\/# sourceMappingURL=(?!data:)/.test(readFileSync(script, 'utf8')) ? [`${script}.map`] : []
 
 /** @param {Manifest} manifest */
 function judgeCommands(manifest) {

@@ -7,6 +7,8 @@
 const IMPORTS = /^(?:import [^\n]*";\n)*/
 const IMPORT = /^import \{ ([^}]+) \} (from "\.[^"]+";)$/gm
 const EXPORT = /^export \{ ([^}\n]+) \};(?=\s*(?:\/\/# sourceMappingURL=\S+\s*)?(?![\s\S]))/m
+/** Compiled enums and decorated classes have `let` too, but keep the value that they have once the chunk has run. */
+const VARIABLE = /^let ([\w$]+)(?![\w$]| = (?:[\w$]+ = )?class | = (?:\/\* @__PURE__ \*\/ )?\(?function\()/gm
 /** Statements that cannot stand in a function. */
 const ONLY_IN_MODULES = /^(?:const [^=\n]+ = await [\w$]+\(\)|export \{.*\} from ".*");$/m
 
@@ -31,7 +33,7 @@ function bindImport(_, list, source) {
 /** @param {string} code @param {string} list */
 function bindExport(code, list) {
   const pairs = pairsOf(list)
-  const variables = new Set(Array.from(code.matchAll(/^let ([\w$]+)/gm), ([, name]) => name))
+  const variables = new Set(Array.from(code.matchAll(VARIABLE), ([, name]) => name))
   const [variable] = pairs.find(([inner]) => variables.has(inner)) ?? []
   if (variable !== undefined)
     throw new Error(`no importer would see the variable ${variable} change: export a function that reads it`)

@@ -1,6 +1,6 @@
 // Compiles src/ to dist/ in one run of the bundler. Every program, thread and user's module shares this one copy of the code.
 
-import { chmodSync, readFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { build } from 'rolldown'
 import { bindNames } from './build-bind.mjs'
@@ -10,11 +10,16 @@ import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS } from './build-inputs.mjs'
 /** @typedef {import('./build-chunks.mjs').SourceModule} SourceModule */
 
 /**
- * Packages whose code lies in the chunks, each with the file of its licence. As a package, `yaml` is 74 files to load, and most
- * of the other two is not used.
+ * Packages whose code lies in the chunks, each with the file of its licence. As packages, `yaml` and those for ASN.1 are about 80
+ * files to load each, and most of the others is not used.
  */
 const BUNDLED = new Map([
   ['@noble/hashes', 'LICENSE'],
+  ['@peculiar/asn1-csr', 'LICENSE'],
+  ['@peculiar/asn1-schema', 'LICENSE'],
+  ['@peculiar/asn1-x509', 'LICENSE'],
+  ['@peculiar/utils', 'LICENSE'],
+  ['asn1js', 'LICENSE'],
   ['valibot', 'LICENSE.md'],
   ['yaml', 'LICENSE'],
 ])
@@ -24,6 +29,8 @@ const packageOf = id => [...BUNDLED.keys()].find(name => id.includes(join(sep, '
 const CHEAP = /^(node:)?(buffer|events|fs|module|os|path|process|timers\/promises|url|util|util\/types)$/
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
+/** A map of this size adds no measurable time to the loading of its script. */
+const INLINE_MAP_BYTES = 16_000
 /**
  * Loading these changes the process, waits for other modules, or works only in a certain thread. Like packages and programs, they
  * are never loaded without need. Any other module may be: it must only define things.
@@ -109,6 +116,26 @@ function addLicences(file, root) {
   }
 }
 
+/**
+ * Moves the map of each small script into it, so that fewer files are installed. Scripts whose start is urgent stay lean.
+ * @param {string} root @param {readonly import('rolldown').OutputChunk[]} scripts
+ */
+function inlineSmallMaps(root, scripts) {
+  const starts = [...URGENT, ...URGENT_RUNS.flat()].map(path => join(root, path))
+  const urgent = new Set(scripts.filter(one => one.moduleIds.some(id => starts.includes(id))))
+  for (const { imports } of urgent)
+    for (const one of scripts) if (imports.includes(one.fileName)) urgent.add(one)
+  for (const { fileName } of scripts.filter(one => !one.isEntry && !urgent.has(one))) {
+    const script = join(root, 'dist', fileName)
+    const path = `${script}.map`
+    const map = existsSync(path) ? readFileSync(path) : null
+    if (map === null || map.length > INLINE_MAP_BYTES) continue
+    const url = `data:application/json;base64,${map.toString('base64')}`
+    writeFileSync(script, readFileSync(script, 'utf8').replace(/(?<=\/\/# sourceMappingURL=)\S+\s*$/, url))
+    rmSync(path)
+  }
+}
+
 /** @param {string} root of the package, ending in a slash */
 export async function buildCode(root) {
   const sources = join(root, 'src')
@@ -119,7 +146,7 @@ export async function buildCode(root) {
   const inputs = Object.values(input)
   /** @type {Map<string, string>} */
   let chunkOf = new Map()
-  await build({
+  const { output } = await build({
     cwd: root,
     input,
     platform: 'node',
@@ -168,5 +195,9 @@ export async function buildCode(root) {
       },
     },
   })
+  inlineSmallMaps(
+    root,
+    output.filter(file => file.type === 'chunk'),
+  )
   chmodSync(`${root}dist/cli/main.js`, 0o755)
 }
