@@ -62,15 +62,19 @@ export function segment(
     return 0
   }
   let count = 0
-  for (let done = headerBytes; done < size; done += gsoSize) {
-    const part = Math.min(gsoSize, size - done)
-    const header = segmentOf(whole, headerBytes, done, part, size)
-    if (header === null) break
-    adapt(header, linkBytes, count, headerBytes - csumStart + part)
-    emit(header, headerBytes + part)
-    count++
+  try {
+    for (let done = headerBytes; done < size; done += gsoSize) {
+      const part = Math.min(gsoSize, size - done)
+      const header = segmentOf(whole, headerBytes, done, part, size)
+      if (header === null) break
+      adapt(header, linkBytes, count, headerBytes - csumStart + part)
+      emit(header, headerBytes + part)
+      count++
+    }
+  } finally {
+    // `emit` may be a user's code, and throw.
+    freemsg(whole)
   }
-  freemsg(whole)
   return count
 }
 

@@ -1,0 +1,139 @@
+/** Makes a module of functions over packets. It queues nothing, so flow control and flushes pass through it. */
+
+import type { Counters } from '../base/counters.ts'
+import {
+  CTL_LINK_INFO,
+  controlCode,
+  LINK_FRAMES,
+  M_DATA,
+  type Mblk,
+  type ModuleInfo,
+  makeLinkQuery,
+  narrowLink,
+  OFFLOAD_GSO,
+  putnext,
+  type Queue,
+  readLinkInfo,
+  unshare,
+  WR,
+} from '../streams/index.ts'
+import { splitPacket } from './headers.ts'
+import { PacketModuleOptions } from './options.ts'
+import { Packet } from './packet.ts'
+
+export interface PacketModule<S> extends Pick<ModuleInfo, 'name'> {
+  /** Returns the state. Runs again after `plumb set` and a reload, with the state so far as `former`. */
+  open?(options: PacketModuleOptions, former: unknown): S
+  /** Gets each packet from the device. The packet goes on unless it is dropped; the result is ignored. */
+  readonly up?: (packet: Packet, state: S) => unknown
+  /** Gets each packet for the device. */
+  readonly down?: (packet: Packet, state: S) => unknown
+  /** Bytes that `down` adds to a packet. IP's MTU shrinks by as many. */
+  overhead?(state: S): number
+  /** The direction in which super-packets are split first; true for both. */
+  readonly split?: boolean | 'up' | 'down'
+}
+
+export interface PacketModuleInstance<S> {
+  state: S
+  options: PacketModuleOptions
+  framed: boolean
+  readonly packet: Packet
+  readonly seen: Counters<'up' | 'down'>
+  readonly drops: Map<string, number>
+}
+
+/** Most reasons with a counter of their own. Further ones count as `dropped`. */
+const REASONS_MAX = 64
+
+export function definePacketModule<S = undefined>(
+  module: PacketModule<S>,
+): ModuleInfo<PacketModuleInstance<S>> {
+  const { open, up, down, overhead, split, ...declared } = module
+  const stateOf = (options: PacketModuleOptions, former: unknown): S => {
+    const state = open?.(options, former) as S
+    options.refuseUnknown()
+    return state
+  }
+  const putUp = putOf(up, split === true || split === 'up', true)
+  return {
+    hiwat: 65_536,
+    lowat: 16_384,
+    ...declared,
+    open(_q, given, handed) {
+      const former = handed as Partial<PacketModuleInstance<unknown>> | undefined
+      const options = new PacketModuleOptions(module.name, given)
+      const state = stateOf(options, former?.state)
+      const seen = { up: former?.seen?.up ?? 0, down: former?.seen?.down ?? 0 }
+      const drops = new Map(former?.drops instanceof Map ? former.drops : [])
+      return { state, options, framed: former?.framed === true, packet: new Packet(), seen, drops }
+    },
+    handOver: q => q.state,
+    close() {},
+    configure(q, given) {
+      const options = new PacketModuleOptions(module.name, given, q.state.options)
+      q.state.state = stateOf(options, q.state.state)
+      q.state.options = options
+      const query = overhead === undefined ? null : makeLinkQuery(q.stream.runtime.arena)
+      if (query !== null) putnext(WR(q), query)
+    },
+    describe: ({ options }) => options.shown,
+    counters: ({ seen, drops, state }) => ({
+      ...seen,
+      ...Object.fromEntries(drops),
+      ...(state as { counters?: Counters } | undefined)?.counters,
+    }),
+    read: {
+      put: (q, mp) =>
+        controlCode(mp) === CTL_LINK_INFO
+          ? passLinkInfo(q, mp, overhead?.(q.state.state) ?? 0)
+          : putUp(q, mp),
+    },
+    write: { put: putOf(down, split === true || split === 'down', false) },
+  }
+}
+
+function putOf<S>(work: PacketModule<S>['up'], splits: boolean, isUp: boolean) {
+  type Q = Queue<PacketModuleInstance<S>>
+  const emitters = new WeakMap<Q, (mp: Mblk) => void>()
+  const putParts = (q: Q): void => {
+    if (!emitters.has(q)) emitters.set(q, put.bind(null, q))
+    if (!splitPacket(q.state.packet, emitters.get(q)!)) countDrop(q.state)
+  }
+  function put(q: Q, mp: Mblk): void {
+    if (mp.type !== M_DATA || work === undefined) return putnext(q, mp)
+    const instance = q.state
+    const { packet } = instance
+    packet.open(mp, instance.framed)
+    if (splits && (mp.offload & OFFLOAD_GSO) !== 0) return putParts(q)
+    if (isUp) instance.seen.up++
+    else instance.seen.down++
+    try {
+      work(packet, instance.state)
+    } catch (error) {
+      // The first block may have been replaced, so the runtime cannot free the message.
+      packet.drop('module-fault')
+      throw error
+    }
+    const out = packet.take()
+    if (out === null) countDrop(instance)
+    else putnext(q, out)
+  }
+  return put
+}
+
+function countDrop({ packet: { dropped }, drops }: PacketModuleInstance<unknown>): void {
+  if (dropped === null) return
+  const reason = drops.size < REASONS_MAX || drops.has(dropped) ? dropped : 'dropped'
+  drops.set(reason, (drops.get(reason) ?? 0) + 1)
+}
+
+function passLinkInfo<S>(q: Queue<PacketModuleInstance<S>>, mp: Mblk, overhead: number): void {
+  const info = readLinkInfo(mp)
+  if (info !== null) q.state.framed = (info.capabilities & LINK_FRAMES) !== 0
+  if (info === null || overhead === 0) return putnext(q, mp)
+  const own = unshare(mp)
+  if (own === null) return
+  narrowLink(own, overhead)
+  putnext(q, own)
+}

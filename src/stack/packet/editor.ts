@@ -1,0 +1,204 @@
+/** Owns one message at a time, writes its bytes, and mends the checksums that cover them (RFC 1624). */
+
+import { i32, putI32, putU16, u16 } from '../base/bytes.ts'
+import { fold, swapSum } from '../base/checksum.ts'
+import { IPPROTO_ICMP, IPPROTO_TCP, IPPROTO_UDP, IPV4_CHECKSUM, UDP_CSUM_OFFSET } from '../base/wire.ts'
+import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
+import { addressSum4 } from '../inet/wire/ipv4.ts'
+import {
+  adjmsg,
+  allocb,
+  copyHead,
+  dropEmptyHead,
+  freemsg,
+  HEADROOM_BYTES,
+  type Mblk,
+  OFFLOAD_CSUM_NEEDED,
+  OFFLOAD_CSUM_VALID,
+  OFFLOAD_GSO,
+  readMessage,
+  sumMessage,
+} from '../streams/mblk/index.ts'
+import type { PacketAddress } from './address.ts'
+import type { PacketFault } from './layout.ts'
+import { PacketReader } from './reader.ts'
+
+/** A `delta` is the ones-complement amount by which a change raised the sum of the packet's words. */
+export class PacketEditor extends PacketReader {
+  /** The open message. Its first block may be replaced by any change. */
+  message: Mblk | null = null
+  /** Why the message was dropped, until the next one is opened. */
+  dropped: string | null = null
+
+  /** @param mp - consumed, until {@link take} returns it. @param framed - it begins with an Ethernet header */
+  open(mp: Mblk, framed = false): PacketFault | null {
+    if (this.message !== null && this.message !== mp) freemsg(this.message)
+    this.message = mp
+    this.dropped = null
+    return this.read(mp, framed)
+  }
+
+  /** As {@link open}, for a message that begins with neither IP nor Ethernet: no field is known. */
+  openRaw(mp: Mblk): void {
+    this.open(mp)
+    this.reset(0, this.size)
+  }
+
+  /** @returns the message, now the caller's, or null if it was dropped */
+  take(): Mblk | null {
+    const mp = this.message
+    this.message = null
+    return mp
+  }
+
+  /** Frees the message. From now on every field is absent. @returns false */
+  drop(reason: string): false {
+    if (this.outer !== null) return this.outer.drop(reason)
+    if (this.message !== null) freemsg(this.take()!)
+    this.dropped ??= reason
+    this.forget()
+    this.inner?.forget()
+    return false
+  }
+
+  /**
+   * Makes the headers, and at least the first `size` bytes, contiguous and unshared. Only those bytes are copied.
+   * @returns false if the packet is shorter, or was dropped (as `no-memory`, if no block is left)
+   */
+  writable(size = 0): boolean {
+    const mp = this.message
+    const wanted = Math.max(size, this.payloadAt)
+    if (mp === null) return wanted <= this.size && this.outer?.writable(wanted) === true
+    // Memory outside the arena is a program's, even if no other block refers to it.
+    return (
+      (wanted <= this.contiguous && mp.dblk.ref === 1 && mp.dblk.sizeClass !== null) ||
+      this.copyFront(mp, wanted)
+    )
+  }
+
+  /** Finishes a checksum that was left to the device. @returns false for a super-packet, or if it was dropped */
+  finishChecksum(): boolean {
+    if (this.message === null || (this.message.offload & OFFLOAD_GSO) !== 0) return false
+    const { offload, csumStart, csumOffset } = this.message
+    if ((offload & OFFLOAD_CSUM_NEEDED) === 0) return true
+    if (!this.writable(csumStart + csumOffset + 2)) return this.drop('checksum-offset')
+    const sum = ~sumMessage(this.message, csumStart, this.size - csumStart) & 0xffff
+    this.store(csumStart + csumOffset, sum === 0 && csumOffset === UDP_CSUM_OFFSET ? 0xffff : sum)
+    this.message.offload &= ~OFFLOAD_CSUM_NEEDED
+    return true
+  }
+
+  /** Writes any byte, and mends the checksums that cover it. The headers are not parsed again. */
+  set8(at: number, value: number): boolean {
+    if (at < 0 || !this.writable(at + 1)) return false
+    const low = (this.u8(at) ^ 0xffff) + (value & 0xff)
+    const bytes = this.bytes as Uint8Array
+    bytes[this.base + at] = value
+    const delta = (at & 1) === 1 ? low : swapSum(low)
+    this.outer?.mendTransport(at, delta)
+    if (this.family === 0 || at < this.networkAt || at >= this.limit) return true
+    if ((at & ~1) === this.checksumAt) {
+      if (this.message !== null) this.message.offload &= ~OFFLOAD_CSUM_VALID
+    } else if (at >= (this.transportAt < 0 ? this.payloadAt : this.transportAt)) this.mendTransport(at, delta)
+    else if ((at & ~1) !== this.networkAt + IPV4_CHECKSUM) this.mendIp(delta)
+    const address = at < this.destinationAt ? this.sourceAt : this.finalDestinationAt
+    if (address < 0 || at < address || at >= address + this.destinationAt - this.sourceAt) return true
+    return this.mendPseudoHeader((address & 1) === 0 ? delta : swapSum(delta))
+  }
+
+  set16(at: number, value: number): boolean {
+    return at >= 0 && this.writable(at + 2) && this.set8(at, value >> 8) && this.set8(at + 1, value)
+  }
+
+  set32(at: number, value: number): boolean {
+    return at >= 0 && this.writable(at + 4) && this.set16(at, value >> 16) && this.set16(at + 2, value)
+  }
+
+  /** A faster {@link set16} for a field of the transport header. */
+  protected setField(at: number, value: number): boolean {
+    if ((at & 1) === 1 || !this.writable(at + 2)) return this.set16(at, value)
+    this.mendTransport(at, this.store(at, value & 0xffff))
+    return true
+  }
+
+  protected setAddress(at: number, address: PacketAddress, isInPseudoHeader: boolean): boolean {
+    const words = this.family === 6 ? address.v6 : address.v4
+    if (at < 0 || words === null || !this.writable()) return false
+    const bytes = this.bytes as Uint8Array
+    let delta = 0
+    for (let i = 0, to = this.base + at; i < words.length; i++, to += 4) {
+      delta += addressSum4(~i32(bytes, to), words[i]!)
+      putI32(bytes, to, words[i]!)
+    }
+    this.outer?.mendTransport(at, delta)
+    this.mendIp(delta)
+    return !isInPseudoHeader || this.mendPseudoHeader(delta)
+  }
+
+  private mendIp(delta: number): void {
+    if (this.family !== 4) return
+    const at = this.networkAt + IPV4_CHECKSUM
+    this.store(at, fold((u16(this.bytes, this.base + at) ^ 0xffff) + delta) ^ 0xffff)
+  }
+
+  private mendPseudoHeader(delta: number): boolean {
+    const { checksumAt: at, message: mp } = this
+    if (at < 0) {
+      // The sum of such a tiny first fragment is in the next one, out of reach (RFC 1858).
+      const isCut = this.moreFragments && this.transportAt >= 0 && this.protocol === IPPROTO_TCP
+      return !isCut || mp === null || this.drop('tcp-truncated')
+    }
+    if (this.protocol === IPPROTO_ICMP) return true
+    if (mp !== null && (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && mp.csumStart === this.transportAt)
+      this.store(at, fold(u16(this.bytes, this.base + at) + delta))
+    else this.mendFinished(delta)
+    return true
+  }
+
+  /** @param at - offset of the change. From `csumStart` on, the device will sum it */
+  private mendTransport(at: number, delta: number): void {
+    const mp = this.message
+    const isLeft = mp !== null && (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && at >= mp.csumStart
+    if (!isLeft && this.checksumAt >= 0) this.mendFinished(delta)
+  }
+
+  private mendFinished(delta: number): void {
+    const before = u16(this.bytes, this.base + this.checksumAt)
+    const isUdp = this.protocol === IPPROTO_UDP
+    if (isUdp && before === 0) return
+    const sum = fold((before ^ 0xffff) + delta) ^ 0xffff
+    // In UDP, 0 means "no checksum". An echo reply may be all zeros, and then only 0xffff is right.
+    this.store(this.checksumAt, sum === 0 && (isUdp || this.icmpType === ICMP4_ECHO_REPLY) ? 0xffff : sum)
+  }
+
+  /** Writes a word at an even offset, and mends only the ICMP error around the packet. @returns the delta */
+  private store(at: number, word: number): number {
+    const delta = (u16(this.bytes, this.base + at) ^ 0xffff) + word
+    putU16(this.bytes as Uint8Array, this.base + at, word)
+    this.outer?.mendTransport(at, delta)
+    return delta
+  }
+
+  private copyFront(mp: Mblk, size: number): boolean {
+    if (!(size <= this.size)) return false
+    const head = allocb(mp.dblk.arena, size, HEADROOM_BYTES)
+    if (head === null) return this.drop('no-memory')
+    copyHead(head, mp)
+    head.at = mp.at
+    mp.at = null
+    readMessage(mp, 0, head.dblk.bytes, head.wptr, size, 'stack')
+    head.wptr += size
+    adjmsg(mp, size)
+    if (size === this.size) freemsg(mp)
+    else head.cont = dropEmptyHead(mp)
+    this.message = head
+    this.view(head.bytes, head.rptr, head.wptr, head.cont)
+    if (this.inner !== null) this.shareView(this.inner)
+    return true
+  }
+
+  private forget(): void {
+    this.view(this.bytes, 0, 0, null)
+    this.reset(0, 0)
+  }
+}

@@ -1,0 +1,30 @@
+/** `putnext/packet`: reads, changes and builds packets. */
+export { formatAddress } from '../base/address.ts'
+export { type MacAddress, parseMac } from '../base/mac.ts'
+export {
+  ACK,
+  CWR,
+  ECE,
+  ETHERTYPE_ARP,
+  ETHERTYPE_IPV4,
+  ETHERTYPE_IPV6,
+  FIN,
+  IPPROTO_GRE,
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  PSH,
+  RST,
+  SYN,
+  URG,
+} from '../base/wire.ts'
+export { type PacketAddress, packetAddress } from './address.ts'
+export { buildFragments, buildMessage, buildPacket } from './build.ts'
+export type * from './build-spec.ts'
+export { definePacketModule, type PacketModule, type PacketModuleInstance } from './define.ts'
+export { popHeaders, pushHeader, pushIp, pushUdp, splitPacket } from './headers.ts'
+export type { PacketFault } from './layout.ts'
+export type { PacketModuleOptions } from './options.ts'
+export { Packet } from './packet.ts'
+export { PacketReader } from './reader.ts'
