@@ -4,8 +4,8 @@
  * don't-fragment set, checksums right, test data in its place, padding of options.
  */
 
-import { patternBytes } from '../../src/lab/sim/script/packet-encode.ts'
 import { type OptionFields, type TcpFields, toHex } from '../../src/lab/sim/script/packet-fields.ts'
+import { patternBytes } from '../../src/stack/packet/build.ts'
 
 /** One connection as the script sees it. */
 export interface Flow {

@@ -13,13 +13,13 @@ const OPTION_BYTES_MAX = 40
 const IPPROTO_TEST = 253
 
 function refuse(reason: string): never {
-  throw new StackError('ERR_BAD_CONFIG', `cannot build the packet: ${reason}`)
+  throw new StackError('ERR_BAD_CONFIG', reason)
 }
 
 /** A field of `size` bytes in network order. */
 function field(size: number, value = 0): number[] {
   if (!Number.isInteger(value) || value < 0 || value >= 256 ** size)
-    refuse(`${value} does not fit ${8 * size} bits`)
+    refuse(`${value} does not fit a field of ${8 * size} bits`)
   return Array.from({ length: size }, (_, i) => (value >>> (8 * (size - 1 - i))) & 0xff)
 }
 
@@ -71,7 +71,7 @@ function protocolOf(spec: PacketSpec): number {
 }
 
 /** RFC 9293 §3.2, RFC 7323 and RFC 2018. */
-export function tcpOptionBytes(option: TcpOptionSpec): readonly number[] {
+function tcpOptionBytes(option: TcpOptionSpec): readonly number[] {
   const words = (values: readonly number[]): number[] => values.flatMap(value => field(4, value))
   if ('mss' in option) return [2, 4, ...field(2, option.mss)]
   if ('windowScale' in option) return [3, 3, ...field(1, option.windowScale)]
@@ -184,8 +184,12 @@ function linkHeader(spec: PacketSpec): Uint8Array {
   )
 }
 
-const ipHeader = (spec: PacketSpec, payloadBytes: number, fragment?: number): Uint8Array =>
-  (isIpv6(spec) ? ipv6Header : ipv4Header)(spec, payloadBytes, fragment)
+function ipHeader(spec: PacketSpec, payloadBytes: number, fragment?: number): Uint8Array {
+  const header = isIpv6(spec) ? ipv6Header : ipv4Header
+  const size = header(spec, 0, fragment).length + payloadBytes
+  if (size > wire.PACKET_BYTES_MAX) refuse(`a packet of ${size} bytes is too long`)
+  return header(spec, payloadBytes, fragment)
+}
 
 function withHeaders(spec: PacketSpec, payload: Uint8Array, fragment?: number): Uint8Array {
   if (spec.arp) return linkHeader(spec)

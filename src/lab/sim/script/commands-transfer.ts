@@ -1,10 +1,10 @@
 /** Commands that move data: `write` and `send`, `read` and `recv`, `poll`, `ioctl`. */
 
+import { patternByte } from '../../../stack/packet/build.ts'
 import type { ScriptArguments } from './arguments.ts'
 import { BlockingCall, type CallAttempt, type CallResult } from './call.ts'
 import { readFd, readWaits } from './commands-socket.ts'
 import { Errno, Misuse } from './errno.ts'
-import { patternByte } from './packet-encode.ts'
 import { fromHex, toHex } from './packet-fields.ts'
 import type { ScriptSocket } from './script-socket.ts'
 import type { Command } from './session.ts'

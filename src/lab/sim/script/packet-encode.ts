@@ -1,9 +1,10 @@
 /** Builds IP packets from {@link PacketFields}: valid by default, and malformed where the description says so. */
 
-import { type IpAddress, parseAddress } from '../../../stack/base/address.ts'
-import { putI32, putU16 } from '../../../stack/base/bytes.ts'
-import { fold, sumBytes } from '../../../stack/base/checksum.ts'
+import { parseAddress } from '../../../stack/base/address.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, PACKET_BYTES_MAX } from '../../../stack/base/wire.ts'
+import { buildPacket } from '../../../stack/packet/build.ts'
+import type { PacketSpec, TcpOptionSpec } from '../../../stack/packet/build-spec.ts'
 import { FLAG_LETTERS, fromHex, OPTION_KINDS, PacketError } from './packet-fields.ts'
 
 /** An unvalidated packet description from a script. */
@@ -15,39 +16,33 @@ const U32_MAX = 0xffff_ffff
 /**
  * @param fields - as {@link PacketFields}; `source` and `destination` are required, for TCP the ports too. Defaults:
  * `protocol` tcp, `flags` A, `window` 65535, `ttl` 64, `dontFragment` true, everything else zero or empty. Instead of
- * `payload` there may be `payloadBytes`: that many bytes of {@link patternByte}. `ipOptions`: hex, IPv4 only.
+ * `payload` there may be `payloadBytes`: that many bytes of `patternByte`. `ipOptions`: hex, IPv4 only.
  * `checksumOk: false` corrupts the transport's checksum
  * @throws PacketError that names the field
  */
 export function encodePacket(fields: Description): Uint8Array {
   const source = address(fields, 'source')
   const destination = address(fields, 'destination')
-  if (source.family !== destination.family)
+  const family = source.includes(':') ? 6 : 4
+  if (source.includes(':') !== destination.includes(':'))
     throw new PacketError('source and destination are of different families')
-  const protocol = protocolNumber(fields, source.family)
-  const payload =
-    protocol === IPPROTO_TCP
-      ? tcpSegment(fields)
-      : protocol === IPPROTO_ICMP || protocol === IPPROTO_ICMPV6
-        ? icmpMessage(fields)
-        : hexOf(fields, 'payload')
-  const packet = source.family === 4 ? ipv4(fields, protocol, payload) : ipv6(fields, protocol, payload)
-  const header = packet.length - payload.length
-  setAddress(packet, source.family === 4 ? 12 : 8, source)
-  setAddress(packet, source.family === 4 ? 16 : 24, destination)
-  if (source.family === 4) putU16(packet, 10, ~fold(sumBytes(packet, 0, header)))
-  sumTransport(packet, header, protocol, source.family, fields['checksumOk'] === false)
-  return packet
-}
-
-/** Returns the test data byte at an offset. Adjacent bytes differ, as do bytes 256 and 65,536 apart. */
-export const patternByte = (place: number): number => (place ^ (place >>> 8) ^ (place >>> 16)) & 0xff
-
-/** @param place - stream offset of the first byte */
-export function patternBytes(length: number, place = 0): Uint8Array {
-  const bytes = new Uint8Array(length)
-  for (let i = 0; i < length; i++) bytes[i] = patternByte(place + i)
-  return bytes
+  const protocol = protocolNumber(fields, family)
+  try {
+    return buildPacket({
+      source,
+      destination,
+      protocol,
+      payload: hexOf(fields, 'payload'),
+      ...(protocol === IPPROTO_TCP && tcpSegment(fields)),
+      ...((protocol === IPPROTO_ICMP || protocol === IPPROTO_ICMPV6) && icmpMessage(fields)),
+      ...(family === 4 && ipv4(fields)),
+      trafficClass: integer(fields, 'tos', 0, 255, 0),
+      hopLimit: integer(fields, 'ttl', 0, 255, 64),
+      checksum: fields['checksumOk'] === false ? 'wrong' : 'finished',
+    })
+  } catch (error) {
+    throw error instanceof StackError ? new PacketError(error.message) : error
+  }
 }
 
 function protocolNumber(fields: Description, family: 4 | 6): number {
@@ -57,60 +52,29 @@ function protocolNumber(fields: Description, family: 4 | 6): number {
   return integer(fields, 'protocol', 0, 255, 0)
 }
 
-function ipv4(fields: Description, protocol: number, payload: Uint8Array): Uint8Array {
-  const options = hexOf(fields, 'ipOptions')
-  if (options.length % 4 !== 0 || options.length > 40)
+function ipv4(fields: Description): Partial<PacketSpec> {
+  const ipOptions = hexOf(fields, 'ipOptions')
+  if (ipOptions.length % 4 !== 0 || ipOptions.length > 40)
     throw new PacketError('ipOptions must have a multiple of 4 bytes, up to 40')
-  const header = 20 + options.length
-  const packet = sized(header + payload.length)
-  packet[0] = 0x40 | (header >> 2)
-  packet[1] = integer(fields, 'tos', 0, 255, 0)
-  putU16(packet, 2, packet.length)
-  putU16(packet, 4, integer(fields, 'identification', 0, U16_MAX, 0))
-  if (fields['dontFragment'] !== false) packet[6] = 0x40
-  packet[8] = integer(fields, 'ttl', 0, 255, 64)
-  packet[9] = protocol
-  packet.set(options, 20)
-  packet.set(payload, header)
-  return packet
+  const identification = integer(fields, 'identification', 0, U16_MAX, 0)
+  return { ipOptions, identification, dontFragment: fields['dontFragment'] !== false }
 }
 
-function ipv6(fields: Description, protocol: number, payload: Uint8Array): Uint8Array {
-  const packet = sized(40 + payload.length)
-  const tos = integer(fields, 'tos', 0, 255, 0)
-  packet[0] = 0x60 | (tos >> 4)
-  packet[1] = tos << 4
-  putU16(packet, 4, payload.length)
-  packet[6] = protocol
-  packet[7] = integer(fields, 'ttl', 0, 255, 64)
-  packet.set(payload, 40)
-  return packet
-}
-
-function sized(bytes: number): Uint8Array {
-  if (bytes > PACKET_BYTES_MAX) throw new PacketError(`a packet of ${bytes} bytes is too long`)
-  return new Uint8Array(bytes)
-}
-
-function tcpSegment(fields: Description): Uint8Array {
-  const options = tcpOptions(fields['options'] ?? [])
-  const payload =
-    fields['payload'] === undefined
-      ? patternBytes(integer(fields, 'payloadBytes', 0, PACKET_BYTES_MAX, 0))
-      : hexOf(fields, 'payload')
-  const header = 20 + options.length
-  const segment = new Uint8Array(header + payload.length)
-  putU16(segment, 0, integer(fields, 'sourcePort', 0, U16_MAX, null))
-  putU16(segment, 2, integer(fields, 'destinationPort', 0, U16_MAX, null))
-  putI32(segment, 4, integer(fields, 'seq', 0, U32_MAX, 0))
-  putI32(segment, 8, integer(fields, 'ack', 0, U32_MAX, 0))
-  segment[12] = ((header >> 2) << 4) | integer(fields, 'reserved', 0, 15, 0)
-  segment[13] = flagBits(fields['flags'] ?? 'A')
-  putU16(segment, 14, integer(fields, 'window', 0, U16_MAX, U16_MAX))
-  putU16(segment, 18, integer(fields, 'urgent', 0, U16_MAX, 0))
-  segment.set(options, 20)
-  segment.set(payload, header)
-  return segment
+function tcpSegment(fields: Description): Partial<PacketSpec> {
+  const options = fields['options'] ?? []
+  if (!Array.isArray(options)) throw new PacketError('options must be a list')
+  const tcp = {
+    options: options.map(tcpOption),
+    sourcePort: integer(fields, 'sourcePort', 0, U16_MAX, null),
+    destinationPort: integer(fields, 'destinationPort', 0, U16_MAX, null),
+    sequence: integer(fields, 'seq', 0, U32_MAX, 0),
+    acknowledgment: integer(fields, 'ack', 0, U32_MAX, 0),
+    flags: (integer(fields, 'reserved', 0, 15, 0) << 8) | flagBits(fields['flags'] ?? 'A'),
+    window: integer(fields, 'window', 0, U16_MAX, U16_MAX),
+    urgent: integer(fields, 'urgent', 0, U16_MAX, 0),
+  }
+  if (fields['payload'] !== undefined) return { tcp }
+  return { tcp, payload: integer(fields, 'payloadBytes', 0, PACKET_BYTES_MAX, 0) }
 }
 
 function flagBits(flags: unknown): number {
@@ -124,56 +88,26 @@ function flagBits(flags: unknown): number {
   return bits
 }
 
-/** The options, padded with end-of-list to a multiple of 4 bytes. */
-function tcpOptions(options: unknown): Uint8Array {
-  if (!Array.isArray(options)) throw new PacketError('options must be a list')
-  const bytes: number[] = []
-  for (const option of options as unknown[]) {
-    if (typeof option !== 'object' || option === null) throw new PacketError('an option must be an object')
-    bytes.push(...optionBytes(option as Description))
-  }
-  while (bytes.length % 4 !== 0) bytes.push(0)
-  if (bytes.length > 40) throw new PacketError('the options are longer than 40 bytes')
-  return Uint8Array.from(bytes)
-}
-
-function optionBytes(option: Description): number[] {
+function tcpOption(option: Description | null): TcpOptionSpec {
+  if (typeof option !== 'object' || option === null) throw new PacketError('an option must be an object')
   const { kind } = option
+  const value = (most: number): number => integer(option, 'value', 0, most, null)
   if (kind === 'raw') return [...hexOf(option, 'hex')]
-  const number = typeof kind === 'string' ? (OPTION_KINDS as Readonly<Record<string, number>>)[kind] : kind
-  if (typeof number !== 'number' || !Number.isInteger(number) || number < 0 || number > 255)
+  if (kind === 'eol' || kind === 'nop') return [OPTION_KINDS[kind]]
+  if (kind === 'sackPermitted') return { sackPermitted: true }
+  if (kind === 'windowScale') return { windowScale: value(255) }
+  if (kind === 'mss') return { mss: value(U16_MAX) }
+  if (kind === 'timestamps') return { timestamps: [value(U32_MAX), integer(option, 'echo', 0, U32_MAX, 0)] }
+  if (kind === 'sack') return { sack: sackEdges(option['blocks']) }
+  if (typeof kind !== 'number' || !Number.isInteger(kind) || kind < 0 || kind > 255)
     throw new PacketError(`unknown option kind ${JSON.stringify(kind)}`)
-  if (kind === 'eol' || kind === 'nop') return [number]
-  const value = optionValue(option)
-  return [number, 2 + value.length, ...value]
+  const bytes = hexOf(option, 'hex')
+  return [kind, 2 + bytes.length, ...bytes]
 }
 
-function optionValue(option: Description): number[] {
-  const word = (value: number): number[] => [24, 16, 8, 0].map(shift => (value >>> shift) & 0xff)
-  switch (option['kind']) {
-    case 'sackPermitted':
-      return []
-    case 'windowScale':
-      return [integer(option, 'value', 0, 255, null)]
-    case 'mss': {
-      const value = integer(option, 'value', 0, U16_MAX, null)
-      return [value >> 8, value & 0xff]
-    }
-    case 'timestamps':
-      return [
-        ...word(integer(option, 'value', 0, U32_MAX, null)),
-        ...word(integer(option, 'echo', 0, U32_MAX, 0)),
-      ]
-    case 'sack':
-      return sackEdges(option['blocks']).flatMap(word)
-    default:
-      return [...hexOf(option, 'hex')]
-  }
-}
-
-function sackEdges(blocks: unknown): number[] {
+function sackEdges(blocks: unknown): [number, number][] {
   if (!Array.isArray(blocks)) throw new PacketError('sack needs blocks: a list of pairs')
-  return blocks.flatMap((block: unknown) => {
+  return blocks.map((block: unknown) => {
     if (!Array.isArray(block) || block.length !== 2)
       throw new PacketError('a sack block is a pair of numbers')
     const edges = { left: block[0], right: block[1] }
@@ -181,42 +115,16 @@ function sackEdges(blocks: unknown): number[] {
   })
 }
 
-function icmpMessage(fields: Description): Uint8Array {
-  const payload = hexOf(fields, 'payload')
-  const message = new Uint8Array(8 + payload.length)
-  message[0] = integer(fields, 'type', 0, 255, null)
-  message[1] = integer(fields, 'code', 0, 255, 0)
-  putI32(message, 4, integer(fields, 'word', 0, U32_MAX, 0))
-  message.set(payload, 8)
-  return message
+function icmpMessage(fields: Description): Partial<PacketSpec> {
+  const type = integer(fields, 'type', 0, 255, null)
+  const code = integer(fields, 'code', 0, 255, 0)
+  return { icmp: { type, code, word: integer(fields, 'word', 0, U32_MAX, 0) } }
 }
 
-/** Offset of the checksum in each transport's header. */
-const CHECKSUM_AT: Readonly<Record<number, number>> = {
-  [IPPROTO_TCP]: 16,
-  [IPPROTO_ICMP]: 2,
-  [IPPROTO_ICMPV6]: 2,
-}
-
-function sumTransport(packet: Uint8Array, at: number, protocol: number, family: 4 | 6, spoil: boolean): void {
-  const field = CHECKSUM_AT[protocol]
-  if (field === undefined) return
-  const addresses = family === 4 ? sumBytes(packet, 12, 20) : sumBytes(packet, 8, 40)
-  const pseudo = protocol === IPPROTO_ICMP ? 0 : fold(addresses + protocol + (packet.length - at))
-  const checksum = ~fold(sumBytes(packet, at, packet.length, pseudo))
-  putU16(packet, at + field, spoil ? checksum ^ 0x5555 : checksum)
-}
-
-function setAddress(packet: Uint8Array, at: number, { family, words }: IpAddress): void {
-  if (family === 4) putI32(packet, at, words[3])
-  else for (let i = 0; i < 4; i++) putI32(packet, at + 4 * i, words[i]!)
-}
-
-function address(fields: Description, name: string): IpAddress {
+function address(fields: Description, name: string): string {
   const text = fields[name]
-  const found = typeof text === 'string' ? parseAddress(text) : null
-  if (found === null) throw new PacketError(`${name} must be an address, not ${JSON.stringify(text)}`)
-  return found
+  if (typeof text === 'string' && parseAddress(text) !== null) return text
+  throw new PacketError(`${name} must be an address, not ${JSON.stringify(text)}`)
 }
 
 /** @param fallback - default value; null if the field is required */

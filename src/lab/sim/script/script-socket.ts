@@ -3,6 +3,7 @@
  * errors. A blocking call is an attempt that is retried after every event, and returns null while blocked.
  */
 
+import { patternBytes } from '../../../stack/packet/build.ts'
 import { TcpConnection, type TcpConnectOptions, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
 import type { Runtime } from '../../../stack/streams/index.ts'
 import type { CloseReason } from '../../../stack/transport/close-reason.ts'
@@ -10,7 +11,6 @@ import { CONNECTION_SETTINGS, type ConnectionSettings } from '../../../stack/tra
 import type { TcpInfo } from '../../../stack/transport/tcp-info.ts'
 import type { CallAttempt, CallResult } from './call.ts'
 import { asErrno, Errno, scriptErrno } from './errno.ts'
-import { patternBytes } from './packet-encode.ts'
 import {
   connectionEvents,
   listenerEvents,

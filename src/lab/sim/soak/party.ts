@@ -6,9 +6,9 @@
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
+import { patternByte } from '../../../stack/packet/build.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import { type Runtime, Timer } from '../../../stack/streams/index.ts'
-import { patternByte } from '../script/packet-encode.ts'
 import type { SenderPlan } from './scenario.ts'
 
 /** The stages of one end of a connection. It stays in the last stage that it reaches. */
