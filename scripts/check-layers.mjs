@@ -30,7 +30,7 @@ export const ALLOWED = {
   'stack/transport': on('stack', 'base streams'),
   'stack/inet': on('stack', 'base streams transport'),
   'stack/packet': on('stack', 'base streams inet'),
-  'stack/module': on('stack', 'base streams packet'),
+  'stack/module': on('stack', 'base streams transport packet'),
   'stack/driver': on('stack', 'base host streams module'),
   'stack/socket': on('stack', 'base streams transport'),
   'stack/ipc': on('stack', 'base streams host machine driver transport socket'),
