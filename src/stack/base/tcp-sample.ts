@@ -12,6 +12,8 @@ export interface TcpSample {
   /** Name of the congestion control. */
   readonly congestion: string
   readonly isSlowStart: boolean
+  /** Bytes per second, if a stack paces the connection. */
+  readonly pacingRate?: number
   readonly mss: number
   readonly cwnd: number
   /** 0 until it is first set. */

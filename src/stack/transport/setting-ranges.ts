@@ -163,18 +163,23 @@ export function readTcpSettings(
 
 /**
  * Validates connection settings from outside, and applies them on top of `before`.
+ * @param controls - names of the stack's congestion controls
  * @throws StackError `ERR_BAD_ARGUMENT`, naming the setting and its range
  */
-export function readConnectionSettings(value: unknown, before: ConnectionSettings): ConnectionSettings {
+export function readConnectionSettings(
+  value: unknown,
+  before: ConnectionSettings,
+  controls = CONGESTION_NAMES,
+): ConnectionSettings {
   const names = Object.keys(CONNECTION_SETTINGS)
   const given = asFields('connection', value, names, 'ERR_BAD_ARGUMENT')
   const read: Record<string, unknown> = { ...before }
   for (const [name, asked] of Object.entries(given))
-    if (asked !== undefined) read[name] = checked(name, asked)
+    if (asked !== undefined) read[name] = checked(name, asked, controls)
   return read as unknown as ConnectionSettings
 }
 
-function checked(name: string, value: unknown): unknown {
+function checked(name: string, value: unknown, controls: readonly string[]): unknown {
   const refuse = (what: string): never => {
     throw new StackError('ERR_BAD_ARGUMENT', `connection: ${name} ${what}`)
   }
@@ -186,8 +191,8 @@ function checked(name: string, value: unknown): unknown {
   }
   if (name === 'congestion')
     return (
-      congestionNamed(value) ??
-      refuse(`has to be ${CONGESTION_NAMES.join(' or ').replace('newreno', 'newreno (reno)')}`)
+      congestionNamed(value, controls) ??
+      refuse(`has to be ${controls.join(' or ').replace('newreno', 'newreno (reno)')}`)
     )
   return typeof value === 'boolean' ? value : refuse('has to be true or false')
 }

@@ -121,6 +121,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       ...counts('mss', 'cwnd', 'ssthresh', 'peerWindow', 'ownWindow', 'rttUs', 'minRttUs', 'backoff'),
       ...counts('sent', 'acked', 'received', 'retransmits', 'sacked', 'unsent', 'unread'),
       isPartial: optional(flag),
+      pacingRate: optional(count),
       sacks: optional(listOf(range, SACKS_MAX)),
     },
     queue: { ...ofNode, link: text, ...counts('rate', 'queued', 'bytes', 'dropped') },

@@ -1,7 +1,8 @@
 /** New settings for a connection that is open. */
-import { readConnectionSettings } from '../../transport/setting-ranges.ts'
+
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { CLOSED, isSynchronized } from '../../transport/states.ts'
+import { changeControl } from './congestion/controller.ts'
 import { armKeepAlive, updateSendMss } from './open/start.ts'
 import { withinPatience } from './recover/user-timeout.ts'
 import { uncorkOnce } from './send/cork.ts'
@@ -13,7 +14,7 @@ import type { Tcp } from './tcp.ts'
 /** Changes settings of a live connection. @throws StackError `ERR_BAD_ARGUMENT`, leaving the settings unchanged */
 export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown): void {
   const before = tcb.settings
-  const settings = transport.share(readConnectionSettings(given, before))
+  const settings = transport.readSettings(given, before)
   tcb.settings = settings
   if (tcb.state === CLOSED) return
   const { tcp } = transport
@@ -21,6 +22,7 @@ export function changeSettings(transport: TcpTransport, tcb: Tcb, given: unknown
   // tcp(7): setting TCP_NODELAY flushes pending output, even if it was already set.
   if ((given as Partial<ConnectionSettings>).noDelay === true) uncorkOnce(tcp, tcb)
   if (settings === before) return
+  if (settings.congestion !== before.congestion) changeControl(tcp, tcb)
   if (settings.receiveBytes !== 0) tcb.rcvBuf = settings.receiveBytes
   if (settings.sendBytes !== 0) tcb.sndBuf = settings.sendBytes
   // A blocked writer may have room now.

@@ -88,6 +88,7 @@ export const TCP_COUNTERS = [
   'delivery-doubted',
   'spurious-timeouts',
   'spurious-recoveries',
+  'congestion-faults',
   'tail-loss-probes',
   'window-probes-out',
   'keep-alives-out',

@@ -2,6 +2,7 @@
  * Samples a stack's connections. It only reads them, and keeps their totals itself, so TCP pays nothing without it.
  * Its work does not grow with their number.
  */
+
 import { MAPPED_WORD } from '../../base/address.ts'
 import { i32 } from '../../base/bytes.ts'
 import { SACKS_MAX, type TcpSample, type TcpSamples } from '../../base/tcp-sample.ts'
@@ -12,10 +13,12 @@ import { nameText } from '../../transport/names.ts'
 import { CLOSED, stateName } from '../../transport/states.ts'
 import { localName, remoteName } from './names.ts'
 import { SACKED } from './recover/scoreboard.ts'
+import { pacingRate } from './send/pacing.ts'
 import { ConnectionStream } from './stream/connection.ts'
 import { TcpControl } from './stream/module.ts'
 import type { ConnectionTable } from './tables/demux.ts'
 import { F_WANTS_ROOM, type Tcb } from './tcb.ts'
+import type { Tcp } from './tcp.ts'
 
 /** Most connections that are followed. */
 export const FOLLOWED_MAX = 256
@@ -34,28 +37,28 @@ interface Sampled {
 }
 
 export class TcpSampler {
-  private readonly table: ConnectionTable
+  private readonly tcp: Tcp
   /** In the order in which they last made progress. */
   private readonly followed = new Set<Tcb>()
   private readonly sampled = new WeakMap<Tcb, Sampled>()
   private bucket = 0
   private packetsLeft = PACKETS
 
-  private constructor(table: ConnectionTable) {
-    this.table = table
+  private constructor(tcp: Tcp) {
+    this.tcp = tcp
   }
 
   /** @returns null if the runtime has no TCP */
   static of(runtime: Runtime): TcpSampler | null {
     const state = runtime.streams.ends(FIRST_STREAMS).find(({ name }) => name === 'tcp')?.driverState
-    return state instanceof TcpControl ? new TcpSampler(state.transport.tcp.connections) : null
+    return state instanceof TcpControl ? new TcpSampler(state.transport.tcp) : null
   }
 
   /** Finds the busy connections among many, and brief ones. @param mp - borrowed: a received packet of any kind */
   notice(mp: Mblk): void {
     if (this.packetsLeft === 0) return
     this.packetsLeft--
-    const tcb = connectionOf(this.table, mp)
+    const tcb = connectionOf(this.tcp.connections, mp)
     if (tcb === null) return
     if (!this.sampled.has(tcb)) this.sample(tcb)
     this.followed.add(tcb)
@@ -63,7 +66,8 @@ export class TcpSampler {
   }
 
   read(): TcpSamples {
-    const { table, followed } = this
+    const { followed } = this
+    const table = this.tcp.connections
     const closed = [...followed].filter(({ state }) => state === CLOSED)
     for (const tcb of closed) followed.delete(tcb)
     const wanted = Math.min(table.size, FOLLOWED_MAX)
@@ -80,7 +84,7 @@ export class TcpSampler {
   private sample(tcb: Tcb): TcpSample {
     const { sndUna, rcvNxt, flight } = tcb
     const before = this.sampled.get(tcb)
-    const sample = sampleOf(tcb, before)
+    const sample = sampleOf(this.tcp, tcb, before)
     if (wasEstablished(tcb))
       this.sampled.set(tcb, { sample, sndUna, rcvNxt, retransmits: flight?.retransmits ?? 0 })
     if ((sndUna !== before?.sndUna || rcvNxt !== before.rcvNxt) && this.followed.delete(tcb))
@@ -121,7 +125,7 @@ function connectionOf(table: ConnectionTable, { bytes, rptr: at, wptr }: Mblk): 
   )
 }
 
-function sampleOf(tcb: Tcb, before: Sampled | undefined): TcpSample {
+function sampleOf(tcp: Tcp, tcb: Tcb, before: Sampled | undefined): TcpSample {
   const { flight, sndUna, rcvNxt, user } = tcb
   const last = before?.sample
   const acked = wasEstablished(tcb)
@@ -130,6 +134,7 @@ function sampleOf(tcb: Tcb, before: Sampled | undefined): TcpSample {
   const inFlight = wasEstablished(tcb) ? (tcb.sndNxt - sndUna) | 0 : 0
   // The count begins again with each flight record.
   const [resent, known] = [flight?.retransmits ?? 0, before?.retransmits ?? 0]
+  const paced = pacingRate(tcp, tcb)
   const sacked = flight?.board.sackedBytes ?? 0
   // Not `unread()`, which asks for a back-enable and so would change a simulation.
   const isRead = user instanceof ConnectionStream && !user.silent && !user.stream.isResting
@@ -139,7 +144,8 @@ function sampleOf(tcb: Tcb, before: Sampled | undefined): TcpSample {
     owner: 'stack',
     state: stateName(tcb.state),
     congestion: tcb.settings.congestion,
-    isSlowStart: tcb.cwnd < tcb.ssthresh,
+    isSlowStart: tcb.cwnd < tcb.ssthresh && !tcp.controllers.get(tcb)?.control.ownsWindow,
+    ...(paced > 0 && { pacingRate: paced }),
     mss: tcb.sndMss,
     cwnd: tcb.cwnd,
     ssthresh: tcb.ssthresh === 0x7fffffff ? 0 : tcb.ssthresh,

@@ -7,6 +7,8 @@
 
 import type { Random } from '../../base/prng.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
+import type { CongestionControl } from '../../transport/congestion/control.ts'
+import { CONGESTION_CONTROLS } from '../../transport/congestion/controls.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
 import {
   CONNECTION_SETTINGS,
@@ -22,7 +24,7 @@ import { SequenceKeys } from './open/isn.ts'
 import { SourceCounts } from './open/source-counts.ts'
 import { IntakePool } from './receive/intake-pool.ts'
 import { Segment } from './segment.ts'
-import type { Flight } from './send/flight.ts'
+import type { Flight, FlightController } from './send/flight.ts'
 import { ConnectionTable, ListenerTable } from './tables/demux.ts'
 import { TimerWheel } from './tables/timer-wheel.ts'
 import { F_DIRTY, type Tcb } from './tcb.ts'
@@ -40,6 +42,11 @@ export class Tcp {
   readonly settings: TcpSettings
   /** Settings of connections that specify none. */
   connectionDefaults: ConnectionSettings = CONNECTION_SETTINGS
+  controls = new Map<string, CongestionControl>(Object.entries(CONGESTION_CONTROLS))
+  /** Controllers that outlive a flight record. A field of the control block would cost every connection 8 bytes. */
+  readonly controllers = new WeakMap<Tcb, FlightController>()
+  /** When a control's fault may be logged again, on `clockUs`. */
+  faultEventUs = 0
   readonly counters: TcpCounters = makeTcpCounters()
   readonly connections: ConnectionTable
   readonly listeners: ListenerTable
@@ -61,6 +68,8 @@ export class Tcp {
   /** Time of the current event, as wrapping int32 microseconds and milliseconds. */
   nowUs = 0
   nowMs = 0
+  /** The same time in whole microseconds that do not wrap. */
+  clockUs = 0
   /** 1 if `nowMs` was rounded down, otherwise 0. Added to deadlines so that none fires early (RFC 6298 §2.4). */
   begunMs = 0
   /** Steps of 4 microseconds, for `SequenceKeys.isn`: int32 that wraps after 4.77 hours (`nowUs` wraps too soon). */
@@ -115,6 +124,7 @@ export class Tcp {
   /** @param us - microseconds on the driver's monotonic clock */
   setNow(us: number): void {
     this.nowUs = us | 0
+    this.clockUs = Math.trunc(us)
     const ms = Math.trunc(us / 1_000)
     this.nowMs = ms | 0
     // The remainder of a fraction would be a slow call.

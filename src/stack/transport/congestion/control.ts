@@ -1,32 +1,108 @@
-/**
- * A congestion control algorithm: how the window grows after slow start, and how far it shrinks after a loss. It sees
- * only these few values of a connection. Slow start, recovery and pacing are shared by all algorithms.
- */
+/** The interface of a congestion control (docs/reference/congestion.md). Amounts are in bytes, times in µs. */
 
-/** Congestion values that last as long as the connection. */
-export interface CongestionWindow {
-  /** Congestion window, in bytes. */
+/** What a control sees of one connection. TCP fills it in before each call, and checks and applies it afterwards. */
+export interface CongestionFlow<State = unknown> {
+  /** What `init` returned. */
+  state: State
+  /** Congestion window. */
   cwnd: number
-  /** Window before the last reduction, in bytes, for an algorithm that remembers it. */
+  /** Slow start threshold; 0x7fffffff until it is first set. */
+  ssthresh: number
+  /** Payload bytes per second, at least 100. 0 leaves pacing to the stack's setting. */
+  pacingRate: number
+  /** A window to remember. It outlives a lazy control's state; TCP clears it at a timeout and restores it at an undo. */
   wMax: number
-  /** Segment size, in bytes. */
-  readonly sndMss: number
-  /** Smoothed round-trip time, in µs. */
-  readonly srtt: number
+  /** Monotonic time, which does not wrap. */
+  readonly nowUs: number
+  /** Payload of a full segment. */
+  readonly mss: number
+  /** Smoothed round trip, and the least of the last five minutes; 0 if unknown. */
+  readonly srttUs: number
+  readonly minRttUs: number
+  /** Sent, and neither delivered nor lost. */
+  readonly inFlight: number
+  /** Totals since `init`. Counted only for a control that has `ack` or `lost`. */
+  readonly delivered: number
+  readonly lost: number
+  /** TCP is repairing a loss, in fast recovery or after a timeout. */
+  readonly inRecovery: boolean
+  /** The window has limited the sender within the last round trip. */
+  readonly isCwndLimited: boolean
+  readonly hasSack: boolean
+  /** Marks samples as limited by the program, until what is in flight now is delivered. */
+  markAppLimited(): void
+  /** A number from 0 to below 1. In a simulation it follows the seed. */
+  random(): number
 }
 
-/** Congestion state that lasts only while the connection has data to send. All fields start as zero or false. */
-export interface CongestionState {
-  /** The algorithm's private state. */
-  readonly cc: Float64Array
-  /** Whether a congestion avoidance epoch is running; it began at `epochUs`. TCP clears this after an idle period. */
-  inEpoch: boolean
-  epochUs: number
+/** A piece of data that was lost. The object is reused. */
+export interface LossSample {
+  readonly newlyLost: number
+  /** In flight when the piece was sent, itself included. */
+  readonly txInFlight: number
+  /** Lost since the piece was sent. */
+  readonly lost: number
+  /** The flow's `delivered` when the piece was sent. */
+  readonly priorDelivered: number
+  /** The piece was sent while the program did not fill the path. */
+  readonly isAppLimited: boolean
 }
 
-export interface CongestionControl {
-  /** Grows `window.cwnd`. @param bytes - newly delivered */
-  acked(window: CongestionWindow, state: CongestionState, bytes: number, nowUs: number): void
-  /** @param flightBytes - in flight when the loss was seen, at most the window @returns the new slow start threshold, in bytes */
-  ssthresh(window: CongestionWindow, state: CongestionState, flightBytes: number): number
+/** What one ACK tells. "The piece" is the last sent of those that it delivers. The object is reused. */
+export interface AckSample extends LossSample {
+  /** Acknowledged or SACKed by this ACK. */
+  readonly newlyAcked: number
+  /** `newlyAcked` if the ACK echoes an ECN mark, else 0. */
+  readonly newlyMarked: number
+  /** `delivered` over `intervalUs`, in bytes per second; 0 if the ACK gives no reliable rate. */
+  readonly deliveryRate: number
+  /** Delivered since the piece was sent. */
+  readonly delivered: number
+  readonly intervalUs: number
+  /** Round trip of the newest delivered data that was sent only once; -1 if there is none. */
+  readonly rttUs: number
+  /** Delay towards the peer, less that of the first sample, in steps of 1 ms. Always 0 without timestamps. */
+  readonly oneWayUs: number
+  /** The first ACK of a new round trip. */
+  readonly isRoundStart: boolean
+}
+
+export type CongestionEvent =
+  /** Fast recovery begins. */
+  | 'recovery'
+  /** The retransmission timer ran out. */
+  | 'timeout'
+  /** Fast recovery, or the repair after a timeout, has ended. */
+  | 'recovered'
+  /** The last recovery or timeout was needless. */
+  | 'undo'
+  /** The peer echoed an ECN mark. At most once in a round trip. */
+  | 'ecn'
+  /** A tail loss probe repaired a loss, without recovery. */
+  | 'tail-loss'
+  /** The program writes again after all its data was acknowledged. */
+  | 'restart'
+  /** Sending resumes after a pause longer than the retransmission timeout. */
+  | 'idle'
+
+/** A control has `grow` and `ssthresh` and keeps TCP's slow start and recovery, or has `ownsWindow` and `ack`. */
+export interface CongestionControl<State = unknown> {
+  readonly name: string
+  /** TCP never changes the window: no slow start, no reduction in recovery, at a timeout or after a pause. */
+  readonly ownsWindow?: boolean
+  /** `init` waits for the first `grow` or `ssthresh`, and an idle connection drops the state. */
+  readonly lazy?: boolean
+  /** As a receiver, echoes ECN marks for exactly the marked segments (RFC 8257 §3.2). */
+  readonly exactEcn?: boolean
+  /** Makes the state of one connection, before it first sends with this control. */
+  init?(flow: CongestionFlow): State
+  /** Grows the window after slow start, outside fast recovery, while it limits the sender. */
+  grow?(flow: CongestionFlow<State>, ackedBytes: number): void
+  /** Returns the window to shrink to, after a loss or an ECN mark. */
+  ssthresh?(flow: CongestionFlow<State>, flightBytes: number): number
+  /** Called last for each ACK that delivers data, also in recovery. */
+  ack?(flow: CongestionFlow<State>, sample: AckSample): void
+  /** Called for each piece that TCP marks as lost. */
+  lost?(flow: CongestionFlow<State>, sample: LossSample): void
+  event?(flow: CongestionFlow<State>, event: CongestionEvent): void
 }

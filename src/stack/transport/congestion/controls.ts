@@ -1,13 +1,22 @@
-/** All congestion controls, by the names that settings use. Settings, scripts and simulations follow this table. */
+/** Congestion controls by the names that settings use: those built in, and those of one stack. */
+import type { Runtime } from '../../streams/runtime.ts'
+import type { CongestionControl } from './control.ts'
 import { cubic } from './cubic.ts'
 import { newreno } from './newreno.ts'
 
-export const CONGESTION_CONTROLS = { cubic, newreno }
+export const CONGESTION_CONTROLS: Readonly<Record<string, CongestionControl>> = { cubic, newreno }
 
-export type CongestionName = keyof typeof CONGESTION_CONTROLS
+export type CongestionName = string
 
-export const CONGESTION_NAMES = Object.keys(CONGESTION_CONTROLS) as readonly CongestionName[]
+export const CONGESTION_NAMES: readonly CongestionName[] = Object.keys(CONGESTION_CONTROLS)
 
 /** Looks up a congestion control by name. Also accepts `reno`, Linux's name for NewReno. */
-export const congestionNamed = (name: unknown): CongestionName | undefined =>
-  name === 'reno' ? 'newreno' : CONGESTION_NAMES.find(known => known === name)
+export const congestionNamed = (name: unknown, names = CONGESTION_NAMES): CongestionName | undefined =>
+  name === 'reno' ? 'newreno' : names.find(known => known === name)
+
+const tables = new WeakMap<Runtime, Map<string, CongestionControl>>()
+
+export function congestionControlsOf(runtime: Runtime): Map<string, CongestionControl> {
+  if (!tables.has(runtime)) tables.set(runtime, new Map(Object.entries(CONGESTION_CONTROLS)))
+  return tables.get(runtime)!
+}

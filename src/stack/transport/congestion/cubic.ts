@@ -1,7 +1,7 @@
 /** CUBIC (RFC 9438): the window grows with the time since the last loss, not with the round trip. Windows are in bytes. */
-import type { CongestionControl, CongestionState, CongestionWindow } from './control.ts'
+import type { CongestionEvent, CongestionFlow } from './control.ts'
 
-export const cubic: CongestionControl = { acked, ssthresh }
+export const cubic = Object.freeze({ name: 'cubic', lazy: true, init, grow, ssthresh, event })
 
 /** C, in segments per second cubed, and β, the fraction of the window kept after a loss (RFC 9438 §4.1, §4.6). */
 export const CUBIC_C = 0.4
@@ -12,19 +12,29 @@ export const CUBIC_BETA = 0.7
  */
 const ALPHA = (3 * (1 - CUBIC_BETA)) / (1 + CUBIC_BETA)
 
-/** `state.cc`: seconds from the epoch's start to the plateau. */
-const K = 0
-/** Window at the plateau, in bytes. */
-const ORIGIN = 1
-/** W_est: the window that Reno would have. */
-const ESTIMATE = 2
-/** cwnd when it was last reduced. */
-const PRIOR = 3
-/** Fractional byte carried over to the next increase. */
-const REST = 4
+export interface CubicState {
+  /** Whether an epoch of congestion avoidance is running; it began at `epochUs`. */
+  inEpoch: boolean
+  epochUs: number
+  /** Seconds from the epoch's start to the plateau. */
+  k: number
+  /** Window at the plateau. */
+  origin: number
+  /** W_est: the window that Reno would have. */
+  estimate: number
+  /** cwnd when it was last reduced. */
+  prior: number
+  /** Fractional byte carried over to the next increase. */
+  rest: number
+}
 
-/** Cap on an epoch's age, in µs, because int32 microseconds wrap. */
-const EPOCH_MAX_US = 1_500_000_000
+function init(): CubicState {
+  return { inEpoch: false, epochUs: 0, k: 0, origin: 0, estimate: 0, prior: 0, rest: 0 }
+}
+
+function event(flow: CongestionFlow<CubicState>, name: CongestionEvent): void {
+  if (name === 'idle' || name === 'undo') flow.state.inEpoch = false
+}
 
 /** W_cubic(t) of §4.2 in bytes. @param t - seconds since the epoch began */
 export function cubicWindow(t: number, k: number, originBytes: number, mss: number): number {
@@ -41,44 +51,37 @@ export function cubicK(originBytes: number, cwnd: number, mss: number): number {
  * Congestion avoidance.
  * @param bytes - newly delivered
  */
-function acked(window: CongestionWindow, state: CongestionState, bytes: number, nowUs: number): void {
-  const { cc } = state
-  const mss = window.sndMss
-  const { cwnd } = window
-  if (!state.inEpoch) beginEpoch(window, state, nowUs)
-  let age = (nowUs - state.epochUs) | 0
-  if (age > EPOCH_MAX_US || age < 0) {
-    state.epochUs = (nowUs - EPOCH_MAX_US) | 0
-    age = EPOCH_MAX_US
-  }
+function grow(flow: CongestionFlow<CubicState>, bytes: number): void {
+  const { state, mss, cwnd } = flow
+  if (!state.inEpoch) beginEpoch(flow)
   // §4.3 equation 4. α becomes 1 once the estimate reaches the window from before the last reduction.
-  const estimate = cc[ESTIMATE]! + ((cc[ESTIMATE]! >= cc[PRIOR]! ? 1 : ALPHA) * mss * bytes) / cwnd
-  cc[ESTIMATE] = estimate
-  const t = age / 1e6
-  if (cubicWindow(t, cc[K]!, cc[ORIGIN]!, mss) < estimate) {
+  const estimate = state.estimate + ((state.estimate >= state.prior ? 1 : ALPHA) * mss * bytes) / cwnd
+  state.estimate = estimate
+  const t = (flow.nowUs - state.epochUs) / 1e6
+  if (cubicWindow(t, state.k, state.origin, mss) < estimate) {
     // §4.3: the Reno-friendly region.
-    if (estimate > cwnd) window.cwnd = Math.floor(estimate)
+    if (estimate > cwnd) flow.cwnd = Math.floor(estimate)
     return
   }
   // §4.4, §4.5: the target is the curve one round trip from now, capped at 1.5 times cwnd.
-  const goal = cubicWindow(t + window.srtt / 1e6, cc[K]!, cc[ORIGIN]!, mss)
+  const goal = cubicWindow(t + flow.srttUs / 1e6, state.k, state.origin, mss)
   const target = goal < cwnd ? cwnd : Math.min(goal, 1.5 * cwnd)
-  const grown = cc[REST]! + ((target - cwnd) * Math.min(bytes, cwnd)) / cwnd
+  const grown = state.rest + ((target - cwnd) * Math.min(bytes, cwnd)) / cwnd
   const whole = Math.floor(grown)
-  cc[REST] = grown - whole
-  window.cwnd = cwnd + whole
+  state.rest = grown - whole
+  flow.cwnd = cwnd + whole
 }
 
-function beginEpoch(window: CongestionWindow, state: CongestionState, nowUs: number): void {
-  const { cc } = state
+function beginEpoch(flow: CongestionFlow<CubicState>): void {
+  const { state } = flow
   state.inEpoch = true
-  state.epochUs = nowUs
-  const { cwnd } = window
+  state.epochUs = flow.nowUs
+  const { cwnd } = flow
   // §4.2: after slow start without a loss, or above W_max, the plateau is the current window.
-  cc[ORIGIN] = Math.max(window.wMax, cwnd)
-  cc[K] = cubicK(cc[ORIGIN]!, cwnd, window.sndMss)
-  cc[ESTIMATE] = cwnd
-  cc[REST] = 0
+  state.origin = Math.max(flow.wMax, cwnd)
+  state.k = cubicK(state.origin, cwnd, flow.mss)
+  state.estimate = cwnd
+  state.rest = 0
 }
 
 /**
@@ -86,10 +89,10 @@ function beginEpoch(window: CongestionWindow, state: CongestionState, nowUs: num
  * @param flightBytes - bytes in flight, at most cwnd
  * @returns the new slow start threshold
  */
-function ssthresh(window: CongestionWindow, state: CongestionState, flightBytes: number): number {
-  const { cc } = state
-  window.wMax = window.cwnd < window.wMax ? Math.floor((window.cwnd * (1 + CUBIC_BETA)) / 2) : window.cwnd
-  cc[PRIOR] = window.cwnd
+function ssthresh(flow: CongestionFlow<CubicState>, flightBytes: number): number {
+  const { state } = flow
+  flow.wMax = flow.cwnd < flow.wMax ? Math.floor((flow.cwnd * (1 + CUBIC_BETA)) / 2) : flow.cwnd
+  state.prior = flow.cwnd
   state.inEpoch = false
-  return Math.max(Math.floor(flightBytes * CUBIC_BETA), 2 * window.sndMss)
+  return Math.max(Math.floor(flightBytes * CUBIC_BETA), 2 * flow.mss)
 }

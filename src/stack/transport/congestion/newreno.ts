@@ -1,25 +1,28 @@
 /** Congestion avoidance of RFC 5681, counted in bytes (RFC 3465). */
 
-import type { CongestionControl, CongestionState, CongestionWindow } from './control.ts'
+import type { CongestionFlow } from './control.ts'
 
-export const newreno: CongestionControl = { acked, ssthresh }
+export interface NewRenoState {
+  /** Bytes acknowledged since the window last grew. */
+  acked: number
+}
 
-/** `state.cc`: bytes acknowledged since the window last grew. */
-const ACKED = 0
+const init = (): NewRenoState => ({ acked: 0 })
+
+export const newreno = Object.freeze({ name: 'newreno', lazy: true, init, grow, ssthresh })
 
 /** RFC 5681 §3.1 equation 3, by RFC 3465 §2.1: one segment for each window acknowledged. */
-function acked(window: CongestionWindow, state: CongestionState, bytes: number): void {
-  const { cc } = state
-  let counted = cc[ACKED]! + bytes
-  if (counted >= window.cwnd) {
-    counted -= window.cwnd
-    window.cwnd += window.sndMss
+function grow(flow: CongestionFlow<NewRenoState>, bytes: number): void {
+  let counted = flow.state.acked + bytes
+  if (counted >= flow.cwnd) {
+    counted -= flow.cwnd
+    flow.cwnd += flow.mss
   }
-  cc[ACKED] = Math.min(counted, window.cwnd)
+  flow.state.acked = Math.min(counted, flow.cwnd)
 }
 
 /** RFC 5681 §3.1 equation 4. @param flightBytes - bytes in flight */
-function ssthresh(window: CongestionWindow, state: CongestionState, flightBytes: number): number {
-  state.cc[ACKED] = 0
-  return Math.max(flightBytes >> 1, 2 * window.sndMss)
+function ssthresh(flow: CongestionFlow<NewRenoState>, flightBytes: number): number {
+  flow.state.acked = 0
+  return Math.max(flightBytes >> 1, 2 * flow.mss)
 }

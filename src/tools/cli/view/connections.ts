@@ -109,5 +109,10 @@ function textOf(listed: readonly ListedConnection[]): string {
     rate > 0 && received > 2 * sent
       ? '\n  This end mostly receives; RTT to RETRANS describe only what it sends.'
       : ''
-  return [head, ...listed.map((one, at) => `${lines[at]}\n  ${one.limit.text}${remark(one)}`)].join('\n')
+  const pace = ({ pacingRate }: ListedConnection): string =>
+    pacingRate ? `\n  It is paced at ${bitsText(8 * pacingRate)}.` : ''
+  return [
+    head,
+    ...listed.map((one, at) => `${lines[at]}\n  ${one.limit.text}${pace(one)}${remark(one)}`),
+  ].join('\n')
 }

@@ -1,14 +1,11 @@
-/** The interface that recovery and output use for any congestion control. */
+/** TCP's part of congestion control: when the window grows, shrinks and decays. */
 
-import { CONGESTION_CONTROLS } from '../../../transport/congestion/controls.ts'
 import { initialWindow } from '../open/start.ts'
 import type { Flight } from '../send/flight.ts'
 import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
+import { attachControl, CWND_MAX } from './controller.ts'
 import { hystart, slowStartAcked } from './slow-start.ts'
-
-/** Upper limit of the congestion window in bytes. Larger than any of our buffers, yet safe for arithmetic. */
-export const CWND_MAX = 1 << 30
 
 /**
  * Grows the window for delivered data, in a state that allows growth. The window grows only if it was limiting the
@@ -22,8 +19,7 @@ export function congestionAcked(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: numbe
   if (!isLimiting(tcb, flight)) return
   let left = bytes
   if (tcb.cwnd < tcb.ssthresh) left = slowStartAcked(tcb, flight, bytes)
-  if (left > 0 && tcb.cwnd >= tcb.ssthresh)
-    CONGESTION_CONTROLS[tcb.settings.congestion].acked(tcb, flight, left, tcp.nowUs)
+  if (left > 0 && tcb.cwnd >= tcb.ssthresh) ask(tcp, tcb, flight, 'grow', left)
   if (tcb.cwnd > CWND_MAX) tcb.cwnd = CWND_MAX
 }
 
@@ -35,13 +31,13 @@ function isLimiting(tcb: Tcb, flight: Flight): boolean {
   return flight.cwndLimited || (tcb.cwnd < tcb.ssthresh && tcb.cwnd < 2 * flight.maxFlight)
 }
 
-/** Computes the new slow start threshold for a window reduction. */
-export function congestionSsthresh(tcb: Tcb, flight: Flight): number {
+/** Sets the new slow start threshold for a window reduction. */
+export function congestionSsthresh(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const out = (tcb.sndNxt - tcb.sndUna) | 0
   // RFC 5681 §3.1: use the bytes in flight, not the congestion window.
   const bytes = flight.cwndLimited ? tcb.cwnd : Math.min(tcb.cwnd, Math.max(out, flight.maxFlight))
   flight.cssRounds = 0
-  return CONGESTION_CONTROLS[tcb.settings.congestion].ssthresh(tcb, flight, bytes)
+  ask(tcp, tcb, flight, 'ssthresh', bytes)
 }
 
 /**
@@ -50,26 +46,23 @@ export function congestionSsthresh(tcb: Tcb, flight: Flight): number {
  * 7661, which replaces RFC 2861, keeps the window for minutes; {@link isLimiting} implements that RFC's rule for unused
  * windows.
  */
-export function congestionIdle(tcp: Tcp, tcb: Tcb): void {
+export function congestionIdle(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const idleMs = (tcp.nowMs - tcb.lastOutAt) | 0
-  if (idleMs <= tcb.rtoMs) return
+  if (idleMs <= tcb.rtoMs || flight.controller?.isHeld) return
+  flight.controller?.notify('idle')
+  if (flight.ownsWindow) return
   const least = Math.min(initialWindow(tcp, tcb), tcb.cwnd)
   // RFC 2861 §2: raise ssthresh, so that slow start can quickly regain the previous window.
   tcb.ssthresh = Math.max(tcb.ssthresh, (tcb.cwnd >> 1) + (tcb.cwnd >> 2))
   let { cwnd } = tcb
   for (let left = idleMs - tcb.rtoMs; left >= 0 && cwnd > least; left -= tcb.rtoMs) cwnd >>= 1
   tcb.cwnd = Math.max(cwnd, least)
-  const { flight } = tcb
-  if (flight !== null) flight.inEpoch = false
 }
 
-/**
- * Estimated bytes in the network ("pipe" in RFC 6675 §4). Without SACK, each duplicate ACK counts as one delivered
- * segment.
- */
-export function pipe(tcb: Tcb, flight: Flight): number {
-  const { board } = flight
-  const out = ((tcb.sndNxt - tcb.sndUna) | 0) - board.sackedBytes - board.lostBytes + board.retransmittedBytes
-  if (flight.duplicateAcks === 0) return out
-  return Math.max(0, out - flight.duplicateAcks * tcb.sndMss)
+/** Calls the connection's control, which is started if it is lazy. If it fails, CUBIC is asked in its place. */
+function ask(tcp: Tcp, tcb: Tcb, flight: Flight, hook: 'grow' | 'ssthresh', bytes: number): void {
+  for (let tries = 0; tries < 2; tries++) {
+    if (flight.controller === null) attachControl(tcp, tcb, flight, true)
+    if (flight.ownsWindow || flight.controller?.call(hook, bytes)) return
+  }
 }

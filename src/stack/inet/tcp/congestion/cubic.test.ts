@@ -1,46 +1,49 @@
 import { describe, expect, it } from 'vitest'
-import { CUBIC_BETA, CUBIC_C, cubic, cubicK, cubicWindow } from '../../../transport/congestion/cubic.ts'
-import { CONNECTION_SETTINGS } from '../../../transport/settings.ts'
-import { Flight } from '../send/flight.ts'
-import { Tcb } from '../tcb.ts'
+import type { CongestionFlow } from '../../../transport/congestion/control.ts'
+import {
+  CUBIC_BETA,
+  CUBIC_C,
+  type CubicState,
+  cubic,
+  cubicK,
+  cubicWindow,
+} from '../../../transport/congestion/cubic.ts'
 
 const MSS = 1_000
 
-function connection(cwndSegments: number, rttUs: number): { tcb: Tcb; flight: Flight } {
-  const tcb = new Tcb(CONNECTION_SETTINGS)
-  tcb.sndMss = MSS
-  tcb.cwnd = cwndSegments * MSS
-  tcb.srtt = rttUs
-  const flight = new Flight()
-  flight.begin(0)
-  return { tcb, flight }
-}
+type Flow = CongestionFlow<CubicState>
+
+const connection = (cwndSegments: number, srttUs: number): Flow =>
+  ({ state: cubic.init(), mss: MSS, cwnd: cwndSegments * MSS, wMax: 0, srttUs }) as Flow
+
+const acked = (flow: Flow, bytes: number, nowUs: number): void =>
+  cubic.grow(Object.assign(flow, { nowUs }), bytes)
 
 /** Acknowledges a window each round trip, `perAck` bytes at a time, for so long. */
-function grow(tcb: Tcb, flight: Flight, seconds: number, perAck: number, startUs = 0): number {
+function grow(flow: Flow, seconds: number, perAck: number, startUs = 0): number {
   let nowUs = startUs
   for (const endUs = startUs + seconds * 1e6; nowUs < endUs; ) {
-    const acks = Math.max(1, Math.round(tcb.cwnd / perAck))
-    for (let i = 0; i < acks; i++) cubic.acked(tcb, flight, perAck, Math.round(nowUs + (i * tcb.srtt) / acks))
-    nowUs += tcb.srtt
+    const acks = Math.max(1, Math.round(flow.cwnd / perAck))
+    for (let i = 0; i < acks; i++) acked(flow, perAck, Math.round(nowUs + (i * flow.srttUs) / acks))
+    nowUs += flow.srttUs
   }
   return nowUs
 }
 
 describe('tcp/congestion/cubic', () => {
   it('RFC 9438 §4.6: multiplicative decrease by 0.7, and not below two segments', () => {
-    const { tcb, flight } = connection(100, 100_000)
-    expect(cubic.ssthresh(tcb, flight, tcb.cwnd)).toBe(70 * MSS)
-    expect(tcb.wMax).toBe(100 * MSS)
-    tcb.cwnd = 2 * MSS
-    expect(cubic.ssthresh(tcb, flight, tcb.cwnd)).toBe(2 * MSS)
+    const flow = connection(100, 100_000)
+    expect(cubic.ssthresh(flow, flow.cwnd)).toBe(70 * MSS)
+    expect(flow.wMax).toBe(100 * MSS)
+    flow.cwnd = 2 * MSS
+    expect(cubic.ssthresh(flow, flow.cwnd)).toBe(2 * MSS)
   })
 
   it('RFC 9438 §4.7: fast convergence remembers (1 + beta) / 2 of a window that shrinks', () => {
-    const { tcb, flight } = connection(100, 100_000)
-    tcb.wMax = 120 * MSS
-    cubic.ssthresh(tcb, flight, tcb.cwnd)
-    expect(tcb.wMax).toBe(85 * MSS)
+    const flow = connection(100, 100_000)
+    flow.wMax = 120 * MSS
+    cubic.ssthresh(flow, flow.cwnd)
+    expect(flow.wMax).toBe(85 * MSS)
   })
 
   it('RFC 9438 §4.2: K is when the plateau is reached: by hand for 100 to 70 segments', () => {
@@ -54,24 +57,24 @@ describe('tcp/congestion/cubic', () => {
   it.each([1_000, 2_000, 44_000])(
     'RFC 9438 §4.4, §4.5: the window follows the cubic whatever an ACK covers (%i bytes)',
     perAck => {
-      const { tcb, flight } = connection(700, 100_000)
-      tcb.wMax = 1_000 * MSS
+      const flow = connection(700, 100_000)
+      flow.wMax = 1_000 * MSS
       const k = Math.cbrt(300 / CUBIC_C)
       let nowUs = 0
       for (const at of [2, 5, k, 12]) {
-        nowUs = grow(tcb, flight, at - nowUs / 1e6, perAck, nowUs)
+        nowUs = grow(flow, at - nowUs / 1e6, perAck, nowUs)
         const expected = (CUBIC_C * (nowUs / 1e6 - k) ** 3 + 1_000) * MSS
         // One round trip of target and one of measuring apart.
         const slope = 3 * CUBIC_C * (nowUs / 1e6 - k) ** 2 * 0.1 * MSS
-        expect(Math.abs(tcb.cwnd - expected)).toBeLessThan(2 * slope + 0.01 * expected)
+        expect(Math.abs(flow.cwnd - expected)).toBeLessThan(2 * slope + 0.01 * expected)
       }
     },
   )
 
   it('RFC 9438 §4.3: with a short round trip it grows like Reno: alpha is 9/17 up to the old window, 1 above it', () => {
-    const { tcb, flight } = connection(20, 1_000)
-    cubic.ssthresh(tcb, flight, tcb.cwnd)
-    tcb.cwnd = 14 * MSS
+    const flow = connection(20, 1_000)
+    cubic.ssthresh(flow, flow.cwnd)
+    flow.cwnd = 14 * MSS
     const alpha = (3 * (1 - CUBIC_BETA)) / (1 + CUBIC_BETA)
     // An independent count: alpha segments for each window.
     let [window, rounds] = [14, 0]
@@ -79,32 +82,32 @@ describe('tcp/congestion/cubic', () => {
       window += alpha
       rounds++
     }
-    let nowUs = grow(tcb, flight, (rounds - 1) / 1_000, MSS)
-    expect(tcb.cwnd / MSS).toBeGreaterThan(19)
-    expect(tcb.cwnd / MSS).toBeLessThan(20.6)
-    const before = tcb.cwnd
-    nowUs = grow(tcb, flight, 0.02, MSS, nowUs)
+    let nowUs = grow(flow, (rounds - 1) / 1_000, MSS)
+    expect(flow.cwnd / MSS).toBeGreaterThan(19)
+    expect(flow.cwnd / MSS).toBeLessThan(20.6)
+    const before = flow.cwnd
+    nowUs = grow(flow, 0.02, MSS, nowUs)
     // 20 round trips more, a segment each.
-    expect((tcb.cwnd - before) / MSS).toBeGreaterThan(18)
-    expect((tcb.cwnd - before) / MSS).toBeLessThan(22)
+    expect((flow.cwnd - before) / MSS).toBeGreaterThan(18)
+    expect((flow.cwnd - before) / MSS).toBeLessThan(22)
   })
 
   it('RFC 9438 §4.4: however late an ACK comes, the window grows by half at most', () => {
-    const { tcb, flight } = connection(100, 100_000)
-    cubic.acked(tcb, flight, MSS, 0)
-    cubic.acked(tcb, flight, 100 * MSS, 100_000_000)
-    expect(tcb.cwnd).toBeLessThanOrEqual(151 * MSS)
+    const flow = connection(100, 100_000)
+    acked(flow, MSS, 0)
+    acked(flow, 100 * MSS, 100_000_000)
+    expect(flow.cwnd).toBeLessThanOrEqual(151 * MSS)
   })
 
-  it('an epoch of half an hour, over which the clock wraps, goes on', () => {
-    const { tcb, flight } = connection(100, 100_000)
-    cubic.acked(tcb, flight, MSS, 0)
-    tcb.cwnd = 100 * MSS
-    for (const at of [2_100_000_000, -2_100_000_000, -100_000_000]) {
-      const before = tcb.cwnd
-      cubic.acked(tcb, flight, 10 * MSS, at | 0)
-      expect(tcb.cwnd).toBeGreaterThan(before)
-      expect(tcb.cwnd).toBeLessThan(1.06 * before)
+  it('an epoch of half an hour, over which a clock of 32 bits wraps, goes on', () => {
+    const flow = connection(100, 100_000)
+    acked(flow, MSS, 0)
+    flow.cwnd = 100 * MSS
+    for (const at of [2_100_000_000, 2 ** 32 - 2_100_000_000, 2 ** 32 - 100_000_000]) {
+      const before = flow.cwnd
+      acked(flow, 10 * MSS, at)
+      expect(flow.cwnd).toBeGreaterThan(before)
+      expect(flow.cwnd).toBeLessThan(1.06 * before)
     }
   })
 })

@@ -16,36 +16,39 @@ function connection(cwndSegments: number): { tcb: Tcb; flight: Flight } {
   return { tcb, flight }
 }
 
+const flowOf = (segments: number) =>
+  ({ state: newreno.init(), mss: MSS, cwnd: segments * MSS }) as Parameters<typeof newreno.grow>[0]
+
 describe('tcp/congestion/newreno', () => {
   it.each([100, 1_000, 2_000, 10_000])(
     'RFC 5681 §3.1, 3465 §2.1: one segment for each window acknowledged, %i bytes at a time',
     perAck => {
-      const { tcb, flight } = connection(10)
+      const flow = flowOf(10)
       let acked = 0
       for (let window = 10; window < 20; window++) {
         while (acked < window * MSS) {
-          expect(tcb.cwnd).toBeLessThanOrEqual((window + 1) * MSS)
-          newreno.acked(tcb, flight, perAck, 0)
+          expect(flow.cwnd).toBeLessThanOrEqual((window + 1) * MSS)
+          newreno.grow(flow, perAck)
           acked += perAck
         }
         acked -= window * MSS
-        expect(tcb.cwnd).toBe((window + 1) * MSS)
+        expect(flow.cwnd).toBe((window + 1) * MSS)
       }
     },
   )
 
   it('ACK division: a thousand ACKs of one byte each are worth a thousand bytes', () => {
-    const { tcb, flight } = connection(10)
-    for (let i = 0; i < 9_999; i++) newreno.acked(tcb, flight, 1, 0)
-    expect(tcb.cwnd).toBe(10 * MSS)
-    newreno.acked(tcb, flight, 1, 0)
-    expect(tcb.cwnd).toBe(11 * MSS)
+    const flow = flowOf(10)
+    for (let i = 0; i < 9_999; i++) newreno.grow(flow, 1)
+    expect(flow.cwnd).toBe(10 * MSS)
+    newreno.grow(flow, 1)
+    expect(flow.cwnd).toBe(11 * MSS)
   })
 
   it('RFC 5681 §3.1 (4): half of what is in flight, at least two segments', () => {
-    const { tcb, flight } = connection(10)
-    expect(newreno.ssthresh(tcb, flight, 10 * MSS)).toBe(5 * MSS)
-    expect(newreno.ssthresh(tcb, flight, 3 * MSS)).toBe(2 * MSS)
+    const flow = flowOf(10)
+    expect(newreno.ssthresh(flow, 10 * MSS)).toBe(5 * MSS)
+    expect(newreno.ssthresh(flow, 3 * MSS)).toBe(2 * MSS)
   })
 })
 

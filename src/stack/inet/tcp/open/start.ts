@@ -1,6 +1,7 @@
 /** Initializes the sending side of a newly established connection, and computes its segment sizes. */
 
 import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE, PACKET_BYTES_MAX, TCP_HEADER_SIZE } from '../../../base/wire.ts'
+import { attachControl } from '../congestion/controller.ts'
 import { sampleMinRtt, sampleRtt } from '../recover/rtt.ts'
 import { troubleOver } from '../recover/trouble.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
@@ -41,7 +42,9 @@ export function beginSending(tcp: Tcp, tcb: Tcb, rttUs: number): void {
   tcb.lastOutAt = tcp.nowMs
   armKeepAlive(tcp, tcb)
   const { flight } = tcb
-  if (flight !== null) tcp.schedule(tcb)
+  if (flight === null) return
+  attachControl(tcp, tcb, flight, false)
+  tcp.schedule(tcb)
 }
 
 /** The initial congestion window in bytes (RFC 6928, RFC 5681 §3.1). */

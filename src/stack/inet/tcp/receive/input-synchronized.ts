@@ -17,6 +17,7 @@ import { enterTimeWait, finish, finWait2, hasSaidAll, resetNow } from '../close/
 import { establish } from '../open/establish.ts'
 import { ackIn } from '../recover/acknowledge.ts'
 import type { Segment } from '../segment.ts'
+import { emitAck } from '../send/emit.ts'
 import { emitReset } from '../send/emit-bare.ts'
 import {
   F_ECE_OUT,
@@ -219,10 +220,17 @@ function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
   return true
 }
 
-/** RFC 3168 §6.1.3: set ECE from the first CE-marked segment until the sender confirms with CWR. */
+/**
+ * RFC 3168 §6.1.3: set ECE from the first CE-marked segment until the sender confirms with CWR. With `exactEcn`, only
+ * until the next unmarked one, and no ACK covers both kinds (RFC 8257 §3.2).
+ */
 function congestionMarks(tcp: Tcp, tcb: Tcb, seg: Segment): void {
-  if ((seg.control & CWR) !== 0) tcb.flags &= ~F_ECE_OUT
   const marked = seg.ecn === ECN_CE
+  if (marked !== ((tcb.flags & F_ECE_OUT) !== 0) && tcp.controls.get(tcb.settings.congestion)?.exactEcn) {
+    if (tcb.lastAckSent !== tcb.rcvNxt && tcp.host.hasRoom()) emitAck(tcp, tcb)
+    tcb.flags &= ~F_ECE_OUT
+  }
+  if ((seg.control & CWR) !== 0) tcb.flags &= ~F_ECE_OUT
   const intake = takeIntake(tcp, tcb)
   if (marked) {
     tcp.counters['ecn-ce-in']++

@@ -31,7 +31,10 @@ export class AckResult {
   fackBefore = 0
   /** The ACK is a duplicate as defined in RFC 5681 §2. Used only for peers without SACK. */
   duplicate = false
+  /** The ACK echoes an ECN mark. */
+  ece = false
   hasTimestamps = false
+  tsValue = 0
   tsEcho = 0
 
   begin(seg: Segment, advanced: number, fack: number): void {
@@ -47,7 +50,9 @@ export class AckResult {
     this.dsack = false
     this.fackBefore = fack
     this.duplicate = false
+    this.ece = false
     this.hasTimestamps = seg.hasTimestamps
+    this.tsValue = seg.tsValue
     this.tsEcho = seg.tsEcho
   }
 }

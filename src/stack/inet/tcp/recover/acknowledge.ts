@@ -4,7 +4,7 @@ import { ECE, FIN, SYN } from '../../../base/wire.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED } from '../../../transport/states.ts'
-import { CWND_MAX } from '../congestion/control.ts'
+import { CWND_MAX } from '../congestion/controller.ts'
 import { memoryInUse, SHORT } from '../memory.ts'
 import { urgentAcknowledged } from '../receive/urgent.ts'
 import type { Segment } from '../segment.ts'
@@ -159,15 +159,16 @@ function takeAck(
   takeSamples(tcp, tcb)
   if ((seg.control & ECE) !== 0 && (tcb.flags & F_ECN) !== 0) {
     tcp.counters['ecn-ece-in']++
-    ecnEcho(tcb, flight, result.delivered)
+    result.ece = true
+    ecnEcho(tcp, tcb, flight, result.delivered)
   }
-  if (flight.probeOut) probeAnswered(tcb, flight, result, seg.ack)
+  if (flight.probeOut) probeAnswered(tcp, tcb, flight, result, seg.ack)
   const reorderUs = respond(tcp, tcb, flight, result)
   if (advanced > 0 || result.sacked > 0 || reorderUs > 0)
     timerAfterAck(tcp, tcb, flight, advanced > 0, reorderUs)
   if (board.count > 0 && (board.flags(board.slot(0)) & SACKED) !== 0)
     setTimer(tcp, tcb, T_RETRANSMIT, (tcp.nowMs + Math.max(RENEGE_WAIT_MS, tcb.srtt >> 11)) | 0)
-  if (advanced > 0) growBuffer(tcp, tcb)
+  if (advanced > 0) growBuffer(tcp, tcb, flight.ownsWindow ? 3 : 2)
   return freed
 }
 
@@ -183,6 +184,7 @@ function takeCumulative(tcp: Tcp, tcb: Tcb, flight: Flight, ack: number): void {
     const whole = ((end - ack) | 0) <= 0
     if ((flags & SACKED) === 0) {
       result.delivered += whole ? board.bytes(slot) : (ack - seq) | 0
+      board.rate?.arrived(slot)
       rackDelivered(tcp, tcb, flight, result, board.xmitUs(slot), whole ? end : ack, flags)
     }
     if (whole) board.shift()
@@ -214,11 +216,14 @@ function takeSamples(tcp: Tcp, tcb: Tcb): void {
   }
 }
 
-/** Grows the send buffer to two congestion windows: one in flight, one queued (as Linux's tcp_sndbuf_expand). */
-function growBuffer(tcp: Tcp, tcb: Tcb): void {
+/**
+ * Grows the send buffer to two congestion windows: one in flight, one queued (as Linux's tcp_sndbuf_expand). A control
+ * that keeps its window in recovery needs a third, for what is SACKed.
+ */
+function growBuffer(tcp: Tcp, tcb: Tcb, windows: number): void {
   const { settings } = tcp
   if (settings.autoTuning === 0 || tcb.settings.sendBytes > 0) return
-  const wanted = Math.min(2 * Math.min(tcb.cwnd, CWND_MAX), settings.sendBytesMax)
+  const wanted = Math.min(windows * Math.min(tcb.cwnd, CWND_MAX), settings.sendBytesMax)
   if (wanted <= tcb.sndBuf || memoryInUse(tcp) >= SHORT) return
   tcb.sndBuf = wanted
 }

@@ -2,9 +2,9 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { established, type Peer } from '../../../../../test/support/inet/tcp/peer.ts'
 import type { SentSegment } from '../../../../../test/support/inet/tcp/segments.ts'
 import { makeTcpTest, type TcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
-import { pipe } from '../congestion/control.ts'
 import { CA_LOSS, CA_OPEN, CA_RECOVERY } from '../send/flight.ts'
 import { F_REORDERING } from '../tcb.ts'
+import { pipe } from './pipe.ts'
 
 const MSS = 1_000
 const RTT_MS = 40

@@ -3,14 +3,15 @@
  * 5681 §3.2, 6582, 6675, 8985, 9937). The states are Linux's; see `flight.ts`.
  */
 
-import { congestionAcked, congestionSsthresh, pipe } from '../congestion/control.ts'
+import { congestionAcked, congestionSsthresh } from '../congestion/control.ts'
 import { CA_CWR, CA_DISORDER, CA_LOSS, CA_OPEN, CA_RECOVERY, type Flight } from '../send/flight.ts'
 import { probeLost } from '../send/path-mtu.ts'
 import { F_REORDERING, F_SACK, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import type { AckResult } from './ack-result.ts'
+import { pipe } from './pipe.ts'
 import { DUP_THRESHOLD, rackDetect, rackRecovered } from './rack.ts'
-import { LOST, SACKED } from './scoreboard.ts'
+import { LOST, RETRANSMITTED, SACKED } from './scoreboard.ts'
 import { beginUndo, isSpurious, undo } from './undo.ts'
 
 /** Congestion window in segments after F-RTO finds that a timeout was real (RFC 5682 §3.1 step 3a). */
@@ -43,8 +44,15 @@ export function respond(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): 
       else if (!probeLost(tcp, tcb, flight)) enterRecovery(tcp, tcb, flight, result)
     }
   }
-  adjustWindow(tcp, tcb, flight, result)
+  if (!flight.ownsWindow) adjustWindow(tcp, tcb, flight, result)
+  flight.controller?.acked(result)
   return wait
+}
+
+function reopen(flight: Flight): void {
+  flight.caState = CA_OPEN
+  settle(flight)
+  flight.controller?.notify('recovered')
 }
 
 /** Sets the state to open or disorder, according to the scoreboard. */
@@ -95,6 +103,7 @@ export function markFirstLost(tcb: Tcb, flight: Flight, result: AckResult): void
   if (board.payloadBytes(slot) > tcb.sndMss) board.split(0, (board.seq(slot) + tcb.sndMss) | 0)
   result.lost += board.bytes(slot)
   board.markLost(slot)
+  flight.controller?.lost(slot, board.bytes(slot))
 }
 
 /** Enters fast recovery after a loss (RFC 5681 §3.2, RFC 6675 §5 (4), RFC 8985). */
@@ -102,25 +111,26 @@ export function enterRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckRes
   tcp.counters['fast-retransmits']++
   if (flight.caState < CA_CWR) {
     beginUndo(tcb, flight)
-    beginReduction(tcb, flight, result.delivered)
+    beginReduction(tcp, tcb, flight, result.delivered)
   } else flight.mayUndo = false
   flight.caState = CA_RECOVERY
   flight.recoveryPoint = tcb.sndNxt
+  flight.controller?.notify('recovery')
 }
 
 /** Starts PRR, which reduces the window to the threshold in proportion to delivered data (RFC 9937 §6). */
-export function beginReduction(tcb: Tcb, flight: Flight, delivered: number): void {
+export function beginReduction(tcp: Tcp, tcb: Tcb, flight: Flight, delivered: number): void {
   const { board } = flight
   flight.recoverBytes = ((tcb.sndNxt - tcb.sndUna) | 0) - board.sackedBytes + delivered
   flight.prrDelivered = 0
   flight.prrOut = 0
   flight.probeOut = false
-  tcb.ssthresh = congestionSsthresh(tcb, flight)
+  congestionSsthresh(tcp, tcb, flight)
 }
 
 /** For recovery started by a timer: allows one retransmission now. The rest wait for the next ACK. */
 export function reduceToFirst(tcb: Tcb, flight: Flight): void {
-  tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
+  if (!flight.ownsWindow) tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
 }
 
 /** Applies PRR to an ACK that delivered data (RFC 9937 §6). */
@@ -159,14 +169,13 @@ function leave(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack: 
     flight.duplicateAcks = 0
     return
   } else if (flight.caState === CA_RECOVERY || flight.caState === CA_CWR) {
-    if (tcb.cwnd !== tcb.ssthresh && tcb.ssthresh < 0x7fffffff)
+    if (!flight.ownsWindow && tcb.cwnd !== tcb.ssthresh && tcb.ssthresh < 0x7fffffff)
       tcb.cwnd = Math.max(tcb.ssthresh, 2 * tcb.sndMss)
   }
   if (flight.caState === CA_RECOVERY) rackRecovered(flight)
   if (!withSack) flight.duplicateAcks = 0
   flight.frto = false
-  flight.caState = CA_OPEN
-  settle(flight)
+  reopen(flight)
 }
 
 /** Undoes the window reduction if all retransmissions were spurious and none is still in flight. */
@@ -176,8 +185,7 @@ function undoRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): vo
   tcb.flags |= F_REORDERING
   if (flight.undoRetransmits !== 0 && flight.board.retransmittedBytes > 0) return
   undo(tcp, tcb, flight, true)
-  flight.caState = CA_OPEN
-  settle(flight)
+  reopen(flight)
 }
 
 /** After a retransmission timeout: slow start, unless the timeout was spurious (RFC 5682 §3.1). */
@@ -191,7 +199,7 @@ function inLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack:
       if (result.sacked > 0 || result.advanced === 0) {
         flight.frto = false
         // Allow one retransmission on top of the two new segments, whether or not those arrived.
-        tcb.cwnd = Math.max(tcb.cwnd, FRTO_WINDOW_SEGMENTS * tcb.sndMss)
+        if (!flight.ownsWindow) tcb.cwnd = Math.max(tcb.cwnd, FRTO_WINDOW_SEGMENTS * tcb.sndMss)
       }
     } else if (result.advanced > 0) {
       // Step 2b: the retransmission was acknowledged; sending new data shows whether the rest arrives by itself.
@@ -207,8 +215,7 @@ function inLoss(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, withSack:
 function endLoss(tcp: Tcp, tcb: Tcb, flight: Flight): number {
   undo(tcp, tcb, flight, true)
   flight.frto = false
-  flight.caState = CA_OPEN
-  settle(flight)
+  reopen(flight)
   return 0
 }
 
@@ -219,7 +226,7 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const over = ((tcb.sndUna - flight.recoveryPoint) | 0) >= 0
   if (flight.caState < CA_CWR || over || (flight.caState === CA_LOSS && tcb.backoff === 0)) {
     beginUndo(tcb, flight)
-    tcb.ssthresh = congestionSsthresh(tcb, flight)
+    congestionSsthresh(tcp, tcb, flight)
     // RFC 9438 §4.8: forget W_max after a timeout.
     tcb.wMax = 0
   }
@@ -236,10 +243,11 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.newDataFirst = false
   flight.recoveryPoint = tcb.sndNxt
   flight.cwndLimited = false
-  tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
+  if (!flight.ownsWindow) tcb.cwnd = pipe(tcb, flight) + tcb.sndMss
   // RFC 5682 §2.1: skip F-RTO if a retransmission was lost too. Backoff left over from before the last progress does
   // not show such a loss.
   flight.frto = (fresh || flight.timeouts > 0) && (tcb.flags & F_SACK) !== 0 && flight.mtuProbeSize === 0
+  flight.controller?.notify('timeout')
 }
 
 /** RFC 8985 §6.3: marks the first record as lost, plus any that RACK considers lost by now. */
@@ -253,6 +261,7 @@ function markAllLost(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     if ((flags & SACKED) !== 0) continue
     if (i > 0 && byTime && ((tcp.nowUs - board.xmitUs(slot)) | 0) < age) continue
     board.markLost(slot)
+    if ((flags & (LOST | RETRANSMITTED)) !== LOST) flight.controller?.lost(slot, board.bytes(slot))
   }
 }
 

@@ -4,7 +4,6 @@
  */
 
 import { ACK, FIN, PSH } from '../../../base/wire.ts'
-import { pipe } from '../congestion/control.ts'
 import { emitSegment } from '../send/emit.ts'
 import { CA_CWR, CA_RECOVERY, type Flight } from '../send/flight.ts'
 import { isPaced, pace } from '../send/pacing.ts'
@@ -13,6 +12,7 @@ import { superBytes } from '../send/super-size.ts'
 import { T_LOSS, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { armRetransmit } from './loss-timer.ts'
+import { pipe } from './pipe.ts'
 import { HAS_FIN, LOST, RETRANSMITTED } from './scoreboard.ts'
 import { undoRetransmitted } from './undo.ts'
 
@@ -100,6 +100,7 @@ export function retransmitAt(tcp: Tcp, tcb: Tcb, flight: Flight, index: number, 
     const next = board.slot(i)
     segments += board.segmentCount(next)
     board.markRetransmitted(next, nowUs)
+    board.rate?.sent(tcp, next, pipe(tcb, flight), false)
   }
   const push = length > 0 && ((seq + length - queue.endSeq) | 0) >= 0 ? PSH : 0
   count(tcp, tcb, flight, length, segments)

@@ -73,6 +73,7 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
     result.delivered += bytes
     result.sacked += bytes
     rackDelivered(tcp, tcb, flight, result, board.xmitUs(slot), board.end(slot), flags)
+    board.rate?.arrived(slot)
     board.markSacked(slot)
   }
   if (i > from) board.joinSacked(from, i)

@@ -6,9 +6,11 @@
  * A SACKed range becomes one record, so the work is proportional to an ACK's new information (CVE-2019-11477, -11478,
  * -11479).
  */
+
 import { assert } from '../../../base/assert.ts'
 import { partsOf } from '../../../base/parts.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
+import type { RateSampler } from '../congestion/rate.ts'
 
 const SEQ = 0
 const END = 1
@@ -45,6 +47,8 @@ export class Scoreboard {
   private free = -1
   /** First slot not used since the scoreboard was cleared. */
   private fresh = 0
+  /** Keeps a stamp for each record, if the congestion control takes samples. */
+  rate: RateSampler | null = null
   /** Number of records. */
   count = 0
   /** Ends of the list ordered by transmission time. -1 if it is empty. */
@@ -210,6 +214,7 @@ export class Scoreboard {
     assert(length > 0 && ((words[a + END]! - seq) | 0) > 0, 'scoreboard: a cut lies inside')
     const flags = words[a + FLAGS]!
     words.copyWithin(b, a, a + STRIDE)
+    this.rate?.split(first, second)
     this.blocks[second] = this.blocks[first]!
     this.uncount(first)
     this.segments -= words[a + SEGMENTS]!
@@ -319,6 +324,8 @@ export class Scoreboard {
 
   /** Forgets everything. */
   clear(): void {
+    this.rate?.rest()
+    this.rate = null
     this.blocks.fill(null)
     if (this.capacity > CAPACITY_KEPT) {
       this.capacity = CAPACITY_FIRST

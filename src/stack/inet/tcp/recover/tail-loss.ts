@@ -51,15 +51,16 @@ function probeWithLast(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
 }
 
 /** §7.4: evaluates a probe's outcome. If it repaired a loss, reduces the window as for any loss. */
-export function probeAnswered(tcb: Tcb, flight: Flight, result: AckResult, ack: number): void {
+export function probeAnswered(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult, ack: number): void {
   const past = (ack - flight.probeEnd) | 0
   if (past < 0) return
   if (!flight.probeRetransmits || result.dsack) {
     flight.probeOut = false
   } else if (past > 0) {
     flight.probeOut = false
-    tcb.ssthresh = congestionSsthresh(tcb, flight)
-    tcb.cwnd = Math.min(tcb.cwnd, tcb.ssthresh)
+    congestionSsthresh(tcp, tcb, flight)
+    if (!flight.ownsWindow) tcb.cwnd = Math.min(tcb.cwnd, tcb.ssthresh)
+    flight.controller?.notify('tail-loss')
   } else if (result.advanced === 0 && result.sacked === 0) {
     // A duplicate ACK: both the original and the probe arrived.
     flight.probeOut = false

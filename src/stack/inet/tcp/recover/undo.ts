@@ -67,9 +67,9 @@ export function undo(tcp: Tcp, tcb: Tcb, flight: Flight, unmark: boolean): void 
   if (flight.caState === CA_LOSS) tcp.counters['spurious-timeouts']++
   else tcp.counters['spurious-recoveries']++
   if (!flight.mayUndo) return
-  if (flight.undoCwnd > tcb.cwnd) tcb.cwnd = flight.undoCwnd
+  if (!flight.ownsWindow && flight.undoCwnd > tcb.cwnd) tcb.cwnd = flight.undoCwnd
   if (flight.undoSsthresh > tcb.ssthresh) tcb.ssthresh = flight.undoSsthresh
   tcb.wMax = flight.undoWMax
-  flight.inEpoch = false
   endUndo(flight)
+  flight.controller?.notify('undo')
 }

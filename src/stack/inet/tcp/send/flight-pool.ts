@@ -1,5 +1,6 @@
 /** Flight records come from the pool, and go back when nothing is to be sent. */
 
+import { attachControl } from '../congestion/controller.ts'
 import { T_CORK, T_IDLE, T_LOSS, T_PACE, T_PERSIST, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { CA_OPEN, Flight } from './flight.ts'
@@ -16,7 +17,7 @@ export function isFlightSpare(tcp: Tcp, flight: Flight): boolean {
   return (
     flight.caState === CA_OPEN &&
     !flight.cwndLimited &&
-    !flight.inEpoch &&
+    !flight.controller?.control.lazy &&
     flight.retransmits === 0 &&
     flight.mtuCeiling === 0
   )
@@ -39,6 +40,8 @@ export function takeFlight(tcp: Tcp, tcb: Tcb): Flight {
   flight.mtuProbeAtMs = tcp.nowMs
   tcb.flight = flight
   tcp.flights++
+  // CUBIC is lazy, so the usual connection saves the look-up.
+  if (tcb.settings.congestion !== 'cubic') attachControl(tcp, tcb, flight, false)
   return flight
 }
 
@@ -52,6 +55,7 @@ export function releaseFlight(tcp: Tcp, tcb: Tcb): void {
   if (flight === null) return
   tcb.flight = null
   tcp.flights--
+  flight.controller = null
   flight.board.clear()
   tcp.memoryUsed -= flight.queue.weight
   flight.queue.clear()

@@ -2,6 +2,9 @@
  * State that a connection needs only while it has data to send or in flight: queue, scoreboard, recovery and congestion
  * state. Pooled; state that outlives an idle period (windows, round trip, W_max) is in the {@link Tcb}.
  */
+import type { CongestionControl, CongestionEvent } from '../../../transport/congestion/control.ts'
+import type { RateSampler } from '../congestion/rate.ts'
+import type { AckResult } from '../recover/ack-result.ts'
 import { Scoreboard } from '../recover/scoreboard.ts'
 import { SendQueue } from './send-queue.ts'
 
@@ -15,8 +18,25 @@ export const CA_RECOVERY = 3
 /** After a retransmission timeout. */
 export const CA_LOSS = 4
 
-/** Length of `Flight.cc`, the congestion control's floating-point state. */
-export const CC_WORDS = 8
+export type CongestionHook = 'init' | 'grow' | 'ssthresh' | 'ack' | 'lost' | 'event'
+
+/** A connection's congestion control, as TCP calls it (`congestion/controller.ts`). Any call may replace it. */
+export interface FlightController {
+  readonly control: CongestionControl
+  readonly rate: RateSampler | null
+  /** The control's pacing rate, and when the next piece may leave at that rate, on `Tcp.clockUs`. */
+  readonly pacingRate: number
+  dueUs: number
+  /** The sender last stopped for the pacing rate, and not for the window or the program. */
+  isHeld: boolean
+  /** Calls the control, and applies what it set. @returns false if it failed */
+  call(hook: CongestionHook, argument: number): boolean
+  notify(event: CongestionEvent): void
+  acked(result: AckResult): void
+  lost(slot: number, bytes: number): void
+  /** Called before the program's data is queued. */
+  writes(flight: Flight): void
+}
 
 export class Flight {
   /** Next in the pool. */
@@ -99,9 +119,10 @@ export class Flight {
   sendFirst = false
 
   // ---- congestion control
-  readonly cc = new Float64Array(CC_WORDS)
-  epochUs = 0
-  inEpoch = false
+  /** Null until a lazy control is needed. */
+  controller: FlightController | null = null
+  /** Only the control changes the window. */
+  ownsWindow = false
   /** Sequence number that ends the current HyStart++ round (RFC 9406). */
   roundEnd = 0
   roundMinUs = 0
@@ -156,9 +177,7 @@ export class Flight {
     this.hasSmall = false
     this.probing = false
     this.sendFirst = false
-    this.inEpoch = false
-    // A loop, since `fill` is a call into V8's runtime.
-    for (let i = 0; i < CC_WORDS; i++) this.cc[i] = 0
+    this.ownsWindow = false
     this.roundEnd = seq
     this.roundMinUs = 0
     this.lastRoundMinUs = 0

@@ -1,8 +1,9 @@
 /** Decides when to send data, and how much at once (RFC 9293 §3.7.4, §3.8.6; RFC 1122 §4.2.3.4). */
 
 import { ESTABLISHED, SYN_RECEIVED } from '../../../transport/states.ts'
-import { congestionIdle, pipe } from '../congestion/control.ts'
+import { congestionIdle } from '../congestion/control.ts'
 import { timerAfterSending } from '../recover/loss-timer.ts'
+import { pipe } from '../recover/pipe.ts'
 import { LINK_FULL, NO_BUFFERS, retransmitLost, SENT_ALL } from '../recover/retransmit.ts'
 import { setTimer } from '../tables/deadlines.ts'
 import {
@@ -149,9 +150,10 @@ function acknowledgeLater(tcp: Tcp, tcb: Tcb): void {
 function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const { board, queue } = flight
   const idle = board.count === 0
-  if (idle && queue.endSeq !== tcb.sndNxt) congestionIdle(tcp, tcb)
+  if (idle && queue.endSeq !== tcb.sndNxt) congestionIdle(tcp, tcb, flight)
   let sent = false
   let limited = false
+  let waits = false
   if (((tcp.nowMs - flight.mtuProbeAtMs) | 0) >= 0 && queue.endSeq !== tcb.sndNxt && tcp.host.hasRoom())
     sent = searchPathMtu(tcp, tcb, flight)
   for (;;) {
@@ -173,9 +175,11 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
       // A connection that has just sent goes to the end of the line.
       if (sent && othersWait(tcp)) tcp.schedule(tcb)
       else waitForLink(tcp, tcb)
+      waits = true
       break
     }
-    if (isPaced(tcp, tcb, flight)) break
+    waits = isPaced(tcp, tcb, flight)
+    if (waits) break
     if (!sendPiece(tcp, tcb, flight, length, fin && length === unsent && window > length)) {
       retryLater(tcp, tcb)
       break
@@ -183,6 +187,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     sent = true
     if (tcb.flight !== flight) return
   }
+  if (!waits && flight.controller !== null) flight.controller.isHeld = false
   noteUse(tcb, flight, sent, limited)
   if (!sent) return
   if (idle) tcb.troubleAt = tcp.nowMs

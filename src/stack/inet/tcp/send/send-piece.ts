@@ -1,6 +1,7 @@
 /** Sends new data as one segment or super-segment. */
 
 import { ACK, CWR, FIN, PSH } from '../../../base/wire.ts'
+import { pipe } from '../recover/pipe.ts'
 import { F_CWR_OUT, F_ECN, F_FIN_SENT, F_WINDOW_LIMITED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { corkMoved } from './cork.ts'
@@ -38,7 +39,8 @@ export function sendPiece(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fi
   const end = (seq + length + (fin ? 1 : 0)) | 0
   tcb.sndNxt = end
   tcb.flags &= ~F_WINDOW_LIMITED
-  board.append(seq, end, tcb.sndMss, tcp.nowUs, length === 0 ? null : block, offset, fin)
+  const slot = board.append(seq, end, tcb.sndMss, tcp.nowUs, length === 0 ? null : block, offset, fin)
+  board.rate?.sent(tcp, slot, pipe(tcb, flight), board.count === 1)
   const { hasSmall, smallEnd } = flight
   if (length % tcb.sndMss !== 0) {
     flight.hasSmall = true

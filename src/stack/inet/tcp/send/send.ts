@@ -18,7 +18,9 @@ export function send(tcp: Tcp, tcb: Tcb, mp: Mblk): void {
   if (tcb.state === CLOSED || (tcb.flags & F_FIN_QUEUED) !== 0) return freemsg(mp)
   // A stream has no message boundaries, so drop an empty message without taking a flight record.
   if (isEmpty(mp)) return freemsg(mp)
-  const { queue } = takeFlight(tcp, tcb)
+  const flight = takeFlight(tcp, tcb)
+  flight.controller?.writes(flight)
+  const { queue } = flight
   tcp.memoryUsed += queue.append(tcp.arena, mp)
   tcb.flags |= F_PUSH
   if (tcb.state >= ESTABLISHED) tcp.schedule(tcb)

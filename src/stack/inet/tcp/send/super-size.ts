@@ -33,7 +33,10 @@ export function superBytes(tcp: Tcp, tcb: Tcb): number {
     ipHeaderBytes(tcb.family) + TCP_HEADER_SIZE + ((tcb.flags & F_TIMESTAMPS) !== 0 ? TIMESTAMPS_BYTES : 0)
   const most = PACKET_BYTES_MAX - headers
   let bytes = most
-  if (tcb.srtt > 0) {
+  const controller = tcb.flight?.controller
+  if (controller && controller.pacingRate > 0) {
+    bytes = Math.min(most, Math.max(2 * mss, (controller.pacingRate * BURST_US) / 1e6)) | 0
+  } else if (tcb.srtt > 0) {
     // As in Linux, assume that the window is sent in one round trip, or in half of one during slow start.
     const rate = tcb.cwnd < tcb.ssthresh >> 1 ? 2 : 1.2
     const shift = tcb.minRtt >> SHORT_RTT_SHIFT

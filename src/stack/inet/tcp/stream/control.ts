@@ -7,7 +7,7 @@ import { destinationOf } from '../../../base/address.ts'
 import { StackError } from '../../../base/errors.ts'
 import { addressArgument, fields, integer } from '../../../transport/arguments.ts'
 import type { ConnectionEnd } from '../../../transport/ends.ts'
-import { readConnectionSettings, readTcpSettings } from '../../../transport/setting-ranges.ts'
+import { readTcpSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import {
   CONNECT_FIELDS,
@@ -67,7 +67,7 @@ function portOf(command: string, name: string, value: unknown): number {
 }
 
 function settingsOf(transport: TcpTransport, given: unknown, before: ConnectionSettings): ConnectionSettings {
-  return given === undefined ? before : transport.share(readConnectionSettings(given, before))
+  return given === undefined ? before : transport.readSettings(given, before)
 }
 
 /** Answers a request on a connection's stream. */

@@ -5,7 +5,6 @@ import { putnext } from '../../../streams/putnext.ts'
 import type { ListeningEnd } from '../../../transport/ends.ts'
 import type { SocketName } from '../../../transport/names.ts'
 import { CONN_IND, makePrimitive } from '../../../transport/primitives.ts'
-import { readConnectionSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
 import { listenerName } from '../names.ts'
 import { acceptNext, closeListener, listen } from '../open/listen.ts'
@@ -38,7 +37,7 @@ export class Listening implements ListeningEnd {
 
   change(settings: Partial<ConnectionSettings>): void {
     const { listener, transport } = this
-    listener.settings = transport.share(readConnectionSettings(settings, listener.settings))
+    listener.settings = transport.readSettings(settings, listener.settings)
   }
 
   /** Notifies the program of pending connections. */

@@ -14,8 +14,10 @@ import { canputnext, qenable } from '../../../streams/queue.ts'
 import { QueuePool } from '../../../streams/queue-pool.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
+import { congestionControlsOf } from '../../../transport/congestion/controls.ts'
 import { nameText } from '../../../transport/names.ts'
 import { ERROR_SOURCE_NOT_OURS } from '../../../transport/path-errors.ts'
+import { readConnectionSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import type { TcpHost } from '../host.ts'
 import { localName, remoteName } from '../names.ts'
@@ -97,6 +99,7 @@ export class TcpTransport implements TcpHost {
     this.queues = new QueuePool(runtime, HEAD_BYTES)
     const secret = new Int32Array(SECRET_WORDS).map(() => runtime.identity.int32())
     this.tcp = new Tcp(runtime.arena, runtime.identity, this, secret, settings)
+    this.tcp.controls = congestionControlsOf(runtime)
   }
 
   /** Updates the core's clock. Call it before every call into the core. */
@@ -187,8 +190,9 @@ export class TcpTransport implements TcpHost {
     this.starved.clear()
   }
 
-  /** Interns a settings object, so that connections with equal settings share it. */
-  share(settings: ConnectionSettings): ConnectionSettings {
+  /** Checks settings from outside, and interns them, so that connections with equal settings share one object. */
+  readSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
+    const settings = readConnectionSettings(given, before, [...this.tcp.controls.keys()])
     const key = Object.values(settings).join()
     const known = this.shared.get(key)
     if (known !== undefined) return known

@@ -1,0 +1,231 @@
+/** Runs the congestion control of one connection. The control sees only copies, and CUBIC replaces it if it fails. */
+
+import type {
+  CongestionControl,
+  CongestionEvent,
+  CongestionFlow,
+} from '../../../transport/congestion/control.ts'
+import { nameText } from '../../../transport/names.ts'
+import { localName, remoteName } from '../names.ts'
+import type { AckResult } from '../recover/ack-result.ts'
+import { pipe } from '../recover/pipe.ts'
+import {
+  CA_CWR,
+  CA_RECOVERY,
+  type CongestionHook,
+  type Flight,
+  type FlightController,
+} from '../send/flight.ts'
+import { F_SACK, T_PACE, type Tcb } from '../tcb.ts'
+import type { Tcp } from '../tcp.ts'
+import { RateSampler } from './rate.ts'
+
+/** Upper limit of the congestion window in bytes. Larger than any of our buffers, yet safe for arithmetic. */
+export const CWND_MAX = 1 << 30
+/** A lower pacing rate, in bytes per second, counts as a stall. */
+const RATE_MIN = 100
+/** Least time between events about faults, since one control serves many connections. */
+const FAULT_EVENT_US = 1_000_000
+const FAULT_TEXT_MAX = 200
+
+class Controller implements FlightController {
+  readonly control: CongestionControl
+  readonly rate: RateSampler | null
+  pacingRate = 0
+  dueUs = 0
+  isHeld = false
+  private readonly tcp: Tcp
+  private readonly tcb: Tcb
+  private readonly flow: { -readonly [Key in keyof CongestionFlow]: CongestionFlow[Key] }
+  private isRecovering = false
+
+  constructor(tcp: Tcp, tcb: Tcb, control: CongestionControl) {
+    this.tcp = tcp
+    this.tcb = tcb
+    this.control = control
+    this.rate = control.ack || control.lost ? new RateSampler() : null
+    this.flow = {
+      state: undefined,
+      cwnd: 0,
+      ssthresh: 0,
+      pacingRate: 0,
+      wMax: 0,
+      nowUs: 0,
+      mss: 0,
+      srttUs: 0,
+      minRttUs: 0,
+      inFlight: 0,
+      delivered: 0,
+      lost: 0,
+      inRecovery: false,
+      isCwndLimited: false,
+      hasSack: (tcb.flags & F_SACK) !== 0,
+      markAppLimited: () => this.markAppLimited(),
+      random: () => (tcp.random.int32() >>> 0) / 2 ** 32,
+    }
+  }
+
+  call(hook: CongestionHook, argument: number | CongestionEvent): boolean {
+    const { tcp, tcb, control, flow } = this
+    try {
+      this.fill(tcb.flight!)
+      let result: unknown
+      if (hook === 'grow') result = control.grow?.(flow, argument as number)
+      else if (hook === 'ack') result = control.ack?.(flow, this.rate!.sample)
+      else if (hook === 'lost') result = control.lost?.(flow, this.rate!.sample)
+      else if (hook === 'event') result = control.event?.(flow, argument as CongestionEvent)
+      else if (hook === 'init') result = flow.state = control.init?.(flow)
+      else result = flow.ssthresh = control.ssthresh!(flow, argument as number)
+      if (result instanceof Promise) {
+        result.catch(ignore)
+        throw new TypeError('it returned a Promise, and TCP cannot wait')
+      }
+      this.apply()
+      return true
+    } catch (error) {
+      fallBack(tcp, tcb, `failed in ${hook}: ${textOf(error)}`)
+      return false
+    }
+  }
+
+  notify(event: CongestionEvent): void {
+    // TCP also resends for a smaller path MTU, and a control may have come in the middle of a recovery.
+    if (event === 'recovered' && !this.isRecovering) return
+    if (event === 'recovery' || event === 'timeout' || event === 'recovered')
+      this.isRecovering = event !== 'recovered'
+    this.call('event', event)
+  }
+
+  acked(result: AckResult): void {
+    if (this.rate === null || result.delivered <= 0) return
+    this.rate.sampleAck(this.tcp, this.tcb.minRtt, result)
+    this.call('ack', 0)
+  }
+
+  lost(slot: number, bytes: number): void {
+    this.rate?.sampleLoss(slot, bytes)
+    if (this.control.lost !== undefined) this.call('lost', 0)
+  }
+
+  writes(flight: Flight): void {
+    const { tcb } = this
+    const isDry = ((flight.queue.endSeq - tcb.sndNxt) | 0) < tcb.sndMss && flight.board.waitingBytes === 0
+    if (this.rate !== null && isDry && pipe(tcb, flight) < tcb.cwnd) this.markAppLimited()
+    if (flight.queue.bytes === 0 && tcb.sndNxt !== tcb.firstAck) this.notify('restart')
+  }
+
+  markAppLimited(): void {
+    const { rate, tcb } = this
+    if (rate !== null && tcb.flight !== null)
+      rate.appLimitedUntil = rate.delivered + pipe(tcb, tcb.flight) || 1
+  }
+
+  private fill(flight: Flight): void {
+    const { flow, tcb, rate } = this
+    // The flow keeps the fraction of a byte, so that small steps add up.
+    if (Math.floor(flow.cwnd) !== tcb.cwnd) flow.cwnd = tcb.cwnd
+    flow.ssthresh = tcb.ssthresh
+    flow.wMax = tcb.wMax
+    flow.nowUs = this.tcp.clockUs
+    flow.mss = tcb.sndMss
+    flow.srttUs = tcb.srtt
+    flow.minRttUs = tcb.minRtt
+    flow.inFlight = pipe(tcb, flight)
+    flow.inRecovery = flight.caState >= CA_RECOVERY
+    flow.isCwndLimited = flight.cwndLimited
+    if (rate === null) return
+    flow.delivered = rate.delivered
+    flow.lost = rate.lost
+  }
+
+  private apply(): void {
+    const { tcb } = this
+    const { cwnd, ssthresh, wMax, pacingRate } = this.flow
+    // TCP's own window may be less than a segment during a reduction.
+    const setsWindow = cwnd !== tcb.cwnd || this.control.ownsWindow === true
+    if (setsWindow && !(Number.isFinite(cwnd) && cwnd > 0)) refuse('cwnd', cwnd, 'above 0')
+    if (!(Number.isFinite(ssthresh) && ssthresh > 0)) refuse('ssthresh', ssthresh, 'above 0')
+    if (!(Number.isFinite(wMax) && wMax >= 0)) refuse('wMax', wMax, 'from 0')
+    if (pacingRate !== 0 && !(Number.isFinite(pacingRate) && pacingRate >= RATE_MIN))
+      refuse('pacingRate', pacingRate, `from ${RATE_MIN}`)
+    if (setsWindow) tcb.cwnd = Math.min(Math.max(cwnd, tcb.sndMss), CWND_MAX) | 0
+    if (ssthresh !== tcb.ssthresh) tcb.ssthresh = Math.min(Math.max(ssthresh, 2 * tcb.sndMss), 0x7fffffff) | 0
+    tcb.wMax = Math.min(wMax, CWND_MAX) | 0
+    this.pacingRate = pacingRate
+  }
+}
+
+function ignore(): void {}
+
+function refuse(name: string, value: unknown, range: string): never {
+  const shown = typeof value === 'string' ? `"${value}"` : textOf(value)
+  throw new RangeError(`${name} is ${shown}, and has to be a finite number ${range}`)
+}
+
+function textOf(value: unknown): string {
+  try {
+    return String(value instanceof Error ? value.message : value).slice(0, FAULT_TEXT_MAX)
+  } catch {
+    return 'an object without text'
+  }
+}
+
+function setController(flight: Flight, controller: FlightController | null): void {
+  flight.controller = controller
+  flight.ownsWindow = controller?.control.ownsWindow === true
+  flight.board.rate = controller?.rate ?? null
+}
+
+/** Gives a flight record the connection's controller. @param isNeeded - starts a lazy control too */
+export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: boolean): void {
+  // Not established yet.
+  if (tcb.cwnd === 0 && !isNeeded) return
+  const kept = tcp.controllers.get(tcb)
+  if (kept !== undefined) return setController(flight, kept)
+  const control = tcp.controls.get(tcb.settings.congestion)
+  if (control === undefined) return fallBack(tcp, tcb, 'is not loaded')
+  if (control.lazy && !isNeeded) return
+  const controller = new Controller(tcp, tcb, control)
+  if (!control.lazy) tcp.controllers.set(tcb, controller)
+  setController(flight, controller)
+  const { board } = flight
+  // What is in flight already has no stamps, and says little about the rate.
+  controller.markAppLimited()
+  for (let i = 0; board.rate !== null && i < board.count; i++)
+    board.rate.sent(tcp, board.slot(i), pipe(tcb, flight), true)
+  controller.call('init', 0)
+}
+
+/** Drops the connection's controller, and goes on with the control that its settings name. */
+export function changeControl(tcp: Tcp, tcb: Tcb): void {
+  const { flight } = tcb
+  if (tcp.controllers.get(tcb)?.control.ownsWindow) {
+    // The pacing rate may have been all that held a large window back.
+    const used = Math.max(
+      flight === null ? 0 : pipe(tcb, flight),
+      tcp.settings.initialWindowSegments * tcb.sndMss,
+    )
+    tcb.cwnd = Math.min(tcb.cwnd, used)
+    if (flight !== null && flight.caState >= CA_CWR) tcb.ssthresh = Math.max(tcb.cwnd, 2 * tcb.sndMss)
+  }
+  tcp.controllers.delete(tcb)
+  tcb.wMax = 0
+  if (flight === null) return
+  if (flight.caState >= CA_CWR) tcb.cwnd = Math.max(tcb.cwnd, tcb.sndMss)
+  flight.mayUndo = false
+  tcb.timers &= ~T_PACE
+  tcp.schedule(tcb)
+  setController(flight, null)
+  attachControl(tcp, tcb, flight, false)
+}
+
+function fallBack(tcp: Tcp, tcb: Tcb, reason: string): void {
+  const { congestion } = tcb.settings
+  tcp.counters['congestion-faults']++
+  tcb.settings = { ...tcb.settings, congestion: 'cubic' }
+  changeControl(tcp, tcb)
+  if (tcp.clockUs < tcp.faultEventUs) return
+  tcp.faultEventUs = tcp.clockUs + FAULT_EVENT_US
+  const name = `${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
+  tcp.host.event('warn', 'tcp.congestion-fault', `${name} goes on with cubic, since ${congestion} ${reason}`)
+}

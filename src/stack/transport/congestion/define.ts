@@ -1,0 +1,44 @@
+/** Checks a congestion control from outside, and makes it known to a stack. */
+import { StackError } from '../../base/errors.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { CongestionControl } from './control.ts'
+import { congestionControlsOf, congestionNamed } from './controls.ts'
+
+const HOOKS = ['init', 'grow', 'ssthresh', 'ack', 'lost', 'event']
+const SWITCHES = ['ownsWindow', 'lazy', 'exactEcn']
+
+function problemOf(control: CongestionControl): string | null {
+  if (typeof control.name !== 'string' || !/^[a-z][a-z0-9-]{0,31}$/.test(control.name))
+    return 'needs a name of 1 to 32 lower-case letters, digits and dashes'
+  for (const [key, value] of Object.entries(control)) {
+    if (key === 'name' || key === 'kind' || value === undefined) continue
+    const type = HOOKS.includes(key) ? 'function' : SWITCHES.includes(key) ? 'boolean' : null
+    if (type === null) return `has an unknown key "${key}"; known: ${[...HOOKS, ...SWITCHES].join(', ')}`
+    if (typeof value !== type) return `needs a ${type} for ${key}`
+  }
+  const { ownsWindow, lazy, grow, ssthresh, ack, lost } = control
+  if (lazy && (ack || lost)) return 'cannot be lazy and have ack or lost'
+  if (ownsWindow)
+    return ack && !grow && !ssthresh ? null : 'owns the window: it needs ack, and no grow or ssthresh'
+  return ssthresh && (grow || ack) ? null : 'needs ssthresh and one of grow and ack, or ownsWindow and ack'
+}
+
+/** Returns a frozen copy that a node can load. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
+export function defineCongestionControl<State>(control: CongestionControl<State>): CongestionControl<State> {
+  const copy = Object.freeze({ ...control, kind: 'congestion' })
+  const problem = problemOf(copy)
+  if (problem === null) return copy
+  throw new StackError('ERR_BAD_ARGUMENT', `the congestion control "${String(copy.name ?? '')}" ${problem}`)
+}
+
+/** Whether a value came from {@link defineCongestionControl}, of any copy of Putnext. */
+export const isCongestionControl = (value: unknown): value is CongestionControl =>
+  (value as { kind?: unknown } | null)?.kind === 'congestion'
+
+/** Adds or replaces a control of a stack. Connections that have state of an earlier one keep it. */
+export function registerCongestionControl(runtime: Runtime, given: CongestionControl): void {
+  const control = defineCongestionControl(given)
+  if (congestionNamed(control.name) !== undefined)
+    throw new StackError('ERR_ADDR_IN_USE', `"${control.name}" is built in: give the control another name`)
+  congestionControlsOf(runtime).set(control.name, control)
+}
