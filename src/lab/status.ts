@@ -30,6 +30,7 @@ import {
 import { type ProcessState, processState } from './netns/node-faults.ts'
 import { routerState } from './netns/router-state.ts'
 import type { RunningLab } from './running-lab.ts'
+import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
 
 export { impairmentText } from './file/differences.ts'
 
@@ -70,6 +71,8 @@ export interface LabStatus {
   readonly cable?: 'running' | 'dead'
   /** The same for the process of `routing: shortest`. */
   readonly router?: 'running' | 'dead'
+  /** Present with `verify: true`. */
+  readonly wrongPackets?: readonly BlamedModule[]
 }
 
 /** The current addresses of the nodes that answer. */
@@ -153,7 +156,8 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
   const [summary, cable, router] = [lab.summary(), cableState(lab), routerState(lab)]
   const nodes = await Promise.all(lab.topology.nodes.map(node => nodeStatus(lab, node)))
   const status = await statusOf(lab.topology, nodes, faultState(lab), link => isMade(link, summary))
-  return { ...status, ...(cable !== 'unused' && { cable }), ...(router !== 'unused' && { router }) }
+  const wrong = await askWrongPackets(lab.directory, lab.topology)
+  return { ...status, ...wrong, ...(cable !== 'unused' && { cable }), ...(router !== 'unused' && { router }) }
 }
 
 /** Builds the status of a single-process lab by querying its control sockets. */
@@ -175,7 +179,8 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
       log: '',
     }
   })
-  return statusOf(topology, await Promise.all(asked), state, () => true)
+  const status = await statusOf(topology, await Promise.all(asked), state, () => true)
+  return { ...status, ...(await askWrongPackets(directory, topology)) }
 }
 
 export function isHealthy(status: LabStatus): boolean {

@@ -165,6 +165,8 @@ export class Node {
     const { config, runtime, machine } = this
     const { directory, signal, follows } = options
     const { shim } = this.loop
+    if (config.verify)
+      runtime.verifier = new (await import('../stack/packet/verify/verifier.ts')).LinkVerifier()
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
     if (config.links.some(isWireguard)) await loadWireguard()
     const links = await this.own.setUp(config, directory)

@@ -41,6 +41,7 @@ export async function runCable(name: string, state: string): Promise<void> {
       seed,
       arena: { size: ARENA_BYTES },
       ...modulesConfig(code ?? {}),
+      ...(code?.verify && { verify: true }),
     })!,
   )
   node.events.listen(({ time, level, name, text }) => console.error(`${time} ${level} ${name}: ${text}`))

@@ -43,7 +43,7 @@ const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyNeed[]> =>
 /** Single `events` and `services` are named by the code that leaves them out. */
 export const KEY_SUPPORT = {
   lab: table(
-    ['version name seed mode ethernet addressing defaults modules routing nodes links events'],
+    ['version name seed mode ethernet addressing defaults modules verify routing nodes links events'],
     ['cluster trust centre audit'],
     ['uplink', namespaces],
     ['autopush', usedDriver],

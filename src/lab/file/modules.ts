@@ -99,9 +99,10 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
       Object.entries(drivers).map(([driver, pushes]) => [driver, place([...path, driver], pushes)]),
     )
   const ofAll = placeAll(['autopush'], input.autopush ?? {})
+  const verify = input.verify ? { verify: input.verify } : null
   const withModules = (node: LabNode): LabNode => {
     const path = ['nodes', node.name]
-    if (node.kind === 'linux') return node
+    if (node.kind === 'linux') return topology.mode === 'netns' ? node : { ...node, ...verify }
     const autopush = { ...ofAll, ...placeAll([...path, 'autopush'], node.autopush ?? {}) }
     return {
       ...node,
@@ -111,6 +112,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
       ),
       ...(load.length === 0 ? {} : { load }),
       ...signingOf(node),
+      ...verify,
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
     }
   }
@@ -124,7 +126,9 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     withFilter(input, withTunnel(withModules(node)), directory, complaints),
   )
   const code =
-    topology.mode === 'netns' && input.modules ? { load, ...signingOf({ name: FABRIC }) } : undefined
+    topology.mode === 'netns' && (input.modules || verify)
+      ? { load, ...verify, ...signingOf({ name: FABRIC }) }
+      : undefined
   return { nodes, code, complaints }
 }
 

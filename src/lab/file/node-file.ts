@@ -41,6 +41,7 @@ export function inheritedConfig(node: LabNode): NodeKeys {
     ...(tcp === undefined ? {} : { tcp }),
     ...(dns === undefined ? {} : { dns }),
     ...modulesConfig(node),
+    ...(node.verify && { verify: true }),
     ...(autopush === undefined ? {} : { autopush: autopush as NonNullable<NodeConfigInput['autopush']> }),
   }
 }

@@ -305,6 +305,10 @@ const labEntries = {
     ),
   ),
   autopush,
+  verify: v.pipe(
+    v.optional(v.boolean()),
+    v.description('Check the lengths and checksums of the packets that each module on a link passes on'),
+  ),
 }
 
 const linksAndEvents = {

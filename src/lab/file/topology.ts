@@ -48,6 +48,8 @@ export interface LabNode {
   readonly load?: readonly string[]
   /** Set if the node runs only signed code. Its paths are absolute. */
   readonly signing?: SigningConfig
+  /** Set if the packets of its modules are checked. */
+  readonly verify?: true
   /** Auto-pushed modules by driver, in the format of a node file. Absent if there are none. */
   readonly autopush?: Readonly<Record<string, readonly LabModule[]>>
   /**
@@ -197,7 +199,7 @@ export interface Topology {
   /** Set only on a copy from which the current routes are computed. */
   readonly outage?: LabOutage
   /** The file's `modules`, for the cable process; absent for none. */
-  readonly code?: Pick<LabNode, 'load' | 'signing'>
+  readonly code?: Pick<LabNode, 'load' | 'signing' | 'verify'>
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
   /** Events for mode `sim` and for `--play`, in the order of the file; absent for none. */

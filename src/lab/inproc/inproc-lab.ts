@@ -151,8 +151,15 @@ export class InprocLab implements LiveLab {
   }
 
   private async startWatched(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
+    const report = ({ name, text }: { name: string; text: string }): void => {
+      if (name === 'stream.wrong-packet') this.options.say?.(`${config.name}: ${text}`)
+    }
+    const onCreated = (node: Node): void => {
+      this.watch.started(node)
+      if (config.verify) node.events.listen(report)
+    }
     try {
-      return await this.place.start(config, node => this.watch.started(node), onLife)
+      return await this.place.start(config, onCreated, onLife)
     } catch (error) {
       this.watch.ended(config.name)
       throw error

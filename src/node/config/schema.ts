@@ -407,6 +407,10 @@ const keysBeforeServices = {
 }
 
 const keysAfterServices = {
+  verify: v.pipe(
+    v.optional(v.boolean()),
+    described('Check the lengths and checksums of the packets that each module on a link passes on'),
+  ),
   autopush: v.pipe(
     v.optional(byName(v.string(), v.array(modulePush)), {}),
     described(

@@ -81,6 +81,7 @@ function ask<T>(q: AnyQueue, question: () => T, otherwise: T): T {
 function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], isBrief = false): InstanceView {
   const { info, state } = q
   const counters = kind === 'head' ? {} : ask(q, () => ({ ...info.counters?.(state) }), {})
+  Object.assign(counters, q.stream.runtime.verifier?.counters(q))
   const settings = kind === 'head' || isBrief ? null : ask(q, () => info.describe?.(state) ?? null, null)
   return { label, kind, module: info.name, counters, settings, read: queueView(q), write: queueView(q.other) }
 }

@@ -147,6 +147,7 @@ export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null):
   const folders = new Map<string, Memories>()
   return {
     name: 'bypass',
+    packets: 'none',
     // Room for a full burst from another bypass link, in case this node forwards that burst.
     hiwat: 2 * SLOTS * SLOT_BYTES,
     lowat: SLOTS * SLOT_BYTES,

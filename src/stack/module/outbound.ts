@@ -7,6 +7,8 @@ export const OUTBOUND = '(outbound)'
 /** Its option, and its state, is true for the lower one of a pair. */
 export const outboundModule: ModuleInfo<boolean> = {
   name: OUTBOUND,
+  // Packets leave the upper one without having entered it, so it cannot be judged.
+  packets: 'none',
   hiwat: 65_536,
   lowat: 16_384,
   open: (_, options) => options === true,

@@ -26,6 +26,11 @@ export interface ModuleInfo<S = unknown> {
   /** Low-water mark: queued bytes below which the preceding queue may resume. */
   readonly lowat: number
   /**
+   * The kind of its M_DATA, for `module check` and `verify: true`: IP packets or frames that must be right, packets
+   * that it spoils on purpose, or no packets at all, as on a connection.
+   */
+  readonly packets?: 'ip' | 'spoils' | 'none'
+  /**
    * Called before the first message, with the read queue.
    * @param options - from the configuration or the command line, unchecked
    * @param former - when replacing a running version: the result of that version's `handOver`

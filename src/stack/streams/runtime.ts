@@ -68,6 +68,13 @@ export interface StackWatcher {
   mark(mark: Mark): void
 }
 
+/** Checks the packets that modules pass on, for `verify: true`. */
+export interface StreamVerifier {
+  /** Called when an instance has got new procedures. @param read - its read queue */
+  cover(read: AnyQueue): void
+  counters(read: AnyQueue): Readonly<Counters>
+}
+
 export interface RuntimeOptions {
   readonly arena: Arena
   readonly clock: Clock
@@ -136,6 +143,7 @@ export class Runtime {
   siblings: SiblingStacks | null = null
   /** Null unless the stack is watched. `watcher?.mark({ … })` costs nothing then. */
   watcher: StackWatcher | null = null
+  verifier: StreamVerifier | null = null
   /** The mark that gave the node its present role, by part. A watcher begins with these. */
   readonly roles = new Map<string, Mark>()
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */

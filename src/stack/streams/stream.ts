@@ -439,6 +439,7 @@ export class Stream {
   private place(read: AnyQueue, below: AnyQueue, above: AnyQueue): void {
     this.join(below, read)
     this.join(read, above)
+    this.runtime.verifier?.cover(read)
     // Wake the queues that feed the new module. They may be waiting for a full queue beyond it, which would now
     // back-enable the new module instead of them.
     for (const q of [read, read.other]) if (q.back !== null) qenable(q.back)
@@ -650,6 +651,7 @@ export class Stream {
       each.lowat = side.lowat
     }
     if (info === null) setState(q, this.head)
+    else this.runtime.verifier?.cover(q)
     this.shortCuts()
   }
 

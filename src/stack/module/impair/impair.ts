@@ -168,6 +168,7 @@ export class Impair {
 
 export const impairModule: ModuleInfo<Impair> = {
   name: 'impair',
+  packets: 'spoils',
   hiwat: 256 * 1024,
   lowat: 64 * 1024,
   open(q, options) {

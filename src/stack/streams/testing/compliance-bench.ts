@@ -18,6 +18,11 @@ export interface ComplianceOptions {
   readonly transparent?: boolean
   /** How far to advance the clock for messages that the module delays. Default: 0. */
   readonly patience?: Duration
+  /** Addresses and ports on which the module acts, beside those in its options, its state and `source`. */
+  readonly addresses?: readonly string[]
+  readonly ports?: readonly number[]
+  /** The module's source text, which is searched for addresses and ports. */
+  readonly source?: string
 }
 
 /** The fixture of a case: the rig with the module in it, plus helpers. */

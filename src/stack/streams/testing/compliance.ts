@@ -3,6 +3,7 @@
  * runner: `for (const { name, run } of moduleCompliance(() => hop)) it(name, run)`.
  */
 
+import { parseAddress } from '../../base/address.ts'
 import { assert } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'
 import { type Duration, seconds } from '../../base/time.ts'
@@ -11,6 +12,9 @@ import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
 import { controlCases } from './compliance-control.ts'
 import { flowCases } from './compliance-flow.ts'
 import { lifeCases } from './compliance-life.ts'
+import { distinctFlows, packetRules, treatsBytesAlike } from './compliance-packets.ts'
+import type { TrialFlow } from './packet-flows.ts'
+import { PacketTrial } from './packet-trial.ts'
 import { numberedPacket } from './packets.ts'
 import { insertBetween, makeRig } from './probe.ts'
 import { makeTestRuntime } from './runtime.ts'
@@ -20,6 +24,8 @@ export interface ComplianceCase {
   readonly name: string
   /** Runs the check, and throws on a violation. */
   run(): void
+  /** Set by `run` if the rule holds but has proved little. */
+  note?: string
 }
 
 /**
@@ -40,7 +46,39 @@ export function moduleCompliance(
       name: `options ${JSON.stringify(bad)} are refused with ERR_BAD_CONFIG, and nothing changes`,
       run: () => runCheck(makeInfo() as AnyModule, options, bench => refuses(bench, bad)),
     })
-  return cases
+  return [...cases, ...packetCases(makeInfo as () => AnyModule, options)]
+}
+
+const NOTES = {
+  ip: 'no packet was changed; if the module acts only on certain addresses or ports, name them: --address, --port, or "addresses" and "ports" in "compliance"',
+  spoils: 'lengths and checksums were not checked: the module spoils packets on purpose',
+  none: "packets were not checked: the module's messages are no IP packets; if they are, declare packets: 'ip'",
+}
+
+function packetCases(makeInfo: () => AnyModule, options: ComplianceOptions): ComplianceCase[] {
+  const { addresses = [], ports = [] } = options
+  if (!Array.isArray(addresses) || !addresses.every(one => parseAddress(String(one)) !== null))
+    throw new StackError('ERR_BAD_CONFIG', `"addresses" must be a list of IP addresses, not ${addresses}`)
+  if (!Array.isArray(ports) || !ports.every(port => port === (port & 0xffff)))
+    throw new StackError('ERR_BAD_CONFIG', '"ports" must be a list of numbers from 0 to 65535')
+  let kind: AnyModule['packets']
+  let flows: TrialFlow[] | undefined
+  const withBench = (check: Check): void => runCheck(makeInfo(), options, check)
+  return Object.entries(packetRules).map(([name, rule], index) => {
+    const run = (): void => {
+      kind ??= makeInfo().packets
+      if (kind === undefined) withBench(bench => (kind = treatsBytesAlike(bench) ? 'none' : 'ip'))
+      if (flows === undefined) withBench(bench => (flows = kind === 'none' ? [] : distinctFlows(bench)))
+      if (!Object.hasOwn(NOTES, kind!)) throw new Error(`"packets" must be 'ip', 'spoils' or 'none'`)
+      withBench(bench => {
+        const trial = new PacketTrial(bench, kind === 'ip')
+        rule(trial, flows!)
+        if (index === 0 && trial.changed === 0) one.note = NOTES[kind!]
+      })
+    }
+    const one: ComplianceCase = { name, run }
+    return one
+  })
 }
 
 function runCheck(info: AnyModule, options: ComplianceOptions, check: Check): void {

@@ -50,6 +50,10 @@ function statusText(status: LabStatus, out: Output): string {
   if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
   if (status.partition !== null)
     parts.push(`partition: ${status.partition.map(group => group.join(',')).join(' | ')}`)
+  for (const { node, module, packets, reason } of status.wrongPackets ?? [])
+    parts.push(
+      `${node}: ${module}: ${out.style('red', `wrong-packets ${packets}`)}${reason && `, ${reason}`}`,
+    )
   return [...parts, ...differenceLines(status)].join('\n')
 }
 

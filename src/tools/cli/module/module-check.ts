@@ -1,6 +1,7 @@
 /** `putnext module check`: the compliance suite on a module file. */
 
 import '../../../with-node-parts.ts'
+import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
@@ -10,6 +11,7 @@ import { seconds } from '../../../stack/base/time.ts'
 import { type AnyModule, isDriver } from '../../../stack/streams/module.ts'
 import { moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/streams/testing/compliance-bench.ts'
+import { packetRules } from '../../../stack/streams/testing/compliance-packets.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { trialImport } from './trial-import.ts'
@@ -21,6 +23,9 @@ const KNOWN: readonly string[] = [
   'message',
   'transparent',
   'patience',
+  'addresses',
+  'ports',
+  'source',
 ] satisfies (keyof ComplianceOptions)[]
 
 /** Allowances that a module may lack. A rule that holds with one of them gets its hint; the narrower one comes first. */
@@ -49,6 +54,8 @@ interface CaseResult {
   readonly problem: string
   /** Advice in case the module's behaviour is intended; '' if the behaviour is always a bug. */
   readonly hint: string
+  /** Present if the rule holds but has proved little. */
+  readonly note?: string
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` if the import of the file does not end */
@@ -59,9 +66,15 @@ export const tryImport = ({ args, signal }: Invocation, file: string): Promise<v
 export function checkExports(
   invocation: Invocation,
   exported: Readonly<Record<string, unknown>>,
+  source: string,
 ): CaseResult[] {
   const { args, out } = invocation
-  const options = complianceOptions(exported['compliance'], args.string('options'))
+  const options = { source, ...complianceOptions(exported['compliance'], args.string('options')) }
+  options.addresses = args.strings('address').concat(options.addresses ?? [])
+  options.ports = args
+    .strings('port')
+    .map(Number)
+    .concat(options.ports ?? [])
   for (const key of Object.keys(options))
     if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
   return modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options)))
@@ -71,10 +84,10 @@ export const moduleCheck: CommandRun = async invocation => {
   const { args, out } = invocation
   const file = args.required('FILE')
   await tryImport(invocation, file)
-  const { modules, exported } = await loadModuleFile(file)
+  const { modules, exported, names } = await loadModuleFile(file)
   if (modules.every(isDriver))
     throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`)
-  const results = checkExports(invocation, exported)
+  const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
   const broken = results.filter(({ ok }) => !ok).length
   const verdict =
     broken === 0 ? `all ${results.length} rules kept` : `${broken} of ${results.length} rules broken`
@@ -92,15 +105,24 @@ function checkModule({ args, out }: Invocation, info: AnyModule, options: Compli
     })?.[1] ?? ''
   const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
-  for (const [i, { name: rule, run }] of moduleCompliance(() => info, options).entries()) {
+  for (const [i, one] of moduleCompliance(() => info, options).entries()) {
+    const { name: rule, run } = one
     const found = problemOf(run, timeoutMs)
     const problem = found ?? endless
-    const hint = found !== null && found !== '' ? hintFor(i) : ''
+    const hint = found !== null && found !== '' && !(rule in packetRules) ? hintFor(i) : ''
     const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
     out.line(`  ${mark} ${rule}`)
-    if (problem !== '') out.line(`       ${problem}`)
+    if (problem !== '') out.line(problem.replace(/^/gm, '       '))
+    if (one.note) out.line(`       note: ${one.note}`)
     if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
-    results.push({ module: info.name, rule, ok: problem === '', problem, hint })
+    results.push({
+      module: info.name,
+      rule,
+      ok: problem === '',
+      problem,
+      hint,
+      ...(one.note && { note: one.note }),
+    })
     // Stop after a timeout: the module was interrupted mid-execution, and would probably loop again.
     if (found === null) break
   }

@@ -19,10 +19,10 @@ export const moduleCheck: CommandSpec = {
   name: 'module check',
   summary: 'run the compliance suite of modules on a file',
   description:
-    'Every module that FILE exports must keep the rules of put and service procedures, flow control, control messages and memory. ' +
+    'Every module that FILE exports must keep the rules of put and service procedures, flow control, control messages and memory, and pass on packets with right lengths and checksums. ' +
     'FILE may export "compliance", the options of the suite: open, options to open the module with; bad, a list of options that it must refuse; ' +
     'transparent, false if it changes, joins or drops ordinary messages; patience, microseconds that it holds them back at the most; ' +
-    'message, a function that makes a message it passes on. Exit code 3 if a rule is broken. ' +
+    'addresses and ports, lists of those that it acts on; message, a function that makes a message it passes on. Exit code 3 if a rule is broken. ' +
     'FILE is imported twice, first in a thread: if that needs more processor time than --timeout (3 s at least), or waits six times as long, the exit code is 78.',
   arguments: [{ name: 'FILE', summary: 'an ES module that exports a ModuleInfo, or an installed package' }],
   options: {
@@ -32,6 +32,13 @@ export const moduleCheck: CommandSpec = {
       summary: 'options to open the module with',
       fallback: 'what FILE exports',
     },
+    address: {
+      type: 'string',
+      value: 'ADDRESS',
+      repeat: true,
+      summary: 'also send packets from and to this address',
+    },
+    port: { type: 'string', value: 'PORT', repeat: true, summary: 'also send packets from and to this port' },
     timeout: {
       type: 'duration',
       value: 'TIME',

@@ -109,11 +109,12 @@ function releaseOf({ args }: Invocation, path: string): Pick<SignedClaims, 'name
 /** @returns the result for the trusted comment; null if a rule is broken */
 async function check(invocation: Invocation, path: string, recording: Recording): Promise<string | null> {
   if (invocation.args.flag('no-check')) return 'skipped'
-  const start = Buffer.from(recording.bytesOf(realpathSync(path)).subarray(0, 2)).toString()
+  const bytes = recording.bytesOf(realpathSync(path))
+  const start = Buffer.from(bytes.subarray(0, 2)).toString()
   // Importing a program would run it.
   if (!/\.[cm]?[jt]s$/.test(path) || start === '#!') return 'none, a program'
   await tryImport(invocation, path)
-  return checkLoaded(invocation, path, (await importFile(path, '.', recording)).exported)
+  return checkLoaded(invocation, path, (await importFile(path, '.', recording)).exported, bytes)
 }
 
 /** Checks the modules among a file's exports. @returns as {@link check} */
@@ -121,9 +122,10 @@ export function checkLoaded(
   invocation: Invocation,
   path: string,
   exported: Readonly<Record<string, unknown>>,
+  source: Uint8Array,
 ): string | null {
   if (modulesOf(exported).every(isDriver)) return 'loads'
-  const results = checkExports(invocation, exported)
+  const results = checkExports(invocation, exported, Buffer.from(source).toString())
   const broken = results.filter(({ ok }) => !ok).length
   if (broken === 0) return `all ${results.length} rules kept`
   invocation.out.report(

@@ -81,7 +81,7 @@ async function check(
     throw new StackError('ERR_BAD_CONFIG', `${entry} exports neither a service nor a module`, {
       hint: 'see docs/guides/write-a-service.md, or "putnext module new"',
     })
-  return { result: checkLoaded(invocation, entry, exported), isModule }
+  return { result: checkLoaded(invocation, entry, exported, files.get(entry)!), isModule }
 }
 
 export const upgradePack: CommandRun = async invocation => {

@@ -1,0 +1,160 @@
+/** Judges the lengths and checksums of packets as a receiver gets them from a device. It sums every byte anew. */
+import { putU16, u16 } from '../../base/bytes.ts'
+import { fold, sumBytes } from '../../base/checksum.ts'
+import * as wire from '../../base/wire.ts'
+import * as mblk from '../../streams/mblk/mblk.ts'
+import type { PacketReader } from '../reader.ts'
+import { fieldsOf, type PacketSnapshot, protocolText } from './snapshot.ts'
+
+export const SHARED_BYTES_CHANGED =
+  'bytes that another holder shares were changed; unshare a block before writing to it'
+export const ON_PURPOSE =
+  "if that is intended, declare it in the module: packets: 'spoils', or packets: 'none' if its messages are no IP packets"
+
+/** Size up to which Ethernet pads a packet, in bytes. */
+const PADDED_BYTES = 46
+/** Most incomplete datagrams that a judge keeps, and most fragments of each. */
+const [DATAGRAMS_MAX, FRAGMENTS_MAX] = [16, 256]
+
+/** A reason why a packet is wrong, or null. */
+type Problem = string | null
+
+const hex = (word: number): string => `0x${word.toString(16).padStart(4, '0')}`
+const addressSize = (p: PacketReader): number => p.destinationAt - p.sourceAt
+
+/** Offset of the end of the IPv4 header, or of IPv6's fragment header. */
+const headerEnd = (p: PacketReader): number =>
+  p.family === 4
+    ? p.networkAt + 4 * (p.u8(p.networkAt) & 15)
+    : p.extensionAt(wire.NH_FRAGMENT) + wire.FRAGMENT_HEADER_SIZE
+
+function pseudoSum(p: PacketReader, bytes: Buffer, length: number): number {
+  if (p.protocol === wire.IPPROTO_ICMP) return 0
+  const address = (at: number): number => sumBytes(bytes, at, at + addressSize(p))
+  return fold(address(p.sourceAt) + address(p.finalDestinationAt) + p.protocol + length)
+}
+
+/** @param sum - over all that the field covers, itself included */
+const sumProblem = (name: string, field: number, sum: number): Problem =>
+  sum === 0xffff
+    ? null
+    : `the ${name} checksum is ${hex(field)}, and must be ${hex(fold(field + 0xffff - sum))}`
+
+function headerProblem(p: PacketReader, bytes: Buffer): Problem {
+  if (p.family !== 4) return null
+  return sumProblem(
+    'IPv4 header',
+    p.u16(p.networkAt + wire.IPV4_CHECKSUM),
+    sumBytes(bytes, p.networkAt, headerEnd(p)),
+  )
+}
+
+function lengthProblem(p: PacketReader): Problem {
+  const [stated, present] = [p.end - p.networkAt, p.size - p.networkAt]
+  if (p.family !== 0 && (stated > present || (stated < present && present > PADDED_BYTES)))
+    return `the IPv${p.family} length stands for ${stated} bytes, and the packet has ${present}`
+  return p.fault === null || p.fault === 'udp-length' ? null : `the packet is malformed: ${p.fault}`
+}
+
+function offloadProblem(
+  p: PacketReader,
+  { offload, csumStart, csumOffset, gsoSize }: PacketSnapshot,
+): Problem {
+  const kind = offload & mblk.OFFLOAD_GSO
+  if ((kind === 0) !== (gsoSize === 0)) return 'gsoSize and an OFFLOAD_GSO bit must be set together'
+  if ((offload & mblk.OFFLOAD_CSUM_NEEDED) === 0)
+    return kind === 0 ? null : 'a super-packet needs an unfinished checksum'
+  if (p.isFragment) return 'a device cannot finish the checksum of a fragment'
+  const isOwn = csumStart === p.transportAt && csumStart + csumOffset === p.checksumAt
+  // A tunnel may leave the checksum of its inner packet to the device.
+  const isInner = csumStart >= p.payloadAt && csumStart + csumOffset + 2 <= p.end
+  if (!isOwn && !isInner) return `csumStart ${csumStart} and csumOffset ${csumOffset} point to no checksum`
+  const ofTcp = p.family === 4 ? mblk.OFFLOAD_GSO_TCP4 : mblk.OFFLOAD_GSO_TCP6
+  if (kind === 0 || (isOwn && kind === (p.protocol === wire.IPPROTO_UDP ? mblk.OFFLOAD_GSO_UDP : ofTcp)))
+    return null
+  return 'a device cannot split this super-packet: its OFFLOAD_GSO bit and csumStart do not fit its outer headers'
+}
+
+/** @param end - offset of the end of the whole datagram in `bytes` */
+function transportProblem(p: PacketReader, bytes: Buffer, end: number): Problem {
+  if (p.checksumAt < 0 || p.finalDestinationAt < 0) return null
+  const [length, field] = [end - p.transportAt, u16(bytes, p.checksumAt)]
+  if (p.protocol === wire.IPPROTO_UDP) {
+    const stated = p.u16(p.transportAt + wire.UDP_LENGTH)
+    if (stated !== length) return `the UDP length is ${stated}, and must be ${length}`
+    if (field === 0)
+      return p.family === 4
+        ? null
+        : 'the UDP checksum is zero, which IPv6 forbids; a sum of zero is sent as 0xffff'
+  }
+  return sumProblem(protocolText(p), field, sumBytes(bytes, p.transportAt, end, pseudoSum(p, bytes, length)))
+}
+
+function quoteProblem({ quoted }: PacketReader, bytes: Buffer): Problem {
+  if (quoted === null) return null
+  const isWhole = quoted.fault === null && !quoted.isFragment
+  const problem =
+    headerProblem(quoted, bytes) ?? (isWhole ? transportProblem(quoted, bytes, quoted.end) : null)
+  return problem && `in the packet that the ICMP error quotes, ${problem}`
+}
+
+function unfinishedProblem(
+  p: PacketReader,
+  { bytes, csumStart, csumOffset, gsoSize }: PacketSnapshot,
+): Problem {
+  const finished = Buffer.from(bytes)
+  if (csumStart === p.transportAt && p.checksumAt >= 0 && p.finalDestinationAt >= 0) {
+    const [field, wanted] = [p.u16(p.checksumAt), pseudoSum(p, bytes, p.end - csumStart)]
+    // The sum of a super-packet may leave out the length, which differs for each segment.
+    const allowed = gsoSize > 0 ? [wanted, pseudoSum(p, bytes, 0)] : [wanted]
+    if (!allowed.includes(field || 0xffff))
+      return `the unfinished ${protocolText(p)} checksum is ${hex(field)}, and must be ${hex(wanted)}: the sum of the pseudo-header alone, not complemented`
+    putU16(finished, p.checksumAt, wanted)
+  }
+  putU16(finished, csumStart + csumOffset, ~sumBytes(finished, csumStart, p.end) & 0xffff || 0xffff)
+  return transportProblem(p, finished, p.end)
+}
+
+/** The judge of the packets that pass one place in one direction. */
+export class PacketJudge {
+  /** Fragments by offset, by identification. Addresses are no part of the key, so that a difference shows. */
+  private readonly datagrams = new Map<string, Map<number, { p: PacketReader; bytes: Buffer }>>()
+
+  /** A datagram in fragments is judged with the one that completes it. `OFFLOAD_CSUM_VALID` excuses nothing. */
+  problemOf(packet: PacketSnapshot): Problem {
+    const { bytes, offload } = packet
+    const p = fieldsOf(packet)
+    if (p.family === 0) return lengthProblem(p)
+    const problem = lengthProblem(p) ?? headerProblem(p, bytes) ?? offloadProblem(p, packet)
+    if (problem !== null) return problem
+    if (p.isFragment) return this.fragmentProblem(p, bytes)
+    if ((offload & mblk.OFFLOAD_CSUM_NEEDED) !== 0) return unfinishedProblem(p, packet)
+    return transportProblem(p, bytes, p.end) ?? quoteProblem(p, bytes)
+  }
+
+  private fragmentProblem(p: PacketReader, bytes: Buffer): Problem {
+    if (p.moreFragments && (p.end - headerEnd(p)) % 8 !== 0)
+      return 'the length of a fragment before the last must be a multiple of 8'
+    const { datagrams } = this
+    const key = `${p.family} ${p.identification}`
+    if (!datagrams.has(key)) datagrams.set(key, new Map())
+    if (datagrams.size > DATAGRAMS_MAX) datagrams.delete(datagrams.keys().next().value!)
+    const parts = datagrams.get(key)!.set(p.fragmentOffset, { p, bytes })
+    if (parts.size > FRAGMENTS_MAX) parts.clear()
+    const data: Buffer[] = []
+    const ends = new Set<string>()
+    for (let at = 0, hasMore = true; hasMore; at += data.at(-1)!.length) {
+      const part = parts.get(at)
+      if (part === undefined || part.p.end === headerEnd(part.p)) return null
+      data.push(part.bytes.subarray(headerEnd(part.p), part.p.end))
+      ends.add(part.bytes.toString('hex', part.p.sourceAt, part.p.destinationAt + addressSize(p)))
+      hasMore = part.p.moreFragments
+    }
+    datagrams.delete(key)
+    if (ends.size > 1) return 'the fragments of one datagram have different addresses'
+    const first = parts.get(0)!
+    const whole = Buffer.concat([first.bytes.subarray(0, headerEnd(first.p)), ...data])
+    const problem = transportProblem(first.p, whole, whole.length)
+    return problem && `after reassembly, ${problem}`
+  }
+}

@@ -1,0 +1,64 @@
+/** Copies of packets that outlive their messages. They are made outside the arena, and count as no copy of the stack. */
+import { formatAddress } from '../../base/address.ts'
+import { IPPROTO_TCP, IPPROTO_UDP, IPV4_HEADER_SIZE } from '../../base/wire.ts'
+import { type BorrowedMblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
+import { PacketReader } from '../reader.ts'
+
+/** Most bytes of a packet that a report shows. */
+const SHOWN_BYTES = 128
+
+export interface PacketSnapshot
+  extends Pick<BorrowedMblk, 'offload' | 'csumStart' | 'csumOffset' | 'gsoSize'> {
+  readonly bytes: Buffer
+  readonly framed: boolean
+}
+
+export function blocksOf(mp: BorrowedMblk): BorrowedMblk[] {
+  const blocks: BorrowedMblk[] = []
+  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) blocks.push(bp)
+  return blocks
+}
+
+export function snapshotOf(mp: BorrowedMblk, framed = false): PacketSnapshot {
+  const { offload, csumStart, csumOffset, gsoSize } = mp
+  const bytes = Buffer.concat(blocksOf(mp).map(bp => bp.dblk.bytes.subarray(bp.rptr, bp.wptr)))
+  return { bytes, framed, offload, csumStart, csumOffset, gsoSize }
+}
+
+export function fieldsOf({ bytes, framed }: PacketSnapshot): PacketReader {
+  const reader = new PacketReader()
+  reader.readBytes(bytes, 0, bytes.length, framed)
+  return reader
+}
+
+export const protocolText = ({ protocol, isIcmp }: PacketReader): string =>
+  protocol === IPPROTO_TCP
+    ? 'TCP'
+    : protocol === IPPROTO_UDP
+      ? 'UDP'
+      : isIcmp
+        ? 'ICMP'
+        : `protocol ${protocol}`
+
+/** A line that sums up the packet, and its headers in hex. The payload may be private, and stays out of logs. */
+export function packetText(label: string, packet: PacketSnapshot): string {
+  const { bytes, offload, csumStart, csumOffset, gsoSize } = packet
+  const p = fieldsOf(packet)
+  const facts = [
+    p.family !== 0 && `${protocolText(p)} ${formatAddress(p.source()!)} > ${formatAddress(p.destination()!)}`,
+    p.sourcePort >= 0 && `ports ${p.sourcePort} > ${p.destinationPort}`,
+    `${bytes.length} bytes`,
+    p.isFragment && `fragment at ${p.fragmentOffset}`,
+    offload & OFFLOAD_CSUM_NEEDED && `CSUM_NEEDED at ${csumStart}+${csumOffset}`,
+    offload & OFFLOAD_CSUM_VALID && 'CSUM_VALID',
+    gsoSize > 0 && `gsoSize ${gsoSize}`,
+  ]
+  const rows =
+    bytes
+      .toString('hex', 0, Math.min(SHOWN_BYTES, (p.quoted ?? p).payloadAt || IPV4_HEADER_SIZE))
+      .match(/.{1,64}/g) ?? []
+  return [
+    `${label}: ${facts.filter(Boolean).join(', ')}`,
+    ...rows.map(row => row.replace(/.{1,4}/g, ' $&')),
+  ].join('\n ')
+}

@@ -1,0 +1,144 @@
+/**
+ * `verify: true`: judges each packet at each hop of a link, and blames the module that got a right one and passed on a
+ * wrong one. It wraps put procedures, so the data path of other stacks has no test for it.
+ */
+import { seconds } from '../../base/time.ts'
+import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
+import { freeb } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { dupToSend } from '../../streams/mblk/only-sent.ts'
+import { M_DATA } from '../../streams/mblk/types.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import type { StreamVerifier } from '../../streams/runtime.ts'
+import type { Stream } from '../../streams/stream.ts'
+import { ON_PURPOSE, PacketJudge, SHARED_BYTES_CHANGED } from './judge.ts'
+import { blocksOf, fieldsOf, type PacketSnapshot, packetText, snapshotOf } from './snapshot.ts'
+
+/** Time for which a module may hold a wrong packet, and pass on copies or parts of it. */
+const HOLD_TIME = seconds(10)
+
+/** A packet that a put procedure is working on. */
+interface Arrival {
+  readonly packet: PacketSnapshot
+  readonly isWrong: boolean
+  /** Views of its shared blocks with their former bytes, until the module passes something on. */
+  readonly shared: (readonly [Mblk, Buffer])[]
+}
+
+class ModuleRecord {
+  arrival: Arrival | null = null
+  /** Number of packets that came wrong, and have not left. */
+  excuses = 0
+  excusedUntil = 0
+  blamed = 0
+}
+
+const isJudged = (q: AnyQueue): boolean =>
+  q.next !== null && q.other.next !== null && (q.info.packets ?? 'ip') === 'ip'
+
+/** Whether a packet may have been damaged inside a tunnel, where the judge did not see it. */
+function wasWrapped(outer: PacketSnapshot, inner: PacketSnapshot): boolean {
+  const p = fieldsOf(outer)
+  if (inner.bytes.length > p.payloadBytes) return false
+  return p.checksumAt < 0 || outer.bytes.includes(inner.bytes, p.payloadAt)
+}
+
+export class LinkVerifier implements StreamVerifier {
+  private readonly wrapped = new WeakSet<AnyQueue>()
+  private readonly records = new WeakMap<AnyQueue, ModuleRecord>()
+  /** Whether the driver carries frames, for each stream that has reported a link. */
+  private readonly links = new WeakMap<Stream, boolean>()
+
+  cover(read: AnyQueue): void {
+    const { stream } = read
+    if (stream.driver.lower !== undefined) return
+    this.wrapped.delete(read)
+    for (const q of [read, read.other, stream.bottom.other]) if (!this.wrapped.has(q)) this.wrap(q)
+  }
+
+  counters(read: AnyQueue): Record<string, number> {
+    const blamed = this.records.get(read)?.blamed ?? 0
+    return blamed === 0 ? {} : { 'wrong-packets': blamed }
+  }
+
+  private recordOf(q: AnyQueue): ModuleRecord {
+    const read = q.isRead ? q : q.other
+    if (!this.records.has(read)) this.records.set(read, new ModuleRecord())
+    return this.records.get(read)!
+  }
+
+  private wrap(queue: AnyQueue): void {
+    const { put } = queue
+    const judge = new PacketJudge()
+    this.wrapped.add(queue)
+    queue.put = (q, mp) => {
+      const from = q.other.next?.other
+      if (controlCode(mp) === CTL_LINK_INFO && from === q.stream.bottom)
+        this.links.set(q.stream, ((readLinkInfo(mp)?.capabilities ?? 0) & LINK_FRAMES) !== 0)
+      if (mp.type !== M_DATA || from === undefined || !this.links.has(q.stream)) return put(q, mp)
+      if (!isJudged(from) && !isJudged(q)) return put(q, mp)
+      const packet = snapshotOf(mp, this.hasFramesAbove(q.isRead ? from.other : q))
+      const problem = judge.problemOf(packet)
+      if (isJudged(from)) this.leave(from, packet, problem)
+      if (!isJudged(q)) return put(q, mp)
+      const record = this.recordOf(q)
+      const outer = record.arrival
+      this.enter(q, mp, packet, problem !== null)
+      try {
+        put(q, mp)
+      } finally {
+        this.releaseShared(q, null)
+        record.arrival = outer
+      }
+    }
+  }
+
+  private hasFramesAbove(write: AnyQueue): boolean {
+    for (let q: AnyQueue | null = write; q !== null; q = q.next) if (q.info.name === 'ether') return false
+    return this.links.get(write.stream)!
+  }
+
+  private enter(q: AnyQueue, mp: Mblk, packet: PacketSnapshot, isWrong: boolean): void {
+    const record = this.recordOf(q)
+    const views = blocksOf(mp).flatMap(bp => (bp.dblk.ref > 1 && dupToSend(bp)) || [])
+    record.arrival = { packet, isWrong, shared: views.map(view => [view, snapshotOf(view).bytes]) }
+    if (!isWrong) return
+    record.excuses++
+    record.excusedUntil = q.stream.runtime.clock.now() + HOLD_TIME
+  }
+
+  private leave(q: AnyQueue, packet: PacketSnapshot, problem: string | null): void {
+    this.releaseShared(q, packet)
+    if (problem === null) return
+    const record = this.recordOf(q)
+    const { arrival } = record
+    const isExcused =
+      arrival === null
+        ? q.stream.runtime.clock.now() < record.excusedUntil
+        : arrival.isWrong || wasWrapped(arrival.packet, packet)
+    if (record.excuses > 0) record.excuses--
+    else if (!isExcused) this.blame(q, problem, packet)
+  }
+
+  private releaseShared(q: AnyQueue, after: PacketSnapshot | null): void {
+    const shared = this.recordOf(q).arrival?.shared.splice(0) ?? []
+    if (shared.some(([view, bytes]) => !bytes.equals(snapshotOf(view).bytes)))
+      this.blame(q, SHARED_BYTES_CHANGED, after)
+    for (const [view] of shared) freeb(view)
+  }
+
+  /** Counts every packet, and logs the 1st, the 10th, the 100th and so on. */
+  private blame(q: AnyQueue, problem: string, after: PacketSnapshot | null): void {
+    const record = this.recordOf(q)
+    if (!Number.isInteger(Math.log10(++record.blamed))) return
+    const label =
+      q.stream.instances().find(({ queue }) => queue === q || queue === q.other)?.label ?? q.info.name
+    const lines = [
+      `${q.stream.name}/${label}: wrong packet ${record.blamed}, going ${q.isRead ? 'up' : 'down'}: ${problem}`,
+      record.arrival && packetText('before', record.arrival.packet),
+      after && packetText('after', after),
+      problem !== SHARED_BYTES_CHANGED && ON_PURPOSE,
+    ]
+    q.stream.runtime.event('warn', 'stream.wrong-packet', lines.filter(Boolean).join('\n'))
+  }
+}
