@@ -1,7 +1,7 @@
 /** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such connections. */
 import { StackError } from '../../stack/base/errors.ts'
 import { type AddressRace, connectFirst } from '../../stack/socket/connections.ts'
-import type { SocketHost } from '../../stack/socket/host.ts'
+import { onTransportOf, type SocketHost } from '../../stack/socket/host.ts'
 import {
   TcpConnection,
   type TcpConnectOptions,
@@ -63,7 +63,11 @@ export class StreamChannel implements RpcChannel {
     limits: RpcmodOptions = {},
     target: ProbeTarget = {},
   ): StreamChannel {
-    const channel = new StreamChannel(TcpConnection.connect(host.runtime, atOnce(options)), limits, false)
+    const channel = new StreamChannel(
+      TcpConnection.connect(host.runtime, atOnce(host, options)),
+      limits,
+      false,
+    )
     return channel.secured(target, options.address)
   }
 
@@ -74,7 +78,7 @@ export class StreamChannel implements RpcChannel {
     limits: RpcmodOptions,
     target: ProbeTarget,
   ): Promise<StreamChannel> {
-    const connection = await connectFirst(host.runtime, atOnce(race))
+    const connection = await connectFirst(host.runtime, atOnce(host, race))
     return new StreamChannel(connection, limits, true).secured(target, connection.remote.address)
   }
 
@@ -210,7 +214,7 @@ export class ChannelListener {
   /** @throws StackError as `TcpListener.open` */
   constructor(host: SocketHost, options: TcpListenOptions & GateOptions, limits: RpcmodOptions = {}) {
     this.limits = limits
-    this.listener = TcpListener.open(host.runtime, { ...atOnce(options), service: null })
+    this.listener = TcpListener.open(host.runtime, { ...atOnce(host, options), service: null })
     this.listener.stream.release()
     this.listener.onConnection = () => this.acceptAll()
     this.listener.onDown = error => this.onDown?.(error)
@@ -233,6 +237,9 @@ export class ChannelListener {
 }
 
 /** Disables Nagle's algorithm by default. Calls and replies are already batched here, so Nagle would only add delay. */
-function atOnce<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(options: T): T {
-  return { ...options, settings: { noDelay: true, ...options.settings } }
+function atOnce<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(
+  host: SocketHost,
+  options: T,
+): T {
+  return { ...onTransportOf(host, options), settings: { noDelay: true, ...options.settings } }
 }

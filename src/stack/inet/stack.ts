@@ -10,6 +10,7 @@ import { formatMac } from '../base/mac.ts'
 import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/wire.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
+import { type InstalledProtocol, protocolHosts } from '../transport/custom.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
@@ -94,6 +95,7 @@ export class InetStack {
   private readonly below: readonly Stream[]
   /** Number of each link below IP, by its name. */
   private readonly links = new Map<string, number>()
+  private readonly custom = new Map<string, InstalledProtocol>()
   private balancer: Balancer | null = null
   private packetFilter: RuleFilter | null = null
   private shared: StackShare | null = null
@@ -130,6 +132,7 @@ export class InetStack {
         lowerPathMtu(ip, family, w0, w1, w2, w3, mtu),
       doubtPath: (w0: number, w1: number, w2: number, w3: number) => doubtPath(ip, w0, w1, w2, w3),
     }
+    protocolHosts.set(runtime, { ...paths, installed: this.custom, withPorts: new Set() })
     this.tcpControl.link(ipForTcp, { paths })
     this.udpControl = Stream.open(runtime, 'udp', { name: 'udp-control' })
     const ipForUdp = below('ip-udp', IPPROTO_UDP)
@@ -300,7 +303,8 @@ export class InetStack {
    */
   get unfinished(): number {
     const { state } = this.tcpControl.bottom
-    return state instanceof TcpControl ? unfinished(state.transport.tcp) : 0
+    const ofTcp = state instanceof TcpControl ? unfinished(state.transport.tcp) : 0
+    return [...this.custom.values()].reduce((sum, each) => sum + (each.unfinished ?? 0), ofTcp)
   }
 
   /** Bytes written by programs and not yet acknowledged, including on open connections. */
@@ -361,6 +365,8 @@ export class InetStack {
   close(): void {
     if (this.closed) return
     this.closed = true
+    for (const protocol of this.custom.values()) protocol.stop()
+    protocolHosts.delete(this.runtime)
     this.balancer?.close()
     this.shared?.close()
     for (const stream of this.above) stream.close()

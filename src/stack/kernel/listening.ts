@@ -13,9 +13,10 @@ import type { ListeningEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
+import type { ListenOrder } from '../transport/socket-requests.ts'
 import { kernelError } from './errors.ts'
 import type { KernelSockets } from './sockets.ts'
-import { type KernelListen, nodeName, socketName } from './tcp-options.ts'
+import { nodeName, socketName } from './tcp-options.ts'
 
 export class KernelListening implements ListeningEnd {
   readonly q: AnyQueue
@@ -29,7 +30,7 @@ export class KernelListening implements ListeningEnd {
   private readonly arrivals: Arrivals<Socket>
   private closed = false
 
-  constructor(q: AnyQueue, sockets: KernelSockets, request: KernelListen) {
+  constructor(q: AnyQueue, sockets: KernelSockets, request: ListenOrder) {
     const { loop } = sockets
     this.q = q
     this.sockets = sockets

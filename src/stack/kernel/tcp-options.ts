@@ -10,15 +10,10 @@ import {
 } from '../base/address.ts'
 import { StackError } from '../base/errors.ts'
 import { LINK_LOCAL_WORD } from '../base/zone.ts'
-import { fields, integer } from '../transport/arguments.ts'
 import type { SocketName } from '../transport/names.ts'
-import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
-import { CONNECT_FIELDS, LISTEN_FIELDS } from '../transport/tcp-options.ts'
+import { type RequestReader, readSupportedSettings } from '../transport/socket-requests.ts'
 import { hostLinks, isHostZone } from './host-addresses.ts'
-
-/** Default size of the accept queue. */
-const BACKLOG = 511
 
 /** Settings that may differ from their default. `receiveBytes` and `sendBytes` limit the buffers in this process. */
 const SUPPORTED: ReadonlySet<string> = new Set([
@@ -39,47 +34,7 @@ const SUPPORTED: ReadonlySet<string> = new Set([
  */
 const KEPT_ALIVE: Partial<ConnectionSettings> = { keepIntervalMs: 1_000, keepProbes: 10 }
 
-export interface KernelConnect {
-  readonly remote: IpAddress
-  readonly remotePort: number
-  readonly local: IpAddress | null
-  readonly localPort: number
-  readonly settings: ConnectionSettings
-}
-
-export interface KernelListen {
-  readonly address: IpAddress
-  readonly port: number
-  readonly backlog: number
-  readonly ipv6Only: boolean
-  readonly settings: ConnectionSettings
-}
-
-/** @throws StackError `ERR_BAD_ADDRESS`, `ERR_BAD_ARGUMENT`, `ERR_NOT_SUPPORTED` */
-export function readConnect(options: unknown): KernelConnect {
-  const given = fields('connect', options, CONNECT_FIELDS)
-  const { localAddress, localPort, settings } = given
-  return {
-    remote: kernelAddress('connect', given['address']),
-    remotePort: integer('connect', 'port', given['port'], 1, 65_535),
-    local: localAddress === undefined ? null : kernelAddress('connect', localAddress),
-    localPort: localPort === undefined ? 0 : integer('connect', 'localPort', localPort, 0, 65_535),
-    settings: readKernelSettings(settings, CONNECTION_SETTINGS),
-  }
-}
-
-/** @throws StackError as {@link readConnect} */
-export function readKernelListen(options: unknown): KernelListen {
-  const given = fields('listen', options, LISTEN_FIELDS)
-  const { address, backlog, port, settings } = given
-  return {
-    address: kernelAddress('listen', address === undefined || address === '' ? '::' : address),
-    port: port === undefined ? 0 : integer('listen', 'port', port, 0, 65_535),
-    backlog: backlog === undefined ? BACKLOG : integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1),
-    ipv6Only: given['ipv6Only'] === true,
-    settings: readKernelSettings(settings, CONNECTION_SETTINGS),
-  }
-}
+export const KERNEL_READER: RequestReader = { address: kernelAddress, settings: readKernelSettings }
 
 /** Parses an address, converting a v4-mapped one to IPv4. @throws StackError `ERR_BAD_ADDRESS` */
 export function kernelAddress(command: string, text: unknown): IpAddress {
@@ -116,16 +71,7 @@ export function nodeName(address: string | undefined, port: number | undefined):
 
 /** @throws StackError `ERR_BAD_ARGUMENT`; `ERR_NOT_SUPPORTED` for a setting that Node's kernel sockets lack */
 export function readKernelSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
-  if (given === undefined) return before
-  const settings = readConnectionSettings(given, before)
-  for (const [key, value] of Object.entries(settings)) {
-    const name = key as keyof ConnectionSettings
-    if (SUPPORTED.has(name) || value === CONNECTION_SETTINGS[name] || value === KEPT_ALIVE[name]) continue
-    throw new StackError('ERR_NOT_SUPPORTED', `connection: ${name} cannot be set on the kernel's sockets`, {
-      hint: `supported: ${[...SUPPORTED].join(', ')}`,
-    })
-  }
-  return settings
+  return readSupportedSettings(given, before, SUPPORTED, "the kernel's sockets", KEPT_ALIVE)
 }
 
 /** Applies changed settings to the socket. @param before - null if the socket has the kernel's defaults */

@@ -15,6 +15,8 @@ export interface SocketHost {
    * name, and its connections use TLS. Null exempts them.
    */
   readonly service?: string | null
+  /** Name of a user's transport that carries the connections of this host. Default: `tcp`. */
+  readonly transport?: string | undefined
   /** Counts the sockets that keep the process alive. Default: the runtime's counter. */
   readonly keepalive?: Keepalive
   /** Host names that all sockets of this host can resolve. */
@@ -31,3 +33,14 @@ export interface SocketHost {
 /** The keepalive that keeps the program running while a socket of this stack waits for something. */
 export const keepaliveOf = ({ keepalive, runtime }: SocketHost): Keepalive | null =>
   keepalive ?? runtime.keepalive
+
+/** Adds the host's transport to the options of a connection or a listener. */
+export const onTransportOf = <T extends object>({ transport }: SocketHost, options: T): T =>
+  transport === undefined ? options : { transport, ...options }
+
+/** The same stack, with a user's transport in place of TCP. */
+export function withTransport(host: SocketHost, transport: string): SocketHost {
+  const { runtime, service, keepalive, hosts } = host
+  const names = { hosts, findName: host.findName?.bind(host), lookup: host.lookup }
+  return { runtime, service, keepalive, ...names, transport } as SocketHost
+}

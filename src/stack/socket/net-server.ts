@@ -3,7 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { channel } from 'node:diagnostics_channel'
 import net, { type BlockList } from 'node:net'
 import { errnoNameOf, systemError } from './errors.ts'
-import { keepaliveOf, type SocketHost } from './host.ts'
+import { keepaliveOf, onTransportOf, type SocketHost } from './host.ts'
 import { lookupIn } from './lookup.ts'
 import { changed, countOf, isPath, readCall } from './net-arguments.ts'
 import { descriptorError, listenError } from './net-errors.ts'
@@ -204,7 +204,10 @@ export class Server extends NodeServer {
   }
 
   [OPEN_LISTENER](options: TcpListenOptions): TcpListener {
-    return TcpListener.open(this.#host.runtime, { ...options, service: this.#host.service })
+    return TcpListener.open(this.#host.runtime, {
+      ...onTransportOf(this.#host, options),
+      service: this.#host.service,
+    })
   }
 
   /** The listener did not open, or has broken. */

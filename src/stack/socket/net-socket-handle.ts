@@ -9,7 +9,7 @@ import { constants } from 'node:os'
 import type { StackError } from '../base/errors.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
 import { errnoNameOf, systemError } from './errors.ts'
-import type { SocketHost } from './host.ts'
+import { onTransportOf, type SocketHost } from './host.ts'
 import { blockedError } from './net-errors.ts'
 import { type HandleOwner, LATER, TcpHandle } from './net-handle.ts'
 import { extendJsStream, hasHttp2Session, JsStream } from './net-stream-base.ts'
@@ -156,7 +156,10 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const bound = this.#bound
     const local = bound && { localAddress: bound.address, ...(bound.port ? { localPort: bound.port } : {}) }
     try {
-      const connection = TcpConnection.connect(this.#host.runtime, { address, port, ...local })
+      const connection = TcpConnection.connect(
+        this.#host.runtime,
+        onTransportOf(this.#host, { address, port, ...local }),
+      )
       if (typeof this.#host.service === 'string')
         sealOrAbort(connection, { address, serverName: this.serverName }, [])
       this.#use(connection, true)

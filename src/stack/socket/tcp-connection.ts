@@ -97,7 +97,7 @@ export class TcpConnection implements Program {
    * `ERR_NETWORK_DOWN` (the stack is closed)
    */
   static connect(runtime: Runtime, options: TcpConnectOptions): TcpConnection {
-    return new TcpConnection(openTcp(runtime, { options: { connect: options } }), null)
+    return new TcpConnection(openTcp(runtime, 'connect', options), null)
   }
 
   /** For `TcpListener`. */

@@ -60,14 +60,15 @@ export class TcpListener {
   }
 
   private static openPort(runtime: Runtime, options: TcpListenOptions): TcpListener {
-    const other = listenDriver(runtime, 'tcp', options)
+    const { transport = 'tcp', ...rest } = options
+    const other = transport === 'tcp' ? listenDriver(runtime, 'tcp', options) : null
     if (other === null) return TcpListener.openClaimed(runtime, options)
-    const listen = { ...options, address: other.address }
+    const listen = { ...rest, address: other.address }
     return new TcpListener(Stream.open(runtime, other.driver, { options: { listen } }))
   }
 
   private static openClaimed(runtime: Runtime, options: TcpListenOptions): TcpListener {
-    const open = (listen: TcpListenOptions) => new TcpListener(openTcp(runtime, { options: { listen } }))
+    const open = (listen: TcpListenOptions) => new TcpListener(openTcp(runtime, 'listen', listen))
     const claims = portClaimsOf(runtime)
     if (claims === null) return open(options)
     let listener!: TcpListener

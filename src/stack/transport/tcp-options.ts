@@ -14,6 +14,8 @@ export interface TcpConnectOptions {
   /** Whether {@link localPort} may be one that this stack listens on. */
   readonly reuseAddress?: boolean
   readonly settings?: Partial<ConnectionSettings>
+  /** Name of a user's transport that the stack has loaded. Default: `tcp`. */
+  readonly transport?: string | undefined
 }
 
 export interface TcpListenOptions {
@@ -27,6 +29,8 @@ export interface TcpListenOptions {
   readonly reuseAddress?: boolean
   /** Initial settings of accepted connections. */
   readonly settings?: Partial<ConnectionSettings>
+  /** Name of a user's transport that the stack has loaded. Default: `tcp`. */
+  readonly transport?: string | undefined
 }
 
 export const CONNECT_FIELDS = ['address', 'port', 'localAddress', 'localPort', 'reuseAddress', 'settings']

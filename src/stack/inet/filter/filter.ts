@@ -3,6 +3,7 @@
  * An accepting verdict is cached in its connection, with the counters that it adds to, unless a statement on its way
  * could decide otherwise for the next packet. So a known connection costs the same with any number of rules.
  */
+
 import { sumCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, seconds } from '../../base/time.ts'
@@ -10,6 +11,7 @@ import { Timer } from '../../base/timers.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { protocolHosts } from '../../transport/custom.ts'
 import { MSG_FILTERED, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
 import { type FilterOffer, sharings } from '../ip/sharing.ts'
 import { mayAnswer } from './answer.ts'
@@ -124,7 +126,8 @@ export class RuleFilter {
     this.runtime = runtime
     this.name = name
     this.packet = new FilteredPacket(runtime.arena.bytes)
-    this.tracker = new Tracker(new TrackingTable(connections, runtime.identity, this.counters))
+    const table = new TrackingTable(connections, runtime.identity, this.counters)
+    this.tracker = new Tracker(table, protocolHosts.get(runtime)?.withPorts)
     this.verdicts = new VerdictCache(this.tracker, runtime.arena.bytes, this.counters)
     this.fragments = new FragmentVerdicts(runtime.identity, this.counters)
     this.evaluation = new Evaluation(runtime.recent, this.counters, statement => this.log(statement))

@@ -111,8 +111,11 @@ export class Tracker {
   /** The last packet ended a connection that never had a reply, and must not begin one. */
   isAborted = false
   private readonly quote = new FilteredPacket()
+  /** Further protocols whose packets begin with ports. */
+  private readonly withPorts: ReadonlySet<number>
 
-  constructor(table: TrackingTable) {
+  constructor(table: TrackingTable, withPorts: ReadonlySet<number> = new Set()) {
+    this.withPorts = withPorts
     this.table = table
   }
 
@@ -193,7 +196,7 @@ export class Tracker {
     const { protocol, ports } = packet
     if (!packet.isIcmp) {
       const hasPorts = protocol === IPPROTO_UDP || protocol === IPPROTO_TCP || protocol === IPPROTO_SCTP
-      return this.find(packet, protocol, hasPorts ? ports : 0, 0, false)
+      return this.find(packet, protocol, hasPorts || this.withPorts.has(protocol) ? ports : 0, 0, false)
     }
     const type = ports >>> 24
     const request = requestOf(packet.family, type)

@@ -11,11 +11,11 @@ import {
   UNSPECIFIED_V6,
 } from '../../base/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { chooseEphemeral } from '../../transport/ephemeral-ports.ts'
 import { isInShare } from '../../transport/port-share.ts'
 import { claim, claimEphemeral } from './claims.ts'
 import { ENDPOINTS_MAX } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
-import { chooseEphemeral } from './ports.ts'
 import type { Udp } from './state.ts'
 
 /** The wildcard address of an endpoint's family. */

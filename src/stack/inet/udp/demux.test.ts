@@ -4,10 +4,10 @@ import { address } from '../../../../test/support/inet/udp/udp-test.ts'
 import { fromV4Word, type IpAddress, UNSPECIFIED_V4, UNSPECIFIED_V6 } from '../../base/address.ts'
 import { Prng } from '../../base/prng.ts'
 import type { AnyQueue } from '../../streams/module.ts'
+import { chooseEphemeral } from '../../transport/ephemeral-ports.ts'
 import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT, UNITDATA_WORDS } from '../../transport/unitdata.ts'
 import { Demux } from './demux.ts'
 import { UdpState } from './endpoint.ts'
-import { chooseEphemeral } from './ports.ts'
 
 interface Options {
   readonly family?: 4 | 6

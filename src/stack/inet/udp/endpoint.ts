@@ -36,6 +36,9 @@ export class UdpState implements DatagramEnd {
   reuseAddress: boolean
   readonly ipv6Only: boolean
 
+  /** Whether ICMP errors are delivered although the endpoint is not connected, as with IP_RECVERR. */
+  wantsErrors = false
+
   /** Local port. 0 if not bound. */
   port = 0
   /** Local address as four int32 words, v4-mapped for IPv4. */

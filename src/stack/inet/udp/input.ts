@@ -36,6 +36,7 @@ import {
 } from '../wire/udp.ts'
 import type { UdpCounter } from './counters.ts'
 import { deliver, deliverCopy } from './deliver.ts'
+import type { UdpState } from './endpoint.ts'
 import type { Udp } from './state.ts'
 import { deliverSuper, isSuperDatagram } from './super-datagram.ts'
 
@@ -160,7 +161,7 @@ function refuse(udp: Udp, mp: Mblk): void {
 
 /**
  * Delivers an error. An ICMP error goes only to the connected endpoint whose tuple it quotes, so a forger must know the
- * tuple. An error that this stack raised for a request goes to the endpoint that sent the request.
+ * tuple, or to one that wants all. An error that this stack raised for a request goes to the endpoint that sent it.
  * @param mp - consumed: an ERROR_IND
  */
 export function errorIn(udp: Udp, mp: Mblk): void {
@@ -168,7 +169,7 @@ export function errorIn(udp: Udp, mp: Mblk): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   const own = (words[at + FLAGS]! & UD_REFUSED_HERE) !== 0 || words[at + ERROR_CODE]! >= FIRST_OWN_ERROR
-  const e = own ? (udp.sending ?? udp.demux.find(words, at)) : udp.demux.findConnected(words, at)
+  const e = own ? (udp.sending ?? udp.demux.find(words, at)) : errorReceiver(udp, words, at)
   if (e === null) return drop(udp, mp, 'errors-unmatched')
   if (own) e.counters['send-refused']++
   else e.counters['errors-indicated']++
@@ -178,6 +179,11 @@ export function errorIn(udp: Udp, mp: Mblk): void {
   }
   if (canputnext(e.q)) putnext(e.q, mp)
   else drop(udp, mp, 'receive-full')
+}
+
+function errorReceiver(udp: Udp, words: Int32Array, at: number): UdpState | null {
+  const bound = udp.demux.find(words, at)
+  return bound?.wantsErrors === true ? bound : udp.demux.findConnected(words, at)
 }
 
 function drop(udp: Udp, mp: Mblk, reason: UdpCounter): void {

@@ -3,13 +3,13 @@
 import type { IpAddress } from '../../base/address.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from '../../transport/ephemeral-ports.ts'
 import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
 import { makeUdpCounters, type UdpCounters } from './counters.ts'
 import { Demux } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
-import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from './ports.ts'
 
 /** UDP's direct calls to IP, as opposed to messages. */
 export interface SourceChoice {

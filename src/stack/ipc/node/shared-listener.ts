@@ -124,7 +124,7 @@ export class SharedListeners {
 const listen = (runtime: Runtime, options: TcpListenOptions, owner: PortOwner): TcpListener =>
   openAs(runtime, owner, () => TcpListener.open(runtime, { ...options, service: null }))
 
-function keyOf({ address, port }: TcpListenOptions): string {
+function keyOf({ address, port, transport = 'tcp' }: TcpListenOptions): string {
   const parsed = typeof address === 'string' ? parseAddress(address) : null
-  return `${parsed === null ? address : formatAddress(parsed)} ${port}`
+  return `${transport} ${parsed === null ? address : formatAddress(parsed)} ${port}`
 }

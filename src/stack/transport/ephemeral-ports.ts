@@ -1,5 +1,5 @@
 /** Ephemeral port selection (RFC 6056). */
-import type { Random } from '../../base/prng.ts'
+import type { Random } from '../base/prng.ts'
 
 /** Linux's ephemeral range. It starts below IANA's dynamic range, for more entropy (RFC 6056 §3.2). */
 export const EPHEMERAL_FIRST = 32_768

@@ -1,0 +1,76 @@
+/** The messages of one connection. The stack owns them all, so that it can free them whatever the protocol does. */
+import { dupb, dupmsg, freeb, freemsg } from '../../streams/mblk/alloc.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { linkb, messageBytes, unlinkb } from '../../streams/mblk/message.ts'
+
+/** Most messages that a protocol holds for each direction of a connection. */
+const HELD_MAX = 2_048
+/** Most blocks that {@link ConnectionBuffers.take} joins to one payload. */
+const JOINED_MAX = 16
+
+export class ConnectionBuffers {
+  /** Blocks that the program has written and the protocol has not taken, and their bytes. */
+  readonly unsent: Mblk[] = []
+  unsentBytes = 0
+  /** Bytes that the program has written and the protocol has not freed. */
+  pendingBytes = 0
+  private readonly taken: Mblk[] = []
+  private readonly kept: Mblk[] = []
+
+  /** @param mp - consumed */
+  write(mp: Mblk): void {
+    const bytes = messageBytes(mp)
+    this.unsentBytes += bytes
+    this.pendingBytes += bytes
+    for (let block: Mblk | null = mp; block !== null; ) {
+      const rest = unlinkb(block)
+      if (block.rptr === block.wptr) freeb(block)
+      else this.unsent.push(block)
+      block = rest
+    }
+  }
+
+  take(maxBytes: number): Mblk | null {
+    const { unsent, taken } = this
+    let message: Mblk | null = null
+    let left = taken.length < HELD_MAX ? Math.floor(maxBytes) : 0
+    for (let count = 0; count < JOINED_MAX && left > 0 && unsent.length > 0; count++) {
+      const first = unsent[0]!
+      const part = first.wptr - first.rptr <= left ? unsent.shift()! : dupb(first)
+      if (part === null) break
+      if (part !== first) part.wptr = first.rptr += left
+      left -= part.wptr - part.rptr
+      this.unsentBytes -= part.wptr - part.rptr
+      if (message === null) message = part
+      else linkb(message, part)
+    }
+    if (message !== null) taken.push(message)
+    return message
+  }
+
+  keep(data: BorrowedMblk): Mblk | null {
+    const copy = this.kept.length < HELD_MAX && !data.dblk.arena.isLow ? dupmsg(data) : null
+    if (copy !== null) this.kept.push(copy)
+    return copy
+  }
+
+  free(held: Mblk): void {
+    if (remove(this.taken, held)) this.pendingBytes -= messageBytes(held)
+    else if (!remove(this.kept, held))
+      throw new Error('free: the message is not from take or keep, or was freed')
+    freemsg(held)
+  }
+
+  clear(): void {
+    for (const list of [this.unsent, this.taken, this.kept]) for (const mp of list.splice(0)) freemsg(mp)
+    this.unsentBytes = this.pendingBytes = 0
+  }
+}
+
+function remove(list: Mblk[], mp: Mblk): boolean {
+  const at = list.indexOf(mp)
+  if (at < 0) return false
+  list[at] = list[list.length - 1]!
+  list.pop()
+  return true
+}

@@ -1,0 +1,168 @@
+/** The stream of IP or UDP below a user's protocol. Input comes from the run queue, never from within a send. */
+import { destinationOf, formatAddress, type IpAddress } from '../../base/address.ts'
+import { type Counters, makeCounters } from '../../base/counters.ts'
+import { StackError } from '../../base/errors.ts'
+import {
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  IPV6_MTU_MIN,
+  PACKET_BYTES_MAX,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { linkb } from '../../streams/mblk/message.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { canputnext, getq } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { Stream } from '../../streams/stream.ts'
+import { type ProtocolHost, protocolHosts } from '../../transport/custom.ts'
+import { type SocketName, socketNameOf } from '../../transport/names.ts'
+import { errorMeaning } from '../../transport/path-errors.ts'
+import * as unit from '../../transport/unitdata.ts'
+import type { DatagramPath, ProtocolClaim } from './types.ts'
+
+const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
+/** Bytes of input that may wait for the protocol. */
+const INPUT_BYTES = 1024 * 1024
+const COUNTERS = [
+  'packets-in',
+  'packets-out',
+  'send-dropped',
+  'errors-in',
+  'malformed',
+  'not-admitted',
+] as const
+
+export class WordPath implements DatagramPath {
+  /** The first words of a control block. */
+  readonly words = new Int32Array(unit.TRAFFIC_CLASS + 1)
+
+  get local(): SocketName {
+    return this.name(LOCAL, LOCAL_PORT)
+  }
+
+  get remote(): SocketName {
+    return this.name(REMOTE, REMOTE_PORT)
+  }
+
+  private name(at: number, port: number): SocketName {
+    const w = this.words
+    return socketNameOf(w[FAMILY] as 4 | 6, w[at]!, w[at + 1]!, w[at + 2]!, w[at + 3]!, w[port]!)
+  }
+
+  copy(): WordPath {
+    const path = new WordPath()
+    path.words.set(this.words)
+    return path
+  }
+}
+
+export interface CarrierUser {
+  /** @param data - borrowed */
+  input(path: WordPath, data: Mblk, isUnicast: boolean): void
+  /** @param code - see `path-errors.ts` */
+  error(path: WordPath, code: number): void
+}
+
+export class ProtocolCarrier {
+  readonly runtime: Runtime
+  readonly host: ProtocolHost
+  readonly counters: Counters<(typeof COUNTERS)[number]>
+  /** The local UDP port; 0 directly over IP. */
+  readonly port: number = 0
+  private readonly protocol: number
+  private readonly stream: Stream
+  private readonly from = new WordPath()
+
+  /** @throws StackError `ERR_ADDR_IN_USE` */
+  constructor(
+    runtime: Runtime,
+    name: string,
+    over: ProtocolClaim,
+    user: CarrierUser,
+    counters = makeCounters(COUNTERS),
+  ) {
+    this.runtime = runtime
+    this.host = protocolHosts.get(runtime)!
+    this.counters = counters
+    this.protocol = 'ip' in over ? over.ip : 0
+    if ('ip' in over) this.stream = Stream.open(runtime, 'ip', { name, options: { protocols: [over.ip] } })
+    else {
+      this.stream = Stream.open(runtime, 'udp', { name, options: { bind: { port: over.udp } } })
+      const endpoint = this.stream.driverState as { port: number; wantsErrors: boolean }
+      endpoint.wantsErrors = true
+      this.port = endpoint.port
+    }
+    this.stream.setReadLimits(INPUT_BYTES, INPUT_BYTES)
+    this.stream.onReadable = () => this.read(user)
+  }
+
+  private read(user: CarrierUser): void {
+    const { from, counters } = this
+    const { words } = this.runtime.arena
+    for (let mp = getq(this.stream.top); mp !== null; mp = getq(this.stream.top)) {
+      const at = unit.unitdataAt(mp)
+      const kind = unit.isUnitdata(mp) ? words[at + unit.KIND] : 0
+      for (let i = FAMILY; i < unit.INTERFACE; i++) from.words[i] = words[at + i]!
+      if (kind === unit.ERROR_IND) {
+        counters['errors-in']++
+        user.error(from, words[at + unit.ERROR_CODE]!)
+      } else if (kind === unit.UNITDATA_IND && mp.cont !== null) {
+        counters['packets-in']++
+        const isUnicast = (words[at + unit.FLAGS]! & unit.UD_NOT_UNICAST) === 0
+        // A group's address is no source for the answer.
+        if (!isUnicast) from.words.fill(0, LOCAL, LOCAL + 4)
+        user.input(from, mp.cont, isUnicast)
+      }
+      freemsg(mp)
+    }
+  }
+
+  /** @param data - consumed; null if there was no block for it @returns false if it was dropped here */
+  send({ words: path }: WordPath, data: Mblk | null): boolean {
+    const { arena } = this.runtime
+    const down = this.stream.top.other
+    const hasRoom = data !== null && !this.stream.isClosed && canputnext(down)
+    const request = hasRoom ? unit.allocUnitdata(arena, unit.UNITDATA_REQ) : null
+    if (request === null || data === null) {
+      this.counters['send-dropped']++
+      if (data !== null) freemsg(data)
+      return false
+    }
+    const at = unit.unitdataAt(request)
+    for (let i = FAMILY; i < path.length; i++) arena.words[at + i] = path[i]!
+    arena.words[at + unit.PROTOCOL] = this.protocol
+    data.offload = data.gsoSize = 0
+    linkb(request, data)
+    this.counters['packets-out']++
+    putnext(down, request)
+    return true
+  }
+
+  /** @throws StackError `ERR_NETWORK_UNREACHABLE` */
+  pathTo(address: IpAddress, port: number, local: IpAddress | null = null): WordPath {
+    const remote = this.host.withZone(destinationOf(address, local))
+    const source = this.host.sourceFor(remote)
+    if (source === null || (local ?? source).family !== remote.family)
+      throw new StackError('ERR_NETWORK_UNREACHABLE', `no route to ${formatAddress(remote)}`)
+    const path = new WordPath()
+    path.words.set([remote.family, 0, port, this.port, ...remote.words, ...(local ?? source).words], FAMILY)
+    return path
+  }
+
+  payloadMax({ words: w }: WordPath): number {
+    const mtu = this.host.pathMtu(w[FAMILY]!, w[REMOTE]!, w[REMOTE + 1]!, w[REMOTE + 2]!, w[REMOTE + 3]!)
+    const headers = (w[FAMILY] === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE) + (this.port && UDP_HEADER_SIZE)
+    return Math.min(mtu || IPV6_MTU_MIN, PACKET_BYTES_MAX) - headers
+  }
+
+  close(): void {
+    this.stream.close()
+  }
+}
+
+export function pathError(code: number): StackError {
+  const { error, text } = errorMeaning(code)
+  return new StackError(error, text)
+}

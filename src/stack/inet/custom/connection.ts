@@ -1,0 +1,376 @@
+/** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol. */
+import type { StackError } from '../../base/errors.ts'
+import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
+import { M_DATA } from '../../streams/mblk/types.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { canputnext, holdq, qenable, releaseq } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { HEAD_HIWAT } from '../../streams/stream-head.ts'
+import { type CloseReason, closeError } from '../../transport/close-reason.ts'
+import type { ConnectionEnd } from '../../transport/ends.ts'
+import type { SocketName } from '../../transport/names.ts'
+import { ERROR_TOO_BIG, errorMeaning } from '../../transport/path-errors.ts'
+import * as tpi from '../../transport/primitives.ts'
+import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS } from '../../transport/settings.ts'
+import type { StateName } from '../../transport/states.ts'
+import { HOP_LIMIT, TRAFFIC_CLASS } from '../../transport/unitdata.ts'
+import { ConnectionBuffers } from './buffers.ts'
+import { type ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
+import type { TransportFraming } from './framing.ts'
+import { protocolFault, TimerGroup } from './guards.ts'
+import type { ProtocolTimer, TransportConnection, TransportDefinition, TransportHandlers } from './types.ts'
+
+/** Unsent bytes, and blocks, at which the program must wait. */
+const [SEND_BYTES, SEND_BLOCKS] = [64 * 1024, 256]
+/** Longest handshake, and longest time without progress after the program has closed, in ms. */
+const PATIENCE_MS = 60_000
+/** Time for which a finished connection still answers its peer, whose last acknowledgement may be lost, in ms. */
+const LINGER_MS = 30_000
+/** Wait for free blocks, in ms. */
+export const RETRY_MS = 10
+
+export interface ConnectionOwner {
+  readonly definition: TransportDefinition
+  readonly framing: TransportFraming
+  /** Connections that give way to new ones in a full table, oldest first. */
+  readonly expendable: Set<CustomConnection>
+  settings(given: unknown, before: ConnectionSettings): ConnectionSettings
+  retryLater(q: AnyQueue): void
+  arrived(connection: CustomConnection): void
+  forget(connection: CustomConnection): void
+}
+
+export class CustomConnection implements ConnectionEnd, TransportConnection {
+  readonly runtime: Runtime
+  readonly carrier: ProtocolCarrier
+  readonly path: WordPath
+  readonly local: SocketName
+  readonly remote: SocketName
+  readonly header: DataView
+  readonly urgentAhead = 0
+  isClient = false
+  settings = CONNECTION_SETTINGS
+  reason: CloseReason | null = null
+  error: StackError | null = null
+  silent = false
+  losesData = false
+  private readonly owner: ConnectionOwner
+  private readonly buffers = new ConnectionBuffers()
+  private readonly timers: TimerGroup
+  /** The one deadline of each phase: handshake, keep-alive, closing, lingering. */
+  private readonly deadline: ProtocolTimer
+  private readonly wake: ProtocolTimer
+  /** Primitives that wait for the stream, or for a block. */
+  private readonly unreported: number[] = []
+  private handlers: TransportHandlers | null = null
+  /** Null before the program has accepted the connection, and after it has closed it. */
+  private q: AnyQueue | null = null
+  private isOpen = false
+  private isShut = false
+  private isOrphan = false
+  private isGone = false
+  private peerEnded = false
+  private probes = 0
+  private softError = 0
+
+  constructor(owner: ConnectionOwner, carrier: ProtocolCarrier, path: WordPath, from: number, to: number) {
+    this.owner = owner
+    this.carrier = carrier
+    this.runtime = carrier.runtime
+    this.path = path
+    this.local = { ...path.local, port: from }
+    this.remote = { ...path.remote, port: to }
+    this.header = new DataView(new ArrayBuffer(owner.definition.headerBytes))
+    this.timers = new TimerGroup(this.runtime)
+    this.deadline = this.timer(() => this.expired())
+    this.wake = this.timer(() => this.serveWrite())
+  }
+
+  // ---- calls of the multiplexor
+
+  /** @param q - the stream of a client; null on a server */
+  start(settings: ConnectionSettings, q: AnyQueue | null): void {
+    this.isClient = q !== null
+    this.apply(settings)
+    this.deadline.set(PATIENCE_MS)
+    this.guarded(() => {
+      this.handlers = this.owner.definition.connection(this)
+    })
+    if (q !== null) this.attach(q)
+  }
+
+  attach(q: AnyQueue): this {
+    this.q = q
+    this.apply(this.settings)
+    qenable(q)
+    return this
+  }
+
+  input(header: DataView, data: BorrowedMblk): void {
+    this.softError = 0
+    if (this.settings.keepAlive) this.restartKeepAlive()
+    try {
+      if (!this.isGone) this.handlers!.input(header, data)
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+
+  /** As in TCP, an ICMP error ends only a handshake (RFC 5927 §5.2). */
+  pathFailed(code: number): void {
+    const isNews = code !== ERROR_TOO_BIG && this.softError === 0
+    if (code !== ERROR_TOO_BIG) this.softError = code
+    this.guarded(() => this.handlers!.pathError?.(pathError(code)))
+    if (!this.isOpen && errorMeaning(code).hard) this.end('unreachable')
+    else if (isNews && this.settings.troubleReports && this.q !== null && canputnext(this.q))
+      this.report(tpi.TROUBLE_IND)
+  }
+
+  get unfinished(): number {
+    return this.isOrphan ? this.buffers.pendingBytes : 0
+  }
+
+  private guarded(call: () => void): void {
+    try {
+      call()
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+
+  private failed(cause: unknown): void {
+    const error = protocolFault(this.runtime, this.owner.definition.name, cause)
+    if (this.reason === null) this.error ??= error
+    this.abort()
+  }
+
+  /** Whether the connection is established, and belongs to a program or a listener. */
+  private get isInUse(): boolean {
+    return this.isOpen && !this.isOrphan && this.reason === null
+  }
+
+  private restartKeepAlive(): void {
+    if (!this.isInUse) return
+    this.probes = 0
+    if (this.settings.keepAlive) this.deadline.set(this.settings.keepIdleMs || TCP_SETTINGS.keepIdleMs)
+    else this.deadline.cancel()
+  }
+
+  private expired(): void {
+    const { keepProbes, keepIntervalMs } = this.settings
+    if (!this.isInUse || this.probes++ >= (keepProbes || TCP_SETTINGS.keepProbes))
+      return this.abort('timed-out')
+    this.deadline.set(keepIntervalMs || TCP_SETTINGS.keepIntervalMs)
+    this.handlers!.probe()
+  }
+
+  // ---- calls of the protocol
+
+  get nowMs(): number {
+    return this.runtime.clock.now() / 1_000
+  }
+
+  get payloadMax(): number {
+    const fitting = this.carrier.payloadMax(this.path) - this.owner.framing.bytes
+    return Math.max(1, Math.min(fitting, this.settings.maxSegment || fitting))
+  }
+
+  get writeEnded(): boolean {
+    return this.isShut && this.buffers.unsentBytes === 0
+  }
+
+  send(data: BorrowedMblk | null = null): boolean {
+    // The end of a connection has freed its payloads.
+    if (this.isGone || (this.reason !== null && data !== null)) return false
+    return this.carrier.send(
+      this.path,
+      this.owner.framing.write(this.local.port, this.remote.port, this.header, data),
+    )
+  }
+
+  take(maxBytes: number): BorrowedMblk | null {
+    const { buffers, q } = this
+    const data = buffers.take(maxBytes)
+    if (data === null && buffers.unsentBytes > 0) this.wake.set(RETRY_MS)
+    if (q !== null && 2 * buffers.unsentBytes <= this.messageRoom && 2 * buffers.unsent.length <= SEND_BLOCKS)
+      releaseq(q.other)
+    return data
+  }
+
+  keep(data: BorrowedMblk): BorrowedMblk | null {
+    return this.reason === null ? this.buffers.keep(data) : null
+  }
+
+  free(held: BorrowedMblk | null): void {
+    if (held === null || this.reason !== null) return
+    const before = this.unfinished
+    this.buffers.free(held as Mblk)
+    if (this.unfinished < before) this.deadline.set(PATIENCE_MS)
+  }
+
+  deliver(data: BorrowedMblk): boolean {
+    const { q } = this
+    if (this.reason !== null) return false
+    if (this.peerEnded || messageBytes(data) === 0) return true
+    if (this.isOrphan) this.abort()
+    if (q === null || this.unreported.length > 0 || !canputnext(q)) return false
+    // Programs that do not read must leave blocks for those that do.
+    const copy = this.runtime.arena.isLow && q.stream.top.first !== null ? null : dupmsg(data)
+    if (copy === null) this.wake.set(RETRY_MS)
+    else putnext(q, dropEmptyHead(copy))
+    return copy !== null
+  }
+
+  deliverEnd(): void {
+    if (this.peerEnded || this.reason !== null) return
+    this.peerEnded = true
+    this.report(tpi.ORDREL_IND)
+  }
+
+  established(): void {
+    if (this.isOpen || this.reason !== null) return
+    this.isOpen = true
+    this.restartKeepAlive()
+    if (this.isClient) this.report(tpi.CONN_CON)
+    else this.owner.arrived(this)
+  }
+
+  end(reason: CloseReason): void {
+    if (this.reason !== null) return
+    const error = closeError(reason, this.softError)
+    if (error === undefined) throw new RangeError(`end: "${reason}" is not a reason`)
+    this.reason = reason
+    this.error ??= error
+    this.buffers.clear()
+    if (reason === 'done') {
+      this.deadline.set(LINGER_MS)
+      this.owner.expendable.add(this)
+    } else this.discard()
+    if (this.q !== null) releaseq(this.q.other)
+    this.report(tpi.DISCON_IND)
+  }
+
+  timer(callback: () => void): ProtocolTimer {
+    return this.timers.add(() => this.guarded(callback))
+  }
+
+  private discard(): void {
+    if (this.isGone) return
+    this.isGone = true
+    this.timers.close()
+    this.owner.forget(this)
+  }
+
+  private report(primitive: number): void {
+    this.unreported.push(primitive)
+    this.reportAll()
+  }
+
+  private reportAll(): void {
+    const { arena } = this.runtime
+    while (this.unreported.length > 0 && this.q !== null && !this.silent) {
+      const kind = this.unreported[0]!
+      const mp =
+        kind === tpi.DISCON_IND
+          ? tpi.makeDisconnect(arena, this.reason!)
+          : tpi.makePrimitive(arena, kind, this.softError)
+      if (mp === null) return this.retryLater(this.q)
+      this.unreported.shift()
+      putnext(this.q, mp)
+    }
+  }
+
+  // ---- calls of the program's stream
+
+  get stateName(): StateName {
+    if (this.reason !== null) return 'CLOSED'
+    if (!this.isOpen) return 'SYN-SENT'
+    if (this.peerEnded) return this.isShut ? 'LAST-ACK' : 'CLOSE-WAIT'
+    return this.isShut ? 'FIN-WAIT-1' : 'ESTABLISHED'
+  }
+
+  get messageRoom(): number {
+    return this.settings.sendBytes || SEND_BYTES
+  }
+
+  serveRead(): void {
+    this.reportAll()
+    this.serveWrite()
+  }
+
+  serveWrite(): void {
+    try {
+      if (this.reason === null) this.handlers!.ready()
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+
+  /** @param mp - consumed. Urgency is only a hint, so urgent data is sent as ordinary data */
+  write(mp: Mblk): void {
+    const { buffers } = this
+    const down = this.q!.other
+    if (tpi.primitiveOf(mp) === tpi.ORDREL_REQ) this.isShut = true
+    if (mp.type === M_DATA && !this.isShut && this.reason === null) buffers.write(mp)
+    else freemsg(mp)
+    if (buffers.unsentBytes >= this.messageRoom || buffers.unsent.length >= SEND_BLOCKS) holdq(down)
+    qenable(down)
+  }
+
+  shutdownNow(): boolean {
+    const down = this.q!.other
+    if (down.stream.top.other.next !== down) return false
+    this.isShut = true
+    qenable(down)
+    return true
+  }
+
+  abort(reason: CloseReason = 'aborted'): void {
+    try {
+      if (this.reason === null) this.handlers?.reset()
+    } catch (error) {
+      protocolFault(this.runtime, this.owner.definition.name, error)
+    }
+    this.end(reason)
+    this.discard()
+  }
+
+  /** Written data is still sent, unless the program leaves data unread (RFC 2525 §2.17). */
+  close(): void {
+    this.losesData ||= this.q!.stream.top.first?.type === M_DATA
+    this.q = null
+    this.isOrphan = this.isShut = true
+    if (this.reason !== null) return
+    if (this.losesData || (!this.isOpen && this.unfinished === 0)) return this.abort()
+    this.deadline.set(PATIENCE_MS)
+    this.wake.set(0)
+  }
+
+  change(given: Partial<ConnectionSettings>): void {
+    this.apply(this.owner.settings(given, this.settings))
+  }
+
+  private apply(settings: ConnectionSettings): void {
+    this.settings = settings
+    const { ttl, trafficClass, receiveBytes } = this.settings
+    this.path.words[HOP_LIMIT] = ttl
+    this.path.words[TRAFFIC_CLASS] = trafficClass
+    this.q?.stream.setReadLimits(receiveBytes || HEAD_HIWAT, receiveBytes || HEAD_HIWAT)
+    this.restartKeepAlive()
+  }
+
+  info(): null {
+    return null
+  }
+
+  retryLater(q: AnyQueue): void {
+    this.owner.retryLater(q)
+  }
+
+  describe(): object {
+    return { state: this.stateName, over: this.reason, waitingToSendBytes: this.buffers.pendingBytes }
+  }
+}

@@ -1,0 +1,111 @@
+/** Checks a user's definition, and makes it a value that the loader of modules finds and installs. */
+import { StackError } from '../../base/errors.ts'
+import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
+import type { DriverInfo } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { Registry } from '../../streams/registry.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { fields, integer } from '../../transport/arguments.ts'
+import { type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
+import { DatagramProtocol } from './datagrams.ts'
+import { TransportMultiplexor } from './multiplexor.ts'
+import type { ProtocolDefinition, TransportDefinition } from './types.ts'
+
+const HEADER_BYTES_MAX = 124
+const EXTENSION_HEADERS = [NH_ROUTING, NH_FRAGMENT, NH_NONE, NH_DESTINATION]
+
+type Definition = ProtocolDefinition | TransportDefinition
+
+interface Installable<Kind, D> extends DriverInfo {
+  readonly kind: Kind
+  readonly definition: D
+  /** Claims the number or port until the stack closes, or replaces an earlier version. @throws StackError */
+  install(runtime: Runtime): void
+}
+
+export type CustomProtocol = Installable<'protocol', ProtocolDefinition>
+export type CustomTransport = Installable<'transport', TransportDefinition>
+
+/** A protocol without connections. @throws StackError `ERR_BAD_ARGUMENT` */
+export function defineProtocol(definition: ProtocolDefinition): CustomProtocol {
+  check(definition, ['start'], [])
+  return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))
+}
+
+/** A protocol that carries the connections of sockets. @throws StackError `ERR_BAD_ARGUMENT` */
+export function defineTransport(definition: TransportDefinition): CustomTransport {
+  check(definition, ['opens', 'refuse', 'connection'], ['headerBytes', 'checksumAt', 'settings'])
+  const { name, headerBytes, checksumAt } = definition
+  integer(name, 'headerBytes', headerBytes, 4, HEADER_BYTES_MAX)
+  if (integer(name, 'checksumAt', checksumAt ?? 0, 0, headerBytes - 2) % 2 !== 0)
+    throw new StackError('ERR_BAD_ARGUMENT', `${name}: checksumAt is an even offset`)
+  return installable('transport', definition, runtime => new TransportMultiplexor(runtime, definition))
+}
+
+function check(definition: Definition, functions: string[], others: string[]): void {
+  const { name } = definition
+  const refusal = (text: string): StackError => new StackError('ERR_BAD_ARGUMENT', `${name}: ${text}`)
+  if (typeof name !== 'string' || name === 'tcp') throw refusal('a protocol needs a name of its own')
+  const given = fields(name, definition, ['name', 'over', ...functions, ...others])
+  for (const key of functions)
+    if (typeof given[key] !== 'function') throw refusal(`${key} must be a function`)
+  const over = fields(`${name}: over`, definition.over, ['ip', 'udp'])
+  if (Object.keys(over).length !== 1) throw refusal('over is { ip: NUMBER } or { udp: PORT }')
+  if ('udp' in over) integer(name, 'over.udp', over['udp'], 1, 65_535)
+  else if (EXTENSION_HEADERS.includes(integer(name, 'over.ip', over['ip'], 1, 254)))
+    throw refusal(`${over['ip']} is an extension header of IPv6; 253 and 254 are for experiments`)
+}
+
+function installable<Kind, D extends Definition>(
+  kind: Kind,
+  definition: D,
+  claim: (runtime: Runtime) => InstalledProtocol,
+): Installable<Kind, D> {
+  const { name } = definition
+  const open = (): never => {
+    throw new StackError('ERR_PLUMBING', `${name} is a ${kind}: it runs once it is loaded`)
+  }
+  const procedures = { open, close: () => {}, read: { put: putnext }, write: { put: putnext } }
+  const driver: DriverInfo = { name, driver: true, hiwat: 1, lowat: 1, ...procedures }
+  // A registry checks the name.
+  new Registry().register(driver)
+  return { ...driver, kind, definition, install: runtime => install(runtime, definition, claim) }
+}
+
+/** The part of a definition that running connections depend on. */
+const formatOf = ({ over, headerBytes, checksumAt }: Partial<TransportDefinition>): string =>
+  JSON.stringify([over, headerBytes, checksumAt])
+
+function install(
+  runtime: Runtime,
+  definition: Definition,
+  claim: (runtime: Runtime) => InstalledProtocol,
+): void {
+  const { name, over } = definition
+  const installed = protocolHosts.get(runtime)?.installed
+  if (installed === undefined)
+    throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
+  if (runtime.siblings !== null)
+    throw new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)
+  const former = installed.get(name)
+  if (former !== undefined && formatOf(former.definition) !== formatOf(definition))
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `${name}: restart the node to change over, headerBytes or checksumAt`,
+    )
+  if (former !== undefined) return former.use(definition)
+  let protocol: InstalledProtocol | undefined
+  try {
+    protocol = claim(runtime)
+    protocol.use(definition)
+    installed.set(name, protocol)
+  } catch (cause) {
+    protocol?.stop()
+    if ((cause as StackError).code !== 'ERR_ADDR_IN_USE') throw cause
+    const taken = 'ip' in over ? `IP protocol ${over.ip}` : `UDP port ${over.udp}`
+    throw new StackError('ERR_ADDR_IN_USE', `${name}: ${taken} is taken`, {
+      cause,
+      hint: 'change its "over"',
+    })
+  }
+}

@@ -1,0 +1,56 @@
+/** A listener of a user's transport. */
+import { type IpAddress, isUnspecified, sameAddress } from '../../base/address.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import { Arrivals } from '../../transport/arrivals.ts'
+import type { ListeningEnd } from '../../transport/ends.ts'
+import { type SocketName, socketNameOf } from '../../transport/names.ts'
+import type { ConnectionSettings } from '../../transport/settings.ts'
+import type { ListenOrder } from '../../transport/socket-requests.ts'
+import type { ConnectionOwner, CustomConnection } from './connection.ts'
+
+type ListenerOwner = ConnectionOwner & { readonly listeners: Set<CustomListening> }
+
+export class CustomListening extends Arrivals<CustomConnection> implements ListeningEnd {
+  readonly isOpen = true
+  readonly error = null
+  readonly local: SocketName
+  readonly order: ListenOrder
+  settings: ConnectionSettings
+  private readonly owner: ListenerOwner
+
+  constructor(q: AnyQueue, owner: ListenerOwner, order: ListenOrder) {
+    super(q, () => owner.retryLater(q))
+    this.owner = owner
+    this.order = order
+    this.settings = order.settings
+    this.local = socketNameOf(order.address.family, ...order.address.words, order.port)
+  }
+
+  get isFull(): boolean {
+    return this.count >= Math.max(1, this.order.backlog)
+  }
+
+  covers(local: IpAddress, port: number): boolean {
+    const { address, ipv6Only } = this.order
+    if (port !== this.order.port) return false
+    if (!isUnspecified(address)) return sameAddress(address, local)
+    return address.family === local.family || (address.family === 6 && !ipv6Only)
+  }
+
+  change(given: Partial<ConnectionSettings>): void {
+    this.settings = this.owner.settings(given, this.settings)
+  }
+
+  notifyAgain(): void {
+    this.reportAgain()
+  }
+
+  close(): void {
+    this.owner.listeners.delete(this)
+    while (this.hasNext) this.take()!.abort()
+  }
+
+  describe(): object {
+    return { backlog: this.order.backlog, waiting: this.count }
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * A running transport: its listeners and connections, and the way of a packet to them. Over UDP each client has a UDP
+ * port of its own, so that filters, NATs and ICMP errors tell connections apart by UDP's ports, as this table does.
+ */
+import { formatAddress, fromWords, type IpAddress, isUnspecified } from '../../base/address.ts'
+import { StackError } from '../../base/errors.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { AnyDriver, AnyQueue } from '../../streams/module.ts'
+import { qenable } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import { addressArgument } from '../../transport/arguments.ts'
+import type { InstalledProtocol } from '../../transport/custom.ts'
+import { chooseEphemeral, EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../../transport/ephemeral-ports.ts'
+import type { ConnectionSettings } from '../../transport/settings.ts'
+import { socketDriver } from '../../transport/socket-driver.ts'
+import { readConnect, readListen, readSupportedSettings } from '../../transport/socket-requests.ts'
+import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
+import { REC_OWN, REC_PORTS, TupleTable } from '../tcp/tables/tuple-table.ts'
+import { ProtocolCarrier, type WordPath } from './carrier.ts'
+import { type ConnectionOwner, CustomConnection, RETRY_MS } from './connection.ts'
+import { TransportFraming } from './framing.ts'
+import { protocolFault, TimerGroup } from './guards.ts'
+import { CustomListening } from './listening.ts'
+import type { ProtocolTimer, TransportDefinition } from './types.ts'
+
+const CONNECTIONS_MAX = 4_096
+const LISTENERS_MAX = 256
+const EPHEMERAL = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
+/** Settings that the stack honours for every transport. It never delays data, and its buffers need no first size. */
+const SETTINGS = [
+  ...['noDelay', 'keepAlive', 'keepIdleMs', 'keepIntervalMs', 'keepProbes', 'ttl', 'trafficClass'],
+  ...['maxSegment', 'receiveBytes', 'firstReceiveBytes', 'sendBytes', 'troubleReports'],
+]
+
+const portsOf = ({ words }: WordPath): number => (words[REMOTE_PORT]! << 16) | words[LOCAL_PORT]!
+
+class PathTable extends TupleTable {
+  readonly connections = new Map<number, CustomConnection>()
+
+  get(path: WordPath): CustomConnection | undefined {
+    return this.connections.get(this.find(path.words, 0, portsOf(path)))
+  }
+
+  add(connection: CustomConnection): CustomConnection {
+    const at = this.allocate()
+    this.words.set(connection.path.words.subarray(REMOTE, LOCAL + 4), at)
+    this.words[at + REC_PORTS] = portsOf(connection.path)
+    this.enter(at)
+    this.connections.set(at, connection)
+    return connection
+  }
+
+  delete(path: WordPath): void {
+    const at = this.find(path.words, 0, portsOf(path))
+    this.connections.delete(at)
+    this.release(at)
+  }
+}
+
+export class TransportMultiplexor implements InstalledProtocol, ConnectionOwner {
+  definition: TransportDefinition
+  readonly driver: AnyDriver
+  readonly framing: TransportFraming
+  readonly counters: ProtocolCarrier['counters']
+  readonly listeners = new Set<CustomListening>()
+  readonly expendable = new Set<CustomConnection>()
+  readonly address = addressArgument
+  private readonly runtime: Runtime
+  private readonly carrier: ProtocolCarrier
+  private readonly table: PathTable
+  private readonly reply: DataView
+  private readonly starved = new Set<AnyQueue>()
+  private readonly retry: ProtocolTimer
+
+  constructor(runtime: Runtime, definition: TransportDefinition) {
+    const { name, over, headerBytes } = definition
+    this.runtime = runtime
+    this.definition = definition
+    this.carrier = new ProtocolCarrier(runtime, name, over, this)
+    this.counters = this.carrier.counters
+    this.driver = socketDriver(name, this)
+    this.framing = new TransportFraming(runtime.arena, definition)
+    this.table = new PathTable(REC_OWN, runtime.identity.int32())
+    this.reply = new DataView(new ArrayBuffer(headerBytes))
+    this.retry = new TimerGroup(runtime).add(() => {
+      for (const q of this.starved) if (!q.removed) qenable(q)
+      this.starved.clear()
+    })
+    if ('ip' in over) this.carrier.host.withPorts.add(over.ip)
+  }
+
+  /** Open connections keep the code that they began with. */
+  use(definition: TransportDefinition): void {
+    this.definition = definition
+  }
+
+  get unfinished(): number {
+    return [...this.table.connections.values()].reduce((sum, each) => sum + each.unfinished, 0)
+  }
+
+  stop(): void {
+    for (const connection of this.table.connections.values()) connection.abort()
+    for (const listener of this.listeners) listener.ended()
+    this.retry.cancel()
+    this.carrier.close()
+  }
+
+  // ---- packets
+
+  input(path: WordPath, data: Mblk, isUnicast: boolean): void {
+    const { framing } = this
+    if (!isUnicast || !framing.read(data)) return void this.counters.malformed++
+    const from = framing.ports.getUint16(0)
+    const to = framing.ports.getUint16(2)
+    if (this.carrier.port === 0) {
+      path.words[REMOTE_PORT] = from
+      path.words[LOCAL_PORT] = to
+    }
+    const known = this.table.get(path)
+    try {
+      if (known?.reason === null) return known.input(framing.header, data)
+      const opens = this.definition.opens(framing.header)
+      if (known !== undefined && !opens) return known.input(framing.header, data)
+      // A client's own UDP port leads to no listener: a filter guards only the claimed one.
+      if (this.carrier.port !== 0 && path.words[LOCAL_PORT] !== this.carrier.port) return
+      known?.abort()
+      const listener = opens ? this.listenerAt(path, to) : undefined
+      if (listener === undefined) this.refuse(path, from, to)
+      else this.admit(listener, path, from, data)
+    } catch (error) {
+      protocolFault(this.runtime, this.definition.name, error)
+    }
+  }
+
+  error(path: WordPath, code: number): void {
+    const connection = this.table.get(path)
+    if (connection?.reason === null) connection.pathFailed(code)
+  }
+
+  private refuse(path: WordPath, from: number, to: number): void {
+    const { framing, reply } = this
+    for (let i = 0; i < reply.byteLength; i++) reply.setUint8(i, 0)
+    if (this.definition.refuse(framing.header, reply))
+      this.carrier.send(path, framing.write(to, from, reply, null))
+  }
+
+  private admit(listener: CustomListening, path: WordPath, from: number, data: Mblk): void {
+    if (listener.isFull || !this.makeRoom()) return void this.counters['not-admitted']++
+    const connection = new CustomConnection(this, this.carrier, path.copy(), listener.local.port, from)
+    this.expendable.add(this.table.add(connection))
+    connection.start(listener.settings, null)
+    connection.input(this.framing.header, data)
+    connection.serveWrite()
+  }
+
+  private listenerAt({ words: w }: WordPath, port: number): CustomListening | undefined {
+    const local = fromWords(w[FAMILY] as 4 | 6, w[LOCAL]!, w[LOCAL + 1]!, w[LOCAL + 2]!, w[LOCAL + 3]!)
+    return [...this.listeners].find(listener => listener.covers(local, port))
+  }
+
+  private makeRoom(): boolean {
+    if (this.table.size >= CONNECTIONS_MAX) this.expendable.values().next().value?.abort()
+    return this.table.size < CONNECTIONS_MAX
+  }
+
+  // ---- calls of connections
+
+  arrived(connection: CustomConnection): void {
+    this.expendable.delete(connection)
+    const listener = this.listenerAt(connection.path, connection.local.port)
+    // The backlog was checked when the handshake began; a burst may exceed it, within the table's bound.
+    if (listener === undefined) connection.abort()
+    else listener.add(connection)
+  }
+
+  forget(connection: CustomConnection): void {
+    this.table.delete(connection.path)
+    this.expendable.delete(connection)
+    if (connection.carrier !== this.carrier) connection.carrier.close()
+  }
+
+  settings(given: unknown, before: ConnectionSettings): ConnectionSettings {
+    const { name, settings = [] } = this.definition
+    return readSupportedSettings(given, before, new Set([...SETTINGS, ...settings]), `the transport ${name}`)
+  }
+
+  retryLater(q: AnyQueue): void {
+    this.starved.add(q)
+    if (!this.retry.armed) this.retry.set(RETRY_MS)
+  }
+
+  // ---- sockets
+
+  connect(q: AnyQueue, options: unknown): CustomConnection {
+    const { remote, remotePort, local, localPort, settings } = readConnect(options, this)
+    const { name } = this.definition
+    let { carrier } = this
+    const source = local === null || isUnspecified(local) ? null : this.ownAddress(local)
+    const path = carrier.pathTo(remote, carrier.port || remotePort, source)
+    if (!this.makeRoom()) throw new StackError('ERR_NO_BUFFERS', `${name} has ${CONNECTIONS_MAX} connections`)
+    if (carrier.port !== 0)
+      carrier = new ProtocolCarrier(this.runtime, `${name}-client`, { udp: localPort }, this, this.counters)
+    const isTaken = (port: number): boolean => {
+      path.words[LOCAL_PORT] = port
+      return this.table.get(path) !== undefined
+    }
+    const port = carrier.port || this.freePort(localPort, isTaken)
+    path.words[LOCAL_PORT] = port
+    const connection = this.table.add(new CustomConnection(this, carrier, path, port, remotePort))
+    connection.start(settings, q)
+    return connection
+  }
+
+  listen(q: AnyQueue, options: unknown): CustomListening {
+    const order = readListen(options, this)
+    const address = isUnspecified(order.address) ? order.address : this.ownAddress(order.address)
+    if (this.listeners.size >= LISTENERS_MAX)
+      throw new StackError('ERR_NO_BUFFERS', `${this.definition.name} has ${LISTENERS_MAX} listeners`)
+    let made!: CustomListening
+    this.freePort(order.port, port => {
+      made = new CustomListening(q, this, { ...order, address, port })
+      return [...this.listeners].some(
+        other => other.covers(address, port) || made.covers(other.order.address, other.order.port),
+      )
+    })
+    this.listeners.add(made)
+    return made
+  }
+
+  accept(q: AnyQueue, from: CustomListening): CustomConnection {
+    if (!from.hasNext) throw new StackError('ERR_WOULD_BLOCK', 'no connection waits to be accepted')
+    return from.take()!.attach(q)
+  }
+
+  private freePort(wanted: number, isTaken: (port: number) => boolean): number {
+    const port = wanted || chooseEphemeral(this.runtime.identity, EPHEMERAL, isTaken)
+    if (isTaken(port))
+      throw new StackError('ERR_ADDR_IN_USE', `port ${port} of ${this.definition.name} is in use`)
+    return port
+  }
+
+  private ownAddress(address: IpAddress): IpAddress {
+    if (this.carrier.host.isLocal(address)) return this.carrier.host.withZone(address)
+    throw new StackError(
+      'ERR_ADDR_NOT_AVAILABLE',
+      `${formatAddress(address)} is not an address of this stack`,
+    )
+  }
+}

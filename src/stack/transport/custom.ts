@@ -1,0 +1,28 @@
+/** The protocols that users have installed on a stack. Their code is in `inet/custom`, which a plain node never loads. */
+import type { IpAddress } from '../base/address.ts'
+import { sharedTable } from '../base/shared-table.ts'
+import type { AnyDriver } from '../streams/module.ts'
+import type { Runtime } from '../streams/runtime.ts'
+
+export interface InstalledProtocol {
+  /** The driver of its sockets, if it has connections. */
+  readonly driver?: AnyDriver
+  /** Bytes that closed connections have yet to deliver. */
+  readonly unfinished?: number
+  readonly definition: object
+  /** Starts a version of the definition. @throws StackError, and the former one continues */
+  use(definition: object): void
+  stop(): void
+}
+
+export interface ProtocolHost {
+  readonly installed: Map<string, InstalledProtocol>
+  /** IP protocols whose packets begin with two ports, by which the filter tells their connections apart. */
+  readonly withPorts: Set<number>
+  isLocal(address: IpAddress): boolean
+  sourceFor(remote: IpAddress): IpAddress | null
+  withZone(address: IpAddress): IpAddress
+  pathMtu(family: number, w0: number, w1: number, w2: number, w3: number): number
+}
+
+export const protocolHosts = sharedTable<Runtime, ProtocolHost>('protocolHosts')
