@@ -6,6 +6,7 @@ import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
+import { isProtocol } from '../../stack/transport/custom.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { type CodeGate, type CodeSource, signatures } from './code-source.ts'
 import { loadModuleFile } from './module-loader.ts'
@@ -149,6 +150,9 @@ export class OwnModules {
   private register(modules: readonly AnyModule[]): void {
     const { registry } = this.runtime
     for (const info of modules) {
+      // A user's protocol claims its number or port here, unless its name is about to be refused.
+      if (isProtocol(info) && (this.names.has(info.name) || !registry.has(info.name)))
+        info.install(this.runtime)
       if (this.names.has(info.name)) registry.unregister(info.name)
       registry.register(info)
       this.names.add(info.name)

@@ -26,3 +26,7 @@ export interface ProtocolHost {
 }
 
 export const protocolHosts = sharedTable<Runtime, ProtocolHost>('protocolHosts')
+
+/** Whether a file's export was made by `defineProtocol` or `defineTransport`. */
+export const isProtocol = (info: object): info is { install(runtime: Runtime): void } =>
+  'driver' in info && 'definition' in info && 'install' in info
