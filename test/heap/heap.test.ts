@@ -33,6 +33,13 @@ describe('heap', () => {
     },
   )
 
+  it('the example NAT allocates nothing, whatever the form of its packets', () => {
+    const output = execFileSync(process.execPath, ['scripts/time-nat.mjs', '--heap'], { cwd: ROOT })
+    const { bytesPerRun, collections } = JSON.parse(output.toString()) as Allocation
+    expect(bytesPerRun).toBeLessThan(2)
+    expect(collections).toBe(0)
+  })
+
   it('a byte between a device and a socket takes no more function calls than it did', () => {
     const output = execFileSync(process.execPath, [join(BUILD, 'calls.js')], { cwd: ROOT })
     const { received, written } = JSON.parse(output.toString()) as SegmentCalls

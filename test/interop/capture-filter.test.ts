@@ -9,6 +9,7 @@ import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { parseCaptureFilter } from '../../src/stack/module/capture/capture-filter.ts'
 import { Arena, freemsg } from '../../src/stack/streams/index.ts'
 import { chainOf } from '../../src/stack/streams/testing/index.ts'
+import { pcap } from '../support/pcap.ts'
 import { lacking } from './tcp/site.ts'
 
 const ADDRESSES = {
@@ -17,8 +18,6 @@ const ADDRESSES = {
 }
 const PORTS = [22, 53, 80, 443, 6_005]
 const PROTOCOLS = { 4: [1, 2, 6, 17, 132], 6: [6, 17, 58] }
-/** LINKTYPE_RAW of the pcap file format. */
-const RAW = 101
 
 const FILTERS = [
   'tcp port 80',
@@ -98,24 +97,6 @@ function packet(
   view.setUint16(header, source)
   view.setUint16(header + 2, destination)
   return bytes
-}
-
-/** A pcap file; each packet has its number for a time. */
-function pcap(all: readonly Uint8Array[]): Buffer {
-  const head = Buffer.alloc(24)
-  head.writeUInt32LE(0xa1b2c3d4, 0)
-  head.writeUInt16LE(2, 4)
-  head.writeUInt16LE(4, 6)
-  head.writeUInt32LE(65_535, 16)
-  head.writeUInt32LE(RAW, 20)
-  const records = all.map((bytes, number) => {
-    const record = Buffer.alloc(16)
-    record.writeUInt32LE(number, 0)
-    record.writeUInt32LE(bytes.length, 8)
-    record.writeUInt32LE(bytes.length, 12)
-    return Buffer.concat([record, bytes])
-  })
-  return Buffer.concat([head, ...records])
 }
 
 const reason = lacking('tcpdump')

@@ -17,11 +17,14 @@ function refuse(reason: string): never {
 }
 
 /** A field of `size` bytes in network order. */
-function field(size: number, value = 0): number[] {
+function field(size: 1 | 2 | 4, value = 0): number[] {
   if (!Number.isInteger(value) || value < 0 || value >= 256 ** size)
     refuse(`${value} does not fit a field of ${8 * size} bits`)
-  return Array.from({ length: size }, (_, i) => (value >>> (8 * (size - 1 - i))) & 0xff)
+  return [value >>> 24, (value >>> 16) & 0xff, (value >>> 8) & 0xff, value & 0xff].slice(-size)
 }
+
+const lengthField = (bytes: number): number[] =>
+  bytes > wire.PACKET_BYTES_MAX ? refuse(`a packet of ${bytes} bytes is too long`) : field(2, bytes)
 
 function join(...parts: readonly ArrayLike<number>[]): Uint8Array {
   const all = new Uint8Array(parts.reduce((size, part) => size + part.length, 0))
@@ -85,7 +88,7 @@ function transportHeader({ tcp, udp, icmp }: PacketSpec, payloadBytes: number): 
   if (icmp) return join(field(1, icmp.type), field(1, icmp.code), field(2), field(4, icmp.word))
   const { sourcePort = 40_000, destinationPort = 7 } = tcp ?? udp ?? {}
   const ports = join(field(2, sourcePort), field(2, destinationPort))
-  if (!tcp) return join(ports, field(2, wire.UDP_HEADER_SIZE + payloadBytes), field(2))
+  if (!tcp) return join(ports, lengthField(wire.UDP_HEADER_SIZE + payloadBytes), field(2))
   const options = optionSpace((tcp.options ?? []).flatMap(tcpOptionBytes))
   const numbers = join(field(4, tcp.sequence), field(4, tcp.acknowledgment))
   const control = field(2, ((wire.TCP_HEADER_SIZE + options.length) << 10) + (tcp.flags ?? wire.ACK))
@@ -135,7 +138,7 @@ function ipv4Header(spec: PacketSpec, payloadBytes: number, fragment = 0): Uint8
   const size = wire.IPV4_HEADER_SIZE + options.length
   const flags = (spec.dontFragment ? wire.IPV4_DF : 0) | (fragment & wire.FRAGMENT_MORE ? wire.IPV4_MF : 0)
   const header = join(
-    join([0x40 | (size >> 2)], field(1, spec.trafficClass), field(2, size + payloadBytes)),
+    join([0x40 | (size >> 2)], field(1, spec.trafficClass), lengthField(size + payloadBytes)),
     join(field(2, spec.identification), field(2, flags | (fragment >> 3))),
     join(field(1, spec.hopLimit ?? 64), field(1, protocolOf(spec)), field(2)),
     join(addressBytes(spec.source), addressBytes(spec.destination), options),
@@ -158,7 +161,7 @@ function ipv6Header(spec: PacketSpec, payloadBytes: number, fragment?: number): 
   }
   return join(
     field(4, 0x6000_0000 | (field(1, spec.trafficClass)[0]! << 20)),
-    join(field(2, chain.length + payloadBytes), field(1, next), field(1, spec.hopLimit ?? 64)),
+    join(lengthField(chain.length + payloadBytes), field(1, next), field(1, spec.hopLimit ?? 64)),
     join(addressBytes(spec.source), addressBytes(spec.destination), chain),
   )
 }
@@ -180,16 +183,12 @@ function linkHeader(spec: PacketSpec): Uint8Array {
   return join(
     join(to, from, ...tags, field(2, wire.ETHERTYPE_ARP)),
     join(field(2, 1), type, [6, 4], field(2, asks ? wire.ARP_REQUEST : wire.ARP_REPLY)),
-    join(from, addressBytes(spec.source), asks ? field(6) : to, addressBytes(spec.destination)),
+    join(from, addressBytes(spec.source), asks ? new Uint8Array(6) : to, addressBytes(spec.destination)),
   )
 }
 
-function ipHeader(spec: PacketSpec, payloadBytes: number, fragment?: number): Uint8Array {
-  const header = isIpv6(spec) ? ipv6Header : ipv4Header
-  const size = header(spec, 0, fragment).length + payloadBytes
-  if (size > wire.PACKET_BYTES_MAX) refuse(`a packet of ${size} bytes is too long`)
-  return header(spec, payloadBytes, fragment)
-}
+const ipHeader = (spec: PacketSpec, payloadBytes: number, fragment?: number): Uint8Array =>
+  (isIpv6(spec) ? ipv6Header : ipv4Header)(spec, payloadBytes, fragment)
 
 function withHeaders(spec: PacketSpec, payload: Uint8Array, fragment?: number): Uint8Array {
   if (spec.arp) return linkHeader(spec)
