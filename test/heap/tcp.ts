@@ -15,6 +15,18 @@ const LARGE_BYTES = 65_536
 /** One in so many exchanges is a large one. */
 const LARGE_EVERY = 16
 
+// CUBIC in congestion avoidance, or a control that takes samples and paces.
+const control = process.argv[2]
+near.tcp.controls.set('paced', {
+  name: 'paced',
+  ownsWindow: true,
+  ack(flow, sample) {
+    flow.cwnd = 200_000.5
+    flow.pacingRate = 1e10 + sample.deliveryRate
+  },
+})
+if (control) near.tcp.connectionDefaults = { ...near.tcp.connectionDefaults, congestion: control }
+
 listen(far.tcp, { address: fromV4Word(FAR), port: 7 })
 const tcb = connect(near.tcp, { remote: fromV4Word(FAR), remotePort: 7, user: { tcb: null } })
 settle()
@@ -22,6 +34,7 @@ settle()
 function put(size: number): void {
   const mp = allocb(arena, size, 128)!
   mp.wptr += size
+  if (control === 'cubic') tcb.cwnd = tcb.ssthresh = 30_000
   send(near.tcp, tcb, mp)
   settle()
 }

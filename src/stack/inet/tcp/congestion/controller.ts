@@ -65,14 +65,17 @@ class Controller implements FlightController {
     }
   }
 
-  call(hook: CongestionHook, argument: number | CongestionEvent): boolean {
-    const { tcp, tcb, control, flow } = this
+  call(hook: CongestionHook, argument: number | CongestionEvent | AckResult): boolean {
+    const { tcp, tcb, control, flow, rate } = this
     try {
+      if (hook === 'ack') this.sampleAck(argument as AckResult)
+      else if (hook === 'lost')
+        rate!.sampleLoss(argument as number, tcb.flight!.board.bytes(argument as number))
       this.fill(tcb.flight!)
       let result: unknown
       if (hook === 'grow') result = control.grow?.(flow, argument as number)
-      else if (hook === 'ack') result = control.ack?.(flow, this.rate!.sample)
-      else if (hook === 'lost') result = control.lost?.(flow, this.rate!.sample)
+      else if (hook === 'ack') result = control.ack?.(flow, rate!.sample)
+      else if (hook === 'lost') result = control.lost?.(flow, rate!.sample)
       else if (hook === 'event') result = control.event?.(flow, argument as CongestionEvent)
       else if (hook === 'init') result = flow.state = control.init?.(flow)
       else result = flow.ssthresh = control.ssthresh!(flow, argument as number)
@@ -98,26 +101,32 @@ class Controller implements FlightController {
 
   acked(result: AckResult): void {
     if (this.rate === null || result.delivered <= 0) return
-    this.rate.sampleAck(this.tcp, this.tcb.minRtt, result)
-    this.call('ack', 0)
+    this.call('ack', result)
   }
 
-  lost(slot: number, bytes: number): void {
-    this.rate?.sampleLoss(slot, bytes)
-    if (this.control.lost !== undefined) this.call('lost', 0)
+  lost(slot: number): void {
+    if (this.rate !== null) this.call('lost', slot)
   }
 
   writes(flight: Flight): void {
     const { tcb } = this
     const isDry = ((flight.queue.endSeq - tcb.sndNxt) | 0) < tcb.sndMss && flight.board.waitingBytes === 0
     if (this.rate !== null && isDry && pipe(tcb, flight) < tcb.cwnd) this.markAppLimited()
-    if (flight.queue.bytes === 0 && tcb.sndNxt !== tcb.firstAck) this.notify('restart')
+    if (this.control.event !== undefined && flight.queue.bytes === 0 && tcb.sndNxt !== tcb.firstAck)
+      this.notify('restart')
   }
 
   markAppLimited(): void {
     const { rate, tcb } = this
     if (rate !== null && tcb.flight !== null)
       rate.appLimitedUntil = rate.delivered + pipe(tcb, tcb.flight) || 1
+  }
+
+  private sampleAck(result: AckResult): void {
+    const { tcb } = this
+    const isJump =
+      (tcb.flags & F_SACK) === 0 && result.retransmittedAcked && result.delivered > 2 * tcb.sndMss
+    this.rate!.sampleAck(this.tcp, tcb.minRtt, isJump, result)
   }
 
   private fill(flight: Flight): void {

@@ -46,6 +46,8 @@ export class RateSampler {
   private deliveredUs = 0
   private firstSentUs = 0
   private roundEnd = 0
+  /** Records that were sent before this much was delivered give no rate. */
+  private reliableFrom = 0
   private firstOneWayMs: number | null = null
 
   /** @param inFlight - with this record @param isFirst - nothing else is unacknowledged */
@@ -81,12 +83,16 @@ export class RateSampler {
     this.describe(this.stamps, slot * STRIDE, bytes)
   }
 
-  /** A duplicate ACK without SACK names no record: it repeats the last one, and gives no rate. */
-  sampleAck(now: Now, minRttUs: number, result: AckResult): void {
+  /**
+   * A duplicate ACK without SACK names no record: it repeats the last one, and gives no rate.
+   * @param isJump - the ACK covers data that arrived at an unknown time
+   */
+  sampleAck(now: Now, minRttUs: number, isJump: boolean, result: AckResult): void {
     const { sample, newest, hasNewest } = this
     this.hasNewest = false
     this.delivered += result.delivered
     this.deliveredUs = now.clockUs
+    if (isJump) this.reliableFrom = this.delivered
     if (this.delivered > this.appLimitedUntil) this.appLimitedUntil = 0
     if (hasNewest) this.firstSentUs = newest[SENT_US]!
     const isRoundStart = hasNewest && newest[DELIVERED]! >= this.roundEnd
@@ -99,7 +105,8 @@ export class RateSampler {
     sample.newlyMarked = result.ece ? result.delivered : 0
     sample.delivered = delivered
     sample.intervalUs = us
-    sample.deliveryRate = hasNewest && us >= minRttUs ? (delivered * 1e6) / us : 0
+    const isReliable = hasNewest && us >= minRttUs && newest[DELIVERED]! >= this.reliableFrom
+    sample.deliveryRate = isReliable ? (delivered * 1e6) / us : 0
     sample.rttUs = result.newestUs === 0 ? 1 : result.newestUs
     sample.isRoundStart = isRoundStart
     // Beyond a gap, the peer echoes the timestamp of an earlier segment (RFC 7323 §4.3).

@@ -100,7 +100,7 @@ export function rackDetect(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult
     if (left > 0) return left
     result.lost += board.bytes(slot)
     board.markLost(slot)
-    flight.controller?.lost(slot, board.bytes(slot))
+    flight.controller?.lost(slot)
     slot = next
   }
   return 0

@@ -103,7 +103,7 @@ export function markFirstLost(tcb: Tcb, flight: Flight, result: AckResult): void
   if (board.payloadBytes(slot) > tcb.sndMss) board.split(0, (board.seq(slot) + tcb.sndMss) | 0)
   result.lost += board.bytes(slot)
   board.markLost(slot)
-  flight.controller?.lost(slot, board.bytes(slot))
+  flight.controller?.lost(slot)
 }
 
 /** Enters fast recovery after a loss (RFC 5681 §3.2, RFC 6675 §5 (4), RFC 8985). */
@@ -261,7 +261,7 @@ function markAllLost(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     if ((flags & SACKED) !== 0) continue
     if (i > 0 && byTime && ((tcp.nowUs - board.xmitUs(slot)) | 0) < age) continue
     board.markLost(slot)
-    if ((flags & (LOST | RETRANSMITTED)) !== LOST) flight.controller?.lost(slot, board.bytes(slot))
+    if ((flags & (LOST | RETRANSMITTED)) !== LOST) flight.controller?.lost(slot)
   }
 }
 

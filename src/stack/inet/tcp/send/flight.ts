@@ -33,7 +33,7 @@ export interface FlightController {
   call(hook: CongestionHook, argument: number): boolean
   notify(event: CongestionEvent): void
   acked(result: AckResult): void
-  lost(slot: number, bytes: number): void
+  lost(slot: number): void
   /** Called before the program's data is queued. */
   writes(flight: Flight): void
 }

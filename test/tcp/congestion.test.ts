@@ -1,0 +1,72 @@
+/** A congestion control of a program's own, on whole stacks. */
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { TcpSampler } from '../../src/stack/inet/tcp/sampler.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp-endpoint.ts'
+import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
+import {
+  type CongestionControl,
+  cubic,
+  defineCongestionControl,
+  registerCongestionControl,
+} from '../../src/stack/transport/congestion/index.ts'
+import { TcpStacks } from './stacks.ts'
+
+function begin(pacingRate: number) {
+  const t = new TcpStacks('wire')
+  onTestFinished(() => t.finish())
+  const { runtime } = t.client
+  registerCongestionControl(runtime, {
+    name: 'mine',
+    ownsWindow: true,
+    ack: flow => (flow.pacingRate = pacingRate),
+  })
+  const write = (c: TcpConnection): void => {
+    c.putmsg(messageFrom(runtime.arena, new Uint8Array(5_000), 0, 5_000, 'edge')!)
+    t.pass(100)
+  }
+  return { t, runtime, write }
+}
+
+it('is known to one stack, is chosen on a live connection, and shows its name and rate', () => {
+  const { t, runtime, write } = begin(1e6)
+  const { client, server } = t.pair()
+  expect(() => server.set({ congestion: 'mine' })).toThrow(/has to be cubic/)
+  expect(() => registerCongestionControl(runtime, cubic)).toThrow(/built in/)
+  write(client)
+  client.set({ congestion: 'mine' })
+  write(client)
+  const shown = { congestion: 'mine', pacingRate: 1e6 }
+  expect(client.info()).toMatchObject(shown)
+  expect(TcpSampler.of(runtime)!.read().samples).toMatchObject([shown])
+  client.set({ congestion: 'reno' })
+  expect(client.info()).toMatchObject({ congestion: 'newreno', pacingRate: 0 })
+})
+
+it('logs one fault in a second, with its reason', () => {
+  const { t, runtime, write } = begin(Number.NaN)
+  const event = vi.spyOn(runtime, 'event').mockReturnValue()
+  t.listen()
+  for (let i = 0; i < 3; i++) {
+    const client = TcpConnection.connect(runtime, {
+      address: t.server.address,
+      port: 7_000,
+      settings: { congestion: 'mine' },
+    })
+    write(client)
+    expect(client.info()).toMatchObject({ congestion: 'cubic' })
+  }
+  expect(event.mock.calls.filter(([, name]) => name === 'tcp.congestion-fault')).toEqual([
+    ['warn', 'tcp.congestion-fault', expect.stringContaining('mine failed in ack: pacingRate is NaN')],
+  ])
+})
+
+it.each([
+  [null, /needs a name/],
+  [{ name: 'x' }, /needs ssthresh/],
+  [{ ...cubic, onAck() {} }, /unknown key "onAck"/],
+  [{ ...cubic, grow: 1 }, /function for grow/],
+  [{ ...cubic, ownsWindow: true }, /owns the window/],
+  [{ ...cubic, ack() {} }, /cannot be lazy/],
+])('refuses the definition %j', (given, reason) => {
+  expect(() => defineCongestionControl(given as CongestionControl)).toThrow(reason)
+})
