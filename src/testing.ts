@@ -1,4 +1,13 @@
 /// <reference types="node" preserve="true" />
 /** For tests of modules and drivers, and for checks of what a service did under faults. */
 export * from './lab/sim/checkers/index.ts'
+export {
+  type ControlComparison,
+  type ControlComparisonOptions,
+  compareCongestionControls,
+  congestionCompliance,
+  type FlowsOptions,
+  type MeasuredFlow,
+  runFlows,
+} from './lab/sim/share/index.ts'
 export * from './stack/streams/testing/index.ts'

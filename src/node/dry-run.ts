@@ -1,10 +1,11 @@
 /** The first checks of `--dry-run`, which need the node's files. A managed node runs them on each assignment. */
 
+import { StackError } from '../stack/base/errors.ts'
 import type { NodeConfig } from './config/config.ts'
 import { checkFilter } from './config/filter.ts'
 import type { NodeFilePart } from './config/schema.ts'
 import { givenParts } from './given-parts.ts'
-import { checkModules } from './modules/check-modules.ts'
+import { checkCongestion, checkModules } from './modules/check-modules.ts'
 
 /**
  * Reads the filter, the modules and the WireGuard files. `checkOwnServices` covers the user's services.
@@ -18,6 +19,8 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   ])
   if (config.filter !== undefined) await checkFilter(config.filter, directory)
   await checkModules(config.modules, pushes, directory, config.signing)
+  const [unknown] = await checkCongestion(config, config.modules, directory)
+  if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
   const warnings = givenParts<NodeFilePart>().flatMap(part => part.warnings?.(config) ?? [])
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue

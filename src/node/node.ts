@@ -170,6 +170,7 @@ export class Node {
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
     if (config.links.some(isWireguard)) await loadWireguard()
     const links = await this.own.setUp(config, directory)
+    if (config.tcp.congestion !== undefined) this.network.configure?.({ ...config, tcp: {} }, config)
     const count = processorCount(config, machine)
     if (follows === undefined && count > 1) await this.startProcessors(count)
     // The rules come after the processors, which share their state, and before the links, so that no packet evades them.

@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { idleImpairKeys, loadTraces } from '../../node/config/config.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
+import { checkCongestion } from '../../node/modules/index.ts'
 import { checkOwnServices } from '../../node/services/check-own-services.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/text-file.ts'
@@ -113,6 +114,7 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
 
 /**
  * Loads the user-defined services that a lab file names, and checks their options and those of kernel hosts.
+ * Also checks the names of congestion controls.
  * @param topology - as read from that file
  * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
  */
@@ -123,6 +125,9 @@ export async function checkOwnOptions(path: string, topology: Topology): Promise
   for (const { name, services, signing } of nodes.filter(node => Object.hasOwn(node.services, 'own')))
     for (const { path, message } of await checkOwnServices(v.parse(servicesSchema(), services), '/', signing))
       complaints.push({ path: ['nodes', name, ...path], message })
+  for (const node of nodes)
+    for (const { path, message } of await checkCongestion(node, node.load ?? [], '/'))
+      complaints.push({ path: ['nodes', node.name, ...path], message })
   if (complaints.length > 0) inputOf(new ConfigFile(path, readTextFile(path))).refuse(complaints)
 }
 

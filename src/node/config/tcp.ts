@@ -2,10 +2,12 @@
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
 import {
+  CONGESTION_TEXT,
   problemWith,
   readTcpSettings,
   type SettingRange,
   TCP_SETTING_RANGES,
+  type TcpAmount,
 } from '../../stack/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 
@@ -31,10 +33,17 @@ function setting(name: keyof TcpSettings, range: SettingRange): v.GenericSchema<
   ) as v.GenericSchema<Written | undefined>
 }
 
-const names = Object.keys(TCP_SETTING_RANGES) as (keyof TcpSettings)[]
+const names = Object.keys(TCP_SETTING_RANGES) as TcpAmount[]
 const entries = Object.fromEntries(
   names.map(name => [name, setting(name, TCP_SETTING_RANGES[name])]),
-) as Record<keyof TcpSettings, v.GenericSchema<Written | undefined>>
+) as Record<TcpAmount, v.GenericSchema<Written | undefined>>
+
+const congestion = v.optional(
+  v.pipe(
+    v.string('must be a name, as bbr'),
+    v.description(`${CONGESTION_TEXT} (${TCP_SETTINGS.congestion})`),
+  ),
+)
 
 type TcpInput = Partial<Record<keyof TcpSettings, Written>>
 
@@ -43,10 +52,11 @@ type TcpInput = Partial<Record<keyof TcpSettings, Written>>
  * switches.
  */
 export const tcpSchema = v.pipe(
-  v.strictObject(entries) as unknown as v.GenericSchema<TcpInput>,
+  v.strictObject({ ...entries, congestion }) as unknown as v.GenericSchema<TcpInput>,
   v.rawTransform(({ dataset, addIssue, NEVER }): Partial<TcpSettings> => {
     try {
-      return readTcpSettings(dataset.value)
+      // Any name passes here: the node's files are not loaded yet.
+      return readTcpSettings(dataset.value, TCP_SETTINGS, [String(dataset.value.congestion)])
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       addIssue({ message: error.message.replace('tcp: ', '') })

@@ -82,6 +82,7 @@ function parametersOf(request: Extract<IperfRequest, { role: 'client' }>): TestP
     blockBytes,
     bitsPerSecond: request.bitsPerSecond ?? (isUdp ? UDP_BITS_PER_SECOND : 0),
     noDelay: request.noDelay,
+    congestion: request.congestion,
     maxSegment: request.maxSegment,
     windowBytes: request.windowBytes,
     wideCounters: false,

@@ -4,6 +4,8 @@ import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { OUTBOUND } from '../../stack/module/outbound.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
+import { CONGESTION_NAMES, congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import type { Contradiction } from '../config/meaning.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { SigningConfig } from './code-source.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
@@ -53,4 +55,20 @@ export async function checkModules(
         throw new StackError('ERR_NOT_FOUND', `${place}: no module named "${module}"`, {
           hint: didYouMean(module, [...registry.names(), ...OF_RUNNING_NODE]),
         })
+}
+
+/** Checks that a node's congestion control is built in, or in one of `files`. @returns the mistake, with its path */
+export async function checkCongestion(
+  { tcp, signing }: { readonly tcp?: { readonly congestion?: unknown }; readonly signing?: SigningConfig },
+  files: readonly string[],
+  directory: string,
+): Promise<Contradiction[]> {
+  const name = tcp?.congestion
+  if (name === undefined || congestionNamed(name) !== undefined) return []
+  const known = [...CONGESTION_NAMES]
+  const code = await trialCode(signing, directory)
+  for (const file of files)
+    for (const control of (await loadModuleFile(file, directory, code)).controls) known.push(control.name)
+  const message = `no congestion control is named "${name}"; known: ${known.join(', ')}; list a control's file under "modules"`
+  return congestionNamed(name, known) === undefined ? [{ path: ['tcp', 'congestion'], message }] : []
 }

@@ -6,6 +6,9 @@ import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
+import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
+import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import { defineCongestionControl, isCongestionControl } from '../../stack/transport/congestion/define.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { type CodeGate, type CodeSource, type SigningConfig, signatures } from './code-source.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
@@ -34,8 +37,9 @@ function isModuleInfo(value: unknown): value is AnyModule {
 
 /** The result of loading a module file. */
 interface ModuleFile {
-  /** Modules that the file exports; at least one. */
+  /** Modules that the file exports; at least one, unless it has a congestion control. */
   readonly modules: readonly AnyModule[]
+  readonly controls: readonly CongestionControl[]
   /** Names under which the file appears in stack traces. */
   readonly names: readonly string[]
   /** All exports of the file. */
@@ -115,8 +119,11 @@ export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModul
   ...new Set(Object.values(exported).filter(isModuleInfo)),
 ]
 
+export const controlsOf = (exported: Readonly<Record<string, unknown>>): CongestionControl[] =>
+  [...new Set(Object.values(exported))].filter(isCongestionControl).map(defineCongestionControl)
+
 /**
- * Loads protocol modules as {@link importFile} does.
+ * Loads protocol modules and congestion controls as {@link importFile} does.
  * @throws StackError also `ERR_BAD_CONFIG` if it exports none
  */
 export async function loadModuleFile(
@@ -126,11 +133,15 @@ export async function loadModuleFile(
 ): Promise<ModuleFile> {
   const { path, names, exported } = await importFile(file, directory, code)
   const modules = modulesOf(exported)
-  if (modules.length === 0)
+  const controls = controlsOf(exported)
+  for (const { name } of controls)
+    if (congestionNamed(name) !== undefined)
+      throw new StackError('ERR_BAD_CONFIG', `${path}: ${name} is built in; give your control another name`)
+  if (modules.length + controls.length === 0)
     throw new StackError('ERR_BAD_CONFIG', `the module file ${path} exports no ModuleInfo`, {
-      hint: 'export an object with name, hiwat, lowat, open, close, read and write; "putnext module new" writes one',
+      hint: 'export an object with name, hiwat, lowat, open, close, read and write, or the result of defineCongestionControl; "putnext module new" writes one',
     })
-  return { modules, names, exported }
+  return { modules, controls, names, exported }
 }
 
 export function noModuleFile(name: string, directory: string): StackError {

@@ -47,7 +47,11 @@ async function nameOf(module: string, { registry, directory, load }: ModuleSourc
     await loadLazyModule(registry, module)
     return module
   }
-  const loaded = await load(module)
+  const loaded = (await load(module)).filter(name => registry.has(name))
+  if (loaded.length === 0)
+    throw new StackError('ERR_BAD_CONFIG', `${module} has a congestion control, which cannot be pushed`, {
+      hint: 'list the file under "modules" at the top, and choose it with "tcp: {congestion: NAME}"',
+    })
   if (loaded.length === 1) return loaded[0]!
   throw new StackError('ERR_BAD_CONFIG', `${module} has ${loaded.length} modules: ${loaded.join(', ')}`, {
     hint: `load it with "modules: [${module}]" of the node, and push them by these names`,

@@ -6,12 +6,14 @@ import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
+import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
+import { registerCongestionControl } from '../../stack/transport/congestion/define.ts'
 import { isProtocol } from '../../stack/transport/custom.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { type CodeGate, type CodeSource, signatures } from './code-source.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
-import { type Reloaded, replaceInstances, trySuccessors } from './reload.ts'
+import { type Reloaded, reloadedControl, replaceInstances, trySuccessors } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
@@ -62,21 +64,23 @@ export class OwnModules {
   /** Checks and imports a file. Its modules are not in use yet. */
   async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
     const { runtime } = this
-    const { modules, names } = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(
-      error => {
-        const reason = error.message.replaceAll(file, basename(file))
-        if (this.signed !== null)
-          runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
-        throw error
-      },
-    )
+    const { modules, controls, names } = await loadModuleFile(
+      file,
+      directory,
+      this.source(allowsOlder),
+    ).catch(error => {
+      const reason = error.message.replaceAll(file, basename(file))
+      if (this.signed !== null) runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
+      throw error
+    })
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
     const load = (): string[] => {
       answersFor(runtime, names, modules)
-      this.register(modules)
-      this.note({ action: 'code.loaded', detail: { file, modules: modules.map(({ name }) => name) } })
-      return modules.map(({ name }) => name)
+      this.register(modules, controls)
+      const loaded = [...modules, ...controls].map(({ name }) => name)
+      this.note({ action: 'code.loaded', detail: { file, modules: loaded } })
+      return loaded
     }
     const admit = (): void => {
       for (const { name } of modules)
@@ -89,8 +93,8 @@ export class OwnModules {
     }
     const reload = (): Reloaded[] => {
       admit()
-      const reloaded = replaceInstances(runtime, modules)
-      this.register(modules)
+      const reloaded = [...replaceInstances(runtime, modules), ...controls.map(reloadedControl)]
+      this.register(modules, controls)
       this.note({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
@@ -147,7 +151,8 @@ export class OwnModules {
     await Promise.all(this.early.splice(0).map(action => auditOf(this.runtime)?.record(action)))
   }
 
-  private register(modules: readonly AnyModule[]): void {
+  private register(modules: readonly AnyModule[], controls: readonly CongestionControl[]): void {
+    for (const control of controls) registerCongestionControl(this.runtime, control)
     const { registry } = this.runtime
     for (const info of modules) {
       // A user's protocol claims its number or port here, unless its name is about to be refused.

@@ -53,7 +53,9 @@ class InetNetwork implements Network {
 
   constructor(runtime: Runtime, config: NodeConfig, Switch?: typeof FrameSwitch) {
     this.runtime = runtime
-    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp: config.tcp })
+    // The node chooses the congestion control after it has loaded its files.
+    const { congestion: _, ...tcp } = config.tcp
+    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp })
     this.stack.setForwarding(config.forwarding)
     this.ports = Switch === undefined ? null : new Switch(runtime)
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits

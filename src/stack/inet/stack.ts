@@ -10,6 +10,7 @@ import { formatMac } from '../base/mac.ts'
 import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/wire.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
+import { congestionNamesOf } from '../transport/congestion/controls.ts'
 import { type InstalledProtocol, protocolHosts } from '../transport/custom.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
@@ -104,7 +105,7 @@ export class InetStack {
   /** @throws StackError `ERR_ADDR_IN_USE` if the runtime has a stack already, `ERR_BAD_CONFIG` for a wrong setting */
   constructor(runtime: Runtime, options: InetStackOptions = {}) {
     this.runtime = runtime
-    const tcp = readTcpSettings(options.tcp ?? {})
+    const tcp = readTcpSettings(options.tcp ?? {}, undefined, congestionNamesOf(runtime))
     const { ip, control, loopback } = plumbIp(runtime, options.ip)
     this.ip = ip
     this.ipControl = control

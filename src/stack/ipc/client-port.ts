@@ -47,6 +47,8 @@ export interface Welcome {
   readonly nodeVersion: string
   readonly pid: number
   readonly settings: ConnectionSettings
+  /** Names of the node's congestion controls. Nodes of earlier releases send none. */
+  readonly controls?: readonly string[]
   /** Layout of the memory, for a mapped client. */
   readonly mapped: MappedText | null
   /** Whether the node resolves names. Absent if it does not. */
@@ -62,6 +64,8 @@ export class ClientPort implements ChannelUser {
   channel: Channel | null = null
   /** Initial settings of connections. */
   settings: ConnectionSettings = CONNECTION_SETTINGS
+  /** Names of the congestion controls that the node had at the welcome. */
+  controls: readonly string[] = ['cubic', 'newreno']
   /** Called with the node's welcome, or with the error that ended the port. */
   onAnswer: ((answer: Welcome | StackError) => void) | null = null
   onDown: ((error: StackError) => void) | null = null
@@ -160,10 +164,15 @@ export class ClientPort implements ChannelUser {
       return true
     }
     if (kind === WELCOME) {
-      this.settings = (text as Welcome).settings
+      this.welcomed(text as Welcome)
       this.onAnswer?.(text as Welcome)
     } else if (kind === REFUSED) this.onAnswer?.(errorFrom(text as ErrorText))
     return kind === WELCOME || kind === REFUSED
+  }
+
+  welcomed({ settings, controls = this.controls }: Welcome): void {
+    this.settings = settings
+    this.controls = controls
   }
 
   drained(): void {

@@ -248,7 +248,7 @@ function mappedClient(
   const { stream, q } = openChannelStream(loop.runtime, 'ipc')
   const side = new MappedClientSide(arena)
   const port = new ClientPort(loop.runtime, q, MAPPED_CREDITS_BYTES, side)
-  port.settings = welcome.settings
+  port.welcomed(welcome)
   const place = { words: arena.words, now: () => shim.now(), run: () => loop.run() }
   const rings = { writer: new RingWriter(arena.words, toNode), reader: new RingReader(arena.words, toClient) }
   const channel = new MappedChannel(place, bell, q, rings, side, port)

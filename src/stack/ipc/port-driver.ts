@@ -94,7 +94,7 @@ function openStream(port: ClientPort, q: AnyQueue, options: PortOpenOptions | un
   if ('accept' in options) return accept(port, q, options.accept)
   if ('listen' in options) {
     const { address = '::', port: number, settings } = options.listen
-    readConnectionSettings(settings ?? {}, port.settings)
+    readConnectionSettings(settings ?? {}, port.settings, port.controls)
     const id = port.number()
     port.sendText(id, LISTEN, 0, options.listen)
     const listening = new RemoteListening(q, port, id, nameOf(address === '' ? '::' : address, number))
@@ -103,7 +103,7 @@ function openStream(port: ClientPort, q: AnyQueue, options: PortOpenOptions | un
   }
   const { address, port: number } = options.connect
   const remote = nameOf(address, number)
-  const settings = readConnectionSettings(options.connect.settings ?? {}, port.settings)
+  const settings = readConnectionSettings(options.connect.settings ?? {}, port.settings, port.controls)
   const id = port.number()
   port.sendText(id, CONNECT, 0, options.connect)
   const local = { address: remote.family === 4 ? '0.0.0.0' : '::', family: remote.family, port: 0 }

@@ -453,7 +453,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   }
 
   change(given: Partial<ConnectionSettings>): void {
-    this.settings = readConnectionSettings(given, this.settings)
+    this.settings = readConnectionSettings(given, this.settings, this.port.controls)
     for (const name of Object.keys(given) as (keyof ConnectionSettings)[])
       Object.assign(this.changed, { [name]: this.settings[name] })
     if (this.reason === null) this.port.sendText(this.id, SET, 0, given)

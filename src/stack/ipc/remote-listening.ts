@@ -97,7 +97,7 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
   }
 
   change(settings: Partial<ConnectionSettings>): void {
-    readConnectionSettings(settings, CONNECTION_SETTINGS)
+    readConnectionSettings(settings, CONNECTION_SETTINGS, this.port.controls)
     if (!this.over_) this.port.sendText(this.id, SET, 0, settings)
   }
 

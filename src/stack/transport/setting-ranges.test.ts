@@ -4,7 +4,9 @@ import { CONNECTION_SETTINGS, TCP_SETTINGS } from './settings.ts'
 
 describe('transport/setting-ranges', () => {
   it('every setting has a range, and what it is by default lies within', () => {
-    expect(Object.keys(TCP_SETTING_RANGES).sort()).toEqual(Object.keys(TCP_SETTINGS).sort())
+    expect([...Object.keys(TCP_SETTING_RANGES), 'congestion'].sort()).toEqual(
+      Object.keys(TCP_SETTINGS).sort(),
+    )
     expect(readTcpSettings(TCP_SETTINGS)).toEqual(TCP_SETTINGS)
     expect(readConnectionSettings(CONNECTION_SETTINGS, CONNECTION_SETTINGS)).toEqual(CONNECTION_SETTINGS)
   })
@@ -65,7 +67,7 @@ describe('transport/setting-ranges', () => {
     for (const wrong of [
       { noDelay: 1 },
       { ttl: 256 },
-      { congestion: 'bbr' },
+      { congestion: 'unknown' },
       { receiveBytes: 100 },
       { x: 1 },
     ])

@@ -32,7 +32,13 @@ const choice = (max: number, text: string, choices: string): SettingRange => ({
 })
 const onOff = (text: string): SettingRange => choice(1, text, '0 off, 1 on')
 
-export const TCP_SETTING_RANGES: Readonly<Record<keyof TcpSettings, SettingRange>> = {
+/** The settings that are numbers. */
+export type TcpAmount = Exclude<keyof TcpSettings, 'congestion'>
+
+export const CONGESTION_TEXT =
+  'Congestion control of new connections: cubic, newreno, bbr, or one from a file'
+
+export const TCP_SETTING_RANGES: Readonly<Record<TcpAmount, SettingRange>> = {
   memoryBytes: bytes(MIB, 2 * GIB - 1, 'Memory that all connections together may hold'),
   receiveBytes: bytes(2 * KIB, GIB, 'Receive buffer of a connection at first'),
   receiveBytesMax: bytes(2 * KIB, GIB, 'Receive buffer that auto-tuning may reach'),
@@ -77,7 +83,7 @@ export const TCP_SETTING_RANGES: Readonly<Record<keyof TcpSettings, SettingRange
 }
 
 /** Pairs of settings in which the first must not exceed the second. */
-const ORDERED: readonly (readonly [keyof TcpSettings, keyof TcpSettings])[] = [
+const ORDERED: readonly (readonly [TcpAmount, TcpAmount])[] = [
   ['receiveBytes', 'receiveBytesMax'],
   ['sendBytes', 'sendBytesMax'],
   ['rtoMinMs', 'rtoInitialMs'],
@@ -139,10 +145,17 @@ function asFields(what: string, value: unknown, known: readonly string[], code: 
 export function readTcpSettings(
   value: unknown,
   before: Readonly<TcpSettings> = TCP_SETTINGS,
+  controls: readonly string[] = CONGESTION_NAMES,
 ): Partial<TcpSettings> {
-  const names = Object.keys(TCP_SETTING_RANGES) as (keyof TcpSettings)[]
-  const given = asFields('tcp', value, names, 'ERR_BAD_CONFIG')
-  const read: Record<string, number> = {}
+  const names = Object.keys(TCP_SETTING_RANGES) as TcpAmount[]
+  const given = asFields('tcp', value, [...names, 'congestion'], 'ERR_BAD_CONFIG')
+  const read: Partial<TcpSettings> = {}
+  if (given['congestion'] !== undefined) {
+    const name = congestionNamed(given['congestion'], controls)
+    if (name === undefined)
+      throw new StackError('ERR_BAD_CONFIG', `tcp: congestion has to be ${controls.join(' or ')}`)
+    read.congestion = name
+  }
   for (const name of names) {
     if (given[name] === undefined) continue
     const range = TCP_SETTING_RANGES[name]
@@ -150,15 +163,15 @@ export function readTcpSettings(
     if (problem !== null) throw new StackError('ERR_BAD_CONFIG', `tcp: ${name} ${problem}`)
     read[name] = toNumber(given[name], range.unit)
   }
-  const whole: Readonly<Record<string, number>> = { ...before, ...read }
+  const whole = { ...before, ...read }
   for (const [low, high] of ORDERED) {
-    if (whole[low]! > whole[high]!)
+    if (whole[low] > whole[high])
       throw new StackError(
         'ERR_BAD_CONFIG',
         `tcp: ${low} (${whole[low]}) must not be more than ${high} (${whole[high]})`,
       )
   }
-  return read as Partial<TcpSettings>
+  return read
 }
 
 /**

@@ -6,6 +6,8 @@ import type { CongestionName } from './congestion/controls.ts'
 
 /** Settings of the stack. All numbers; a switch is 0 or 1. */
 export interface TcpSettings {
+  /** Congestion control of connections that choose none. */
+  congestion: CongestionName
   /** Memory limit of all connections together, in bytes of blocks: data waiting to be sent, read or put in order. */
   memoryBytes: number
   /** A connection's receive window: its initial size, and the maximum that auto-tuning may reach. */
@@ -70,6 +72,7 @@ export interface TcpSettings {
 }
 
 export const TCP_SETTINGS: Readonly<TcpSettings> = {
+  congestion: 'cubic',
   memoryBytes: 48 * 1024 * 1024,
   receiveBytes: 256 * 1024,
   receiveBytesMax: 8 * 1024 * 1024,

@@ -105,8 +105,6 @@ export interface Topic {
   readonly words: readonly string[]
   /** Command lines to begin with, for the short help. Only the three main uses have them. */
   readonly start?: string
-  /** In a topic that the core has too, these words come before the core's. */
-  readonly isFirst?: boolean
 }
 
 /** A part that brings commands. */

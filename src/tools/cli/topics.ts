@@ -25,7 +25,7 @@ const FIRST: readonly Topic[] = [
 ]
 
 const LAST: readonly Topic[] = [
-  { title: 'Simulation, teaching', words: ['tcp'] },
+  { title: 'Simulation, teaching', words: ['sim', 'tcp'] },
   { title: 'Shell', words: ['completion'] },
 ]
 
@@ -39,11 +39,7 @@ function joinTopics(): readonly Topic[] {
   const added = clientParts.get<CommandsPart>().flatMap(part => part.topics ?? [])
   const extended = (topic: Topic): Topic => ({
     ...topic,
-    words: [
-      ...added.filter(({ isFirst }) => isFirst),
-      topic,
-      ...added.filter(({ isFirst }) => !isFirst),
-    ].flatMap(({ title, words }) => (title === topic.title ? words : [])),
+    words: [topic, ...added].flatMap(({ title, words }) => (title === topic.title ? words : [])),
   })
   const isNew = ({ title }: Topic): boolean => ![...FIRST, ...LAST].some(topic => topic.title === title)
   return [...FIRST.map(extended), ...added.filter(isNew), ...LAST.map(extended)]

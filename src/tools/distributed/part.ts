@@ -9,7 +9,6 @@ export const distributedTools: ToolPart = {
     { title: 'Batch jobs', words: ['job', 'mapreduce', 'mapreduce-filter'] },
     { title: 'Security', words: ['ca', 'tls', 'login', 'whoami', 'logout', 'user', 'group', 'audit'] },
     { title: 'Fleet management', words: ['centre', 'config', 'upgrade', 'boot', 'console'] },
-    { title: 'Simulation, teaching', words: ['sim'], isFirst: true },
     { title: 'Simulation, teaching', words: ['election', 'course'] },
   ],
   commands: async () => (await import('./cli/commands.ts')).DISTRIBUTED_COMMANDS,

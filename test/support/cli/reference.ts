@@ -1,7 +1,11 @@
 /** The manual of all commands, from their table: docs/reference/cli.md is this text. */
 
-import { TCP_SETTING_RANGES } from '../../../src/stack/transport/setting-ranges.ts'
-import { TCP_SETTINGS, type TcpSettings } from '../../../src/stack/transport/settings.ts'
+import {
+  CONGESTION_TEXT,
+  TCP_SETTING_RANGES,
+  type TcpAmount,
+} from '../../../src/stack/transport/setting-ranges.ts'
+import { TCP_SETTINGS } from '../../../src/stack/transport/settings.ts'
 import {
   type CommandSpec,
   GLOBAL_OPTIONS,
@@ -86,10 +90,13 @@ export function reference(commands: readonly CommandSpec[], groups: readonly Gro
 
 /** docs/reference/tcp-settings.md. */
 export function tcpSettingsReference(): string {
-  const rows = (Object.keys(TCP_SETTING_RANGES) as (keyof TcpSettings)[]).map(name => {
+  const rows = (Object.keys(TCP_SETTING_RANGES) as TcpAmount[]).map(name => {
     const range = TCP_SETTING_RANGES[name]
     return `| \`${name}\` | ${amountText(TCP_SETTINGS[name], range)} | ${settingRangeText(range)} | ${range.text} |`
   })
+  rows.push(
+    `| \`congestion\` | ${TCP_SETTINGS.congestion} | [a name](congestion.md#choose-one) | ${CONGESTION_TEXT} |`,
+  )
   return `${[
     '# Settings of TCP',
     `Made from \`src/stack/transport/setting-ranges.ts\` by \`npx vitest run src/tools/cli -u\`; a test compares. They are a node's, for all its connections, and hold from the

@@ -128,7 +128,6 @@ const hostTime: BulkTime = {
 export const kernelNetwork: BulkNetwork = {
   time: hostTime,
   blockBytes: BLOCK.length,
-  congestion: 'cubic',
   connect: (host, port) => new KernelConnection(connect({ host, port, allowHalfOpen: true })),
   listen: async (port, host) => {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: false })

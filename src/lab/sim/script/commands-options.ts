@@ -115,7 +115,7 @@ const setsockopt: Command = args => {
       own.read(socket, value)
       return { value: 0 }
     }
-    const settings = readOption(name, value)
+    const settings = readOption(name, value, session.controlNames)
     if (settings === null) throw refuse(name)
     socket.set(settings)
     session.rest()
@@ -129,7 +129,7 @@ const getsockopt: Command = args => {
   return session => {
     const socket = session.find(fd)
     if (Object.hasOwn(OWN, name)) return { value: 0, result: OWN[name]!.show(socket, session) }
-    const shown = showOption(name, socket.effective)
+    const shown = showOption(name, socket.effective(session.options.tcp.congestion))
     if (shown === undefined) throw refuse(name)
     const own = shown === 0 ? STACKS_OWN[name] : undefined
     const result = own === undefined ? shown : own(socket, { ...TCP_SETTINGS, ...session.options.tcp })

@@ -376,9 +376,10 @@ export class ScriptSocket {
     this.settings = { ...this.settings, ...settings }
   }
 
-  get effective(): ConnectionSettings {
+  /** @param congestion - the stack's control */
+  effective(congestion: string = CONNECTION_SETTINGS.congestion): ConnectionSettings {
     if (this.connection !== null && !this.isOver) return this.connection.settings
-    return { ...CONNECTION_SETTINGS, ...this.settings }
+    return { ...CONNECTION_SETTINGS, congestion, ...this.settings }
   }
 }
 

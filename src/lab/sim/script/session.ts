@@ -2,7 +2,10 @@
  * A running script: reads commands as JSON lines, and writes exactly one JSON line for each. A blocking call is
  * answered when it completes, possibly after later commands.
  */
+
 import { parseJson } from '../../../stack/base/json.ts'
+import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
+import { CONGESTION_NAMES } from '../../../stack/transport/congestion/controls.ts'
 import { ScriptArguments } from './arguments.ts'
 import { BlockingCall, type CallResult, type Outcome, SOCKETS_MAX } from './call.ts'
 import { Errno, Misuse } from './errno.ts'
@@ -26,6 +29,8 @@ interface Pending {
 }
 
 export class Session {
+  /** The user's congestion controls. Add them before the first line. */
+  readonly controls: CongestionControl[] = []
   /** The options with which the stack is created when it is first needed. */
   options: ScriptWorldOptions = WORLD_DEFAULTS
   readonly sockets = new Map<number, ScriptSocket>()
@@ -49,8 +54,12 @@ export class Session {
 
   /** The stack, created on first use. */
   get stack(): ScriptWorld {
-    this.world ??= new ScriptWorld(this.options)
+    this.world ??= new ScriptWorld(this.options, this.controls)
     return this.world
+  }
+
+  get controlNames(): string[] {
+    return [...CONGESTION_NAMES, ...this.controls.map(({ name }) => name)]
   }
 
   get now(): number {

@@ -14,7 +14,7 @@ type FlagSetting = {
 /** An option that is a setting of the connection. */
 interface Option {
   /** @throws Errno EINVAL */
-  read(value: unknown): Settings
+  read(value: unknown, controls: readonly string[]): Settings
   show(settings: ConnectionSettings): unknown
 }
 
@@ -44,10 +44,13 @@ const number = (name: string, setting: NumberSetting, least: number, most: numbe
 })
 
 const congestion: Option = {
-  read: value => {
-    const name = congestionNamed(value)
+  read: (value, controls) => {
+    const name = congestionNamed(value, controls)
     if (name !== undefined) return { congestion: name }
-    throw new Errno('ENOENT', `TCP_CONGESTION: there is no ${JSON.stringify(value)}`)
+    throw new Errno(
+      'ENOENT',
+      `TCP_CONGESTION: there is no ${JSON.stringify(value)}; known: ${controls.join(', ')}`,
+    )
   },
   // Report NewReno under Linux's name.
   show: settings => (settings.congestion === 'newreno' ? 'reno' : settings.congestion),
@@ -80,8 +83,8 @@ const OPTIONS: Readonly<Record<string, Option>> = {
 export const SETTING_OPTIONS: readonly string[] = Object.keys(OPTIONS)
 
 /** @returns the settings that the option changes; null if the option is not in this table @throws Errno EINVAL */
-export function readOption(name: string, value: unknown): Settings | null {
-  return Object.hasOwn(OPTIONS, name) ? OPTIONS[name]!.read(value) : null
+export function readOption(name: string, value: unknown, controls: readonly string[]): Settings | null {
+  return Object.hasOwn(OPTIONS, name) ? OPTIONS[name]!.read(value, controls) : null
 }
 
 /** @returns undefined if the option is not in this table */

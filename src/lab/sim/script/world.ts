@@ -2,11 +2,14 @@
  * The world that a script drives: one stack over a {@link CaptureLink}, with a clock that moves only on command. All
  * randomness comes from a seed, so that a run is a function of the script.
  */
+
 import type { Duration } from '../../../stack/base/time.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
 import { Lockstep } from '../../../stack/streams/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
+import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
+import { registerCongestionControl } from '../../../stack/transport/congestion/define.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import { CaptureLink } from './capture-link.ts'
 
@@ -55,7 +58,7 @@ export class ScriptWorld {
   private readonly time: Lockstep
   private readonly startUs: number
 
-  constructor(options: ScriptWorldOptions) {
+  constructor(options: ScriptWorldOptions, controls: readonly CongestionControl[] = []) {
     this.startUs = options.startUs
     this.time = new Lockstep(new Arena({ sizeBytes: options.arenaBytes, poison: true }), options.startUs)
     this.runtime = this.time.add(options.seed, event => {
@@ -63,6 +66,7 @@ export class ScriptWorld {
       if (event.level === 'error') this.faults.push(`${event.name}: ${event.text}`)
       if (this.events.length > EVENTS_MAX) this.events.shift()
     })
+    for (const control of controls) registerCongestionControl(this.runtime, control)
     this.stack = new InetStack(this.runtime, { tcp: options.tcp })
     this.link = new CaptureLink(this.runtime, options.mtu, options.offload)
     this.stack.attachLink(this.link.stream, { name: LINK_NAME, addresses: options.addresses })

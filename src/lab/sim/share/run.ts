@@ -5,6 +5,10 @@
 import { Prng } from '../../../stack/base/prng.ts'
 import { TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
 import { allocb, dupmsg, freemsg, LINK_CSUM, type Mblk } from '../../../stack/streams/index.ts'
+import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
+import { congestionControlsOf } from '../../../stack/transport/congestion/controls.ts'
+import { registerCongestionControl } from '../../../stack/transport/congestion/define.ts'
+import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import { Stacks } from '../stacks.ts'
 
 export interface SharePlan {
@@ -19,24 +23,37 @@ export interface SharePlan {
   readonly turnUs: number
 }
 
+type SharedLink = Pick<SharePlan, 'seed' | 'link' | 'delay' | 'turnUs'>
+
+/** The name of a built-in congestion control, or a definition. */
+export type ControlChoice = string | CongestionControl
+
+export const controlName = (control: ControlChoice): string =>
+  typeof control === 'string' ? control : control.name
+
+/** Jain's fairness index: 1 if all shares are equal, 1/n if one flow gets everything. */
+export const jainIndex = (shares: readonly number[]): number =>
+  shares.reduce((a, b) => a + b, 0) ** 2 / (shares.length * shares.reduce((a, b) => a + b * b, 0))
+
 const PORT = 9
 const ARENA_BYTES = 200 * 1024 * 1024
 const CHUNK_BYTES = 65_536
 const WAY_BACK_PACKETS = 20_000
 
-class Share {
-  private readonly plan: SharePlan
+export class Share {
+  readonly connections: TcpConnection[] = []
+  private readonly plan: SharedLink
   private readonly random: Prng
   private readonly stacks: Stacks
   private readonly chunk: Mblk
-  private readonly connections: readonly TcpConnection[]
 
-  constructor(plan: SharePlan) {
+  constructor(plan: SharedLink, tcp: Partial<TcpSettings> = {}) {
     this.plan = plan
-    const { seed, link, delay, flows } = plan
+    const { seed, link, delay } = plan
     this.random = new Prng(seed)
     this.stacks = new Stacks({
       seed,
+      tcp: [tcp, tcp],
       arena: { sizeBytes: ARENA_BYTES, poison: false },
       // No segmentation offload, so that packets enter the link's queue one by one.
       wire: { capabilities: LINK_CSUM },
@@ -48,7 +65,6 @@ class Share {
     this.chunk = allocb(this.stacks.arena, CHUNK_BYTES)!
     this.chunk.wptr += CHUNK_BYTES
     this.discard()
-    this.connections = Array.from({ length: flows }, () => this.connect())
   }
 
   private discard(): void {
@@ -63,10 +79,15 @@ class Share {
     }
   }
 
-  private connect(): TcpConnection {
-    const connection = TcpConnection.connect(this.stacks.client.runtime, {
+  connect(control: ControlChoice): void {
+    const { runtime } = this.stacks.client
+    const congestion = controlName(control)
+    if (typeof control !== 'string' && congestionControlsOf(runtime).get(congestion) !== control)
+      registerCongestionControl(runtime, control)
+    const connection = TcpConnection.connect(runtime, {
       address: this.stacks.server.address,
       port: PORT,
+      settings: { congestion },
     })
     const more = (): void => {
       for (let mp = dupmsg(this.chunk); mp !== null; mp = dupmsg(this.chunk)) {
@@ -75,7 +96,18 @@ class Share {
     }
     connection.onWritable = more
     connection.onConnect = more
-    return connection
+    this.connections.push(connection)
+  }
+
+  /** The reasons why figures would not be those of the chosen controls. */
+  faults(): string[] {
+    const fallbacks = this.stacks.client.events.filter(({ name }) => name === 'tcp.congestion-fault')
+    const ends = this.connections.flatMap(({ closeReason }) => closeReason ?? [])
+    return [
+      ...fallbacks.map(({ text }) => text),
+      ...this.stacks.errors,
+      ...ends.map(reason => `a connection ended: ${reason}`),
+    ]
   }
 
   runUntil(seconds: number): void {
@@ -105,6 +137,7 @@ class Share {
 /** @returns each flow's throughput in bits per second; deterministic for a given plan */
 export function share(plan: SharePlan): number[] {
   const run = new Share(plan)
+  for (let i = 0; i < plan.flows; i++) run.connect('cubic')
   run.runUntil(plan.warmupSeconds)
   const before = run.delivered()
   run.runUntil(plan.warmupSeconds + plan.seconds)

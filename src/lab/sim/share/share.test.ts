@@ -1,13 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { share } from './run.ts'
+import { jainIndex, share } from './run.ts'
 
 /** The link of `bench tcp fairness`: 20 ms there and back, and a queue of 0.7 times that. */
 const BENCH = { link: { rate: '1gbit', limit: 2_000 }, delay: '10ms', flows: 8, turnUs: 500 }
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
-/** Jain's index: 1 if all have the same. */
-const jainIndex = (rates: readonly number[]): number =>
-  sum(rates) ** 2 / (rates.length * sum(rates.map(rate => rate * rate)))
 
 describe('sim/share: eight flows over 1 Gbit/s and 20 ms, in virtual time', () => {
   it('share alike (the mean of three seeds), and fill the link', () => {

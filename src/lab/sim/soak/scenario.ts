@@ -1,6 +1,5 @@
 /** The scenario drawn from a seed: a link, two stacks, and the behaviour of the programs on them. */
 import { Prng, type Random } from '../../../stack/base/prng.ts'
-import { CONGESTION_NAMES } from '../../../stack/transport/congestion/controls.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../stack/transport/settings.ts'
 
 /** One side of a connection: what it sends, and how. */
@@ -109,7 +108,8 @@ function drawPart(random: Random, answers: boolean): SenderPlan {
     lingers: chance(random, 0.5),
     settings: {
       noDelay: chance(random, 0.5),
-      congestion: pick(random, CONGESTION_NAMES),
+      // A longer list would change the run of every seed.
+      congestion: pick(random, ['cubic', 'newreno']),
       quickAck: chance(random, 0.1),
       ...(chance(random, 0.2) ? { receiveBytes: logarithmic(random, 4_096, 100_000) } : {}),
       ...(chance(random, 0.2) ? { sendBytes: logarithmic(random, 4_096, 100_000) } : {}),

@@ -43,6 +43,8 @@ export interface BulkConnection {
   figures(): SenderFigures | null
   /** Payload bytes of a full segment on this path; null if unknown. */
   segmentBytes?(): number | null
+  /** Name of the congestion control in use. */
+  congestion?(): string
   /** Datagram statistics, for a UDP stream. */
   readonly datagrams?: DatagramFigures
   /** Starts counting anew: traffic until now is ignored. */
@@ -81,6 +83,7 @@ export interface BulkSettings {
   readonly noDelay: boolean
   readonly maxSegment: number
   readonly windowBytes: number
+  readonly congestion?: string | undefined
 }
 
 export interface BulkListener extends EndName {
@@ -103,8 +106,6 @@ export interface BulkNetwork {
   readonly time: BulkTime
   /** Bytes that {@link BulkConnection.sendShared} can send at once. */
   readonly blockBytes: number
-  /** Name of the congestion control. */
-  readonly congestion: string
   /** @throws StackError */
   connect(address: string, port: number, settings: BulkSettings): BulkConnection
   /** @throws StackError */

@@ -63,14 +63,11 @@ class ClientRun implements ClientHost {
     this.options = options
     this.finish = finish
     const { network, parameters } = options
-    this.settings = {
-      noDelay: parameters.noDelay,
-      maxSegment: parameters.maxSegment,
-      windowBytes: parameters.windowBytes,
-    }
+    this.settings = parameters
     this.cookie = makeCookie(network.random(64))
     this.session = new IperfClientSession(this, this.cookie, parameters)
-    this.control = this.connect({ noDelay: true, maxSegment: 0, windowBytes: 0 }, () => {
+    // The control connection names the congestion control too, so an unknown one is refused before the test.
+    this.control = this.connect({ ...parameters, noDelay: true, maxSegment: 0, windowBytes: 0 }, () => {
       this.link = new ControlLink(
         this.control,
         bytes => {

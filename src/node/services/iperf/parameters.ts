@@ -22,6 +22,8 @@ export interface TestParameters {
   /** Rate limit per connection; 0 for none. */
   readonly bitsPerSecond: number
   readonly noDelay: boolean
+  /** Congestion control; by default that of each side's node. */
+  readonly congestion?: string | undefined
   /** Maximum segment size; 0 for the path's default. */
   readonly maxSegment: number
   /** Size of the buffers on both sides, in bytes; 0 to let them grow. */
@@ -64,7 +66,7 @@ const flag = v.optional(
   false,
 )
 
-/** Other keys (`client_version`, `pacing_timer`, `congestion`, `TOS`, …) are ignored. */
+/** Other keys (`client_version`, `pacing_timer`, `TOS`, …) are ignored. */
 const wireSchema = v.looseObject({
   tcp: flag,
   udp: flag,
@@ -79,6 +81,7 @@ const wireSchema = v.looseObject({
   len: integer(1, BLOCK_BYTES_MAX, TCP_BLOCK_BYTES),
   bandwidth: integer(0, Number.MAX_SAFE_INTEGER),
   nodelay: flag,
+  congestion: v.optional(v.string()),
   MSS: integer(0, 65_535),
   window: integer(0, WINDOW_BYTES_MAX),
   udp_counters_64bit: flag,
@@ -120,6 +123,7 @@ export function readParameters(value: unknown): ReadParameters {
       blockBytes: wire.len,
       bitsPerSecond: wire.bandwidth,
       noDelay: wire.nodelay,
+      congestion: wire.congestion,
       maxSegment: wire.MSS,
       windowBytes: wire.window,
       wideCounters: wire.udp_counters_64bit,
@@ -145,6 +149,7 @@ export function wireParameters(parameters: TestParameters): Record<string, unkno
     len: parameters.blockBytes,
     ...(bitsPerSecond === 0 ? {} : { bandwidth: bitsPerSecond }),
     pacing_timer: 1_000,
+    ...(parameters.congestion === undefined ? {} : { congestion: parameters.congestion }),
     ...(wideCounters ? { udp_counters_64bit: 1 } : {}),
     client_version: '3.12',
   }

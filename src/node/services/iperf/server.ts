@@ -193,8 +193,7 @@ class ServedTest implements SessionHost {
   join(connection: BulkConnection, cookie: Uint8Array): boolean {
     const plan = this.session.join(cookie)
     if (plan === null) return false
-    const { noDelay, maxSegment, windowBytes } = this.session.parameters!
-    this.options.network.apply(connection, { noDelay, maxSegment, windowBytes })
+    this.options.network.apply(connection, this.session.parameters!)
     connection.onClosed = error =>
       this.session.streamFailed(`stream ${plan.number}: ${error?.message ?? 'the client closed it'}`)
     this.streams.push({ ...plan, connection })

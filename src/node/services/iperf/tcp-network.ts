@@ -4,6 +4,7 @@ import { TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.t
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { congestionNamed, congestionNamesOf } from '../../../stack/transport/congestion/controls.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {
   BulkConnection,
@@ -28,6 +29,7 @@ class TcpBulk implements BulkConnection {
   readonly connection: TcpConnection
   private readonly network: TcpNetwork
   private last: SenderFigures | null = null
+  private control: string | null = null
 
   constructor(network: TcpNetwork, connection: TcpConnection) {
     this.network = network
@@ -94,8 +96,14 @@ class TcpBulk implements BulkConnection {
   figures(): SenderFigures | null {
     const info = this.connection.info()
     if (info === null) return this.last
+    this.control = info.congestion
     this.last = { retransmits: info.retransmits, cwndBytes: info.cwndBytes, rttUs: info.srttUs }
     return this.last
+  }
+
+  congestion(): string {
+    this.figures()
+    return this.control ?? this.connection.settings.congestion
   }
 
   segmentBytes(): number | null {
@@ -113,7 +121,6 @@ class TcpBulk implements BulkConnection {
 
 export class TcpNetwork implements BulkNetwork {
   readonly blockBytes = PREPARED_BYTES_MAX
-  readonly congestion = 'cubic'
   readonly time: BulkTime
   private readonly runtime: Runtime
   private block: PreparedBlock | null = null
@@ -169,7 +176,9 @@ export class TcpNetwork implements BulkNetwork {
   }
 
   apply(connection: BulkConnection, settings: BulkSettings): void {
-    if (connection instanceof TcpBulk) connection.connection.set(settingsOf(settings))
+    // As in iperf3, a server that lacks the congestion control keeps its own, and names it in its results.
+    const congestion = congestionNamed(settings.congestion, congestionNamesOf(this.runtime))
+    if (connection instanceof TcpBulk) connection.connection.set(settingsOf({ ...settings, congestion }))
   }
 
   random(size: number): Uint8Array {
@@ -183,10 +192,11 @@ export class TcpNetwork implements BulkNetwork {
 }
 
 /** Clamps a peer's requested settings to the range that a connection supports; 0 stays 0, the stack's default. */
-function settingsOf({ noDelay, maxSegment, windowBytes }: BulkSettings) {
+function settingsOf({ noDelay, maxSegment, windowBytes, congestion }: BulkSettings) {
   const buffer = clamp(windowBytes, WINDOW_BYTES_MIN, WINDOW_BYTES_MAX)
   return {
     noDelay,
+    ...(congestion === undefined ? {} : { congestion }),
     maxSegment: clamp(maxSegment, SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX),
     receiveBytes: buffer,
     sendBytes: buffer,

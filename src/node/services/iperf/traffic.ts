@@ -292,7 +292,7 @@ export class Traffic {
     return {
       cpu: this.processorUse(elapsed),
       tellsRetransmits: senders.some(({ connection }) => connection.figures() !== null),
-      congestion: this.options.network.congestion,
+      congestion: [...new Set(this.flows.map(({ connection }) => connection.congestion?.()))].join(),
       streams: this.flows.map(flow => {
         const datagrams = flow.connection.datagrams ?? NO_DATAGRAMS
         return {

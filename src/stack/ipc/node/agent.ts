@@ -1,4 +1,5 @@
 /** The node's side of one client. Dispatches frames to streams and enforces the client's limits. */
+
 import { threadId } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { linkNames } from '../../base/zone.ts'
@@ -7,6 +8,7 @@ import { TcpConnection, type TcpConnectOptions } from '../../socket/tcp-endpoint
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { congestionNamesOf } from '../../transport/congestion/controls.ts'
 import { openAs, type PortOwner } from '../../transport/port-claims.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
 import type { EndpointOptions } from '../../transport/udp-options.ts'
@@ -291,6 +293,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       nodeVersion,
       pid: process.pid,
       settings: CONNECTION_SETTINGS,
+      controls: congestionNamesOf(this.home.runtime),
       mapped: side?.text ?? null,
       findsNames: this.home.findName !== undefined,
       ...(movesTo === null ? {} : { movesTo }),

@@ -1,10 +1,11 @@
 /** Congestion controls by the names that settings use: those built in, and those of one stack. */
 import type { Runtime } from '../../streams/runtime.ts'
+import { bbr } from './bbr.ts'
 import type { CongestionControl } from './control.ts'
 import { cubic } from './cubic.ts'
 import { newreno } from './newreno.ts'
 
-export const CONGESTION_CONTROLS: Readonly<Record<string, CongestionControl>> = { cubic, newreno }
+export const CONGESTION_CONTROLS: Readonly<Record<string, CongestionControl>> = { cubic, newreno, bbr }
 
 export type CongestionName = string
 
@@ -20,3 +21,7 @@ export function congestionControlsOf(runtime: Runtime): Map<string, CongestionCo
   if (!tables.has(runtime)) tables.set(runtime, new Map(Object.entries(CONGESTION_CONTROLS)))
   return tables.get(runtime)!
 }
+
+export const congestionNamesOf = (runtime: Runtime): CongestionName[] => [
+  ...congestionControlsOf(runtime).keys(),
+]

@@ -96,6 +96,7 @@ interface OwnPush {
 async function ownPushes(file: string, given?: unknown): Promise<OwnPush[]> {
   const { loadModuleFile } = await import('../../../node/modules/module-loader.ts')
   const { modules, exported } = await loadModuleFile(file)
+  if (modules.length === 0) throw new Error(`${file} has no module to push; try "putnext sim congestion"`)
   const { open } = (exported['compliance'] ?? {}) as { open?: unknown }
   return modules.map(info => ({ info, options: given ?? open }))
 }

@@ -7,7 +7,7 @@ interface Tick {
   readonly text: string
 }
 
-interface Axis {
+export interface PlotAxis {
   /** Maps a value to a coordinate. */
   readonly place: (value: number) => number
   readonly ticks: readonly Tick[]
@@ -39,7 +39,7 @@ export function bytesText(bytes: number): string {
   return `${tickText(bytes / KIBI ** power)}\u00a0${['B', 'KiB', 'MiB'][power]}`
 }
 
-export function axisOf(given: readonly number[], span: Span, options: AxisOptions = {}): Axis {
+export function axisOf(given: readonly number[], span: Span, options: AxisOptions = {}): PlotAxis {
   const values = given.filter(value => Number.isFinite(value) && Math.abs(value) <= MAGNITUDES[1])
   const positive = values.filter(value => value >= MAGNITUDES[0])
   const isWide = Math.max(...positive) / Math.min(...positive) > LOG_RATIO

@@ -2,6 +2,7 @@
 export type { CopiesResult } from '../copies/copies-result.ts'
 export { moduleCost } from '../copies/module-cost.ts'
 export { compareRuns, comparisonText } from './compare.ts'
+export { congestionPlot } from './congestion-plot.ts'
 export { copiesPage } from './copies-page.ts'
 export { runOf } from './run.ts'
 export { type BenchReport, isCopies, reportIn } from './saved.ts'

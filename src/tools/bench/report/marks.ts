@@ -60,6 +60,10 @@ const STYLES: Readonly<Record<string, Style>> = {
 /** The style of an arm; a plain one for any id without its own. */
 export const styleOf = (id: string): Style => STYLES[id] ?? PLAIN
 
+/** Eight different styles. The first is grey, for the yardstick. */
+export const nthStyle = (n: number): Style =>
+  styleOf(['kernel', 'g', 'c', 'a', 'nodenet', 'f', 'd', 'own'][n]!)
+
 /** A mark at a point. */
 export const mark = (x: number, y: number, { tone, shape, hollow }: Style): string =>
   element('path', {

@@ -2,6 +2,7 @@
  * Goodput and fairness over a link with loss, delay and reordering. The link is a Putnext node that routes between two
  * namespaces. The sender is our stack or the kernel; the receiver is always the kernel.
  */
+import { jainIndex } from '../../../lab/sim/share/index.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { PORT_DISCARD } from '../end/services.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../harness/harness.ts'
@@ -106,12 +107,6 @@ export function goodputArm(site: BenchSite, label: string, name: 'stack' | 'kern
       return { 'Mbit/s': gbit! * 1_000 }
     },
   }
-}
-
-/** Jain's fairness index: 1 if all shares are equal, 1/n if one stream gets everything. */
-function jainIndex(shares: readonly number[]): number {
-  const squares = shares.reduce((a, b) => a + b * b, 0)
-  return squares === 0 ? Number.NaN : sumOf(shares) ** 2 / (shares.length * squares)
 }
 
 const sumOf = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)

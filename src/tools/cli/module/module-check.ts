@@ -3,13 +3,14 @@
 import '../../../with-node-parts.ts'
 import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
-import { loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
+import { congestionCompliance } from '../../../lab/sim/share/index.ts'
+import { controlsOf, loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import { type AnyModule, isDriver } from '../../../stack/streams/module.ts'
-import { moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
+import { type ComplianceCase, moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/streams/testing/compliance-bench.ts'
 import { packetRules } from '../../../stack/streams/testing/compliance-packets.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -77,15 +78,18 @@ export function checkExports(
     .concat(options.ports ?? [])
   for (const key of Object.keys(options))
     if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
-  return modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options)))
+  return [
+    ...modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options))),
+    ...controlsOf(exported).flatMap(one => checkRules(invocation, one.name, congestionCompliance(one))),
+  ]
 }
 
 export const moduleCheck: CommandRun = async invocation => {
   const { args, out } = invocation
   const file = args.required('FILE')
   await tryImport(invocation, file)
-  const { modules, exported, names } = await loadModuleFile(file)
-  if (modules.every(isDriver))
+  const { modules, controls, exported, names } = await loadModuleFile(file)
+  if (controls.length === 0 && modules.every(isDriver))
     throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`)
   const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
   const broken = results.filter(({ ok }) => !ok).length
@@ -95,28 +99,42 @@ export const moduleCheck: CommandRun = async invocation => {
   return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-function checkModule({ args, out }: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
-  out.line(`${info.name}:`)
-  const timeoutMs = args.number('timeout') ?? RULE_MS
-  const hintFor = (rule: number): string =>
+function checkModule(invocation: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
+  const hintFor = (rule: number, timeoutMs: number): string =>
     ALLOWANCES.find(([allowance]) => {
       const lenient = moduleCompliance(() => info, { ...options, ...allowance })
       return problemOf(lenient[rule]!.run, timeoutMs) === ''
     })?.[1] ?? ''
+  return checkRules(
+    invocation,
+    info.name,
+    moduleCompliance(() => info, options),
+    hintFor,
+  )
+}
+
+function checkRules(
+  { args, out }: Invocation,
+  module: string,
+  rules: readonly ComplianceCase[],
+  hintFor: (rule: number, timeoutMs: number) => string = () => '',
+): CaseResult[] {
+  out.line(`${module}:`)
+  const timeoutMs = args.number('timeout') ?? RULE_MS
   const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
-  for (const [i, one] of moduleCompliance(() => info, options).entries()) {
+  for (const [i, one] of rules.entries()) {
     const { name: rule, run } = one
     const found = problemOf(run, timeoutMs)
     const problem = found ?? endless
-    const hint = found !== null && found !== '' && !(rule in packetRules) ? hintFor(i) : ''
+    const hint = found !== null && found !== '' && !(rule in packetRules) ? hintFor(i, timeoutMs) : ''
     const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
     out.line(`  ${mark} ${rule}`)
     if (problem !== '') out.line(problem.replace(/^/gm, '       '))
     if (one.note) out.line(`       note: ${one.note}`)
     if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
     results.push({
-      module: info.name,
+      module,
       rule,
       ok: problem === '',
       problem,

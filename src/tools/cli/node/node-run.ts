@@ -1,6 +1,7 @@
 /** `putnext node run`: runs a node and its control port, and manages the process's lifecycle. */
 
 import type { LocalFile } from '../../../node/config/config.ts'
+import { checkCongestion } from '../../../node/modules/index.ts'
 import '../../../with-node-parts.ts'
 import { closeSync, writeSync } from 'node:fs'
 import type { Server } from 'node:net'
@@ -54,6 +55,7 @@ export const nodeRun: CommandRun = async invocation => {
     host.env,
   )
   const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
+  mistakes.push(...(await checkCongestion(config, config.modules, dirname(file))))
   if (mistakes.length > 0) {
     const { ConfigFile } = await import('../../../node/config/yaml-reader.ts')
     new ConfigFile(file, text).refuse(mistakes)

@@ -65,7 +65,8 @@ function changeOf(file: string): number | undefined {
   return own === undefined ? undefined : signatures.reduce<number>((sum, ms) => sum + (ms ?? 0), own)
 }
 
-function reloadedText({ module, instances, current, restored, fallen }: Reloaded): string {
+function reloadedText({ module, instances, current, restored, fallen, kind }: Reloaded): string {
+  if (kind === 'congestion') return `${module}: new connections get this version`
   const done = [
     instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
     // Older nodes do not report `restored`.

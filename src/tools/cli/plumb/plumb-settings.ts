@@ -1,6 +1,11 @@
 /** Shows a node's TCP settings with value, range and description. Also generates their manual page. */
 import type { ControlClient } from '../../../node/control/client.ts'
-import { type SettingRange, TCP_SETTING_RANGES } from '../../../stack/transport/setting-ranges.ts'
+import {
+  CONGESTION_TEXT,
+  type SettingRange,
+  TCP_SETTING_RANGES,
+  type TcpAmount,
+} from '../../../stack/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../../stack/transport/settings.ts'
 import { type Output, tableText } from '../output.ts'
 import { wrapLine } from './wrap.ts'
@@ -8,8 +13,7 @@ import { wrapLine } from './wrap.ts'
 /** Name of the stream that holds the TCP settings. */
 export const TCP_STREAM = 'tcp'
 
-type Name = keyof TcpSettings
-const NAMES = Object.keys(TCP_SETTING_RANGES) as Name[]
+const NAMES = Object.keys(TCP_SETTING_RANGES) as TcpAmount[]
 const UNITS = { bytes: ' B', ms: ' ms', count: '' } as const
 const BYTE_UNITS: readonly (readonly [number, string])[] = [
   [1024 ** 3, 'GiB'],
@@ -20,18 +24,20 @@ const BYTE_UNITS: readonly (readonly [number, string])[] = [
 /** `plumb NODE set tcp` without assignments: prints the current settings. */
 export async function showTcpSettings(client: ControlClient, out: Output): Promise<void> {
   const { answer } = await client.change({ op: 'ioctl', stream: TCP_STREAM, command: 'tcp.settings' })
-  const values = answer as Readonly<Record<string, number>>
+  const values = { ...TCP_SETTINGS, ...(answer as Partial<TcpSettings>) }
   const settings = NAMES.map(name => {
     const { min, max, unit, text } = TCP_SETTING_RANGES[name]
     return [name, { value: values[name], default: TCP_SETTINGS[name], min, max, unit, text }] as const
   })
-  out.report({ settings: Object.fromEntries(settings) }, () => {
+  const congestion = { value: values.congestion, default: TCP_SETTINGS.congestion, text: CONGESTION_TEXT }
+  out.report({ settings: { ...Object.fromEntries(settings), congestion } }, () => {
     const rows = NAMES.map(name => [
       name,
-      amountText(values[name]!, TCP_SETTING_RANGES[name]),
+      amountText(values[name], TCP_SETTING_RANGES[name]),
       settingRangeText(TCP_SETTING_RANGES[name]),
       out.style('dim', TCP_SETTING_RANGES[name].text),
     ])
+    rows.push(['congestion', values.congestion, 'a name', out.style('dim', CONGESTION_TEXT)])
     const lines = tableText(rows).split('\n')
     return lines.flatMap(line => wrapLine(line, '    ', out.columns)).join('\n')
   })

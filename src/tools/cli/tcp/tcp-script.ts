@@ -6,12 +6,14 @@ import type { CommandRun } from '../command.ts'
 import type { CommandHost } from '../command-host.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import { LineReader } from './line-reader.ts'
+import { loadControls } from './load-controls.ts'
 
-export const tcpScript: CommandRun = async ({ host, out, signal }) => {
+export const tcpScript: CommandRun = async ({ args, host, out, signal }) => {
   let full = false
   const session = new Session(COMMANDS, line => {
     full = !host.stdout.write(`${line}\n`)
   })
+  for (const file of args.strings('load')) session.controls.push(...(await loadControls(file)))
   const lines = new LineReader(LINE_MAX, text => (text === null ? session.tooLong() : session.line(text)))
   for await (const chunk of chunksOf(host, signal)) {
     lines.take(chunk)

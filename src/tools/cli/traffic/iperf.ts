@@ -5,6 +5,7 @@ import { iperfDocument } from '../../../node/services/iperf/report.ts'
 import type { IperfOptions } from '../../../node/types.ts'
 import { callName } from '../../../stack/base/call-name.ts'
 import { parseRate } from '../../../stack/base/units.ts'
+import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
@@ -23,6 +24,7 @@ const CLIENT_ONLY = [
   'length',
   'bitrate',
   'omit',
+  'congestion',
 ] as const
 
 export const iperf: CommandRun = async invocation => {
@@ -92,6 +94,8 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
   const { args } = invocation
   if (args.flag('one-off')) throw new UsageError('-1 goes with -s')
   if (args.flag('reverse') && args.flag('bidir')) throw new UsageError('one of -R and --bidir')
+  const congestion = args.string('congestion')
+  if (congestion !== undefined && args.flag('udp')) throw new UsageError('-C is for TCP, not for -u')
   const ends = ['time', 'bytes', 'blockcount'].filter(
     option => args.string(option) !== undefined || args.number(option) !== undefined,
   )
@@ -127,6 +131,7 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
     ...(window === undefined ? {} : { windowBytes: amountOf('-w', window, 1_024) }),
     ...(maxSegment === undefined ? {} : { maxSegment }),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
+    ...(congestion === undefined ? {} : { congestion }),
     noDelay: args.flag('no-delay'),
   }
 }
@@ -183,6 +188,7 @@ class ShownTest {
         return say(intervalText(line))
       case 'end':
         say(endText(line))
+        this.warnOfOtherControl(line)
         return this.finish(line)
       case 'failed':
         out.warn(line.reason)
@@ -196,6 +202,17 @@ class ShownTest {
     this.invocation.out.warn(
       `datagrams of ${blockBytes} bytes may travel in fragments, and one that is lost costs the whole; up to "-l ${segmentBytes}" fits this path`,
     )
+  }
+
+  /** A server may lack the congestion control, and a faulty one falls back to CUBIC. */
+  private warnOfOtherControl({ streams, congestion }: EndLine): void {
+    const asked = this.start?.parameters.congestion
+    if (asked === undefined) return
+    for (const used of new Set(streams.map(({ sending }) => (sending ? congestion.own : congestion.remote))))
+      if (used !== '' && used !== asked && used !== congestionNamed(asked))
+        this.invocation.out.warn(
+          `the sender used ${used}, not ${asked}: it lacks that control, or the control failed`,
+        )
   }
 
   private finish(end: EndLine | null): void {

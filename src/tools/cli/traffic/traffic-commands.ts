@@ -208,6 +208,7 @@ const iperf: CommandSpec = {
       max: 65_535,
       summary: 'largest segment',
     },
+    congestion: { type: 'string', short: 'C', value: 'NAME', summary: 'congestion control of TCP' },
     'no-delay': { type: 'flag', short: 'N', summary: 'no Nagle' },
     interval: {
       type: 'duration',

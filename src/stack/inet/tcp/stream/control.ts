@@ -88,7 +88,8 @@ export function connectionRequest(c: ConnectionEnd, command: string, argument: u
 /** Changes the stack's TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */
 export function setTcp(transport: TcpTransport, given: unknown): Readonly<TcpSettings> {
   const { tcp } = transport
-  Object.assign(tcp.settings, readTcpSettings(given, tcp.settings))
+  Object.assign(tcp.settings, readTcpSettings(given, tcp.settings, [...tcp.controls.keys()]))
+  transport.applyCongestion()
   tcp.halfOpen.limit = tcp.settings.synBacklog
   tcp.timeWait.limit = tcp.settings.timeWaitMax
   return tcp.settings

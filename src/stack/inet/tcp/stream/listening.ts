@@ -19,11 +19,14 @@ export class Listening implements ListeningEnd {
   readonly listener: Listener
   readonly isOpen = true
   readonly error = null
+  /** Whether the program chose a congestion control. */
+  hasOwnControl: boolean
   /** Whether the program has been notified of pending connections. */
   private reported = false
 
   /** @throws StackError as {@link listen} */
-  constructor(q: AnyQueue, transport: TcpTransport, request: ListenRequest) {
+  constructor(q: AnyQueue, transport: TcpTransport, request: ListenRequest, hasOwnControl: boolean) {
+    this.hasOwnControl = hasOwnControl
     this.q = q
     this.transport = transport
     transport.touch()
@@ -38,6 +41,7 @@ export class Listening implements ListeningEnd {
   change(settings: Partial<ConnectionSettings>): void {
     const { listener, transport } = this
     listener.settings = transport.readSettings(settings, listener.settings)
+    this.hasOwnControl ||= settings.congestion !== undefined
   }
 
   /** Notifies the program of pending connections. */

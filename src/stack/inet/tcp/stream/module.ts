@@ -128,7 +128,12 @@ function openStream(
   options: TcpOpenOptions | undefined,
 ): ConnectionStream | Listening {
   if (options !== undefined && 'listen' in options)
-    return new Listening(q, transport, listenRequest(transport, options.listen))
+    return new Listening(
+      q,
+      transport,
+      listenRequest(transport, options.listen),
+      options.listen.settings?.congestion !== undefined,
+    )
   const c = new ConnectionStream(q, transport)
   if (options !== undefined && 'accept' in options) {
     const tcb = options.accept.accept()

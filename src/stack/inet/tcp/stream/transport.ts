@@ -100,6 +100,17 @@ export class TcpTransport implements TcpHost {
     const secret = new Int32Array(SECRET_WORDS).map(() => runtime.identity.int32())
     this.tcp = new Tcp(runtime.arena, runtime.identity, this, secret, settings)
     this.tcp.controls = congestionControlsOf(runtime)
+    this.applyCongestion()
+  }
+
+  /** Gives the stack's congestion control to new connections, also to those of listeners that chose none. */
+  applyCongestion(): void {
+    const { tcp } = this
+    const { congestion } = tcp.settings
+    if (congestion === tcp.connectionDefaults.congestion) return
+    tcp.connectionDefaults = this.share({ ...tcp.connectionDefaults, congestion })
+    for (const { listener, hasOwnControl } of this.listening)
+      if (!hasOwnControl) listener.settings = this.share({ ...listener.settings, congestion })
   }
 
   /** Updates the core's clock. Call it before every call into the core. */

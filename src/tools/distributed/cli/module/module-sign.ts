@@ -23,7 +23,7 @@ import {
   sha256,
 } from '../../../../distributed/trust/signatures.ts'
 import { locateBeside, prepareImport } from '../../../../distributed/trust/signed-modules.ts'
-import { importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
+import { controlsOf, importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
 import type { CodeSource } from '../../../../node/types.ts'
 import { counted } from '../../../../stack/base/counted.ts'
@@ -124,7 +124,7 @@ export function checkLoaded(
   exported: Readonly<Record<string, unknown>>,
   source: Uint8Array,
 ): string | null {
-  if (modulesOf(exported).every(isDriver)) return 'loads'
+  if (controlsOf(exported).length === 0 && modulesOf(exported).every(isDriver)) return 'loads'
   const results = checkExports(invocation, exported, Buffer.from(source).toString())
   const broken = results.filter(({ ok }) => !ok).length
   if (broken === 0) return `all ${results.length} rules kept`

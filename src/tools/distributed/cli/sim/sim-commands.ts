@@ -16,7 +16,6 @@ const FORMAT = 'see docs/reference/histories.md'
 
 const simRun: CommandSpec = {
   name: 'sim run',
-  groupSummary: 'Deterministic simulations with injected faults.',
   summary: 'run simulations, each from a seed',
   description:
     'SCENARIO is the path of a lab file, tcp, bad-upgrade or good-upgrade. The same seed gives the same run. Exit code 3 if a run failed.\n\n' +

@@ -15,7 +15,7 @@ import {
 } from '../../../../distributed/service/centre/package.ts'
 import { keyIdText, SIGNATURE_ENDING } from '../../../../distributed/trust/signatures.ts'
 import { mountPackage } from '../../../../distributed/trust/signed-modules.ts'
-import { importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
+import { controlsOf, importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile, mounted } from '../../../../node/modules/module-path.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -76,7 +76,7 @@ async function check(
   const { path, prepare } = mountPackage(`${name}@${version}`, randomUUID(), files, entry)
   mounted.set(path, prepare)
   const { exported } = await importFile(path, '.')
-  const isModule = modulesOf(exported).length > 0
+  const isModule = modulesOf(exported).length + controlsOf(exported).length > 0
   if (!isModule && typeof ((exported['default'] ?? exported) as { start?: unknown }).start !== 'function')
     throw new StackError('ERR_BAD_CONFIG', `${entry} exports neither a service nor a module`, {
       hint: 'see docs/guides/write-a-service.md, or "putnext module new"',

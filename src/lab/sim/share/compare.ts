@@ -1,0 +1,87 @@
+/** Compares congestion controls on each of some links: alone, among their own kind, and beside CUBIC. */
+import { StackError } from '../../../stack/base/errors.ts'
+import {
+  type FlowsOptions,
+  finished,
+  flowSteps,
+  type MeasuredFlow,
+  RUN_SECONDS,
+  RUN_STEPS,
+  readLink,
+  type Stepwise,
+} from './flows.ts'
+import { type ControlChoice, controlName, jainIndex } from './run.ts'
+
+export const USUAL_LINKS: readonly string[] = [
+  'rate=10mbit delay=20ms limit=15ms',
+  'rate=10mbit delay=20ms limit=200ms',
+  'rate=10mbit delay=20ms limit=40ms loss=1%',
+  'rate=10mbit delay=20ms queue=fq_codel ecn=true',
+  'rate=5mbit delay=100ms limit=200ms',
+]
+
+export interface ControlFigures extends MeasuredFlow {
+  /** Rates of three flows of this control on the link, in bits per second, and Jain's index of them. */
+  readonly together: readonly number[]
+  readonly fairness: number
+  /** The control's part of the throughput after it joined one flow of CUBIC; 0.5 is fair. */
+  readonly shareBesideCubic: number
+}
+
+export interface LinkComparison {
+  readonly link: string
+  readonly results: ControlFigures[]
+  /** Controls that fell back to CUBIC or lost a connection. They have no results on this link. */
+  readonly failures: { readonly control: string; readonly problem: string }[]
+}
+
+export interface ControlComparison {
+  readonly version: 1
+  readonly seed: number
+  readonly seconds: number
+  readonly controls: readonly string[]
+  readonly links: readonly LinkComparison[]
+}
+
+export interface ControlComparisonOptions extends Pick<FlowsOptions, 'seconds' | 'seed'> {
+  readonly links?: readonly string[]
+}
+
+/** Steps for one control on one link. */
+export const FIGURES_STEPS = 3 * RUN_STEPS
+
+function* figuresOf(control: ControlChoice, plan: Omit<FlowsOptions, 'controls'>): Stepwise<ControlFigures> {
+  const rate = ({ bitsPerSecond }: MeasuredFlow): number => bitsPerSecond
+  const [alone] = yield* flowSteps({ ...plan, controls: [control] })
+  const together = (yield* flowSteps({ ...plan, controls: [control, control, control] })).map(rate)
+  const [cubic = 0, own = 0] = (yield* flowSteps({ ...plan, controls: ['cubic', control] })).map(rate)
+  return {
+    ...alone!,
+    together,
+    fairness: jainIndex(together) || 0,
+    shareBesideCubic: own && own / (own + cubic),
+  }
+}
+
+export function* comparisonSteps(
+  controls: readonly ControlChoice[],
+  { links = USUAL_LINKS, seconds = RUN_SECONDS, seed = 1 }: ControlComparisonOptions,
+): Stepwise<ControlComparison> {
+  for (const link of links) readLink(link)
+  const compared = links.map((link): LinkComparison => ({ link, results: [], failures: [] }))
+  for (const { link, results, failures } of compared)
+    for (const control of controls)
+      try {
+        results.push(yield* figuresOf(control, { link, seconds, seed }))
+      } catch (error) {
+        if (!(error instanceof StackError) || error.code !== 'ERR_MODULE_FAULT') throw error
+        failures.push({ control: controlName(control), problem: error.message })
+      }
+  return { version: 1, seed, seconds, controls: controls.map(controlName), links: compared }
+}
+
+/** The same arguments give the same result. @throws StackError for a wrong link or an unknown name */
+export const compareCongestionControls = (
+  controls: readonly ControlChoice[],
+  options: ControlComparisonOptions = {},
+): ControlComparison => finished(comparisonSteps(controls, options))

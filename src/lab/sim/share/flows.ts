@@ -1,0 +1,111 @@
+/** Measures bulk flows, each with its congestion control, on one link in virtual time. */
+import { withTrace } from '../../../node/config/config.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { checkImpairValues, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { type ControlChoice, controlName, Share } from './run.ts'
+
+export interface FlowsOptions {
+  /** One flow for each. They start one after the other, within the first tenth of the run. */
+  readonly controls: readonly ControlChoice[]
+  /** Words of `impair`, as `rate=10mbit delay=20ms`. The way back has only the delay. */
+  readonly link: string
+  /** Virtual time, 20 s by default. Rates and round trips leave out the first fifth. */
+  readonly seconds?: number | undefined
+  readonly seed?: number | undefined
+}
+
+export interface MeasuredFlow {
+  readonly control: string
+  /** Rate of acknowledged payload. */
+  readonly bitsPerSecond: number
+  /** Median and 95th percentile of the smoothed round trip. */
+  readonly rttMs: number
+  readonly rtt95Ms: number
+  /** Segments sent again, as a share of those that were acknowledged. */
+  readonly retransmitted: number
+  /** Longest time in which no new byte was acknowledged. */
+  readonly stallSeconds: number
+  /** Congestion window at equal intervals; the last value is at the end of the run. */
+  readonly windowBytes: readonly number[]
+}
+
+/** Work that yields after each short step, so that a command can show progress and stop. */
+export type Stepwise<T> = Generator<void, T>
+
+export const RUN_SECONDS = 20
+export const RUN_SECONDS_MAX = 600
+export const RUN_STEPS = 400
+const WARMUP_STEPS = RUN_STEPS / 5
+const TURN_US = 250
+
+export function finished<T>(work: Stepwise<T>): T {
+  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value
+}
+
+/** @returns options of `impair`. @throws StackError `ERR_BAD_CONFIG` */
+export function readLink(link: string): Readonly<Record<string, string>> {
+  const words = link.match(/\S+/g)?.map(word => word.split(/=(.*)/)) ?? []
+  const values: Record<string, string> = Object.fromEntries(words.map(([key, value = '']) => [key, value]))
+  checkImpairValues(values)
+  const options = withTrace(values, '.')
+  const { rate, trace } = parseImpairOptions(options).out
+  if (rate > 0 || trace !== null) return options
+  throw new StackError('ERR_BAD_CONFIG', `the link "${link}" has no bottleneck`, {
+    hint: 'add rate=10mbit, or trace=FILE',
+  })
+}
+
+interface FlowSample {
+  readonly bytes: number
+  readonly windowBytes: number
+  readonly rttUs: number
+  readonly resentBytes: number
+}
+
+export function* flowSteps(options: FlowsOptions): Stepwise<MeasuredFlow[]> {
+  const { controls, seconds = RUN_SECONDS, seed = 1 } = options
+  if (!(seconds >= 1 && seconds <= RUN_SECONDS_MAX))
+    throw new StackError('ERR_BAD_ARGUMENT', `seconds has to be 1 to ${RUN_SECONDS_MAX}`)
+  const link = readLink(options.link)
+  const run = new Share({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, { ecn: 2 })
+  const samples = controls.map((): FlowSample[] => [])
+  for (let step = 0; step < RUN_STEPS; step++) {
+    for (const [i, control] of controls.entries())
+      if (step === Math.floor((i * RUN_STEPS) / 10 / controls.length)) run.connect(control)
+    run.runUntil(((step + 1) * seconds) / RUN_STEPS)
+    const [fault] = run.faults()
+    if (fault !== undefined) throw new StackError('ERR_MODULE_FAULT', fault)
+    const delivered = run.delivered()
+    for (const [i, own] of samples.entries()) {
+      const { cwndBytes = 0, srttUs = 0, retransmits = 0, sndMss = 0 } = run.connections[i]?.info() ?? {}
+      own.push({
+        bytes: delivered[i] ?? 0,
+        windowBytes: cwndBytes,
+        rttUs: srttUs,
+        resentBytes: retransmits * sndMss,
+      })
+    }
+    yield
+  }
+  run.finish()
+  return samples.map((own, i) => summary(controlName(controls[i]!), own, seconds / RUN_STEPS))
+}
+
+function summary(control: string, samples: readonly FlowSample[], stepSeconds: number): MeasuredFlow {
+  const [warm, last] = [samples[WARMUP_STEPS - 1]!, samples.at(-1)!]
+  const rtts = samples.slice(WARMUP_STEPS).map(({ rttUs }) => rttUs / 1_000)
+  rtts.sort((a, b) => a - b)
+  const stalls = samples.map(({ bytes }, i) => i - samples.findIndex(first => first.bytes === bytes))
+  return {
+    control,
+    bitsPerSecond: Math.round(((last.bytes - warm.bytes) * 8) / (rtts.length * stepSeconds)),
+    rttMs: rtts[rtts.length / 2]!,
+    rtt95Ms: rtts[Math.floor(rtts.length * 0.95)]!,
+    retransmitted: last.bytes && last.resentBytes / last.bytes,
+    stallSeconds: Math.max(...stalls) * stepSeconds,
+    windowBytes: samples.map(({ windowBytes }) => windowBytes),
+  }
+}
+
+/** @throws StackError `ERR_MODULE_FAULT` with the reason, if a control falls back to CUBIC or a connection ends */
+export const runFlows = (options: FlowsOptions): MeasuredFlow[] => finished(flowSteps(options))

@@ -1,0 +1,110 @@
+/** `putnext sim congestion`: compares congestion controls in virtual time. */
+import '../../../with-node-parts.ts'
+import { writeFileSync } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
+import { runInNewContext } from 'node:vm'
+import {
+  type ControlChoice,
+  type ControlComparison,
+  comparisonSteps,
+  controlName,
+  FIGURES_STEPS,
+  USUAL_LINKS,
+} from '../../../lab/sim/share/index.ts'
+import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { CONGESTION_NAMES, congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import { congestionPlot } from '../../bench/report/index.ts'
+import type { CommandRun } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { tableText } from '../output.ts'
+import { loadControls } from './load-controls.ts'
+
+/** Number of styles in the picture. */
+const CONTROLS_MAX = 8
+/** Time between two checks for Ctrl-C, in ms. */
+const SLICE_MS = 200
+/** Time after which one step counts as an endless loop, in ms. */
+const STEP_MS_MAX = 30_000
+
+export const simCongestion: CommandRun = async ({ args, out, signal }) => {
+  const controls = await controlsOf(args.list('CONTROL'))
+  const links = args.strings('link').length > 0 ? args.strings('link') : USUAL_LINKS
+  const picture = args.string('picture')
+  if (picture?.endsWith('.svg') === false)
+    throw new UsageError('--picture writes SVG', 'end its name with .svg')
+  const work = comparisonSteps(controls, {
+    links,
+    seconds: args.number('seconds'),
+    seed: args.number('seed'),
+  })
+  let steps = 0
+  const slice = (): ControlComparison | null => {
+    for (const end = performance.now() + SLICE_MS; performance.now() < end; steps++) {
+      const { done, value } = work.next()
+      if (done) return value
+    }
+    return null
+  }
+  let result = withoutLoop(slice)
+  for (; result === null; result = withoutLoop(slice)) {
+    out.progress(
+      `simulated ${Math.floor((100 * steps) / (FIGURES_STEPS * links.length * controls.length))} %`,
+    )
+    await setImmediate()
+    if (signal.aborted) return undefined
+  }
+  out.progressDone()
+  out.report(result, comparisonTable(result))
+  if (picture !== undefined) writeFileSync(picture, congestionPlot(result))
+  out.note(picture === undefined ? 'to draw this, add --picture FILE.svg' : `wrote ${picture}`)
+  return result.links.some(({ failures }) => failures.length > 0) ? EXIT_CHECK_FAILED : EXIT_DONE
+}
+
+function withoutLoop<T>(run: () => T): T {
+  try {
+    return runInNewContext('run()', { run }, { timeout: STEP_MS_MAX })
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error
+    throw new StackError('ERR_MODULE_FAULT', 'the simulation does not advance', {
+      hint: 'look for a loop with "putnext module check FILE", or choose a slower link',
+    })
+  }
+}
+
+/** CUBIC always takes part, as the yardstick. */
+async function controlsOf(words: readonly string[]): Promise<ControlChoice[]> {
+  const controls: ControlChoice[] = []
+  for (const word of new Set(['cubic', ...words])) {
+    if (congestionNamed(word) !== undefined) controls.push(word)
+    else if (isModulePath(word) || findModuleFile(word, '.') !== null)
+      controls.push(...(await loadControls(word)))
+    else
+      throw new UsageError(
+        `no congestion control is named "${word}"`,
+        `give a file, or one of ${CONGESTION_NAMES.join(', ')}`,
+      )
+  }
+  const twice = controls.map(controlName).find((name, i, names) => names.indexOf(name) < i)
+  if (twice !== undefined) throw new UsageError(`two controls are named ${twice}`, 'rename one')
+  if (controls.length > CONTROLS_MAX) throw new UsageError(`at most ${CONTROLS_MAX} controls, with cubic`)
+  return controls
+}
+
+function comparisonTable({ links }: ControlComparison): string {
+  const head = ['  control', 'Mbit/s', 'RTT ms', 'p95 ms', 'resent', 'fairness', 'beside cubic']
+  const tables = links.map(({ link, results, failures }) => {
+    const rows = results.map(one => [
+      `  ${one.control}`,
+      (one.bitsPerSecond / 1e6).toFixed(2),
+      one.rttMs.toFixed(1),
+      one.rtt95Ms.toFixed(1),
+      `${(100 * one.retransmitted).toFixed(1)} %`,
+      one.fairness.toFixed(2),
+      `${Math.round(100 * one.shareBesideCubic)} %`,
+    ])
+    const failed = failures.map(({ control, problem }) => `  ${control} FAILED: ${problem}`)
+    return [link, tableText([head, ...rows]), ...failed].join('\n')
+  })
+  return tables.join('\n\n')
+}
