@@ -27,6 +27,9 @@ export interface ProtocolHost {
 
 export const protocolHosts = sharedTable<Runtime, ProtocolHost>('protocolHosts')
 
+/** The names of the drivers that carry connections. */
+export const transportNames = (runtime: Runtime): string[] => ['tcp', ...(protocolHosts.get(runtime)?.installed.keys() ?? [])]
+
 /** Whether a file's export was made by `defineProtocol` or `defineTransport`. */
 export const isProtocol = (info: object): info is { install(runtime: Runtime): void } =>
   'driver' in info && 'definition' in info && 'install' in info

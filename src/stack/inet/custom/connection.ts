@@ -129,8 +129,9 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
       this.report(tpi.TROUBLE_IND)
   }
 
+  /** The end counts as one byte until the protocol has seen it. */
   get unfinished(): number {
-    return this.isOrphan ? this.buffers.pendingBytes : 0
+    return this.isOrphan ? this.buffers.pendingBytes + Number(this.wake.armed) : 0
   }
 
   private guarded(call: () => void): void {
@@ -344,7 +345,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     this.q = null
     this.isOrphan = this.isShut = true
     if (this.reason !== null) return
-    if (this.losesData || (!this.isOpen && this.unfinished === 0)) return this.abort()
+    if (this.losesData || (!this.isOpen && this.buffers.pendingBytes === 0)) return this.abort()
     this.deadline.set(PATIENCE_MS)
     this.wake.set(0)
   }

@@ -273,8 +273,11 @@ export class IpcConnection implements IpcStream {
   private set(settings: unknown): void {
     try {
       this.connection.set(settings as object)
-    } catch {
-      // Our client validates the settings with the same code, so invalid ones mean a protocol violation.
+    } catch (error) {
+      // Our client validates the settings with the same code, but cannot know which ones a user's transport lacks.
+      if ((error as StackError).code !== 'ERR_NOT_SUPPORTED') return
+      this.say(OVER, 0, { reason: 'aborted', error: errorText(error as StackError) })
+      this.abort()
     }
   }
 

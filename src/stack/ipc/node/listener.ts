@@ -64,9 +64,10 @@ export class IpcListener implements IpcStream, ListenerMember {
       case SET:
         try {
           this.shared.listener.set(text as Partial<ConnectionSettings>)
-        } catch {
+        } catch (error) {
           // Our client validates the settings, so invalid ones mean a protocol violation.
-          return false
+          if ((error as { code?: string }).code !== 'ERR_NOT_SUPPORTED') return false
+          this.down(error as Error)
         }
         return true
       case ACCEPTED:
