@@ -7,7 +7,7 @@ import { buffer, text } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { RpcClient, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
-import { checkNodeConfig, Node } from '../../src/node.ts'
+import { checkNodeConfig, Node, type NodeOptions, Wires } from '../../src/node.ts'
 import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
@@ -19,8 +19,8 @@ import { EXAMPLE } from './network.ts'
 const place = { program: 0x20000200, version: 1 }
 const double = { ...place, name: 'DOUBLE', procedure: 1, isIdempotent: true, argument: xdrInt, result: xdrInt }
 
-async function start(keys: object): Promise<Node> {
-  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], ...keys }))
+async function start(keys: object, options: NodeOptions = {}): Promise<Node> {
+  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], ...keys }), options)
   onTestFinished(async () => expect((await node.close()).arenaWhole).toBe(true))
   return node
 }
@@ -28,11 +28,12 @@ async function start(keys: object): Promise<Node> {
 describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
   it('carries node:http and RPC over a lossy link', async () => {
     const modules = [{ impair: { loss: '2%' } }]
+    const wires = new Wires()
     const end = (host: number) =>
       start({
         name: `n${host}`,
         links: [{ name: 'w0', driver: 'wire', wire: transport, addresses: [`10.0.0.${host}/24`], modules }],
-      })
+      }, { wires })
     const [a, b] = [await end(1), await end(2)]
     const [near, far] = [withTransport(a, transport), withTransport(b, transport)]
     const echo = http.createServer({ keepAliveTimeout: 0 }, (request, response) => request.pipe(response))

@@ -2,23 +2,21 @@ import { describe, expect, it } from 'vitest'
 import { msgdsize } from '../../src/stack/streams/index.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 import { defineProtocol, type ProtocolClaim, type ProtocolPort } from '../../src/transport.ts'
-import { B4, B6, startNetwork } from './network.ts'
+import { B4, B6, EXAMPLE, startNetwork } from './network.ts'
 
 function recorder(runtime: Runtime, over: ProtocolClaim, name = 'mine') {
   const seen: string[] = []
   let port!: ProtocolPort
-  const start = (given: ProtocolPort) => {
-    port = given
-    return { stop: () => void seen.push('stopped') }
-  }
   defineProtocol({
     name,
     over,
-    start: given => ({
-      ...start(given),
+    start(given) {
+ port = given
+ return {
+ stop: () => void seen.push('stopped'),
       input: (path, data) => void seen.push(`${msgdsize(data)} from ${path.remote.address}`),
       pathError: (path, error) => void seen.push(`${error.code} for ${path.remote.address}`),
-    }),
+    }},
   }).install(runtime)
   return { seen, port }
 }
@@ -67,6 +65,11 @@ it('stops the former version with its timers', async () => {
   recorder(a.runtime, { ip: 254 })
   await world.run(20)
   expect(seen).toEqual(['10 ms', 'stopped'])
+})
+
+it('reloads a file of transports', async () => {
+  const { world, a } = await startNetwork()
+  expect(await world.still(a.reloadModules(EXAMPLE))).toMatchObject([{ instances: 1 }, { instances: 1 }])
 })
 
 it('refuses a claim that is taken or impossible', async () => {
