@@ -19,6 +19,7 @@ import { type Machine, turnOf } from '../stack/machine/machine.ts'
 import type { Hosts } from '../stack/socket/host.ts'
 import { Arena } from '../stack/streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../stack/streams/runtime.ts'
+import { transportNames } from '../stack/transport/custom.ts'
 import type { ConfiguredParts } from './apply-settings.ts'
 import { checkedConfig } from './config/checked.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
@@ -421,9 +422,10 @@ export class Node {
     const others = threads === null ? [] : await threads.close(delivers)
     this.port?.close()
     this.services.release()
+    const transports = transportNames(runtime)
     this.network.close()
     // Otherwise the next turn would give each open socket an error, which ends a program that has no listener for it.
-    for (const stream of [...runtime.streams]) if (stream.driver.name === 'tcp') stream.close()
+    for (const stream of [...runtime.streams]) if (transports.includes(stream.driver.name)) stream.close()
     // The resets of open connections still wait in the queues of the devices.
     if (this.loop.shim !== null || this.config.links.some(isWireguard)) this.loop.run()
     const guardGone = this.guard?.close()

@@ -14,7 +14,8 @@ const reason = missing('shim', 'namespaces', 'tun', 'ip')
 it.skipIf(reason !== '')(titled('carries node:http and RPC between namespaces', reason), () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-transport-'))
   const env = readerEnvironment(directory)
-  const run = (command: string) => spawnSync('sh', ['-c', `${command} 2>&1`], { env, encoding: 'utf8', timeout: HANG_MS })
+  const run = (command: string) =>
+    spawnSync('sh', ['-c', `${command} 2>&1`], { env, encoding: 'utf8', timeout: HANG_MS })
   onTestFinished(() => {
     run('putnext lab down transport')
     rmSync(directory, { recursive: true, force: true })

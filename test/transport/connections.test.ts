@@ -50,16 +50,24 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
   const definitionOn = ({ runtime }: Node) =>
     protocolHosts.get(runtime)!.installed.get(transport)!.definition as TransportDefinition
 
-  it.each([B4, B6])('carries data to %s over a narrow path that loses, repeats and damages', async address => {
-    const { world, a, b } = await startNetwork({ loss: '5%', duplicate: '5%', corrupt: '3%', jitter: '3ms' })
-    const accepted = listen(b)
-    const client = connect(a, { address })
-    const bytes = randomBytes(500_000)
-    sendAll(client.tcp, bytes)
-    await world.run(100_000)
-    expect([client, ...accepted].map(({ outcome }) => outcome)).toEqual(['done', 'done'])
-    expect(Buffer.concat(accepted[0]!.chunks).equals(bytes)).toBe(true)
-  })
+  it.each([B4, B6])(
+    'carries data to %s over a narrow path that loses, repeats and damages',
+    async address => {
+      const { world, a, b } = await startNetwork({
+        loss: '5%',
+        duplicate: '5%',
+        corrupt: '3%',
+        jitter: '3ms',
+      })
+      const accepted = listen(b)
+      const client = connect(a, { address })
+      const bytes = randomBytes(500_000)
+      sendAll(client.tcp, bytes)
+      await world.run(100_000)
+      expect([client, ...accepted].map(({ outcome }) => outcome)).toEqual(['done', 'done'])
+      expect(Buffer.concat(accepted[0]!.chunks).equals(bytes)).toBe(true)
+    },
+  )
 
   it('stops a writer whose peer does not read, for as long as that lasts', async () => {
     const { world, a, b } = await startNetwork({ loss: '5%' })
@@ -144,7 +152,11 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     await world.run(100)
     const clients = [outgoing, connect(a), connect(a, { port: 81 })]
     await world.run(5_000)
-    expect(clients.map(({ outcome }) => outcome)).toEqual(['open', 'waiting', transport === 'sr' ? 'open' : 'waiting'])
+    expect(clients.map(({ outcome }) => outcome)).toEqual([
+      'open',
+      'waiting',
+      transport === 'sr' ? 'open' : 'waiting',
+    ])
   })
 
   it('bounds its table, in which unfinished handshakes give way', async () => {

@@ -30,5 +30,10 @@ export async function startNetwork(impair: object = {}, ofB: object = {}) {
   })
   const near = { ...link(1, 1, 1_500), modules: [{ impair: { delay: '5ms', ...impair } }] }
   const router = await start('r', { forwarding: true, links: [near, link(2, 1, 1_300)] })
-  return { world, router, a: await start('a', host(1, 1_500)), b: await start('b', { ...host(2, 1_300), ...ofB }) }
+  return {
+    world,
+    router,
+    a: await start('a', host(1, 1_500)),
+    b: await start('b', { ...host(2, 1_300), ...ofB }),
+  }
 }

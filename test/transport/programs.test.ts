@@ -11,16 +11,33 @@ import { checkNodeConfig, Node, type NodeOptions, Wires } from '../../src/node.t
 import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
-import { connect, createAgent, createServer, peerOf, serve, TcpConnection } from '../../src/stack/socket/net.ts'
+import {
+  connect,
+  createAgent,
+  createServer,
+  peerOf,
+  serve,
+  TcpConnection,
+} from '../../src/stack/socket/net.ts'
 import { withTransport } from '../../src/transport.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { EXAMPLE } from './network.ts'
 
 const place = { program: 0x20000200, version: 1 }
-const double = { ...place, name: 'DOUBLE', procedure: 1, isIdempotent: true, argument: xdrInt, result: xdrInt }
+const double = {
+  ...place,
+  name: 'DOUBLE',
+  procedure: 1,
+  isIdempotent: true,
+  argument: xdrInt,
+  result: xdrInt,
+}
 
 async function start(keys: object, options: NodeOptions = {}): Promise<Node> {
-  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], ...keys }), options)
+  const node = await Node.start(
+    checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], ...keys }),
+    options,
+  )
   onTestFinished(async () => expect((await node.close()).arenaWhole).toBe(true))
   return node
 }
@@ -30,17 +47,23 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     const modules = [{ impair: { loss: '2%' } }]
     const wires = new Wires()
     const end = (host: number) =>
-      start({
-        name: `n${host}`,
-        links: [{ name: 'w0', driver: 'wire', wire: transport, addresses: [`10.0.0.${host}/24`], modules }],
-      }, { wires })
+      start(
+        {
+          name: `n${host}`,
+          links: [{ name: 'w0', driver: 'wire', wire: transport, addresses: [`10.0.0.${host}/24`], modules }],
+        },
+        { wires },
+      )
     const [a, b] = [await end(1), await end(2)]
     const [near, far] = [withTransport(a, transport), withTransport(b, transport)]
     const echo = http.createServer({ keepAliveTimeout: 0 }, (request, response) => request.pipe(response))
     await once(serve(echo, createServer(far)).listen(80), 'listening')
     const agent = createAgent(near, { keepAlive: true })
     for (const body of [randomBytes(150_000), randomBytes(10)]) {
-      const [response] = await once(http.request({ host: '10.0.0.2', method: 'POST', agent }).end(body), 'response')
+      const [response] = await once(
+        http.request({ host: '10.0.0.2', method: 'POST', agent }).end(body),
+        'response',
+      )
       expect((await buffer(response)).equals(body)).toBe(true)
     }
     const server = new RpcServer(far)
@@ -57,7 +80,10 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
 
   it('admits to a service under trust only callers with a certificate', async () => {
     const certified = new TestAuthority().config('n1', { names: ['127.0.0.1'] })
-    const { runtime } = await start({ services: { echo: {} }, trust: { ...certified, allow: { echo: ['node:n1'] } } })
+    const { runtime } = await start({
+      services: { echo: {} },
+      trust: { ...certified, allow: { echo: ['node:n1'] } },
+    })
     const host = { runtime, transport, service: 'echo' }
     let admitted = 0
     const server = createServer(host, socket => socket.end(`${peerOf(socket)?.name} ${++admitted}`).resume())
@@ -73,7 +99,10 @@ it('closes open sockets with their node, and raises no error on them', async () 
   const host = withTransport(node, 'sr')
   await once(createServer(host, socket => socket.write('hello')).listen(7000), 'listening')
   const errors: Error[] = []
-  await once(connect(host, 7000, '127.0.0.1').on('error', error => errors.push(error)), 'data')
+  await once(
+    connect(host, 7000, '127.0.0.1').on('error', error => errors.push(error)),
+    'data',
+  )
   await node.close()
   await new Promise(setImmediate)
   expect(errors).toEqual([])
@@ -92,11 +121,14 @@ describe.skipIf(missing('shim') !== '')('with the native part', () => {
     const host = withTransport(client, 'sr')
     const server = createServer(host, socket => socket.on('error', () => {}).end('hello'))
     await once(server.listen(7000), 'listening')
-    for (const from of [host, withTransport(node, 'sr')]) expect(await text(connect(from, 7000, '127.0.0.1'))).toBe('hello')
+    for (const from of [host, withTransport(node, 'sr')])
+      expect(await text(connect(from, 7000, '127.0.0.1'))).toBe('hello')
     const tcp = TcpConnection.connect(client.runtime, { address: '127.0.0.1', port: 7000, transport: 'sr' })
     tcp.onReadable = () => tcp.fill(new Uint8Array(5), 0, 5)
     tcp.set({ cork: true })
-    expect(await new Promise(resolve => (tcp.onClosed = (_, error) => resolve(error?.code)))).toBe('ERR_NOT_SUPPORTED')
+    expect(await new Promise(resolve => (tcp.onClosed = (_, error) => resolve(error?.code)))).toBe(
+      'ERR_NOT_SUPPORTED',
+    )
     server.close()
     await client.close()
   })

@@ -11,12 +11,13 @@ function recorder(runtime: Runtime, over: ProtocolClaim, name = 'mine') {
     name,
     over,
     start(given) {
- port = given
- return {
- stop: () => void seen.push('stopped'),
-      input: (path, data) => void seen.push(`${msgdsize(data)} from ${path.remote.address}`),
-      pathError: (path, error) => void seen.push(`${error.code} for ${path.remote.address}`),
-    }},
+      port = given
+      return {
+        stop: () => void seen.push('stopped'),
+        input: (path, data) => void seen.push(`${msgdsize(data)} from ${path.remote.address}`),
+        pathError: (path, error) => void seen.push(`${error.code} for ${path.remote.address}`),
+      }
+    },
   }).install(runtime)
   return { seen, port }
 }

@@ -8,7 +8,14 @@ import { withTransport } from 'putnext/transport'
 import { xdrInt } from 'putnext/xdr'
 
 const place = { program: 0x20000200, version: 1 }
-const double = { ...place, name: 'DOUBLE', procedure: 1, isIdempotent: true, argument: xdrInt, result: xdrInt }
+const double = {
+  ...place,
+  name: 'DOUBLE',
+  procedure: 1,
+  isIdempotent: true,
+  argument: xdrInt,
+  result: xdrInt,
+}
 
 async function listen(host) {
   const echo = http.createServer((request, response) => request.pipe(response))

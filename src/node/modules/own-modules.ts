@@ -8,7 +8,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { registerCongestionControl } from '../../stack/transport/congestion/define.ts'
-import { isProtocol } from '../../stack/transport/custom.ts'
+import { isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { type CodeGate, type CodeSource, signatures } from './code-source.ts'
 import { loadModuleFile } from './module-loader.ts'
@@ -155,9 +155,9 @@ export class OwnModules {
     for (const control of controls) registerCongestionControl(this.runtime, control)
     const { registry } = this.runtime
     for (const info of modules) {
-      // A user's protocol claims its number or port here, unless its name is about to be refused.
-      if (isProtocol(info) && (this.names.has(info.name) || !registry.has(info.name)))
-        info.install(this.runtime)
+      const isNameFree = this.names.has(info.name) || !registry.has(info.name)
+      // A lab also gives its files to switches, which have no IP.
+      if (isProtocol(info) && isNameFree && protocolHosts.has(this.runtime)) info.install(this.runtime)
       if (this.names.has(info.name)) registry.unregister(info.name)
       registry.register(info)
       this.names.add(info.name)

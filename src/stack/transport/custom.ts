@@ -28,7 +28,10 @@ export interface ProtocolHost {
 export const protocolHosts = sharedTable<Runtime, ProtocolHost>('protocolHosts')
 
 /** The names of the drivers that carry connections. */
-export const transportNames = (runtime: Runtime): string[] => ['tcp', ...(protocolHosts.get(runtime)?.installed.keys() ?? [])]
+export const transportNames = (runtime: Runtime): string[] => [
+  'tcp',
+  ...(protocolHosts.get(runtime)?.installed.keys() ?? []),
+]
 
 /** Whether a file's export was made by `defineProtocol` or `defineTransport`. */
 export const isProtocol = (info: object): info is { install(runtime: Runtime): void } =>
