@@ -10,4 +10,5 @@ export {
   type MeasuredFlow,
   runFlows,
 } from './lab/sim/share/index.ts'
+export * from './lab/sim/testing/transport-compliance.ts'
 export * from './stack/streams/testing/index.ts'

@@ -4,11 +4,13 @@ import '../../../with-node-parts.ts'
 import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { congestionCompliance } from '../../../lab/sim/share/index.ts'
+import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
 import { controlsOf, loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
+import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
 import { type AnyModule, isDriver } from '../../../stack/streams/module.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/streams/testing/compliance-bench.ts'
@@ -63,6 +65,13 @@ interface CaseResult {
 export const tryImport = ({ args, signal }: Invocation, file: string): Promise<void> =>
   trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
 
+const isTransport = (info: AnyModule): info is CustomTransport =>
+  isDriver(info) && 'kind' in info && info.kind === 'transport'
+
+/** Whether a file exports anything that a suite checks. */
+export const hasRules = (exported: Readonly<Record<string, unknown>>): boolean =>
+  controlsOf(exported).length > 0 || modulesOf(exported).some(info => isTransport(info) || !isDriver(info))
+
 /** Runs the suite on each module that a file exports, and prints the results. */
 export function checkExports(
   invocation: Invocation,
@@ -80,6 +89,9 @@ export function checkExports(
     if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
   return [
     ...modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options))),
+    ...modulesOf(exported)
+      .filter(isTransport)
+      .flatMap(one => checkRules(invocation, one.name, transportCompliance(one))),
     ...controlsOf(exported).flatMap(one => checkRules(invocation, one.name, congestionCompliance(one))),
   ]
 }
@@ -88,9 +100,11 @@ export const moduleCheck: CommandRun = async invocation => {
   const { args, out } = invocation
   const file = args.required('FILE')
   await tryImport(invocation, file)
-  const { modules, controls, exported, names } = await loadModuleFile(file)
-  if (controls.length === 0 && modules.every(isDriver))
-    throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`)
+  const { exported, names } = await loadModuleFile(file)
+  if (!hasRules(exported))
+    throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`, {
+      hint: 'a protocol without connections counts as a driver',
+    })
   const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
   const broken = results.filter(({ ok }) => !ok).length
   const verdict =

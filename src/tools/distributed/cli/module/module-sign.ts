@@ -23,16 +23,15 @@ import {
   sha256,
 } from '../../../../distributed/trust/signatures.ts'
 import { locateBeside, prepareImport } from '../../../../distributed/trust/signed-modules.ts'
-import { controlsOf, importFile, modulesOf } from '../../../../node/modules/module-loader.ts'
+import { importFile } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
 import type { CodeSource } from '../../../../node/types.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { replaceFile } from '../../../../stack/host/replace-file.ts'
-import { isDriver } from '../../../../stack/streams/module.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
-import { checkExports, tryImport } from '../../../cli/module/module-check.ts'
+import { checkExports, hasRules, tryImport } from '../../../cli/module/module-check.ts'
 import { inLine } from '../remote/node-store.ts'
 import { defaultKeyPath, publicPathOf, readSecretKey } from './module-keys.ts'
 
@@ -124,7 +123,7 @@ export function checkLoaded(
   exported: Readonly<Record<string, unknown>>,
   source: Uint8Array,
 ): string | null {
-  if (controlsOf(exported).length === 0 && modulesOf(exported).every(isDriver)) return 'loads'
+  if (!hasRules(exported)) return 'loads'
   const results = checkExports(invocation, exported, Buffer.from(source).toString())
   const broken = results.filter(({ ok }) => !ok).length
   if (broken === 0) return `all ${results.length} rules kept`

@@ -1,0 +1,155 @@
+/** The rules that programs rely on when a transport takes TCP's place, as cases for any test runner. */
+
+import { assert } from '../../../stack/base/assert.ts'
+import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
+import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
+import { type BenchLink, type BenchProgram, TransportBench } from './transport-bench.ts'
+
+/** Bytes that a connection must not accept while its peer reads none. */
+const FLOOD_BYTES = 16 * 1024 * 1024
+/** Packets of a short connection that are lost in turn. */
+const SINGLE_LOSSES = 16
+
+type TransportRule = readonly [name: string, check: (bench: TransportBench) => void, link?: BenchLink]
+
+/** Each program writes so many more bytes and shuts down. All must arrive, and the connections end without an error. */
+function exchange(
+  bench: TransportBench,
+  programs: readonly BenchProgram[] = bench.connect(),
+  bytes = 150_000,
+): void {
+  for (const program of programs) if (!program.shutsDown) program.end(bytes)
+  bench.until('all data and its end', () => programs.every(({ socket }) => socket.ended))
+  for (const program of programs) expectOutcome(bench, program, 'closed')
+}
+
+function expectOutcome(bench: TransportBench, program: BenchProgram, outcome: string): void {
+  bench.until(`${program.name} to end as "${outcome}"`, () => program.outcome === outcome)
+}
+
+function singleLosses(bench: TransportBench): void {
+  for (let lost = 1; lost <= SINGLE_LOSSES; lost++) {
+    bench.packets = 0
+    bench.loses = packet => packet === lost
+    try {
+      exchange(bench, bench.connect(), 100)
+    } catch (cause) {
+      throw new Error(`with packet ${lost} of the connection lost: ${(cause as Error).message}`, { cause })
+    }
+    for (const { socket } of bench.programs.splice(0)) socket.close()
+  }
+}
+
+function duplicates(bench: TransportBench): void {
+  exchange(bench)
+  assert(bench.listener.accept() === null, 'a duplicate opened a second connection')
+}
+
+function halfClose(bench: TransportBench): void {
+  for (const pair of [bench.connect(), bench.connect().reverse()]) {
+    pair[0]!.end(1_000)
+    bench.until('the end of the first direction', () => pair[1]!.socket.ended)
+    bench.run(30)
+    exchange(bench, pair)
+  }
+}
+
+function close(bench: TransportBench): void {
+  const [client, server] = bench.connect()
+  client.goal = 150_000
+  bench.until('the last write', () => client.socket.bytesWritten === client.goal)
+  client.shutsDown = true
+  client.socket.close()
+  bench.until('all data and its end', () => server.socket.ended)
+}
+
+function reset(bench: TransportBench): void {
+  for (const [first, second] of [bench.connect(), bench.connect().reverse()]) {
+    first!.goal = 150_000
+    bench.until('the first data', () => second!.socket.bytesRead > 0)
+    first!.socket.abort()
+    expectOutcome(bench, second!, 'ERR_CONN_RESET')
+  }
+}
+
+function backPressure(bench: TransportBench): void {
+  const [client, server] = bench.connect()
+  server.reads = false
+  client.goal = FLOOD_BYTES
+  const isFlooded = bench.run(300, () => client.socket.bytesWritten === FLOOD_BYTES || bench.time.arena.isLow)
+  assert(!isFlooded, 'the writer was not stopped, although its peer reads nothing')
+  client.goal = client.socket.bytesWritten
+  server.reads = true
+  // The news that there is room again gets lost.
+  bench.loses = () => true
+  bench.run(0.001)
+  bench.loses = () => false
+  exchange(bench, [client, server])
+}
+
+function refusal(bench: TransportBench): void {
+  bench.listener.close()
+  expectOutcome(bench, bench.call(), 'ERR_CONN_REFUSED')
+}
+
+function deadPeer(bench: TransportBench): void {
+  const [client] = bench.connect()
+  bench.loses = () => true
+  client.goal = 1_000
+  for (const program of [client, bench.call()]) expectOutcome(bench, program, 'ERR_TIMED_OUT')
+}
+
+function several(bench: TransportBench): void {
+  exchange(bench, Array.from({ length: 8 }, () => bench.connect()).flat(), 20_000)
+}
+
+function unfragmented(bench: TransportBench): void {
+  exchange(bench)
+  const counts = bench.stacks.flatMap(stack => Object.values(stack.counters()['reassembly']!))
+  assert(Math.max(...counts) === 0, 'packets were larger than the path MTU, so IP fragmented them')
+}
+
+const RULES: readonly TransportRule[] = [
+  ['transfer: data arrives both ways at once', exchange],
+  ['order: data stays in order when packets overtake others', exchange, { impair: { reorder: '25%' } }],
+  ['loss: all data arrives when 10 % of the packets are lost', exchange, { impair: { loss: '10%' } }],
+  ['single loss: opening and closing survive the loss of any one packet', singleLosses],
+  ['duplicates: data and connections arrive once', duplicates, { impair: { duplicate: '100%' } }],
+  ['damage: a flipped bit never reaches the program', exchange, { impair: { corrupt: '5%' } }],
+  ['half-close: the other direction stays open', halfClose],
+  ['close: written data arrives after its socket was closed', close, { impair: { loss: '5%' } }],
+  ['reset: the peer of an aborted connection gets ERR_CONN_RESET', reset],
+  ['back pressure: the writer waits for a reader that pauses, and resumes', backPressure],
+  ['refusal: a port without a listener gives ERR_CONN_REFUSED', refusal],
+  ['dead peer: writing and connecting end with ERR_TIMED_OUT', deadPeer],
+  ['several connections: their data stays apart', several],
+  ['small MTU: packets fit into 576 bytes', unfragmented, { mtu: 576 }],
+  ['IPv6: data arrives, in packets of 1,280 bytes at most', unfragmented, { mtu: 1_280, family: 6 }],
+]
+
+/**
+ * The cases that a transport must pass. Each also checks that no block and no timer is left.
+ * @param options - `seed` chooses the data, and the packets that the link impairs; 1 by default
+ */
+export function transportCompliance(
+  transport: CustomTransport | 'tcp',
+  { seed = 1 }: { readonly seed?: number } = {},
+): ComplianceCase[] {
+  return RULES.map(([name, check, link]) => ({
+    name,
+    run() {
+      const bench = new TransportBench(transport, seed, link)
+      try {
+        check(bench)
+        bench.finish()
+      } catch (cause) {
+        const lines = [
+          `${(cause as Error).message} (after ${bench.time.clock.now() / 1e6} s and ${bench.packets} packets)`,
+          ...bench.programs,
+          `to repeat it: transportCompliance(transport, { seed: ${seed} })[${RULES.findIndex(rule => rule[0] === name)}].run()`,
+        ]
+        throw new Error(lines.join('\n'), { cause })
+      }
+    },
+  }))
+}
