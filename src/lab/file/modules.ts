@@ -100,9 +100,13 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     )
   const ofAll = placeAll(['autopush'], input.autopush ?? {})
   const verify = input.verify ? { verify: input.verify } : null
+  const hasLinkModules = topology.links.some(link => link.modules || link.modulesAt || link.modulesFrom)
   const withModules = (node: LabNode): LabNode => {
     const path = ['nodes', node.name]
-    if (node.kind === 'linux') return topology.mode === 'netns' ? node : { ...node, ...verify }
+    const code = { ...(load.length === 0 ? {} : { load }), ...signingOf(node), ...verify }
+    if (node.kind === 'linux' && topology.mode === 'netns') return node
+    // In one process, the stack that stands for a kernel host runs the modules of its links.
+    if (node.kind === 'linux') return { ...node, ...(hasLinkModules ? code : verify) }
     const autopush = { ...ofAll, ...placeAll([...path, 'autopush'], node.autopush ?? {}) }
     return {
       ...node,
@@ -110,9 +114,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
       services: replaceOptions(node, 'module', (file, at) =>
         attempt(at, () => fileOf(file, directory), file),
       ),
-      ...(load.length === 0 ? {} : { load }),
-      ...signingOf(node),
-      ...verify,
+      ...code,
       ...(Object.keys(autopush).length === 0 ? {} : { autopush }),
     }
   }

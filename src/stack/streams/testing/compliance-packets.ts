@@ -1,7 +1,7 @@
 /** Lengths, checksums and shared bytes, for packets of every kind and shape. */
 import { formatAddress } from '../../base/address.ts'
 import * as wire from '../../base/wire.ts'
-import { buildFragments, buildPacket } from '../../packet/build.ts'
+import { buildFragments } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
 import { fieldsOf, type PacketSnapshot, snapshotOf } from '../../packet/verify/snapshot.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../link-info.ts'
@@ -69,20 +69,22 @@ function mirrored(packet: PacketSnapshot, swapsPorts: boolean): PacketSnapshot {
 function exchange(
   trial: PacketTrial,
   { direction }: TrialFlow,
-  packets: readonly (PacketSpec | Uint8Array)[],
+  packets: readonly (PacketSpec | Uint8Array | PacketSnapshot)[],
   form: TrialForm = {},
 ): void {
   const back = direction === 'down' ? 'up' : 'down'
-  const sent = packets.map(packet => trial.build(packet))
+  const sent = packets.map(packet => ('framed' in packet ? packet : trial.build(packet)))
   const out = sent.flatMap(packet => trial.send(direction, packet, form))
   if (out.every((packet, i) => sent[i]?.bytes.equals(packet.bytes))) return
   const whole = out.filter(packet => fieldsOf(packet).fault === null)
   for (const swapsPorts of [true, false])
-    for (const packet of whole) trial.send(back, mirrored(packet, swapsPorts), form)
+    for (const packet of whole) trial.send(back, mirrored(packet, swapsPorts), { ...form, isAnswer: true })
   for (const packet of whole) {
     const p = fieldsOf(packet)
     if (packet.offload !== 0 || p.isFragment || p.quoted !== null || form.cut) continue
     const ends = { source: formatAddress(p.destination()!), destination: formatAddress(p.source()!) }
+    const reply = { type: p.family === 6 ? 129 : 0, word: p.i32(p.transportAt + 4) >>> 0 }
+    if (p.isIcmp) trial.send(back, trial.build({ ...ends, icmp: reply }), form)
     for (const size of [p.end, p.transportAt + 8])
       trial.send(back, trial.build(unreachable(ends, packet.bytes.subarray(0, size))), form)
   }
@@ -161,8 +163,8 @@ export const packetRules: Readonly<
 
   'packets in chains come out right, wherever they are cut': (trial, flows) => {
     for (const flow of flows)
-      for (const spec of samples(trial, flow))
-        for (let cut = buildPacket(spec).length - 1; cut > 0; cut--) exchange(trial, flow, [spec], { cut })
+      for (const packet of samples(trial, flow).map(spec => trial.build(spec)))
+        for (let cut = 1; cut < packet.bytes.length; cut++) exchange(trial, flow, [packet], { cut })
   },
 
   'packets in shared blocks come out right, and the blocks stay untouched': (trial, flows) => {
@@ -203,9 +205,12 @@ function changeOf(before: PacketSnapshot, after: PacketSnapshot | undefined): st
 export function distinctFlows(bench: Bench): TrialFlow[] {
   const trial = new PacketTrial(bench, false)
   const families = [new Map<string, TrialFlow>(), new Map<string, TrialFlow>()]
+  let packets: PacketSnapshot[] = []
   for (const flow of candidateFlows(bench)) {
     const hasPorts = Object.keys(flow.ports).length > 0
-    const packets = [syn, udp, hasPorts ? tcp : echo].map(make => trial.build(make(flow)))
+    // Each flow that goes up follows the same one going down.
+    if (flow.direction === 'down')
+      packets = [syn, udp, hasPorts ? tcp : echo].map(make => trial.build(make(flow)))
     const changes = packets.map(packet => changeOf(packet, trial.send(flow.direction, packet)[0]))
     const key = [flow.direction, ...new Set(changes), changes[1]].join(' ')
     const kept = families[Number(isIpv6(flow))]!

@@ -4,7 +4,13 @@ import { MTU_DEFAULT } from '../../base/wire.ts'
 import { buildMessage } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
 import { ON_PURPOSE, PacketJudge, SHARED_BYTES_CHANGED } from '../../packet/verify/judge.ts'
-import { blocksOf, type PacketSnapshot, packetText, snapshotOf } from '../../packet/verify/snapshot.ts'
+import {
+  blocksOf,
+  fieldsOf,
+  type PacketSnapshot,
+  packetText,
+  snapshotOf,
+} from '../../packet/verify/snapshot.ts'
 import * as link from '../link-info.ts'
 import { dupmsg, freemsg } from '../mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../mblk/mblk.ts'
@@ -26,6 +32,8 @@ export interface TrialForm {
   readonly isVerified?: boolean
   /** The packet is wrong already, so its result is wrong only if it is marked as verified. */
   readonly isDamaged?: boolean
+  /** The packet is made from one that came out. */
+  readonly isAnswer?: boolean
 }
 
 /** The bytes of a message with the room in front of each block, where another holder may have its headers. */
@@ -106,6 +114,10 @@ export class PacketTrial {
     form: TrialForm,
   ): string | null {
     const problem = this.judges[way].problemOf(after)
+    if (problem === null && before.gsoSize === 0) return null
+    // A tunnel that gets a made-up datagram on its port unwraps a payload that never was a packet.
+    if (!form.isAnswer && fieldsOf(after).family === 0 && after.bytes.length <= fieldsOf(before).payloadBytes)
+      return null
     if (problem !== null && (after.offload & OFFLOAD_CSUM_VALID) !== 0)
       return `OFFLOAD_CSUM_VALID is stale: ${problem}`
     if (way === 'down' && before.gsoSize > 0 && after.gsoSize === 0 && after.bytes.length > MTU_DEFAULT)
