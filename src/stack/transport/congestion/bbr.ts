@@ -97,17 +97,15 @@ class Bbr {
     latest.bw = Math.max(latest.bw, sample.deliveryRate)
     latest.inflight = Math.max(latest.inflight, sample.delivered)
     if (sample.newlyLost > 0) latest.lossRanges++
-    if (sample.priorDelivered < latest.nextDelivered) return
-    if (latest.hasLoss && state === STARTUP) {
-      if (
-        !flow.hasSack ||
-        (flow.inRecovery && latest.lossRanges >= STARTUP_LOSS_RANGES && isTooHigh(flow, sample))
-      ) {
-        this.saved.state = STARTUP
-        this.full.isReached = true
-        this.inflightLongterm = Math.max(this.bdp, latest.inflight)
-      }
-    } else if (latest.hasLoss && state !== REFILL && state !== UP) {
+    const isRoundEnd = sample.priorDelivered >= latest.nextDelivered
+    const hasManyLosses = isRoundEnd && latest.lossRanges >= STARTUP_LOSS_RANGES && isTooHigh(flow, sample)
+    if (state === STARTUP && flow.inRecovery && (hasManyLosses || !flow.hasSack)) {
+      this.saved.state = STARTUP
+      this.full.isReached = true
+      this.inflightLongterm = Math.max(this.bdp, latest.inflight)
+    }
+    if (!isRoundEnd) return
+    if (latest.hasLoss && state !== STARTUP && state !== REFILL && state !== UP) {
       if (this.bwShortterm === Infinity) this.bwShortterm = this.maxBw
       if (this.inflightShortterm === Infinity) this.inflightShortterm = flow.cwnd
       this.bwShortterm = Math.max(latest.bw, BETA * this.bwShortterm)
@@ -158,13 +156,16 @@ class Bbr {
     if (!lastProbe.isStopping || !this.round.isStart) return false
     lastProbe.isStopping = lastProbe.isSampled = false
     if (!this.state.isProbeBw) return false
-    if (!sample.isAppLimited && this.cycleBw > 0) {
-      this.maxBw = this.cycleBw
-      this.cycleBw = 0
-    }
+    this.advanceMaxBw(sample)
     if (!lastProbe.wasPrecautionary || lastProbe.wasTooHigh) return false
     this.startRefill(flow)
     return true
+  }
+
+  private advanceMaxBw(sample: AckSample): void {
+    if (sample.isAppLimited || this.cycleBw === 0) return
+    this.maxBw = this.cycleBw
+    this.cycleBw = 0
   }
 
   /** §5.3.3.5 */
@@ -242,6 +243,9 @@ class Bbr {
       minRtt.atUs = probeRtt.atUs
     }
     if (isExpired && this.state !== PROBE_RTT && !probeRtt.isIdleRestart) {
+      // Not in the draft. After a steep fall of the rate, rounds take so long that ProbeRTT interrupts every cycle.
+      // The old maximum would never expire, and the queue would grow with each new minimum of the round trip.
+      if (sample.deliveryRate < PROBE_RTT.cwndGain * this.bw) this.advanceMaxBw(sample)
       this.saveCwnd(flow)
       this.state = PROBE_RTT
       probeRtt.doneUs = Infinity
