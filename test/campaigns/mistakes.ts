@@ -52,6 +52,7 @@ export const MISTAKES: readonly Found[] = [
     file: 'src/distributed/store/server/store.ts',
     right: 'await journal.abandon()\n      throw error',
     wrong: 'throw error',
+    seed: 9,
     faults: ['s1', 's2', 's3'].map(store => `at 500ms: disk ${store} error=10% for=2s`),
   },
   {

@@ -46,10 +46,12 @@ export async function withMistake<T>(mistake: Mistake, script: string): Promise<
     plugins: [
       {
         name: 'mistake',
-        transform(code, id) {
-          if (id !== join(ROOT, mistake.file)) return null
-          count = code.split(mistake.right).length - 1
-          return code.replace(mistake.right, () => mistake.wrong)
+        transform: {
+          filter: { id: `**/${mistake.file}` },
+          handler(code) {
+            count = code.split(mistake.right).length - 1
+            return code.replace(mistake.right, () => mistake.wrong)
+          },
         },
       },
     ],
