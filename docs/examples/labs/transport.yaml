@@ -19,4 +19,4 @@ nodes:
         demo: { module: ../services/over-transport.mjs, transports: [sr, sr-udp], peer: a }
 
 links:
-  - a -- b delay=2ms loss=3%
+  - { endpoints: [a, b], impair: { delay: 2ms, loss: 3% } }
