@@ -1,9 +1,11 @@
 /** Replaces the running instances of an edited module: all instances on a node, or none. */
+
 import { StackError } from '../../stack/base/errors.ts'
 import { fallenOn } from '../../stack/streams/fallen.ts'
 import { dismiss } from '../../stack/streams/instance.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { protocolHosts } from '../../stack/transport/custom.ts'
 
 /** The outcome of a reload for the instances of one module. */
 export interface Reloaded {
@@ -72,10 +74,12 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
   ]
   for (const { old, fresh } of changes) old.stream.takeOver(old, fresh)
   return modules.map(({ name }) => {
+    // A user's protocol has one instance, which its installation replaces.
+    const protocols = protocolHosts.get(runtime)?.installed.has(name) === true ? 1 : 0
     const own = ({ info }: AnyQueue): boolean => info.name === name
     return {
       module: name,
-      instances: running.filter(({ old }) => own(old)).length,
+      instances: protocols + running.filter(({ old }) => own(old)).length,
       current: current.filter(one => own(one) && !one.removed).length,
       restored: fallen.filter(({ old }) => own(old)).length,
       fallen: current.filter(one => own(one) && one.removed).length,
