@@ -8,6 +8,7 @@ import * as wire from '../base/wire.ts'
 import * as blocks from '../streams/mblk/index.ts'
 import type { PacketSpec, TcpOptionSpec } from './build-spec.ts'
 
+const CHECKSUMS = ['finished', 'unfinished', 'none', 'wrong']
 const OPTION_BYTES_MAX = 40
 /** Protocol number for experiments (RFC 3692). */
 const IPPROTO_TEST = 253
@@ -56,6 +57,7 @@ export function patternBytes(length: number, place = 0): Uint8Array {
 }
 
 function check(spec: PacketSpec): void {
+  if (!spec.source || !spec.destination) refuse('a packet needs a source and a destination')
   const isUnfinished = checksumOf(spec) === 'unfinished'
   if (isIpv6(spec) !== spec.destination.includes(':'))
     refuse('source and destination are of different families')
@@ -63,6 +65,8 @@ function check(spec: PacketSpec): void {
     refuse('give only one of arp, tcp, udp and icmp')
   if (isIpv6(spec) && (spec.arp || spec.ipOptions?.length)) refuse('arp and ipOptions need IPv4 addresses')
   if (!isIpv6(spec) && spec.extensions?.length) refuse('extensions need IPv6 addresses')
+  if (spec.checksum !== undefined && !CHECKSUMS.includes(spec.checksum))
+    refuse(`checksum must be one of ${CHECKSUMS.join(', ')}`)
   if (isUnfinished && !spec.tcp && !spec.udp) refuse('only tcp and udp can leave work to the device')
   if (spec.gsoSize && !isUnfinished) refuse('the checksum of a super-packet must be unfinished')
 }
