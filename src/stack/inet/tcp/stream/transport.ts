@@ -108,9 +108,9 @@ export class TcpTransport implements TcpHost {
     const { tcp } = this
     const { congestion } = tcp.settings
     if (congestion === tcp.connectionDefaults.congestion) return
-    tcp.connectionDefaults = this.share({ ...tcp.connectionDefaults, congestion })
+    tcp.connectionDefaults = this.readSettings({ congestion }, tcp.connectionDefaults)
     for (const { listener, hasOwnControl } of this.listening)
-      if (!hasOwnControl) listener.settings = this.share({ ...listener.settings, congestion })
+      if (!hasOwnControl) listener.settings = this.readSettings({ congestion }, listener.settings)
   }
 
   /** Updates the core's clock. Call it before every call into the core. */
