@@ -126,7 +126,7 @@ describe('cli: congestion controls on a node', () => {
   })
 
   it('iperf reports a fallback, and a reload mends it', async () => {
-    await run(`plumb n1 load ${BAD}`)
+    await run(`plumb n1 reload ${BAD}`)
     expect((await iperf('-C bad')).stderr).toContain('the sender used cubic, not bad')
     const { stdout } = await run(`plumb n1 reload ${control('bad', '1e6', 'mended.mjs')}`)
     expect(stdout).toContain('bad: new connections get this version')
