@@ -119,9 +119,9 @@ export class WholeNode {
 
   async reload(file: string, directory: string | undefined, allowsOlder: boolean): Promise<Reloaded[]> {
     const all = (await this.view.reload({ file, directory, allowsOlder })).map(({ result }) => result)
-    return all[0]!.map(({ module }, at) => ({
-      module,
-      ...sumCounters(all.map(list => list[at]!).map(({ module: _, ...counts }) => counts)),
+    return all[0]!.map((first, at) => ({
+      ...first,
+      ...sumCounters(all.map(list => list[at]!).map(({ module: _, kind: __, ...counts }) => counts)),
     }))
   }
 

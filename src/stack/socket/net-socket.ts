@@ -258,6 +258,14 @@ export class Socket extends NodeSocket {
     return taken
   }
 
+  /** Chooses the congestion control of a connected socket. @throws StackError `ERR_BAD_ARGUMENT` for an unknown name */
+  setCongestionControl(name: string): this {
+    if (this.pending && !this.destroyed)
+      throw coded(Error, 'ENOTCONN', 'Choose the congestion control after the event "connect"')
+    this._handle?.tcp?.connection.set({ congestion: name })
+    return this
+  }
+
   // ---- the end
 
   /** Replaces Node's method, which requires a libuv handle. */

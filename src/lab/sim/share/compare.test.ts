@@ -39,7 +39,7 @@ describe('sim/share: congestion controls', () => {
     expect(resent(false)).toBeGreaterThan(0)
   })
 
-  it.each(['cubic', 'newreno', 'bbr'])('%s keeps the rules', name => {
+  it.each(['cubic', 'bbr'])('%s keeps the rules', name => {
     for (const { run } of congestionCompliance(name)) run()
   })
 

@@ -45,6 +45,8 @@ const ALLOWANCES: readonly (readonly [ComplianceOptions, string])[] = [
 
 /** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
+/** The same for rules that simulate whole transfers, which take up to a second. */
+const TRANSFER_RULE_MS = 60_000
 /** Minimum timeout in ms for importing the file and its dependencies. */
 const IMPORT_MS_MIN = 3_000
 
@@ -124,6 +126,7 @@ function checkModule(invocation: Invocation, info: AnyModule, options: Complianc
     info.name,
     moduleCompliance(() => info, options),
     hintFor,
+    RULE_MS,
   )
 }
 
@@ -132,9 +135,10 @@ function checkRules(
   module: string,
   rules: readonly ComplianceCase[],
   hintFor: (rule: number, timeoutMs: number) => string = () => '',
+  usualMs = TRANSFER_RULE_MS,
 ): CaseResult[] {
   out.line(`${module}:`)
-  const timeoutMs = args.number('timeout') ?? RULE_MS
+  const timeoutMs = args.number('timeout') ?? usualMs
   const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
   for (const [i, one] of rules.entries()) {

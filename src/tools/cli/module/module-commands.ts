@@ -46,7 +46,7 @@ export const moduleCheck: CommandSpec = {
       min: 100,
       max: 86_400_000,
       summary: 'a rule that takes longer is broken: the module loops',
-      fallback: '10s',
+      fallback: '10s; 60s for transports and congestion controls',
     },
   },
   examples: [{ command: 'module check hop/hop.mjs', text: 'before you push it' }],

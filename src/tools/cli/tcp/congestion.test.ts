@@ -1,12 +1,16 @@
 /** A congestion control from a file: compared, checked, loaded and chosen. */
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
 import { until } from '../../../../test/support/until.ts'
+import { startLab } from '../../../lab/sim/start-lab.ts'
+import { configureModule } from '../../../node/plumbing/plumbing.ts'
 import { attach } from '../../../stack/ipc/client.ts'
-import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
+import { connect } from '../../../stack/socket/net.ts'
+import { TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
 import { COMMANDS, GROUPS } from '../commands.ts'
 // Before a test begins: on a busy machine these take as long as a test may.
 import '../lab/lab-up.ts'
@@ -59,7 +63,23 @@ describe('cli: congestion controls in virtual time', () => {
       code: 3,
       stdout: expect.stringContaining('NaN'),
     })
-    expect(await run(`module check ${MINE} --timeout 60s`)).toMatchObject({ code: 0 })
+    expect(await run(`module check ${MINE}`)).toMatchObject({ code: 0 })
+  })
+
+  it('a simulated node runs it, and a listener keeps its own choice when that of the node changes', async () => {
+    const { world, lab } = await startLab({ modules: [MINE], nodes: { a: { tcp: { congestion: 'mine' } } } })
+    const node = lab.node('a')
+    const listener = TcpListener.open(node.runtime, { port: 80, settings: { congestion: 'mine' } })
+    configureModule(node.runtime, 'tcp', 'tcp', { congestion: 'bbr' })
+    const socket = connect(node, 80, '127.0.0.1')
+    const used = () => socket._handle!.tcp!.connection.info()!.congestion
+    expect(() => socket.setCongestionControl('mine')).toThrow('after the event "connect"')
+    await world.until(once(socket, 'connect'))
+    expect([used(), listener.accept()!.info()!.congestion]).toEqual(['bbr', 'mine'])
+    socket.setCongestionControl('mine')
+    expect(used()).toBe('mine')
+    socket.destroy()
+    await world.until(lab.close())
   })
 
   it('a script chooses it', async () => {
