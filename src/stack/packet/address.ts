@@ -5,6 +5,8 @@ import { StackError } from '../base/errors.ts'
 export interface PacketAddress {
   readonly v4: Int32Array | null
   readonly v6: Int32Array | null
+  /** The word of `v4` again, which is faster to read. */
+  readonly word: number
 }
 
 /**
@@ -25,5 +27,5 @@ export function packetAddress(...texts: readonly string[]): PacketAddress {
     else v6 = Int32Array.from(address.words)
   }
   if (texts.length === 0) throw new StackError('ERR_BAD_ADDRESS', 'no address is given')
-  return { v4, v6 }
+  return { v4, v6, word: v4?.[0] ?? 0 }
 }

@@ -11,6 +11,7 @@ import {
   makeLinkQuery,
   narrowLink,
   OFFLOAD_GSO,
+  type PutProcedure,
   putnext,
   type Queue,
   readLinkInfo,
@@ -21,7 +22,7 @@ import { splitPacket } from './headers.ts'
 import { PacketModuleOptions } from './options.ts'
 import { Packet } from './packet.ts'
 
-export interface PacketModule<S> extends Pick<ModuleInfo, 'name'> {
+export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'packets'> {
   /** Returns the state. Runs again after `plumb set` and a reload, with the state so far as `former`. */
   open?(options: PacketModuleOptions, former: unknown): S
   /** Gets each packet from the device. The packet goes on unless it is dropped; the result is ignored. */
@@ -55,7 +56,8 @@ export function definePacketModule<S = undefined>(
     options.refuseUnknown()
     return state
   }
-  const putUp = putOf(up, split === true || split === 'up', true)
+  const passUp: PutProcedure<PacketModuleInstance<S>> = (q, mp) =>
+    controlCode(mp) === CTL_LINK_INFO ? passLinkInfo(q, mp, overhead?.(q.state.state) ?? 0) : putnext(q, mp)
   return {
     hiwat: 65_536,
     lowat: 16_384,
@@ -83,17 +85,17 @@ export function definePacketModule<S = undefined>(
       ...Object.fromEntries(drops),
       ...(state as { counters?: Counters } | undefined)?.counters,
     }),
-    read: {
-      put: (q, mp) =>
-        controlCode(mp) === CTL_LINK_INFO
-          ? passLinkInfo(q, mp, overhead?.(q.state.state) ?? 0)
-          : putUp(q, mp),
-    },
-    write: { put: putOf(down, split === true || split === 'down', false) },
+    read: { put: putOf(up, split === true || split === 'up', true, passUp) },
+    write: { put: putOf(down, split === true || split === 'down', false, putnext) },
   }
 }
 
-function putOf<S>(work: PacketModule<S>['up'], splits: boolean, isUp: boolean) {
+function putOf<S>(
+  work: PacketModule<S>['up'],
+  splits: boolean,
+  isUp: boolean,
+  pass: PutProcedure<PacketModuleInstance<S>>,
+) {
   type Q = Queue<PacketModuleInstance<S>>
   const emitters = new WeakMap<Q, (mp: Mblk) => void>()
   const putParts = (q: Q): void => {
@@ -101,15 +103,20 @@ function putOf<S>(work: PacketModule<S>['up'], splits: boolean, isUp: boolean) {
     if (!splitPacket(q.state.packet, emitters.get(q)!)) countDrop(q.state)
   }
   function put(q: Q, mp: Mblk): void {
-    if (mp.type !== M_DATA || work === undefined) return putnext(q, mp)
+    if (mp.type !== M_DATA || work === undefined) return pass(q, mp)
     const instance = q.state
     const { packet } = instance
     packet.open(mp, instance.framed)
     if (splits && (mp.offload & OFFLOAD_GSO) !== 0) return putParts(q)
-    if (isUp) instance.seen.up++
-    else instance.seen.down++
     try {
-      work(packet, instance.state)
+      // A call for each direction, so that V8 sees one function at each.
+      if (isUp) {
+        instance.seen.up++
+        work(packet, instance.state)
+      } else {
+        instance.seen.down++
+        work(packet, instance.state)
+      }
     } catch (error) {
       // The first block may have been replaced, so the runtime cannot free the message.
       packet.drop('module-fault')

@@ -1,10 +1,8 @@
 /** Owns one message at a time, writes its bytes, and mends the checksums that cover them (RFC 1624). */
 
-import { i32, putI32, putU16, u16 } from '../base/bytes.ts'
 import { fold, swapSum } from '../base/checksum.ts'
 import { IPPROTO_ICMP, IPPROTO_TCP, IPPROTO_UDP, IPV4_CHECKSUM, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
-import { addressSum4 } from '../inet/wire/ipv4.ts'
 import {
   adjmsg,
   allocb,
@@ -67,7 +65,7 @@ export class PacketEditor extends PacketReader {
    */
   writable(size = 0): boolean {
     const mp = this.message
-    const wanted = Math.max(size, this.payloadAt)
+    const wanted = size > this.payloadAt ? size : this.payloadAt
     if (mp === null) return wanted <= this.size && this.outer?.writable(wanted) === true
     // Memory outside the arena is a program's, even if no other block refers to it.
     return (
@@ -90,10 +88,9 @@ export class PacketEditor extends PacketReader {
 
   /** Writes any byte, and mends the checksums that cover it. The headers are not parsed again. */
   set8(at: number, value: number): boolean {
-    if (at < 0 || !this.writable(at + 1)) return false
+    if (!(at >= 0 && this.writable(at + 1))) return false
     const low = (this.u8(at) ^ 0xffff) + (value & 0xff)
-    const bytes = this.bytes as Uint8Array
-    bytes[this.base + at] = value
+    this.data.setUint8(this.base + at, value)
     const delta = (at & 1) === 1 ? low : swapSum(low)
     this.outer?.mendTransport(at, delta)
     if (this.family === 0 || at < this.networkAt || at >= this.limit) return true
@@ -117,42 +114,52 @@ export class PacketEditor extends PacketReader {
   /** A faster {@link set16} for a field of the transport header. */
   protected setField(at: number, value: number): boolean {
     if ((at & 1) === 1 || !this.writable(at + 2)) return this.set16(at, value)
-    this.mendTransport(at, this.store(at, value & 0xffff))
+    this.mendWord(at, value & 0xffff)
+    this.store(at, value & 0xffff)
     return true
   }
 
   protected setAddress(at: number, address: PacketAddress, isInPseudoHeader: boolean): boolean {
     const words = this.family === 6 ? address.v6 : address.v4
     if (at < 0 || words === null || !this.writable()) return false
-    const bytes = this.bytes as Uint8Array
+    const { data } = this
     let delta = 0
-    for (let i = 0, to = this.base + at; i < words.length; i++, to += 4) {
-      delta += addressSum4(~i32(bytes, to), words[i]!)
-      putI32(bytes, to, words[i]!)
+    const count = this.family === 6 ? 4 : 1
+    for (let i = 0, to = this.base + at; i < count; i++, to += 4) {
+      const before = ~data.getInt32(to)
+      const word = count === 1 ? address.word : words[i]!
+      data.setInt32(to, word)
+      delta = (delta + (before >>> 16) + (before & 0xffff) + (word >>> 16) + (word & 0xffff)) | 0
     }
-    this.outer?.mendTransport(at, delta)
     this.mendIp(delta)
+    this.outer?.mendTransport(at, delta)
     return !isInPseudoHeader || this.mendPseudoHeader(delta)
   }
 
   private mendIp(delta: number): void {
     if (this.family !== 4) return
     const at = this.networkAt + IPV4_CHECKSUM
-    this.store(at, fold((u16(this.bytes, this.base + at) ^ 0xffff) + delta) ^ 0xffff)
+    this.store(at, fold((this.data.getUint16(this.base + at) ^ 0xffff) + delta) ^ 0xffff)
   }
 
   private mendPseudoHeader(delta: number): boolean {
     const { checksumAt: at, message: mp } = this
-    if (at < 0) {
-      // The sum of such a tiny first fragment is in the next one, out of reach (RFC 1858).
-      const isCut = this.moreFragments && this.transportAt >= 0 && this.protocol === IPPROTO_TCP
-      return !isCut || mp === null || this.drop('tcp-truncated')
-    }
+    if (at < 0) return mp === null || this.dropIfTiny()
     if (this.protocol === IPPROTO_ICMP) return true
     if (mp !== null && (mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && mp.csumStart === this.transportAt)
-      this.store(at, fold(u16(this.bytes, this.base + at) + delta))
+      this.store(at, fold(this.data.getUint16(this.base + at) + delta))
     else this.mendFinished(delta)
     return true
+  }
+
+  /** The TCP sum of a tiny first fragment is in the next one, out of reach (RFC 1858). @returns false if dropped */
+  private dropIfTiny(): boolean {
+    return (
+      !this.moreFragments ||
+      this.transportAt < 0 ||
+      this.protocol !== IPPROTO_TCP ||
+      this.drop('tcp-truncated')
+    )
   }
 
   /** @param at - offset of the change. From `csumStart` on, the device will sum it */
@@ -163,7 +170,7 @@ export class PacketEditor extends PacketReader {
   }
 
   private mendFinished(delta: number): void {
-    const before = u16(this.bytes, this.base + this.checksumAt)
+    const before = this.data.getUint16(this.base + this.checksumAt)
     const isUdp = this.protocol === IPPROTO_UDP
     if (isUdp && before === 0) return
     const sum = fold((before ^ 0xffff) + delta) ^ 0xffff
@@ -171,16 +178,19 @@ export class PacketEditor extends PacketReader {
     this.store(this.checksumAt, sum === 0 && (isUdp || this.icmpType === ICMP4_ECHO_REPLY) ? 0xffff : sum)
   }
 
-  /** Writes a word at an even offset, and mends only the ICMP error around the packet. @returns the delta */
-  private store(at: number, word: number): number {
-    const delta = (u16(this.bytes, this.base + at) ^ 0xffff) + word
-    putU16(this.bytes as Uint8Array, this.base + at, word)
-    this.outer?.mendTransport(at, delta)
-    return delta
+  /** Writes a word at an even offset, and mends only the ICMP error around the packet. */
+  private store(at: number, word: number): void {
+    if (this.outer !== null) this.outer.mendWord(at, word)
+    this.data.setUint16(this.base + at, word)
+  }
+
+  /** Mends the transport's sum for a word that is about to be written. */
+  private mendWord(at: number, word: number): void {
+    this.mendTransport(at, (this.data.getUint16(this.base + at) ^ 0xffff) + word)
   }
 
   private copyFront(mp: Mblk, size: number): boolean {
-    if (!(size <= this.size)) return false
+    if (size > this.size) return false
     const head = allocb(mp.dblk.arena, size, HEADROOM_BYTES)
     if (head === null) return this.drop('no-memory')
     copyHead(head, mp)
@@ -192,7 +202,7 @@ export class PacketEditor extends PacketReader {
     if (size === this.size) freemsg(mp)
     else head.cont = dropEmptyHead(mp)
     this.message = head
-    this.view(head.bytes, head.rptr, head.wptr, head.cont)
+    this.viewBlock(head)
     if (this.inner !== null) this.shareView(this.inner)
     return true
   }

@@ -1,6 +1,6 @@
 /** Finds the headers of a packet, in a chain of any shape or in plain bytes. It never copies, changes or throws. */
 
-import { i32, u16 } from '../base/bytes.ts'
+import { i32, u16, viewOf } from '../base/bytes.ts'
 import type { ReadonlyBytes } from '../base/checksum.ts'
 import { isTagType, TAG_AT, TAG_BYTES } from '../base/vlan.ts'
 import * as wire from '../base/wire.ts'
@@ -67,17 +67,22 @@ export class PacketLayout {
   protected fragment = 0
   /** Offset of the end of the IP packet's bytes that are present. */
   protected limit = 0
+  protected isQuoteParsed = false
   /** The first `contiguous` bytes are in `bytes` from `base`, and the others in `rest`. */
   protected bytes: ReadonlyBytes = NO_BYTES
   protected base = 0
   protected contiguous = 0
   protected rest: BorrowedMblk | null = null
+  /** The last arena's memory, and a view of it. A view of other memory would be an allocation for each packet. */
+  protected viewed: ReadonlyBytes = NO_BYTES
+  protected data: DataView = new DataView(NO_BYTES.buffer)
 
   /** @param mp - borrowed while fields are read. @param framed - it begins with an Ethernet header */
   read(mp: BorrowedMblk, framed = false): PacketFault | null {
-    this.view(mp.bytes, mp.rptr, mp.wptr, mp.cont)
+    this.viewBlock(mp)
     let size = this.contiguous
     for (let bp = mp.cont; bp !== null; bp = bp.cont) size += bp.wptr - bp.rptr
+    if (!framed && this.viewed === mp.bytes && this.parsePlain(this.data, mp.rptr, size)) return null
     return this.parse(0, size, framed)
   }
 
@@ -95,7 +100,8 @@ export class PacketLayout {
 
   /** Two bytes in network order, or -1 outside the packet. */
   u16(at: number): number {
-    return at >= 0 && at + 2 <= this.contiguous ? u16(this.bytes, this.base + at) : this.gather(at, 2)
+    if (at < 0 || at + 2 > this.contiguous) return this.gather(at, 2)
+    return this.bytes === this.viewed ? this.data.getUint16(this.base + at) : u16(this.bytes, this.base + at)
   }
 
   /** Four bytes as int32, or -1 outside the packet. */
@@ -132,11 +138,19 @@ export class PacketLayout {
     return -1
   }
 
+  protected viewBlock(mp: BorrowedMblk): void {
+    this.view(mp.bytes, mp.rptr, mp.wptr, mp.cont)
+    if (mp.bytes === this.viewed || mp.dblk.sizeClass === null) return
+    this.viewed = mp.bytes
+    this.data = viewOf(mp.bytes)
+  }
+
   protected view(bytes: ReadonlyBytes, start: number, end: number, rest: BorrowedMblk | null): void {
-    this.bytes = bytes
+    // Comparing is cheaper than the write barrier of a store.
+    if (this.bytes !== bytes) this.bytes = bytes
     this.base = start
     this.contiguous = end - start
-    this.rest = rest
+    if (rest !== null) this.rest = rest
   }
 
   /** Forgets all headers: the bytes from `at` are payload. */
@@ -144,6 +158,7 @@ export class PacketLayout {
     this.fault = null
     this.size = this.end = this.limit = size
     this.family = this.fragment = 0
+    this.isQuoteParsed = false
     this.etherType = this.protocol = this.networkAt = this.sourceAt = -1
     this.finalDestinationAt = this.transportAt = this.checksumAt = -1
     this.payloadAt = at
@@ -154,6 +169,41 @@ export class PacketLayout {
     const fault = framed ? this.parseFrame() : this.parseIp(at)
     if (fault !== null) this.fault ??= fault
     return this.fault
+  }
+
+  /** The fast path: sound TCP or UDP right behind a fixed IP header, in the first block. @returns false for all else */
+  private parsePlain(view: DataView, base: number, size: number): boolean {
+    const { contiguous } = this
+    if (contiguous < wire.IPV4_HEADER_SIZE) return false
+    const first = view.getInt32(base)
+    const second = view.getInt32(base + 4)
+    const isV4 = first >> 24 === 0x45
+    if (isV4 ? (second & wire.IPV4_OFFSET_MASK) !== 0 : first >> 28 !== 6) return false
+    const at = isV4 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE
+    if ((isV4 ? first & 0xffff : at + (second >>> 16)) !== size) return false
+    const protocol = view.getUint8(base + (isV4 ? wire.IPV4_PROTOCOL : wire.IPV6_NEXT_HEADER))
+    this.fragment = isV4 && (second & wire.IPV4_MF) !== 0 ? wire.FRAGMENT_MORE : 0
+    if (protocol === wire.IPPROTO_TCP && at + wire.TCP_HEADER_SIZE <= contiguous) {
+      const header = (view.getUint8(base + at + wire.TCP_DATA_OFFSET) >> 4) << 2
+      if (header < wire.TCP_HEADER_SIZE || at + header > size) return false
+      this.payloadAt = at + header
+      this.checksumAt = at + wire.TCP_CSUM_OFFSET
+    } else if (protocol === wire.IPPROTO_UDP && at + wire.UDP_HEADER_SIZE <= contiguous) {
+      const end = at + view.getUint16(base + at + wire.UDP_LENGTH)
+      if (end < size || (end > size && this.fragment === 0)) return false
+      this.payloadAt = at + wire.UDP_HEADER_SIZE
+      this.checksumAt = at + wire.UDP_CSUM_OFFSET
+    } else return false
+    this.fault = null
+    this.size = this.end = this.limit = size
+    this.networkAt = 0
+    this.etherType = -1
+    this.family = isV4 ? 4 : 6
+    this.sourceAt = isV4 ? wire.IPV4_SOURCE : wire.IPV6_SOURCE
+    this.finalDestinationAt = isV4 ? wire.IPV4_DESTINATION : wire.IPV6_DESTINATION
+    this.protocol = protocol
+    this.transportAt = at
+    return true
   }
 
   private gather(at: number, count: number): number {
@@ -228,9 +278,13 @@ export class PacketLayout {
     this.sourceAt = start + wire.IPV6_SOURCE
     this.finalDestinationAt = start + wire.IPV6_DESTINATION
     this.end = at + this.u16(start + wire.IPV6_PAYLOAD_LENGTH)
-    if (this.end > this.size) this.fault = 'ipv6-payload-length'
-    else this.limit = this.end
     let next = this.u8(start + wire.IPV6_NEXT_HEADER)
+    // Jumbograms and Linux's BIG TCP have the length 0.
+    const isJumbo =
+      this.end === at &&
+      (next === wire.NH_HOP_BY_HOP || next === wire.IPPROTO_TCP || next === wire.IPPROTO_UDP)
+    if (this.end > this.size || isJumbo) this.fault = 'ipv6-payload-length'
+    else this.limit = this.end
     // RFC 8200 §4.5: in a later fragment, data follows the fragment header.
     for (let count = 0; isExtension(next) && this.fragment <= wire.FRAGMENT_MORE; count++) {
       const size = this.extensionBytes(next, at)

@@ -83,7 +83,8 @@ export class PacketReader extends PacketLayout {
 
   /** Bits such as `SYN`; 0 without a TCP header, so that a test for a bit is false. */
   get tcpFlags(): number {
-    return Math.max(0, this.u8(this.tcpAt(wire.TCP_FLAGS, 1)))
+    const at = this.transportAt + wire.TCP_FLAGS
+    return this.protocol === wire.IPPROTO_TCP && this.transportAt >= 0 && at < this.limit ? this.u8(at) : 0
   }
 
   get sequence(): number {
@@ -100,7 +101,7 @@ export class PacketReader extends PacketLayout {
 
   /** Maximum segment size that a SYN announces. */
   get mss(): number {
-    return this.u16(this.mssAt)
+    return (this.tcpFlags & wire.SYN) === 0 ? -1 : this.u16(this.mssAt)
   }
 
   get icmpType(): number {
@@ -191,6 +192,7 @@ export class PacketReader extends PacketLayout {
   }
 
   private readQuote(): this | null {
+    if (this.isQuoteParsed) return this.inner
     const type = this.icmpType
     const isError = this.family === 4 ? icmp.isIcmp4Error(type) : type >= 0 && type < icmp.ICMP6_ECHO_REQUEST
     if (!isError || this.outer !== null) return null
@@ -199,17 +201,24 @@ export class PacketReader extends PacketLayout {
     inner.outer = this
     this.shareView(inner)
     inner.parse(this.payloadAt, this.limit, false)
-    return inner.family === this.family ? inner : null
+    this.isQuoteParsed = inner.family === this.family
+    return this.isQuoteParsed ? inner : null
   }
 
   protected shareView(inner: this): void {
+    inner.viewed = this.viewed
+    inner.data = this.data
     inner.view(this.bytes, this.base, this.base + Math.min(this.contiguous, this.limit), this.rest)
   }
 
   private hasAddress(at: number, address: PacketAddress): boolean {
     const words = this.family === 6 ? address.v6 : address.v4
     if (at < 0 || words === null) return false
-    for (let i = words.length - 1; i >= 0; i--) if (this.i32(at + 4 * i) !== words[i]) return false
+    const { data, base } = this
+    const isDirect = this.bytes === this.viewed && this.payloadAt <= this.contiguous
+    if (isDirect && this.family === 4) return data.getInt32(base + at) === address.word
+    for (let i = 0; i < words.length; i++, at += 4)
+      if ((isDirect ? data.getInt32(base + at) : this.i32(at)) !== words[i]) return false
     return true
   }
 
