@@ -65,7 +65,7 @@ export class PacketEditor extends PacketReader {
    */
   writable(size = 0): boolean {
     const mp = this.message
-    const wanted = size > this.payloadAt ? size : this.payloadAt
+    const wanted = Math.max(size, this.payloadAt)
     if (mp === null) return wanted <= this.size && this.outer?.writable(wanted) === true
     // Memory outside the arena is a program's, even if no other block refers to it.
     return (

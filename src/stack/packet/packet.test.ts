@@ -182,6 +182,24 @@ describe.each([
     ])
   })
 
+  it.each([{ tcp: {} }, { udp: {} }])(
+    'reads the same on its fast path, whichever bit is flipped: %o',
+    kind => {
+      const reader = new PacketReader()
+      const fields = (): string =>
+        Object.entries(reader)
+          .filter(([name, value]) => typeof value !== 'object' && name !== 'base')
+          .join()
+      const sound = buildPacket({ ...ends, ...kind, payload: 4 })
+      for (let bit = 0; bit < 8 * sound.length; bit++) {
+        const bytes = sound.with(bit >> 3, sound[bit >> 3]! ^ (1 << (bit & 7)))
+        const mp = buildMessage(arena, bytes)
+        expect(reader.read(mp) + fields()).toBe(reader.readBytes(bytes) + fields())
+        freemsg(mp)
+      }
+    },
+  )
+
   it('gives a reason for each truncation, and reads the fields that are left', () => {
     const reader = new PacketReader()
     const bytes = buildPacket({ ...ends, tcp: { flags: SYN, options: [{ mss: 1460 }] }, payload: 2 })
