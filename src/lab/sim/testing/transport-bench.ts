@@ -86,8 +86,11 @@ export interface BenchLink {
   readonly impair?: object
 }
 
+/** Memory of one bench after the other. Allocating so much for each would start a full garbage collection. */
+let memory: Uint8Array | undefined
+
 export class TransportBench {
-  readonly time = new Lockstep(new Arena({ sizeBytes: 64 * 1024 * 1024 }))
+  readonly time = new Lockstep(new Arena({ memory: (memory ??= new Uint8Array(64 * 1024 * 1024)) }))
   readonly programs: BenchProgram[] = []
   /** The client's stack and the server's. */
   readonly stacks: InetStack[]

@@ -64,6 +64,11 @@ function close(bench: TransportBench): void {
 }
 
 function reset(bench: TransportBench): void {
+  // An idle peer sends nothing that could be refused, so only the reset itself reaches it.
+  const [client, server] = bench.connect()
+  bench.run(5)
+  client.socket.abort()
+  expectOutcome(bench, server, 'ERR_CONN_RESET')
   for (const [first, second] of [bench.connect(), bench.connect().reverse()]) {
     first!.goal = 150_000
     bench.until('the first data', () => second!.socket.bytesRead > 0)
