@@ -24,6 +24,7 @@ function hashSources() {
   const paths = [
     ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
     ...filesUnder(root, 'scripts/project', /^build\b/),
+    ...filesUnder(root, 'docs/examples/modules', /\.ts$/),
     ...filesUnder(root, 'src', /(?<!\.test\.ts)$/),
   ]
   const hash = createHash('sha256')
@@ -42,6 +43,7 @@ async function build({ ifChanged, withTypes }) {
     withTypes && import('./build-types.mjs').then(({ buildTypes }) => buildTypes(root)),
     import('./build-code.mjs').then(({ buildCode }) => buildCode(root)),
     import('./build-page.mjs').then(({ buildPage }) => buildPage(root)),
+    import('./build-templates.mjs').then(({ buildTemplates }) => buildTemplates(root)),
   ])
   const failures = results.filter(result => result.status === 'rejected')
   for (const { reason } of failures) console.error(`build: ${reason.message}`)

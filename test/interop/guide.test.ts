@@ -12,12 +12,12 @@ import { mismatch, stepsOf } from './guide-text.ts'
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const GUIDE = readFileSync(join(ROOT, 'docs/guides/write-a-module.md'), 'utf8')
 
-const inUse = spawnSync('ip', ['netns', 'list'], { encoding: 'utf8' }).stdout?.includes('inetd-n1') === true
+const inUse = spawnSync('ip', ['netns', 'list'], { encoding: 'utf8' }).stdout?.includes('modules-n1') === true
 const reason = [
   missing('shim', 'namespaces', 'tun', 'ip'),
   existsSync(MAIN) ? '' : 'dist is not built',
   spawnSync('ping', ['-V']).error === undefined ? '' : 'no ping(8)',
-  inUse ? 'a lab named inetd is up' : '',
+  inUse ? 'a lab named modules is up' : '',
 ]
   .filter(text => text !== '')
   .join(', ')
@@ -43,7 +43,7 @@ describe.skipIf(reason !== '')(titled('docs/guides/write-a-module.md', reason), 
   })
 
   afterAll(() => {
-    spawnSync(process.execPath, [MAIN, 'lab', 'down', 'inetd'], { env, stdio: 'ignore' })
+    spawnSync(process.execPath, [MAIN, 'lab', 'down', 'modules'], { env, stdio: 'ignore' })
     rmSync(directory, { recursive: true, force: true })
   })
 
@@ -62,6 +62,14 @@ describe.skipIf(reason !== '')(titled('docs/guides/write-a-module.md', reason), 
         commands.some(command => command.startsWith(`putnext ${words}`)),
         words,
       ).toBe(true)
+  })
+
+  it('quotes the examples as they are', () => {
+    const files = ['templates/packet.ts', 'nat.ts', 'compress.ts']
+    const quotes = [...GUIDE.matchAll(/^```ts\n(.*?)^```/gms)]
+    expect(quotes).toHaveLength(files.length)
+    for (const [i, file] of files.entries())
+      expect(readFileSync(join(ROOT, 'docs/examples/modules', file), 'utf8')).toContain(quotes[i]![1])
   })
 
   it.each(stepsOf(GUIDE))('$command', ({ command, expected }) => {

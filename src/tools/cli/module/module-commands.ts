@@ -5,13 +5,34 @@ const moduleNew: CommandSpec = {
   name: 'module new',
   groupSummary: 'Protocol modules of your own.',
   summary: 'write a protocol module that works, with its test, as a package',
-  description: 'Plain JavaScript with types in its comments: no build step, no dependency but putnext.',
+  description:
+    'With --kind: one file that nodes load without a build step, and a vitest test. ' +
+    'Without it: a plain STREAMS module in JavaScript, with a test for "node --test" and no dependency but putnext.',
   arguments: [
     { name: 'NAME', summary: 'lower-case letters, digits and dashes' },
     { name: 'DIR', summary: 'directory to write to; made if it is missing', optional: true },
   ],
-  options: { force: { type: 'flag', summary: 'overwrite existing files' } },
-  examples: [{ command: 'module new hop', text: 'hop/hop.mjs, its test and a README' }],
+  options: {
+    kind: {
+      type: 'string',
+      value: 'KIND',
+      choices: ['packet', 'connection', 'transport', 'congestion'],
+      summary: 'the kind of module',
+      fallback: 'a plain STREAMS module',
+    },
+    language: {
+      type: 'string',
+      value: 'LANGUAGE',
+      choices: ['ts', 'js'],
+      summary: 'TypeScript, which needs --kind, or JavaScript',
+      fallback: 'ts with --kind',
+    },
+    force: { type: 'flag', summary: 'overwrite existing files' },
+  },
+  examples: [
+    { command: 'module new hop', text: 'hop/hop.mjs, its test and a README' },
+    { command: 'module new mine --kind transport', text: 'mine/mine.ts, a reliable transport' },
+  ],
   load: async () => (await import('./module-new.ts')).moduleNew,
 }
 
@@ -20,6 +41,7 @@ export const moduleCheck: CommandSpec = {
   summary: 'run the compliance suite of modules on a file',
   description:
     'Every module that FILE exports must keep the rules of put and service procedures, flow control, control messages and memory, and pass on packets with right lengths and checksums. ' +
+    'A transport must deliver what TCP delivers, on links that lose, reorder and double packets. ' +
     'A congestion control must not stall or fall back to CUBIC. ' +
     'FILE may export "compliance", the options of the suite: open, options to open the module with; bad, a list of options that it must refuse; ' +
     'transparent, false if it changes, joins or drops ordinary messages; patience, microseconds that it holds them back at the most; ' +

@@ -10,6 +10,7 @@ import { writeError } from '../../../stack/host/write-error.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
+import { kindTemplate } from './kind-template.ts'
 import { moduleTemplate } from './module-template.ts'
 
 /** Valid module names, as the module registry requires. */
@@ -23,7 +24,18 @@ export const moduleNew: CommandRun = async ({ args, out }) => {
       '1 to 32 lower-case letters, digits and dashes, a letter first',
     )
   const directory = resolve(args.optional('DIR') ?? name)
-  const files = moduleTemplate(name, packageVersion(), findsPutnext(directory) ? null : PACKAGE_ROOT)
+  const kind = args.string('kind')
+  const language = args.string('language')
+  if (kind === undefined && language === 'ts')
+    throw new UsageError(
+      '--language ts needs --kind',
+      'add --kind packet, connection, transport or congestion',
+    )
+  const plain = moduleTemplate(name, packageVersion(), findsPutnext(directory) ? null : PACKAGE_ROOT)
+  const files =
+    kind === undefined
+      ? plain
+      : kindTemplate(name, kind, language !== 'js', JSON.parse(plain['package.json']!))
   const there = Object.keys(files).filter(file => existsSync(join(directory, file)))
   if (there.length > 0 && !args.flag('force'))
     throw new StackError('ERR_ALREADY', `${directory} has ${there.join(', ')} already`, {
@@ -38,7 +50,8 @@ export const moduleNew: CommandRun = async ({ args, out }) => {
       .join('\n'),
   )
   const enter = shown === '.' ? '' : `cd ${shown}; `
-  out.note(`next: ${enter}node --test; putnext module check ${name}.mjs`)
+  const test = kind === undefined ? 'node --test' : 'npm install; npm test'
+  out.note(`next: ${enter}${test}; putnext module check ${Object.keys(files)[0]}`)
 }
 
 function write(directory: string, files: Readonly<Record<string, string>>): void {
