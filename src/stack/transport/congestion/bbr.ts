@@ -193,6 +193,8 @@ class Bbr {
       const drained = Math.max((this.maxBw * this.minRtt.us) / 1e6, leastInflight(flow))
       if (flow.nowUs > probe.atUs || probe.roundsWaited >= renoRounds) this.startRefill(flow)
       else if (flow.inFlight <= Math.min(drained, this.inflightWithHeadroom(flow))) this.state = CRUISE
+      // Not in the draft, where a rate that jitter overstated fills the queue until the next probe.
+      else if (flow.inFlight > drained + this.extra.acked + 2 * flow.mss) this.state = DOWN
     } else if (state === REFILL && round.isStart) {
       this.state = UP
       lastProbe.isSampled = true
