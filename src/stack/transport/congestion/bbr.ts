@@ -45,7 +45,7 @@ class Bbr {
   readonly minRtt = { us: Infinity, atUs: 0 }
   readonly probeRtt = { minUs: Infinity, atUs: 0, doneUs: 0, isRoundDone: false, isIdleRestart: false }
   /** The next probe for bandwidth, and the segments by which it raises `inflightLongterm` in a round trip. */
-  readonly probe = { atUs: 0, roundsWaited: 0, growth: 1 }
+  readonly probe = { atUs: 0, roundsWaited: 0, growth: 1, wasDrained: false }
   readonly lastProbe = { isSampled: false, isStopping: false, wasTooHigh: false, wasPrecautionary: false }
   readonly saved = { state: CRUISE, bwShortterm: 0, inflightShortterm: 0, inflightLongterm: 0 }
   isRepairing = false
@@ -182,6 +182,8 @@ class Bbr {
   /** §5.3.2, §5.3.3.9 */
   private advanceState(flow: CongestionFlow, sample: AckSample): void {
     const { state, round, probe, lastProbe } = this
+    const drained = Math.max((this.maxBw * this.minRtt.us) / 1e6, leastInflight(flow))
+    const slack = this.extra.acked + 2 * flow.mss
     if (state === STARTUP) {
       this.state = DRAIN
       round.ofDrain = round.count
@@ -190,11 +192,10 @@ class Bbr {
         this.startDown(flow)
     } else if (state === DOWN || state === CRUISE) {
       const renoRounds = Math.min(Math.min(this.bdp, flow.cwnd) / flow.mss, RENO_ROUNDS_MAX)
-      const drained = Math.max((this.maxBw * this.minRtt.us) / 1e6, leastInflight(flow))
       if (flow.nowUs > probe.atUs || probe.roundsWaited >= renoRounds) this.startRefill(flow)
       else if (flow.inFlight <= Math.min(drained, this.inflightWithHeadroom(flow))) this.state = CRUISE
       // Not in the draft, where a rate that jitter overstated fills the queue until the next probe.
-      else if (flow.inFlight > drained + this.extra.acked + 2 * flow.mss) this.state = DOWN
+      else if (flow.inFlight > drained + slack) this.state = DOWN
     } else if (state === REFILL && round.isStart) {
       this.state = UP
       lastProbe.isSampled = true
@@ -203,7 +204,9 @@ class Bbr {
       // The flight before this ACK, which falls short of the window by up to a segment.
       const reached = flow.inFlight + sample.newlyAcked + flow.mss
       lastProbe.wasPrecautionary = lastProbe.wasTooHigh && reached > this.inflightLongterm
-      if (!lastProbe.wasPrecautionary && !this.full.isNow) return
+      // Not in the draft, whose three flat rounds double the delay. Behind another flow's queue they are needed.
+      const hasOwnQueue = probe.wasDrained && flow.inFlight > UP.pacingGain * drained + slack
+      if (!lastProbe.wasPrecautionary && !this.full.isNow && !hasOwnQueue) return
       lastProbe.wasTooHigh = false
       this.startDown(flow)
     }
@@ -220,6 +223,7 @@ class Bbr {
   }
 
   private startRefill(flow: CongestionFlow): void {
+    this.probe.wasDrained = this.state === CRUISE
     this.state = REFILL
     this.bwShortterm = this.inflightShortterm = Infinity
     this.probe.growth = 1

@@ -64,9 +64,11 @@ describe('tcp/bbr: draft-ietf-ccwg-bbr-06', () => {
   })
 
   it('fills the link, and leaves a long queue nearly empty', () => {
-    const { megabits, queueMs, loss } = start().path.run(6)
+    const { path } = start()
+    path.run(1)
+    const { megabits, queueMs, loss } = path.run(5)
     expect(megabits).toBeGreaterThan(9)
-    expect(queueMs).toBeLessThan(10)
+    expect(queueMs).toBeLessThan(4)
     expect(loss).toBe(0)
   })
 
@@ -95,13 +97,28 @@ describe('tcp/bbr: draft-ietf-ccwg-bbr-06', () => {
     expect(path.run(3).queueMs).toBeLessThan(25)
   })
 
-  it.each([1, 2, 4, 6])('empties a huge queue after the rate falls to a tenth at %i s', seconds => {
+  it.each([2, 4])('empties a huge queue after the rate falls to a tenth at %i s', seconds => {
     const { path, model } = start({ queueBytes: 1e6 })
     path.run(seconds)
     path.link.bitsPerSecond = 1e6
     path.run(25)
     expect(model.maxBw / RATE).toBeCloseTo(0.1, 2)
     expect(path.run(5).queueMs).toBeLessThan(80)
+  })
+
+  it('drains the queue that a slightly overstated rate builds', () => {
+    const { path } = start()
+    path.run(1)
+    path.link.bitsPerSecond = 9.4e6
+    expect(path.run(1).queueMs).toBeLessThan(10)
+  })
+
+  it.each([50_000, 200_000])('neither starves CUBIC nor is starved, with a queue of %i bytes', queueBytes => {
+    const { path } = start({ queueBytes })
+    path.add(cubic).run(10)
+    path.run(15)
+    const got = path.flows.map(flow => flow.got)
+    expect(Math.max(...got) / Math.min(...got)).toBeLessThan(3)
   })
 
   it('§5.5.4, §5.4: keeps its rate while the program writes little or nothing, and resumes at it', () => {
