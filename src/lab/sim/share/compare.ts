@@ -14,17 +14,17 @@ import { type ControlChoice, controlName, jainIndex } from './run.ts'
 
 export const USUAL_LINKS: readonly string[] = [
   'rate=10mbit delay=20ms limit=15ms',
-  'rate=10mbit delay=20ms limit=200ms',
+  'rate=10mbit delay=20ms limit=120ms',
   'rate=10mbit delay=20ms limit=40ms loss=1%',
   'rate=10mbit delay=20ms queue=fq_codel ecn=true',
-  'rate=5mbit delay=100ms limit=200ms',
+  'rate=4mbit delay=100ms limit=200ms',
 ]
 
 export interface ControlFigures extends MeasuredFlow {
   /** Rates of three flows of this control on the link, in bits per second, and Jain's index of them. */
   readonly together: readonly number[]
   readonly fairness: number
-  /** The control's part of the throughput after it joined one flow of CUBIC; 0.5 is fair. */
+  /** The control's part of the throughput beside one flow of CUBIC; 0.5 is fair. */
   readonly shareBesideCubic: number
 }
 

@@ -5,7 +5,7 @@ import { checkImpairValues, parseImpairOptions } from '../../../stack/module/imp
 import { type ControlChoice, controlName, Share } from './run.ts'
 
 export interface FlowsOptions {
-  /** One flow for each. They start one after the other, within the first tenth of the run. */
+  /** One flow for each. They start together. */
   readonly controls: readonly ControlChoice[]
   /** Words of `impair`, as `rate=10mbit delay=20ms`. The way back has only the delay. */
   readonly link: string
@@ -37,6 +37,8 @@ export const RUN_SECONDS_MAX = 600
 export const RUN_STEPS = 400
 const WARMUP_STEPS = RUN_STEPS / 5
 const TURN_US = 250
+/** Large buffers from the start, so that the control limits a flow, and not their auto-tuning. */
+const TCP = { ecn: 2, sendBytes: 4 * 2 ** 20, receiveBytes: 4 * 2 ** 20 } as const
 
 export function finished<T>(work: Stepwise<T>): T {
   for (let step = work.next(); ; step = work.next()) if (step.done) return step.value
@@ -67,19 +69,18 @@ export function* flowSteps(options: FlowsOptions): Stepwise<MeasuredFlow[]> {
   if (!(seconds >= 1 && seconds <= RUN_SECONDS_MAX))
     throw new StackError('ERR_BAD_ARGUMENT', `seconds has to be 1 to ${RUN_SECONDS_MAX}`)
   const link = readLink(options.link)
-  const run = new Share({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, { ecn: 2 })
+  const run = new Share({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, TCP)
+  for (const control of controls) run.connect(control)
   const samples = controls.map((): FlowSample[] => [])
   for (let step = 0; step < RUN_STEPS; step++) {
-    for (const [i, control] of controls.entries())
-      if (step === Math.floor((i * RUN_STEPS) / 10 / controls.length)) run.connect(control)
     run.runUntil(((step + 1) * seconds) / RUN_STEPS)
     const [fault] = run.faults()
     if (fault !== undefined) throw new StackError('ERR_MODULE_FAULT', fault)
     const delivered = run.delivered()
     for (const [i, own] of samples.entries()) {
-      const { cwndBytes = 0, srttUs = 0, retransmits = 0, sndMss = 0 } = run.connections[i]?.info() ?? {}
+      const { cwndBytes, srttUs, retransmits, sndMss, sacked } = run.connections[i]!.info()!
       own.push({
-        bytes: delivered[i] ?? 0,
+        bytes: delivered[i]! + sacked * sndMss,
         windowBytes: cwndBytes,
         rttUs: srttUs,
         resentBytes: retransmits * sndMss,

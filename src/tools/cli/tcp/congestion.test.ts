@@ -1,5 +1,4 @@
 /** A congestion control from a file: compared, checked, loaded and chosen. */
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -74,12 +73,12 @@ describe('cli: congestion controls in virtual time', () => {
     const socket = connect(node, 80, '127.0.0.1')
     const used = () => socket._handle!.tcp!.connection.info()!.congestion
     expect(() => socket.setCongestionControl('mine')).toThrow('after the event "connect"')
-    await world.until(once(socket, 'connect'))
+    await until(() => world.run(10).then(() => !socket.connecting))
     expect([used(), listener.accept()!.info()!.congestion]).toEqual(['bbr', 'mine'])
     socket.setCongestionControl('mine')
     expect(used()).toBe('mine')
     socket.destroy()
-    await world.until(lab.close())
+    await world.end()
   })
 
   it('a script chooses it', async () => {
