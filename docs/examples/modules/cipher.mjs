@@ -12,7 +12,7 @@
  *   | header, with protocol 253 | nonce, 12 bytes | the whole packet, AES-128-GCM | tag, 16 bytes |
  */
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto'
-import { parseAddress } from 'putnext/inet'
+import { Packet, PacketReader, packetAddress } from 'putnext/packet'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -43,10 +43,13 @@ const PACKET_BYTES_MAX = 65_535
 /** The sums of all packets have to be done before, and large ones cut. */
 const UNWANTED = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO
 
+const reader = new PacketReader()
+const outer = new Packet()
+
 /**
  * @typedef {object} State
  * @property {Buffer} key
- * @property {readonly Buffer[] | null} peers their addresses; null for everybody on the link
+ * @property {readonly import('putnext/packet').PacketAddress[] | null} peers their addresses; null for everybody on the link
  * @property {Buffer} nonce another one for each packet: its last part counts
  * @property {Buffer} packet where packets are put together
  * @property {{ sealed: number, opened: number, refused: number }} counters
@@ -77,10 +80,11 @@ export const cipher = {
 function seal(q, mp) {
   if (mp.type !== M_DATA) return putnext(q, mp)
   const { key, peers, packet, counters } = q.state
+  reader.read(mp)
+  if (peers !== null && !peers.some(peer => reader.destinationIs(peer))) return putnext(q, mp)
   const bytes = msgdsize(mp)
   readMessage(mp, 0, packet, 0, bytes, 'stack')
-  if (!isAmong(peers, packet, isIpv6(packet) ? 24 : 16)) return putnext(q, mp)
-  const header = headerBytes(packet)
+  const header = headerBytes()
   // Never the same one twice.
   if (q.state.nonce.readUInt32BE(8) === 0xffff_ffff) q.state.nonce = newNonce(q)
   const { nonce } = q.state
@@ -89,9 +93,8 @@ function seal(q, mp) {
   const body = sealing.update(packet.subarray(0, bytes))
   sealing.final()
   const whole = Buffer.concat([packet.subarray(0, header), nonce, body, sealing.getAuthTag()])
-  wrapHeader(whole, header)
   counters.sealed++
-  send(q, mp, whole)
+  send(q, mp, whole, true)
 }
 
 /**
@@ -109,16 +112,17 @@ function open(q, mp) {
   }
   if (mp.type !== M_DATA) return putnext(q, mp)
   const { key, peers, packet, counters } = q.state
+  reader.read(mp)
+  if (peers !== null && !peers.some(peer => reader.sourceIs(peer))) return putnext(q, mp)
   const bytes = Math.min(msgdsize(mp), PACKET_BYTES_MAX)
   readMessage(mp, 0, packet, 0, bytes, 'stack')
-  if (!isAmong(peers, packet, isIpv6(packet) ? 8 : 12)) return putnext(q, mp)
   const plain = opened(packet.subarray(0, bytes), key)
   if (plain === null) {
     counters.refused++
     return freemsg(mp)
   }
   counters.opened++
-  send(q, mp, plain)
+  send(q, mp, plain, false)
 }
 
 /**
@@ -127,10 +131,10 @@ function open(q, mp) {
  * @returns {Buffer | null} null if nobody with this key has sent it
  */
 function opened(whole, key) {
-  const header = headerBytes(whole)
+  const header = headerBytes()
   const start = header + NONCE_BYTES
   const end = whole.length - TAG_BYTES
-  if (end <= start || whole[isIpv6(whole) ? 6 : 9] !== PROTOCOL) return null
+  if (end <= start || reader.protocol !== PROTOCOL) return null
   const opening = createDecipheriv('aes-128-gcm', key, whole.subarray(header, start))
   opening.setAuthTag(whole.subarray(end))
   const plain = opening.update(whole.subarray(start, end))
@@ -159,51 +163,39 @@ function newNonce({ stream: { runtime } }) {
  * @param {import('putnext/streams').Queue<State>} q
  * @param {import('putnext/streams').Mblk} mp
  * @param {Buffer} bytes
+ * @param {boolean} isSealed
  */
-function send(q, mp, bytes) {
+function send(q, mp, bytes, isSealed) {
   const { nextHop } = mp
   freemsg(mp)
   const next = messageFrom(q.stream.runtime.arena, bytes, 0, bytes.length, 'stack')
   // Without memory the packet is lost, as on the way.
   if (next === null) return
   next.nextHop = nextHop
-  putnext(q, next)
+  const ready = isSealed ? wrapHeader(next) : next
+  if (ready !== null) putnext(q, ready)
 }
 
-/** @param {Buffer} packet */
-const isIpv6 = packet => packet[0] >> 4 === 6
-/** @param {Buffer} packet */
-const headerBytes = packet => (isIpv6(packet) ? 40 : (packet[0] & 15) * 4)
+/** Size of the IP header that `reader` has read, without IPv6's extension headers. */
+const headerBytes = () => (reader.family === 6 ? 40 : (reader.u8(0) & 15) * 4)
 
 /**
- * The copied header tells the new length and protocol.
- * @param {Buffer} packet
- * @param {number} header
+ * Gives the copied header the new length and protocol. The setters mend IPv4's checksum, and the payload has none.
+ * @param {import('putnext/streams').Mblk} mp
  */
-function wrapHeader(packet, header) {
-  if (isIpv6(packet)) {
-    packet.writeUInt16BE(packet.length - header, 4)
-    packet[6] = PROTOCOL
-    return
+function wrapHeader(mp) {
+  outer.open(mp)
+  if (outer.family === 6) {
+    outer.set16(4, outer.size - 40)
+    outer.set8(6, PROTOCOL)
+  } else {
+    outer.set16(2, outer.size)
+    // The packet inside may be a fragment. This one is whole.
+    outer.set16(6, 0)
+    outer.set8(9, PROTOCOL)
   }
-  packet.writeUInt16BE(packet.length, 2)
-  // The packet inside may be a fragment. This one is whole.
-  packet.writeUInt16BE(0, 6)
-  packet[9] = PROTOCOL
-  packet.writeUInt16BE(0, 10)
-  let sum = 0
-  for (let at = 0; at < header; at += 2) sum += packet.readUInt16BE(at)
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16)
-  packet.writeUInt16BE(~sum & 0xffff, 10)
+  return outer.take()
 }
-
-/**
- * @param {readonly Buffer[] | null} peers
- * @param {Buffer} packet
- * @param {number} at where the address is
- */
-const isAmong = (peers, packet, at) =>
-  peers === null || peers.some(peer => packet.compare(peer, 0, peer.length, at, at + peer.length) === 0)
 
 /**
  * @param {unknown} options
@@ -224,17 +216,13 @@ function readOptions(options) {
   }
 }
 
-/**
- * @param {unknown} text
- * @returns {Buffer} as packets have it
- */
+/** @param {string} text */
 function addressOf(text) {
-  const address = typeof text === 'string' ? parseAddress(text) : null
-  if (address === null)
+  try {
+    return packetAddress(text)
+  } catch {
     throw new StackError('ERR_BAD_CONFIG', `cipher: peers: ${text} is not an address, as 10.0.0.2`)
-  const bytes = Buffer.alloc(16)
-  for (const [i, word] of address.words.entries()) bytes.writeUInt32BE(word >>> 0, 4 * i)
-  return address.family === 6 ? bytes : bytes.subarray(12)
+  }
 }
 
 /** For "putnext module check". */
