@@ -20,7 +20,7 @@ beforeAll(() => {
 })
 
 describe('heap', () => {
-  it.each(['modules', 'fragments', 'ether', 'udp', 'udp watched', 'echo', 'filter', 'tcp'])(
+  it.each(['modules', 'fragments', 'ether', 'udp', 'udp watched', 'echo', 'filter', 'tcp', 'tcp bbr'])(
     '10^6 packets (%s) allocate nothing, and no collection runs',
     line => {
       const [program, ...words] = line.split(' ')

@@ -15,16 +15,8 @@ const LARGE_BYTES = 65_536
 /** One in so many exchanges is a large one. */
 const LARGE_EVERY = 16
 
-// CUBIC in congestion avoidance, or a control that takes samples and paces.
+// CUBIC in congestion avoidance, or BBR, which takes samples and paces.
 const control = process.argv[2]
-near.tcp.controls.set('paced', {
-  name: 'paced',
-  ownsWindow: true,
-  ack(flow, sample) {
-    flow.cwnd = 200_000.5
-    flow.pacingRate = 1e10 + sample.deliveryRate
-  },
-})
 if (control) near.tcp.connectionDefaults = { ...near.tcp.connectionDefaults, congestion: control }
 
 listen(far.tcp, { address: fromV4Word(FAR), port: 7 })
