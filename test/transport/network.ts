@@ -19,7 +19,8 @@ const link = (net: number, host: number, mtu: number) => ({
 export async function startNetwork(impair: object = {}, ofB: object = {}) {
   const world = new World({ seed: 1 })
   onTestFinished(async () => void (await world.end()))
-  const start = (name: string, keys: object) => world.start(checkNodeConfig({ version: 1, name, ...keys }))
+  const start = (name: string, keys: object) =>
+    world.start(checkNodeConfig({ version: 1, name, arena: { size: '8MiB' }, ...keys }))
   const host = (net: number, mtu: number) => ({
     modules: [EXAMPLE],
     links: [link(net, 2, mtu)],

@@ -3,7 +3,7 @@ export * from './dgram.ts'
 export * from './dgram-types.ts'
 export * from './endpoint.ts'
 export * from './errors.ts'
-export type * from './host.ts'
+export type { Hosts, Keepalive, keepaliveOf, SocketHost } from './host.ts'
 export type { Net } from './net.ts'
 export {
   connectTls,

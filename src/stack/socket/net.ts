@@ -14,7 +14,7 @@ import { checkStack } from './net-stack.ts'
 import type { ServerOptions, SocketOptions } from './net-types.ts'
 
 export type { CodedError, SystemCallError } from './errors.ts'
-export type * from './host.ts'
+export type { Hosts, Keepalive, keepaliveOf, SocketHost } from './host.ts'
 export * from './net-agent.ts'
 export * from './net-serve.ts'
 export { Server } from './net-server.ts'

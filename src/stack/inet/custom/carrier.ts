@@ -20,7 +20,7 @@ import { type ProtocolHost, protocolHosts } from '../../transport/custom.ts'
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import { errorMeaning } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
-import type { DatagramPath, ProtocolClaim } from './types.ts'
+import type { ProtocolClaim, ProtocolPath } from './types.ts'
 
 const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
 /** Bytes of input that may wait for the protocol. */
@@ -34,7 +34,7 @@ const COUNTERS = [
   'not-admitted',
 ] as const
 
-export class WordPath implements DatagramPath {
+export class WordPath implements ProtocolPath {
   /** The first words of a control block. */
   readonly words = new Int32Array(unit.TRAFFIC_CLASS + 1)
 

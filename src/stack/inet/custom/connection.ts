@@ -32,7 +32,7 @@ const LINGER_MS = 30_000
 /** Wait for free blocks, in ms. */
 export const RETRY_MS = 10
 
-export interface ConnectionOwner {
+export interface CustomConnectionOwner {
   readonly definition: TransportDefinition
   readonly framing: TransportFraming
   /** Connections that give way to new ones in a full table, oldest first. */
@@ -57,7 +57,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   error: StackError | null = null
   silent = false
   losesData = false
-  private readonly owner: ConnectionOwner
+  private readonly owner: CustomConnectionOwner
   private readonly buffers = new ConnectionBuffers()
   private readonly timers: TimerGroup
   /** The one deadline of each phase: handshake, keep-alive, closing, lingering. */
@@ -76,7 +76,13 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   private probes = 0
   private softError = 0
 
-  constructor(owner: ConnectionOwner, carrier: ProtocolCarrier, path: WordPath, from: number, to: number) {
+  constructor(
+    owner: CustomConnectionOwner,
+    carrier: ProtocolCarrier,
+    path: WordPath,
+    from: number,
+    to: number,
+  ) {
     this.owner = owner
     this.carrier = carrier
     this.runtime = carrier.runtime

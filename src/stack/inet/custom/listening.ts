@@ -6,9 +6,9 @@ import type { ListeningEnd } from '../../transport/ends.ts'
 import { type SocketName, socketNameOf } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import type { ListenOrder } from '../../transport/socket-requests.ts'
-import type { ConnectionOwner, CustomConnection } from './connection.ts'
+import type { CustomConnection, CustomConnectionOwner } from './connection.ts'
 
-type ListenerOwner = ConnectionOwner & { readonly listeners: Set<CustomListening> }
+type ListenerOwner = CustomConnectionOwner & { readonly listeners: Set<CustomListening> }
 
 export class CustomListening extends Arrivals<CustomConnection> implements ListeningEnd {
   readonly isOpen = true

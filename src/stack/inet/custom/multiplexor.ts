@@ -17,7 +17,7 @@ import { readConnect, readListen, readSupportedSettings } from '../../transport/
 import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import { REC_OWN, REC_PORTS, TupleTable } from '../tcp/tables/tuple-table.ts'
 import { ProtocolCarrier, type WordPath } from './carrier.ts'
-import { type ConnectionOwner, CustomConnection, RETRY_MS } from './connection.ts'
+import { CustomConnection, type CustomConnectionOwner, RETRY_MS } from './connection.ts'
 import { TransportFraming } from './framing.ts'
 import { protocolFault, TimerGroup } from './guards.ts'
 import { CustomListening } from './listening.ts'
@@ -57,7 +57,7 @@ class PathTable extends TupleTable {
   }
 }
 
-export class TransportMultiplexor implements InstalledProtocol, ConnectionOwner {
+export class TransportMultiplexor implements InstalledProtocol, CustomConnectionOwner {
   definition: TransportDefinition
   readonly driver: AnyDriver
   readonly framing: TransportFraming

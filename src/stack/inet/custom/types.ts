@@ -16,26 +16,26 @@ export interface ProtocolTimer {
 }
 
 /** The two ends of a datagram. A path that a handler is given is valid during that call only. */
-export interface DatagramPath {
+export interface ProtocolPath {
   readonly local: SocketName
   readonly remote: SocketName
-  copy(): DatagramPath
+  copy(): ProtocolPath
 }
 
 /** The stack's half of a protocol without connections. */
 export interface ProtocolPort {
   readonly runtime: Runtime
   /** @param port - over UDP: the peer's port, by default the claimed one */
-  pathTo(address: string, port?: number): DatagramPath
+  pathTo(address: string, port?: number): ProtocolPath
   /** @returns false if the datagram was dropped for lack of room */
-  send(path: DatagramPath, data: BorrowedMblk | Uint8Array): boolean
-  payloadMax(path: DatagramPath): number
+  send(path: ProtocolPath, data: BorrowedMblk | Uint8Array): boolean
+  payloadMax(path: ProtocolPath): number
   timer(callback: () => void): ProtocolTimer
 }
 
 export interface ProtocolHandlers {
-  input(path: DatagramPath, data: BorrowedMblk): void
-  pathError?(path: DatagramPath, error: StackError): void
+  input(path: ProtocolPath, data: BorrowedMblk): void
+  pathError?(path: ProtocolPath, error: StackError): void
   stop?(): void
 }
 
