@@ -35,7 +35,7 @@ const double = {
 
 async function start(keys: object, options: NodeOptions = {}): Promise<Node> {
   const node = await Node.start(
-    checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], ...keys }),
+    checkNodeConfig({ version: 1, name: 'n1', arena: { size: '8MiB' }, modules: [EXAMPLE], ...keys }),
     options,
   )
   onTestFinished(async () => expect((await node.close()).arenaWhole).toBe(true))
