@@ -1,6 +1,7 @@
 /** `putnext sim congestion`: compares congestion controls in virtual time. */
 import '../../../with-node-parts.ts'
-import { writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { runInNewContext } from 'node:vm'
 import {
@@ -33,6 +34,8 @@ export const simCongestion: CommandRun = async ({ args, out, signal }) => {
   const picture = args.string('picture')
   if (picture?.endsWith('.svg') === false)
     throw new UsageError('--picture writes SVG', 'end its name with .svg')
+  if (picture !== undefined && !existsSync(dirname(picture)))
+    throw new UsageError(`--picture: there is no folder ${dirname(picture)}`)
   const work = comparisonSteps(controls, {
     links,
     seconds: args.number('seconds'),
