@@ -1,8 +1,8 @@
 /** Measures bulk flows, each with its congestion control, on one link in virtual time. */
-import { withTrace } from '../../../node/config/config.ts'
+import { withTrace } from '../../../node/config/trace-file.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { checkImpairValues, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
-import { type ControlChoice, controlName, Share } from './run.ts'
+import { type ControlChoice, controlName, SharedRun } from './run.ts'
 
 export interface FlowsOptions {
   /** One flow for each. They start together. */
@@ -69,7 +69,7 @@ export function* flowSteps(options: FlowsOptions): Stepwise<MeasuredFlow[]> {
   if (!(seconds >= 1 && seconds <= RUN_SECONDS_MAX))
     throw new StackError('ERR_BAD_ARGUMENT', `seconds has to be 1 to ${RUN_SECONDS_MAX}`)
   const link = readLink(options.link)
-  const run = new Share({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, TCP)
+  const run = new SharedRun({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, TCP)
   for (const control of controls) run.connect(control)
   const samples = controls.map((): FlowSample[] => [])
   for (let step = 0; step < RUN_STEPS; step++) {

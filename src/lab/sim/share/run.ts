@@ -40,7 +40,7 @@ const ARENA_BYTES = 200 * 1024 * 1024
 const CHUNK_BYTES = 65_536
 const WAY_BACK_PACKETS = 20_000
 
-export class Share {
+export class SharedRun {
   readonly connections: TcpConnection[] = []
   private readonly plan: SharedLink
   private readonly random: Prng
@@ -136,7 +136,7 @@ export class Share {
 
 /** @returns each flow's throughput in bits per second; deterministic for a given plan */
 export function share(plan: SharePlan): number[] {
-  const run = new Share(plan)
+  const run = new SharedRun(plan)
   for (let i = 0; i < plan.flows; i++) run.connect('cubic')
   run.runUntil(plan.warmupSeconds)
   const before = run.delivered()
