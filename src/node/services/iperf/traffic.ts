@@ -292,7 +292,10 @@ export class Traffic {
     return {
       cpu: this.processorUse(elapsed),
       tellsRetransmits: senders.some(({ connection }) => connection.figures() !== null),
-      congestion: [...new Set(this.flows.map(({ connection }) => connection.congestion?.()))].join(),
+      // Results of UDP name a control too: the hashes of simulated labs depend on these bytes.
+      congestion: [
+        ...new Set(this.flows.map(({ connection }) => connection.congestion?.() ?? 'cubic')),
+      ].join(),
       streams: this.flows.map(flow => {
         const datagrams = flow.connection.datagrams ?? NO_DATAGRAMS
         return {
