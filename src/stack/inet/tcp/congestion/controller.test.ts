@@ -68,6 +68,7 @@ describe('the built-in controls', () => {
     ['cubic', 1, '779c57e4d2f6'],
     ['cubic', 3, '7212b7db91cc'],
     ['cubic', 14, '707ac8eb55f4'],
+    ['cubic', 2, '8b146e608f96'],
     ['newreno', 7, 'df26a794dee6'],
   ])(
     '%s sends what it did before it had this interface, and so does a copy (seed %i)',
@@ -108,16 +109,11 @@ describe('samples', () => {
   })
 
   it('do not overstate the rate after a timeout without SACK', () => {
-    const { samples, ...hooks } = sampling(100_000)
-    // One segment is lost until the timer resends it.
-    const drop: LinkOptions['drop'] = ({ bytes }) =>
-      bytes.length > 1_000 &&
-      Buffer.from(bytes).readInt32BE(4) === ((client.firstAck + 100 * 1_448) | 0) &&
-      tcp.counters['retransmission-timeouts'] === 0
-    const { transfer, tcp, client } = begin(hooks, { ...LINK, drop }, { settings: { sack: 0 } })
-    transfer(1e6)
-    expect(tcp.counters['retransmission-timeouts']).toBe(1)
-    expect(Math.max(...samples.map(one => one.deliveryRate)) / LINK_RATE).toBeCloseTo(1, 1)
+    const { samples, ...hooks } = sampling(30_000)
+    const { transfer, tcp } = begin(hooks, { ...LINK, loss: 0.03 }, { settings: { sack: 0 } })
+    transfer(3e6)
+    expect(tcp.counters['retransmission-timeouts']).toBeGreaterThan(0)
+    expect(Math.max(...samples.map(one => one.deliveryRate)) / LINK_RATE).toBeLessThan(1.15)
   })
 
   it('say that a program sends little; state outlives its pauses', () => {

@@ -99,6 +99,14 @@ describe('tcp/congestion/cubic', () => {
     expect(flow.cwnd).toBeLessThanOrEqual(151 * MSS)
   })
 
+  it.each(['undo', 'idle'] as const)('RFC 9438 §4.9, §5.8: the curve begins anew after %s', event => {
+    const flow = connection(100, 100_000)
+    acked(flow, MSS, 0)
+    cubic.event(flow, event)
+    acked(flow, 100 * MSS, 100_000_000)
+    expect(flow.cwnd).toBeLessThan(102 * MSS)
+  })
+
   it('an epoch of half an hour, over which a clock of 32 bits wraps, goes on', () => {
     const flow = connection(100, 100_000)
     acked(flow, MSS, 0)
