@@ -1,8 +1,8 @@
 /** The interface of a congestion control (docs/reference/congestion.md). Amounts are in bytes, times in µs. */
 
-/** What a control sees of one connection. TCP fills it in before each call, and checks and applies it afterwards. */
+/** A control's view of one connection. TCP fills it in before each call, and checks and applies it afterwards. */
 export interface CongestionFlow<State = unknown> {
-  /** What `init` returned. */
+  /** The result of `init`. */
   state: State
   /** Congestion window. */
   cwnd: number
@@ -48,7 +48,7 @@ export interface LossSample {
   readonly isAppLimited: boolean
 }
 
-/** What one ACK tells. "The piece" is the last sent of those that it delivers. The object is reused. */
+/** The measurements of one ACK. "The piece" is the last sent of those that it delivers. The object is reused. */
 export interface AckSample extends LossSample {
   /** Acknowledged or SACKed by this ACK. */
   readonly newlyAcked: number

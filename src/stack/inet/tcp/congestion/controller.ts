@@ -198,7 +198,7 @@ export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: bool
   if (!control.lazy) tcp.controllers.set(tcb, controller)
   setController(flight, controller)
   const { board } = flight
-  // What is in flight already has no stamps, and says little about the rate.
+  // Data that is in flight already has no stamps, and says little about the rate.
   controller.markAppLimited()
   for (let i = 0; board.rate !== null && i < board.count; i++)
     board.rate.sent(tcp, board.slot(i), pipe(tcb, flight), true)
