@@ -161,7 +161,7 @@ export function readTcpSettings(
     const range = TCP_SETTING_RANGES[name]
     const problem = problemWith(given[name], range)
     if (problem !== null) throw new StackError('ERR_BAD_CONFIG', `tcp: ${name} ${problem}`)
-    read[name] = toNumber(given[name], range.unit)
+    Object.assign(read, { [name]: toNumber(given[name], range.unit) })
   }
   const whole = { ...before, ...read }
   for (const [low, high] of ORDERED) {

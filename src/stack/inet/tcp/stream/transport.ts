@@ -60,6 +60,7 @@ interface ConnectionStream extends ConnectionUser {
 export interface ListeningStream {
   readonly q: AnyQueue
   readonly listener: Listener
+  readonly hasOwnControl: boolean
   /** Notifies the program of pending connections. */
   notify(): void
 }
