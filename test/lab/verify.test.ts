@@ -75,7 +75,7 @@ describe.skipIf(reason !== '')(titled('a module with wrong unfinished checksums'
       'a: eth0/narrow: wrong packet 1, going down: the unfinished TCP checksum',
     ])
     expect(off).not.toContain('wrong packet')
-    expect(on).toContain(off!.match(/\b[\da-f]{16,}\b/)![0])
+    expect(on).toContain(off!.match(/trace \w+/)![0])
   })
 
   it('is named by lab status, on a cable and when pushed onto a running node', () => {

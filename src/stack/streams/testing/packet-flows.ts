@@ -18,6 +18,10 @@ export interface TrialFlow {
   readonly ports: PortsSpec
 }
 
+/** Instances of classes, such as queues and timers, are full of numbers that are no addresses. */
+const isSetting = (value: unknown): boolean =>
+  typeof value !== 'object' || value === null || value.constructor === Object || Symbol.iterator in value
+
 const numbersIn = (text: string): number[] =>
   (text.match(/(?<![\w.])-?(0x[\da-f_]+|\d[\d_]*)(?![\w.])/gi) ?? []).map(word =>
     Number(word.replaceAll('_', '')),
@@ -45,7 +49,7 @@ export function candidateFlows({ info, queue, options }: Bench): TrialFlow[] {
   const texts = [
     inspect([options.open, info.describe?.(queue.state)], { depth: 6 }),
     [source, info.open, info.read.put, info.write.put].join('\n'),
-    inspect(queue.state, { depth: 3 }),
+    inspect(Object.values(queue.state ?? {}).filter(isSetting), { depth: 2 }),
   ]
   const found = [...new Set(texts.flatMap(addressesIn))]
   // Code is full of small offsets, which would crowd out its ports.

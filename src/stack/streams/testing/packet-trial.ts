@@ -78,6 +78,8 @@ export class PacketTrial {
   send(direction: Direction, packet: PacketSnapshot, form: TrialForm = {}): PacketSnapshot[] {
     const { test, options, queue } = this.bench
     const { from, to } = endsOf(this.bench, direction)
+    if (!from.canSend()) test.advance(options.patience ?? PATIENCE)
+    if (!from.canSend()) return []
     const { bytes, framed: _, ...offloads } = packet
     const mp: Mblk = Object.assign(buildMessage(test.arena, bytes, [form.cut ?? 0]), offloads)
     if (form.isVerified && direction === 'up') mp.offload ||= OFFLOAD_CSUM_VALID
