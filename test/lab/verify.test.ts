@@ -75,7 +75,8 @@ describe.skipIf(reason !== '')(titled('a module with wrong unfinished checksums'
       'a: eth0/narrow: wrong packet 1, going down: the unfinished TCP checksum',
     ])
     expect(off).not.toContain('wrong packet')
-    expect(on).toContain(off!.match(/trace \w+/)![0])
+    // The hash of the trace covers events too, so it differs.
+    expect(on).toContain(off!.match(/iperf a -> b: .*\n\d+ packets/)![0])
   })
 
   it('is named by lab status, on a cable and when pushed onto a running node', () => {
