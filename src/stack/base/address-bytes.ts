@@ -19,7 +19,9 @@ export function addressBytes(text: string): Uint8Array {
   if (address === null)
     throw new StackError('ERR_BAD_ADDRESS', `${JSON.stringify(text)} is not an IP address`)
   const words = address.family === 4 ? address.words.slice(3) : address.words
-  return Uint8Array.from(words.flatMap(word => [word >>> 24, word >>> 16, word >>> 8, word]))
+  const bytes = new Uint8Array(4 * words.length)
+  for (let i = 0; i < bytes.length; i++) bytes[i] = words[i >> 2]! >>> (24 - 8 * (i & 3))
+  return bytes
 }
 
 /**
