@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { Node } from '../../src/node.ts'
 import { TcpConnection, TcpListener } from '../../src/stack/socket/tcp-endpoint.ts'
+import { allocb, freemsg, type Mblk } from '../../src/stack/streams/index.ts'
 import { protocolHosts } from '../../src/stack/transport/custom.ts'
 import { defineTransport, type TransportDefinition } from '../../src/transport.ts'
 import { B4, B6, EXAMPLE, startNetwork } from './network.ts'
@@ -88,10 +89,61 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     const accepted = listen(a)
     const { tcp } = connect(b, { address: '10.0.1.2' })
     tcp.write(randomBytes(60_000))
+    // These two delay the exit of a process.
+    expect(b['network'].unacknowledged).toBe(60_000)
     tcp.close()
+    expect(b['network'].isDelivering?.()).toBe(true)
     await world.stop('b')
     await world.run(100)
     expect(accepted[0]!.tcp).toMatchObject({ bytesRead: 60_000, ended: true })
+  })
+
+  it.each([0, 60_000])(
+    'delivers %i bytes and their end after a shutdown, before its node ends',
+    async size => {
+      const { world, a, b } = await startNetwork()
+      const accepted = listen(a)
+      const { tcp } = connect(b, { address: '10.0.1.2' })
+      tcp.write(randomBytes(size))
+      tcp.shutdown()
+      await world.stop('b')
+      await world.run(100)
+      expect(accepted[0]?.tcp).toMatchObject({ bytesRead: size, ended: true })
+    },
+  )
+
+  it('loses nothing while the arena is exhausted', async () => {
+    const { world, a, b } = await startNetwork()
+    const accepted = listen(b)
+    const client = connect(a)
+    const bytes = randomBytes(600_000)
+    sendAll(client.tcp, bytes)
+    for (let round = 0; round < 24; round++) {
+      const { arena } = (round % 2 === 0 ? a : b).runtime
+      const hoard: Mblk[] = []
+      for (let mp = allocb(arena, 1, 0); mp !== null; mp = allocb(arena, 1, 0)) hoard.push(mp)
+      for (const mp of hoard.splice(hoard.length - (round >> 2))) freemsg(mp)
+      await world.run(30)
+      for (const mp of hoard) freemsg(mp)
+      await world.run(15)
+    }
+    await world.run(60_000)
+    expect([client, ...accepted].map(({ outcome }) => outcome)).toEqual(['done', 'done'])
+    expect(Buffer.concat(accepted[0]!.chunks).equals(bytes)).toBe(true)
+  })
+
+  it('does not let a protocol call an unsent stream done', async () => {
+    const { world, a } = await startNetwork()
+    const good = definitionOn(a)
+    const connection: TransportDefinition['connection'] = c => ({
+      ...good.connection(c),
+      ready: () => c.end('done'),
+    })
+    defineTransport({ ...good, connection }).install(a.runtime)
+    const client = connect(a)
+    sendAll(client.tcp, randomBytes(10))
+    await world.run(10)
+    expect(client.outcome).toBe('ERR_MODULE_FAULT')
   })
 
   it('reports a closed port, a host without the transport, and by keep-alive a dead peer', async () => {
@@ -175,4 +227,25 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     connect(b, { address: '10.0.1.2' })
     expect(resets).toBe(1)
   })
+})
+
+it('is filtered by port on a router that lacks its file', async () => {
+  const rules = 'ct state invalid drop; meta l4proto 253 th dport 80 drop'
+  const filter = `table inet t {\n chain forward { type filter hook forward priority 0; ${rules}; }\n}`
+  const { world, a, b } = await startNetwork({}, {}, { filter })
+  const outcomes: string[] = []
+  for (const port of [81, 80]) {
+    TcpListener.open(b.runtime, { port, transport: 'sr' })
+    const client = watch(TcpConnection.connect(a.runtime, { address: B4, port, transport: 'sr' }))
+    await world.run(1_000)
+    outcomes.push(client.outcome)
+  }
+  expect(outcomes).toEqual(['open', 'waiting'])
+})
+
+it("gives no client a listener's port, which the filter would then open to its peer", async () => {
+  const { a } = await startNetwork()
+  const place = { port: 80, transport: 'sr' }
+  TcpListener.open(a.runtime, place)
+  expect(() => TcpConnection.connect(a.runtime, { ...place, address: B4, localPort: 80 })).toThrow('in use')
 })

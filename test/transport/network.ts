@@ -15,8 +15,8 @@ const link = (net: number, host: number, mtu: number) => ({
   addresses: [`10.0.${net}.${host}/24`, `fd00:${net}::${host}/64`],
 })
 
-/** The link of `b` has an MTU of 1,300. The test fails if a block leaks. @param ofB - further keys of its node file */
-export async function startNetwork(impair: object = {}, ofB: object = {}) {
+/** The link of `b` has an MTU of 1,300. The test fails if a block leaks. `ofB` and `ofRouter` are keys of node files. */
+export async function startNetwork(impair: object = {}, ofB: object = {}, ofRouter: object = {}) {
   const world = new World({ seed: 1 })
   onTestFinished(async () => void (await world.end()))
   const start = (name: string, keys: object) =>
@@ -30,7 +30,7 @@ export async function startNetwork(impair: object = {}, ofB: object = {}) {
     ],
   })
   const near = { ...link(1, 1, 1_500), modules: [{ impair: { delay: '5ms', ...impair } }] }
-  const router = await start('r', { forwarding: true, links: [near, link(2, 1, 1_300)] })
+  const router = await start('r', { forwarding: true, links: [near, link(2, 1, 1_300)], ...ofRouter })
   return {
     world,
     router,

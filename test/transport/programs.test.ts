@@ -7,6 +7,8 @@ import { buffer, text } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { RpcClient, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
+import type { NodeGate } from '../../src/distributed/trust/gate/node-gate.ts'
+import { checkNodeFiles } from '../../src/node/dry-run.ts'
 import { checkNodeConfig, Node, type NodeOptions, Wires } from '../../src/node.ts'
 import { missing } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
@@ -18,7 +20,9 @@ import {
   peerOf,
   serve,
   TcpConnection,
+  TcpListener,
 } from '../../src/stack/socket/net.ts'
+import { gateOf, sealedListeners } from '../../src/stack/transport/gate.ts'
 import { withTransport } from '../../src/transport.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { EXAMPLE } from './network.ts'
@@ -92,6 +96,28 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     await text(plain).catch(() => {})
     expect(await text(connect(host, 7000, '127.0.0.1'))).toBe('n1 1')
   })
+})
+
+it("does not give a transport's port the rule of TCP's port of that number", async () => {
+  const certified = new TestAuthority().config('n1', { names: ['127.0.0.1'] })
+  const { runtime } = await start({
+    services: { echo: {} },
+    trust: { ...certified, allow: { echo: ['anyone'] } },
+  })
+  const gate = gateOf(runtime) as NodeGate
+  gate.services = [...gate.services, { name: 'mine', ports: [], isUsers: true }]
+  const listener = TcpListener.open(runtime, { port: 7, transport: 'sr' })
+  const server = new RpcServer({ runtime, transport: 'sr-udp' })
+  await server.listen({ port: 7, transports: ['tcp'] })
+  const streams = [...runtime.streams].filter(({ driver }) => driver.name.startsWith('sr'))
+  expect(streams.map(stream => sealedListeners.get(stream))).toEqual([['mine'], ['mine']])
+  listener.close()
+  await server.close()
+})
+
+it('is refused on several processors by a dry run', async () => {
+  const config = checkNodeConfig({ version: 1, name: 'n1', modules: [EXAMPLE], processors: 2 })
+  await expect(checkNodeFiles(config, '.')).rejects.toThrow('needs "processors: 1"')
 })
 
 it('closes open sockets with their node, and raises no error on them', async () => {

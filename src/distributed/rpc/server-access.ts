@@ -2,7 +2,7 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { gateOf } from '../../stack/transport/gate.ts'
+import { gatedPort, gateOf } from '../../stack/transport/gate.ts'
 import { type Seal, type Trust, trustOf } from '../../stack/transport/trust.ts'
 import type { RpcServerOptions } from './server-settings.ts'
 
@@ -13,12 +13,14 @@ export class ServerAccess {
   private readonly runtime: Runtime
   private readonly rule: RpcServerOptions['rule']
   private readonly service: string | null
+  private readonly transport: string | undefined
   private known: Trust | null = null
   /** The rules of each port at which the server listens. */
   private readonly ports = new Map<number, readonly string[]>()
 
-  constructor({ runtime, service }: SocketHost, rule: RpcServerOptions['rule']) {
+  constructor({ runtime, service, transport }: SocketHost, rule: RpcServerOptions['rule']) {
     this.service = service ?? null
+    this.transport = transport
     this.runtime = runtime
     this.rule = rule
   }
@@ -53,7 +55,8 @@ export class ServerAccess {
   private rulesAt(port: number): readonly string[] {
     let rules = this.ports.get(port)
     if (rules === undefined) {
-      const services = this.service === null ? (gateOf(this.runtime)?.servicesAt(port) ?? []) : [this.service]
+      const at = gatedPort(port, this.transport)
+      const services = this.service === null ? (gateOf(this.runtime)?.servicesAt(at) ?? []) : [this.service]
       rules = services.length > 0 ? services : UNNAMED
       this.ports.set(port, rules)
     }

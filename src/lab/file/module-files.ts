@@ -26,7 +26,13 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
     const pushed = [...node.modules, ...Object.values(node.autopush ?? {}).flat()].map(pushSpecOf)
     // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux')
-      await checkModules(node.load ?? [], { [`node ${node.name}`]: pushed }, '/', node.signing)
+      await checkModules(
+        node.load ?? [],
+        { [`node ${node.name}`]: pushed },
+        '/',
+        node.signing,
+        node.processors,
+      )
     // To load the program of `app` would run it.
     const imported = serviceFiles({ ...node, services: { ...node.services, app: false } })
     for (const file of serviceFiles(node).filter(isAbsolute))

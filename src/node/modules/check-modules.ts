@@ -5,6 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { OUTBOUND } from '../../stack/module/outbound.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
 import { CONGESTION_NAMES, congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import { isProtocol, needsOneProcessor } from '../../stack/transport/custom.ts'
 import type { Contradiction } from '../config/meaning.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import type { SigningConfig } from './code-source.ts'
@@ -24,6 +25,7 @@ export async function checkModules(
   pushes: Readonly<Record<string, PushSpec[]>>,
   directory: string,
   signing?: SigningConfig,
+  processors: number | 'auto' = 1,
 ): Promise<void> {
   const code = await trialCode(signing, directory)
   const registry = new Registry()
@@ -32,6 +34,7 @@ export async function checkModules(
   const load = async (file: string): Promise<string[]> => {
     const { modules } = await loadModuleFile(file, directory, code)
     for (const info of modules.filter(({ name }) => !own.has(name))) {
+      if (isProtocol(info) && processors !== 1) throw needsOneProcessor(info.name)
       registry.register(info)
       own.add(info.name)
     }

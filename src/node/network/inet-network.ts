@@ -164,6 +164,7 @@ class InetNetwork implements Network {
   }
 
   isDelivering(): boolean {
+    if (this.stack.owedByCustom('closed') > 0) return true
     return (this.stack.describe()['tcp'] as { delivering: number }).delivering > 0
   }
 

@@ -11,7 +11,7 @@ import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import { congestionNamesOf } from '../transport/congestion/controls.ts'
-import { type InstalledProtocol, protocolHosts } from '../transport/custom.ts'
+import { type InstalledProtocol, type OwingConnections, protocolHosts } from '../transport/custom.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
@@ -304,14 +304,18 @@ export class InetStack {
    */
   get unfinished(): number {
     const { state } = this.tcpControl.bottom
-    const ofTcp = state instanceof TcpControl ? unfinished(state.transport.tcp) : 0
-    return [...this.custom.values()].reduce((sum, each) => sum + (each.unfinished ?? 0), ofTcp)
+    return this.owedByCustom('shut') + (state instanceof TcpControl ? unfinished(state.transport.tcp) : 0)
   }
 
   /** Bytes written by programs and not yet acknowledged, including on open connections. */
   get unacknowledged(): number {
     const { state } = this.tcpControl.bottom
-    return state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0
+    return this.owedByCustom('all') + (state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0)
+  }
+
+  /** Bytes that users' transports have yet to deliver. */
+  owedByCustom(by: OwingConnections): number {
+    return [...this.custom.values()].reduce((sum, each) => sum + (each.owed?.(by) ?? 0), 0)
   }
 
   /**

@@ -8,7 +8,13 @@ import { getq } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { type OpenOptions, Stream } from '../streams/stream.ts'
 import type { ListeningEnd } from '../transport/ends.ts'
-import { type GateOptions, gateOf, type SealedBacklog, sealedListeners } from '../transport/gate.ts'
+import {
+  type GateOptions,
+  gatedPort,
+  gateOf,
+  type SealedBacklog,
+  sealedListeners,
+} from '../transport/gate.ts'
 import type { SocketName } from '../transport/names.ts'
 import { openAs, portClaimsOf } from '../transport/port-claims.ts'
 import { CONN_CON, CONN_IND, DISCON_IND, primitiveOf } from '../transport/primitives.ts'
@@ -51,7 +57,7 @@ export class TcpListener {
     const listener = openAs(runtime, service, () => TcpListener.openPort(runtime, options))
     const gate = service === null ? null : gateOf(runtime)
     listener.sealed =
-      gate?.backlogFor(service ?? undefined, options.port, {
+      gate?.backlogFor(service ?? undefined, gatedPort(options.port, options.transport), {
         accept: () => listener.acceptStream(),
         onReady: () => listener.reportSealed(),
       }) ?? null

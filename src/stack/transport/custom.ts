@@ -1,15 +1,19 @@
 /** The protocols that users have installed on a stack. Their code is in `inet/custom`, which a plain node never loads. */
 import type { IpAddress } from '../base/address.ts'
+import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
+/** `shut`: those whose program has ended its data, which includes the `closed` ones. */
+export type OwingConnections = 'all' | 'shut' | 'closed'
+
 export interface InstalledProtocol {
   /** The driver of its sockets, if it has connections. */
   readonly driver?: AnyDriver
-  /** Bytes that closed connections have yet to deliver. */
-  readonly unfinished?: number
   readonly definition: object
+  /** Bytes that connections have yet to deliver. */
+  owed?(by: OwingConnections): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */
   use(definition: object): void
   stop(): void
@@ -36,3 +40,6 @@ export const transportNames = (runtime: Runtime): string[] => [
 /** Whether a file's export was made by `defineProtocol` or `defineTransport`. */
 export const isProtocol = (info: object): info is { install(runtime: Runtime): void } =>
   'driver' in info && 'definition' in info && 'install' in info
+
+export const needsOneProcessor = (name: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)

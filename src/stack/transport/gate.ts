@@ -56,6 +56,9 @@ export interface Gate {
   servicesAt(port: number): readonly string[]
 }
 
+/** The port by which the gate finds a listener's service. Services declare TCP's ports, not those of a user's transport. */
+export const gatedPort = (port: number, transport = 'tcp'): number => (transport === 'tcp' ? port : -1)
+
 /** The names of the rules that apply to each sealed listener, for reports. */
 export const sealedListeners = sharedTable<Stream, readonly string[]>('sealedListeners')
 

@@ -10,6 +10,7 @@ import { canputnext, holdq, qenable, releaseq } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { HEAD_HIWAT } from '../../streams/stream-head.ts'
 import { type CloseReason, closeError } from '../../transport/close-reason.ts'
+import type { OwingConnections } from '../../transport/custom.ts'
 import type { ConnectionEnd } from '../../transport/ends.ts'
 import type { SocketName } from '../../transport/names.ts'
 import { ERROR_TOO_BIG, errorMeaning } from '../../transport/path-errors.ts'
@@ -135,9 +136,12 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
       this.report(tpi.TROUBLE_IND)
   }
 
-  /** The end counts as one byte until the protocol has seen it. */
-  get unfinished(): number {
-    return this.isOrphan ? this.buffers.pendingBytes + Number(this.wake.armed) : 0
+  /** The end of the data counts as one byte until the connection ends: only then is it known to have arrived. */
+  owed(by: OwingConnections): number {
+    const { pendingBytes } = this.buffers
+    if (by === 'closed') return this.isOrphan ? pendingBytes : 0
+    if (this.isShut && this.reason === null) return pendingBytes + 1
+    return by === 'all' ? pendingBytes : 0
   }
 
   private guarded(call: () => void): void {
@@ -213,9 +217,9 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
 
   free(held: BorrowedMblk | null): void {
     if (held === null || this.reason !== null) return
-    const before = this.unfinished
+    const before = this.owed('closed')
     this.buffers.free(held as Mblk)
-    if (this.unfinished < before) this.deadline.set(PATIENCE_MS)
+    if (this.owed('closed') < before) this.deadline.set(PATIENCE_MS)
   }
 
   deliver(data: BorrowedMblk): boolean {
@@ -249,6 +253,8 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     if (this.reason !== null) return
     const error = closeError(reason, this.softError)
     if (error === undefined) throw new RangeError(`end: "${reason}" is not a reason`)
+    if (reason === 'done' && !this.writeEnded)
+      throw new Error('end: "done" before writeEnded would lose data')
     this.reason = reason
     this.error ??= error
     this.buffers.clear()

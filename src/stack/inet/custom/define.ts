@@ -6,7 +6,7 @@ import { putnext } from '../../streams/putnext.ts'
 import { Registry } from '../../streams/registry.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { fields, integer } from '../../transport/arguments.ts'
-import { type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
+import { type InstalledProtocol, needsOneProcessor, protocolHosts } from '../../transport/custom.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
 import type { ProtocolDefinition, TransportDefinition } from './types.ts'
@@ -85,8 +85,7 @@ function install(
   const installed = protocolHosts.get(runtime)?.installed
   if (installed === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
-  if (runtime.siblings !== null)
-    throw new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)
+  if (runtime.siblings !== null) throw needsOneProcessor(name)
   const former = installed.get(name)
   if (former !== undefined && formatOf(former.definition) !== formatOf(definition))
     throw new StackError(

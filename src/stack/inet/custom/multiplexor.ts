@@ -9,7 +9,7 @@ import type { AnyDriver, AnyQueue } from '../../streams/module.ts'
 import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { addressArgument } from '../../transport/arguments.ts'
-import type { InstalledProtocol } from '../../transport/custom.ts'
+import type { InstalledProtocol, OwingConnections } from '../../transport/custom.ts'
 import { chooseEphemeral, EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../../transport/ephemeral-ports.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { socketDriver } from '../../transport/socket-driver.ts'
@@ -94,8 +94,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     this.definition = definition
   }
 
-  get unfinished(): number {
-    return [...this.table.connections.values()].reduce((sum, each) => sum + each.unfinished, 0)
+  owed(by: OwingConnections): number {
+    return [...this.table.connections.values()].reduce((sum, each) => sum + each.owed(by), 0)
   }
 
   stop(): void {
@@ -202,7 +202,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
       carrier = new ProtocolCarrier(this.runtime, `${name}-client`, { udp: localPort }, this, this.counters)
     const isTaken = (port: number): boolean => {
       path.words[LOCAL_PORT] = port
-      return this.table.get(path) !== undefined
+      // A filter admits the peer to a client's port, so no listener may be there.
+      return this.table.get(path) !== undefined || this.listenerAt(path, port) !== undefined
     }
     const port = carrier.port || this.freePort(localPort, isTaken)
     path.words[LOCAL_PORT] = port

@@ -212,6 +212,13 @@ describe('filter', () => {
     expect(router.filter.counters.malformed).toBe(3)
   })
 
+  it('drops a first fragment that leaves the ports of an unknown protocol to the second', () => {
+    forwarding('meta l4proto 253 th dport 80 drop')
+    const headers = [fragmentHeader(0, true), paddingHeader(60)]
+    expect(router.offer('a0', ipOf({ ...SIX, headers }, 253, new Uint8Array(0)))).toBe('drop')
+    expect(router.filter.counters.malformed).toBe(1)
+  })
+
   it('counts every packet of a known connection, and applies a change to its next packet', () => {
     forwarding(`${'counter; '.repeat(3)} tcp flags psh counter; iif b0 counter; iif b0 counter`)
     connect(FOUR)

@@ -41,6 +41,8 @@ export const LATER_FRAGMENT = 2
 
 /** Bytes of a transport header that every ICMP error quotes, and that UDP and ICMP have. */
 const SHORT_HEADER_BYTES = 8
+/** Bytes that rules with `th` read in any protocol. */
+const PORTS_BYTES = 4
 /** Most bytes that the filter reads of a packet: its headers, and those that an ICMP error quotes. */
 export const READ_BYTES_MAX = 2 * (IPV6_HEADER_SIZE + HEADERS_BYTES_MAX + TCP_HEADER_SIZE)
 
@@ -131,9 +133,10 @@ export class FilteredPacket {
     const { protocol, transport } = this
     let needed = SHORT_HEADER_BYTES
     if (protocol === IPPROTO_TCP) needed = isQuote ? needed : TCP_HEADER_SIZE
-    else if (protocol !== IPPROTO_UDP && protocol !== IPPROTO_SCTP && !this.isIcmp) needed = 0
+    else if (protocol !== IPPROTO_UDP && protocol !== IPPROTO_SCTP && !this.isIcmp)
+      needed = this.fragment === FIRST_FRAGMENT && !this.isLastFragment ? PORTS_BYTES : 0
     if (transport + needed > end) return false
-    this.ports = transport + 4 <= end ? this.word(transport) : 0
+    this.ports = transport + PORTS_BYTES <= end ? this.word(transport) : 0
     if (this.fragment === FIRST_FRAGMENT) this.fragmentOffset += transport + needed
     return true
   }

@@ -192,12 +192,15 @@ export class Tracker {
     return table.find(packet, kind, ports, sideBit, isReply)
   }
 
+  /** Whether the connections of a protocol are told apart by their ports. */
+  hasPorts(protocol: number): boolean {
+    const isKnown = protocol === IPPROTO_UDP || protocol === IPPROTO_TCP || protocol === IPPROTO_SCTP
+    return isKnown || this.withPorts.has(protocol)
+  }
+
   private findAny(packet: FilteredPacket): number {
     const { protocol, ports } = packet
-    if (!packet.isIcmp) {
-      const hasPorts = protocol === IPPROTO_UDP || protocol === IPPROTO_TCP || protocol === IPPROTO_SCTP
-      return this.find(packet, protocol, hasPorts || this.withPorts.has(protocol) ? ports : 0, 0, false)
-    }
+    if (!packet.isIcmp) return this.find(packet, protocol, this.hasPorts(protocol) ? ports : 0, 0, false)
     const type = ports >>> 24
     const request = requestOf(packet.family, type)
     if (request < 0) return 0

@@ -93,6 +93,8 @@ export class VerdictCache {
   /** Caches the acceptance of the packet that was tracked last. @param counted - numbers of its counters */
   store(packet: FilteredPacket, way: number, state: number, counted: Int32Array): void {
     const { words, tracker } = this
+    // Rules with `th` read ports in any protocol, even if one entry covers all of them.
+    if (!packet.isIcmp && !tracker.hasPorts(packet.protocol)) return
     const own = tracker.entry + tracker.direction
     words[own + GENERATION] = this.generation
     words[own + CIRCUMSTANCES] = this.circumstances(way, tracker.flags, state)

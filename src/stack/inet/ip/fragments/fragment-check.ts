@@ -28,6 +28,7 @@ import {
   NH_DESTINATION,
   NH_FRAGMENT,
   NH_HOP_BY_HOP,
+  NH_NONE,
   NH_ROUTING,
   PACKET_BYTES_MAX,
   TCP_DATA_OFFSET,
@@ -233,6 +234,6 @@ function extensionSize(mp: BorrowedMblk, at: number, header: number): number {
 }
 
 function transportFits(mp: BorrowedMblk, at: number, length: number, protocol: number): boolean {
-  if (length < (TRANSPORT_HEADER_SIZE[protocol] ?? 0)) return false
+  if (length < (TRANSPORT_HEADER_SIZE[protocol] ?? (protocol === NH_NONE ? 0 : 1))) return false
   return protocol !== IPPROTO_TCP || length >= (byteAt(mp, at + TCP_DATA_OFFSET) >> 4) << 2
 }

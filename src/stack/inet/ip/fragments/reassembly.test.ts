@@ -186,6 +186,7 @@ describe('ip/reassembly', () => {
     ['the transport header', { nextHeader: 6 }, new Uint8Array(16)],
     ['the destination options that are announced', { nextHeader: 60 }, Uint8Array.of(6, 9, 1, 4, 0, 0, 0, 0)],
     ['what follows the destination options', { nextHeader: 60 }, Uint8Array.of(6, 0, 1, 4, 0, 0, 0, 0)],
+    ['all of an unknown transport', { nextHeader: 60 }, Uint8Array.of(253, 0, 1, 4, 0, 0, 0, 0)],
     ['the authentication header', { nextHeader: 51 }, Uint8Array.of(17, 4, 0, 0, 0, 0, 0, 0)],
   ])('RFC 7112 §5: IPv6, the first fragment lacks %s', (_, fields, data) => {
     expect(six(0, data.length, true, 1, fields, data)).toBeNull()
