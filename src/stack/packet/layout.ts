@@ -140,7 +140,8 @@ export class PacketLayout {
 
   protected viewBlock(mp: BorrowedMblk): void {
     this.view(mp.bytes, mp.rptr, mp.wptr, mp.cont)
-    if (mp.bytes === this.viewed || mp.dblk.sizeClass === null) return
+    // Capture filters also read plain views, which have no data block.
+    if (mp.bytes === this.viewed || mp.dblk?.sizeClass === null) return
     this.viewed = mp.bytes
     this.data = viewOf(mp.bytes)
   }

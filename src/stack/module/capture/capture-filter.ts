@@ -3,8 +3,8 @@
  * common subset of pcap-filter(7); docs/reference/capture-filter.md describes the language and its limits.
  */
 import { StackError } from '../../base/errors.ts'
+import { PacketReader } from '../../packet/reader.ts'
 import type { BorrowedMblk } from '../../streams/index.ts'
-import { makeFields, readFields } from '../packet-fields.ts'
 import {
   all,
   any,
@@ -95,9 +95,9 @@ export function parseCaptureFilter(text: string): PacketFilter {
   const parser = new FilterParser(words)
   const test = parser.expression()
   parser.expectEnd()
-  const fields = makeFields()
+  const fields = new PacketReader()
   return mp => {
-    readFields(mp, fields)
+    fields.read(mp)
     return test(mp, fields)
   }
 }

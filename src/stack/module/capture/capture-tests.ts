@@ -1,11 +1,11 @@
 /** The packet tests behind the words of a capture filter, and the parsing of their values. */
 import { type IpPrefix, prefixBytes } from '../../base/address-bytes.ts'
 import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../../base/wire.ts'
+import type { PacketReader } from '../../packet/reader.ts'
 import { type BorrowedMblk, messageBytes } from '../../streams/index.ts'
 import { hasPrefix } from '../impair-packet.ts'
-import type { FlowFields } from '../packet-fields.ts'
 
-export type Test = (mp: BorrowedMblk, fields: FlowFields) => boolean
+export type Test = (mp: BorrowedMblk, fields: PacketReader) => boolean
 export type FilterDirection = 'src' | 'dst' | 'either' | 'both'
 type Range = readonly [first: number, last: number]
 
@@ -122,8 +122,8 @@ export const any =
 
 export const hasVersion =
   (wanted: 4 | 6): Test =>
-  (_mp, { version }) =>
-    version === wanted
+  (_mp, { family }) =>
+    family === wanted
 
 export const hasProtocol =
   (wanted: number): Test =>
@@ -159,7 +159,7 @@ export function fromTo(prefix: IpPrefix, side: FilterDirection): Test {
   const has =
     (offset: number): Test =>
     (mp, fields) =>
-      fields.version === version && hasPrefix(mp, offset, prefix)
+      fields.family === version && hasPrefix(mp, offset, prefix)
   return sided(side, has(source), has(destination))
 }
 
