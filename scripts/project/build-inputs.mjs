@@ -33,6 +33,7 @@ export const PROGRAMS = {
 
 /** Commands and programs that start often, or by the hundred. They load hardly any code that they do not use. */
 export const URGENT = [
+  'src/tools/cli/help.ts',
   'src/tools/distributed/cli/job/job.ts',
   'src/tools/distributed/cli/kv/kv.ts',
   'src/tools/distributed/cli/commands.ts',

@@ -26,7 +26,7 @@ import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
 import { processorCount } from './config/processors.ts'
 import { delayExit, pausesWhile } from './delivery.ts'
-import { nameServersOf } from './dns/name-servers.ts'
+import { expectsNameServers, nameServersOf } from './dns/name-servers.ts'
 import { DnsResolver } from './dns/resolver.ts'
 import { givenParts } from './given-parts.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
@@ -169,6 +169,8 @@ export class Node {
     if (config.verify)
       runtime.verifier = new (await import('../stack/packet/verify/verifier.ts')).LinkVerifier()
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
+    // A virtual clock would not wait for a later import.
+    if (machine.still !== undefined || expectsNameServers(config)) await this.resolver.load()
     if (config.links.some(isWireguard)) await loadWireguard()
     const links = await this.own.setUp(config, directory)
     if (config.tcp.congestion !== undefined) this.network.configure?.({ ...config, tcp: {} }, config)

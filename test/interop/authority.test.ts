@@ -8,7 +8,7 @@ import { writeAuthority } from '../../src/distributed/trust/certificates/authori
 import { identityOf, parseCertificates } from '../../src/distributed/trust/certificates/certificate.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { NodeConfigInput } from '../../src/node/config/schema.ts'
-import { findTexts } from '../../src/node/dns/resolver.ts'
+import { findTexts } from '../../src/node/dns/queries.ts'
 import { machineSockets } from '../../src/node/network/machine-sockets.ts'
 import { Node } from '../../src/node/node.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'

@@ -1,12 +1,13 @@
 /** POST /iperf: a throughput test on the node's own stack, within its process, so that nothing but the stack is measured. */
+
 import { StackError } from '../../stack/base/errors.ts'
 import { portInUse } from '../network/port-in-use.ts'
 import { runClient } from '../services/iperf/client.ts'
 import { DATAGRAM_HEADER_BYTES } from '../services/iperf/datagram-header.ts'
+import { SECONDS_MAX } from '../services/iperf/limits.ts'
 import type { IperfLine } from '../services/iperf/lines.ts'
 import {
   DATAGRAM_BYTES_MAX,
-  SECONDS_MAX,
   TCP_BLOCK_BYTES,
   TEST_SECONDS,
   type TestParameters,

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { IPERF_PORT } from '../services/iperf/declaration.ts'
-import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../services/iperf/parameters.ts'
+import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from '../services/iperf/limits.ts'
 import { port, text, whole } from './check-request.ts'
 
 const options = v.optional(v.unknown())

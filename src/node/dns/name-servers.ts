@@ -20,3 +20,7 @@ export function nameServersOf({ dns }: NodeConfig, links: Iterable<NodeLink>): N
     dns[what] ?? [...new Set(reported.flatMap(each => each[what]))].slice(0, most)
   return { servers: all('servers', SERVERS_MAX), search: all('search', SEARCH_MAX) }
 }
+
+/** True if the node has name servers, or links that may learn of some. */
+export const expectsNameServers = ({ dns, links }: NodeConfig): boolean =>
+  dns.servers !== undefined || links.some(({ driver }) => driver !== 'tun' && driver !== 'wire')

@@ -6,7 +6,6 @@ import { PACKAGE_ROOT, withPackagePaths } from '../../stack/host/package-path.ts
 import type { CommandSpec, GroupSpec } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
-import { commandHelp, fullHelp, groupHelp, PROGRAM_OPTIONS, shortHelp } from './help.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
@@ -65,10 +64,11 @@ export async function runCli(
   let command: CommandSpec | null = null
   try {
     const resolved = resolveCommand(argv, program.commands, program.groups, program.internal)
-    if (resolved.kind !== 'command') return overview(program, resolved, out)
+    if (resolved.kind !== 'command') return await overview(program, resolved, out)
     command = resolved.command
     const args = parseArguments(resolved.args, command)
     if (args.flag('help')) {
+      const { commandHelp } = await import('./help.ts')
       host.stdout.write(`${withPackagePaths(commandHelp(command))}\n`)
       return EXIT_DONE
     }
@@ -102,17 +102,18 @@ function fail(error: unknown, command: CommandSpec | null, out: Output, signal: 
 }
 
 /** Handles a command line that names no command: prints top-level help, group help, or the version. */
-function overview(
+async function overview(
   program: CliProgram,
   resolved: Extract<ReturnType<typeof resolveCommand>, { kind: 'group' | 'none' }>,
   out: Output,
-): number {
+): Promise<number> {
   const version = packageVersion()
   if (resolved.kind === 'none' && resolved.args.includes('--version')) {
     out.report({ version }, version)
     out.finish('', EXIT_DONE, false)
     return EXIT_DONE
   }
+  const { fullHelp, groupHelp, PROGRAM_OPTIONS, shortHelp } = await import('./help.ts')
   const args = parseArguments(
     resolved.args,
     resolved.kind === 'none' ? { name: '', options: PROGRAM_OPTIONS } : null,

@@ -1,6 +1,7 @@
 /** The parameters that client and server agree on before a test, and their wire format. */
 import * as v from 'valibot'
 import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
+import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from './limits.ts'
 
 type Direction = 'forward' | 'reverse' | 'both'
 
@@ -32,11 +33,7 @@ export interface TestParameters {
   readonly wideCounters: boolean
 }
 
-/** iperf3's own bounds: MAX_STREAMS, MAX_BLOCKSIZE, MAX_TIME, MAX_OMIT_TIME, MAX_TCP_BUFFER. */
-export const STREAMS_MAX = 128
-export const BLOCK_BYTES_MAX = 1024 * 1024
-export const SECONDS_MAX = 86_400
-export const OMIT_SECONDS_MAX = 600
+/** iperf3's MAX_TCP_BUFFER. */
 const WINDOW_BYTES_MAX = 512 * 1024 * 1024
 export const TCP_BLOCK_BYTES = 128 * 1024
 export const TEST_SECONDS = 10

@@ -1,0 +1,100 @@
+/** Asks DNS servers for the records of a name, and reads their answers. */
+import { formatAddress, fromV4Word, fromWords } from '../../stack/base/address.ts'
+import { u16 } from '../../stack/base/bytes.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
+import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
+import { askServers } from './exchange.ts'
+import { isDnsName, readName } from './names-text.ts'
+import { skipName } from './question.ts'
+import { shortestTtl } from './ttl.ts'
+import { DnsWriter } from './writer.ts'
+
+const TIMEOUT_MS = 2_000
+
+function queryFor(name: string, type: number): Uint8Array {
+  const writer = new DnsWriter()
+  writer.question(name, type)
+  writer.setU16(2, FLAG.RD)
+  writer.setU16(4, 1)
+  return writer.take()
+}
+
+/** @returns the answer, or null if no server gives one that says whether the name exists */
+async function ask(
+  host: SocketHost,
+  servers: readonly string[],
+  name: string,
+  type: number,
+): Promise<Uint8Array | null> {
+  const places = servers.map(address => ({ address, port: DNS_PORT }))
+  const answer = await askServers(host, places, {
+    query: queryFor(name, type),
+    isSecure: false,
+    timeoutMs: TIMEOUT_MS,
+  })
+  const rcode = answer === null ? RCODE.SERVFAIL : answer[3]! & 15
+  return rcode === RCODE.NOERROR || rcode === RCODE.NXDOMAIN ? answer : null
+}
+
+/** The addresses of one type, and how long they may be kept. @returns null if no server answers */
+export async function queryAddresses(
+  host: SocketHost,
+  servers: readonly string[],
+  name: string,
+  type: number,
+): Promise<{ found: string[]; seconds: number } | null> {
+  const answer = await ask(host, servers, name, type)
+  return answer && { found: addressesIn(answer, name, type), seconds: shortestTtl(answer) }
+}
+
+/** The texts of a name's TXT records, never from a cache. @returns null if no server answers */
+export async function findTexts(
+  host: SocketHost,
+  servers: readonly string[],
+  name: string,
+): Promise<string[] | null> {
+  if (!isDnsName(name)) return []
+  const answer = await ask(host, servers, name, TYPE.TXT)
+  if (answer === null) return null
+  return recordsIn(answer, name, TYPE.TXT).map(data => {
+    let text = ''
+    for (let at = 0; at < data.length; at += 1 + data[at]!)
+      text += String.fromCharCode(...data.subarray(at + 1, at + 1 + data[at]!))
+    return text
+  })
+}
+
+/** The addresses of a name in an answer, following aliases. */
+export const addressesIn = (answer: Uint8Array, name: string, type: number): string[] =>
+  recordsIn(answer, name, type)
+    .filter(data => data.length === (type === TYPE.A ? 4 : 16))
+    .map(data => addressAt(data, 0, data.length))
+
+/** The data of a name's records of one type, following aliases. */
+function recordsIn(answer: Uint8Array, name: string, type: number): Uint8Array[] {
+  const aliases = new Map<string, string>()
+  const records = new Map<string, Uint8Array[]>()
+  let at = skipName(answer, HEADER_BYTES, answer.length) + 4
+  for (let left = u16(answer, 6); left > 0; left--) {
+    const owner = readName(answer, at, 0, answer.length)
+    if (owner === null || owner.next + 10 > answer.length) break
+    const data = owner.next + 10
+    at = data + u16(answer, owner.next + 8)
+    if (at > answer.length) break
+    const found = u16(answer, owner.next)
+    if (found === TYPE.CNAME) {
+      const target = readName(answer, data, 0, answer.length)
+      if (target !== null) aliases.set(owner.name, target.name)
+    } else if (found === type)
+      records.set(owner.name, [...(records.get(owner.name) ?? []), answer.subarray(data, at)])
+  }
+  let last = name
+  // A chain that is longer than the number of aliases is a loop.
+  for (let left = aliases.size; left > 0 && aliases.has(last); left--) last = aliases.get(last)!
+  return records.get(last) ?? []
+}
+
+function addressAt(bytes: Uint8Array, at: number, size: number): string {
+  const word = (i: number): number => (u16(bytes, at + 4 * i) << 16) | u16(bytes, at + 4 * i + 2)
+  return formatAddress(size === 4 ? fromV4Word(word(0)) : fromWords(6, word(0), word(1), word(2), word(3)))
+}
