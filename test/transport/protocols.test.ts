@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { trySuccessors } from '../../src/node/modules/reload.ts'
 import { msgdsize } from '../../src/stack/streams/index.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 import { defineProtocol, type ProtocolClaim, type ProtocolPort } from '../../src/transport.ts'
@@ -70,7 +71,10 @@ it('stops the former version with its timers', async () => {
 
 it('reloads a file of transports', async () => {
   const { world, a } = await startNetwork()
-  expect(await world.still(a.reloadModules(EXAMPLE))).toMatchObject([{ instances: 1 }, { instances: 1 }])
+  expect(await world.still(a.reloadModules(EXAMPLE))).toMatchObject([
+    { instances: 1, kind: 'protocol' },
+    { instances: 1 },
+  ])
 })
 
 it('refuses a claim that is taken or impossible', async () => {
@@ -84,4 +88,10 @@ it('refuses a claim that is taken or impossible', async () => {
     [{ ip: 254, udp: 9 }, 'over is'],
   ] as const)
     expect(() => recorder(a.runtime, over)).toThrow(text)
+})
+
+it('refuses a changed format before a reload replaces anything', async () => {
+  const { a } = await startNetwork()
+  const changed = defineProtocol({ name: 'sr', over: { ip: 254 }, start: () => ({ input() {} }) })
+  expect(() => trySuccessors(a.runtime, [changed])).toThrow('restart the node')
 })

@@ -5,7 +5,7 @@ import { fallenOn } from '../../stack/streams/fallen.ts'
 import { dismiss } from '../../stack/streams/instance.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { protocolHosts } from '../../stack/transport/custom.ts'
+import { checkInstall, isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 
 /** The outcome of a reload for the instances of one module. */
 export interface Reloaded {
@@ -18,7 +18,7 @@ export interface Reloaded {
   readonly restored: number
   /** Number of instances of this version that a fault has removed. */
   readonly fallen: number
-  readonly kind?: 'congestion'
+  readonly kind?: 'congestion' | 'protocol'
 }
 
 /** A connection keeps the version of a congestion control that it has, so nothing is replaced. */
@@ -36,6 +36,7 @@ function openSuccessors(
   runtime: Runtime,
   modules: readonly AnyModule[],
 ): { changes: Change[]; current: AnyQueue[] } {
+  for (const info of modules) if (isProtocol(info)) checkInstall(runtime, info.definition)
   const byName = new Map(modules.map(info => [info.name, info]))
   const changes: Change[] = []
   const current: AnyQueue[] = []
@@ -73,12 +74,15 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
     changes.filter(({ old }) => !old.removed),
   ]
   for (const { old, fresh } of changes) old.stream.takeOver(old, fresh)
-  return modules.map(({ name }) => {
+  const host = protocolHosts.get(runtime)
+  return modules.map((module): Reloaded => {
+    const { name } = module
     // A user's protocol has one instance, which its installation replaces.
-    const protocols = protocolHosts.get(runtime)?.installed.has(name) === true ? 1 : 0
+    const protocols = host?.installed.has(name) === true ? 1 : 0
     const own = ({ info }: AnyQueue): boolean => info.name === name
     return {
       module: name,
+      ...(host !== undefined && isProtocol(module) ? { kind: 'protocol' } : {}),
       instances: protocols + running.filter(({ old }) => own(old)).length,
       current: current.filter(one => own(one) && !one.removed).length,
       restored: fallen.filter(({ old }) => own(old)).length,

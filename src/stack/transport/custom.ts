@@ -8,10 +8,18 @@ import type { Runtime } from '../streams/runtime.ts'
 /** `shut`: those whose program has ended its data, which includes the `closed` ones. */
 export type OwingConnections = 'all' | 'shut' | 'closed'
 
+/** The part of a definition that running connections depend on. */
+interface ProtocolFormat {
+  readonly name: string
+  readonly over: object
+  readonly headerBytes?: number
+  readonly checksumAt?: number
+}
+
 export interface InstalledProtocol {
   /** The driver of its sockets, if it has connections. */
   readonly driver?: AnyDriver
-  readonly definition: object
+  readonly definition: ProtocolFormat
   /** Bytes that connections have yet to deliver. */
   owed?(by: OwingConnections): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */
@@ -38,8 +46,25 @@ export const transportNames = (runtime: Runtime): string[] => [
 ]
 
 /** Whether a file's export was made by `defineProtocol` or `defineTransport`. */
-export const isProtocol = (info: object): info is { install(runtime: Runtime): void } =>
+export const isProtocol = (
+  info: object,
+): info is { definition: ProtocolFormat; install(runtime: Runtime): void } =>
   'driver' in info && 'definition' in info && 'install' in info
 
 export const needsOneProcessor = (name: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)
+
+const formatOf = ({ over, headerBytes, checksumAt }: ProtocolFormat): string =>
+  JSON.stringify([over, headerBytes, checksumAt])
+
+/** @throws StackError if the stack cannot run this version of a protocol */
+export function checkInstall(runtime: Runtime, definition: ProtocolFormat): void {
+  const { name } = definition
+  if (runtime.siblings !== null) throw needsOneProcessor(name)
+  const former = protocolHosts.get(runtime)?.installed.get(name)
+  if (former !== undefined && formatOf(former.definition) !== formatOf(definition))
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `${name}: restart the node to change over, headerBytes or checksumAt`,
+    )
+}

@@ -6,7 +6,7 @@ import { putnext } from '../../streams/putnext.ts'
 import { Registry } from '../../streams/registry.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { fields, integer } from '../../transport/arguments.ts'
-import { type InstalledProtocol, needsOneProcessor, protocolHosts } from '../../transport/custom.ts'
+import { checkInstall, type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
 import type { ProtocolDefinition, TransportDefinition } from './types.ts'
@@ -72,10 +72,6 @@ function installable<Kind, D extends Definition>(
   return { ...driver, kind, definition, install: runtime => install(runtime, definition, claim) }
 }
 
-/** The part of a definition that running connections depend on. */
-const formatOf = ({ over, headerBytes, checksumAt }: Partial<TransportDefinition>): string =>
-  JSON.stringify([over, headerBytes, checksumAt])
-
 function install(
   runtime: Runtime,
   definition: Definition,
@@ -85,13 +81,8 @@ function install(
   const installed = protocolHosts.get(runtime)?.installed
   if (installed === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
-  if (runtime.siblings !== null) throw needsOneProcessor(name)
+  checkInstall(runtime, definition)
   const former = installed.get(name)
-  if (former !== undefined && formatOf(former.definition) !== formatOf(definition))
-    throw new StackError(
-      'ERR_BAD_CONFIG',
-      `${name}: restart the node to change over, headerBytes or checksumAt`,
-    )
   if (former !== undefined) return former.use(definition)
   let protocol: InstalledProtocol | undefined
   try {

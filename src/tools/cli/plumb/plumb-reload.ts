@@ -67,6 +67,7 @@ function changeOf(file: string): number | undefined {
 
 function reloadedText({ module, instances, current, restored, fallen, kind }: Reloaded): string {
   if (kind === 'congestion') return `${module}: new connections get this version`
+  if (kind === 'protocol') return `${module}: this version runs now; open connections keep theirs`
   const done = [
     instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
     // Older nodes do not report `restored`.
