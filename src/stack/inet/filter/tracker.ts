@@ -192,7 +192,7 @@ export class Tracker {
     return table.find(packet, kind, ports, sideBit, isReply)
   }
 
-  /** Whether the connections of a protocol are told apart by their ports. */
+  /** True if ports distinguish the connections of a protocol. */
   hasPorts(protocol: number): boolean {
     const isKnown = protocol === IPPROTO_UDP || protocol === IPPROTO_TCP || protocol === IPPROTO_SCTP
     return isKnown || this.withPorts.has(protocol)
