@@ -70,6 +70,9 @@ function change(random: Random): void {
     () => packet.finishChecksum(),
     () => kit.popHeaders(packet, pick(random, [packet.payloadAt, random.below(100)])),
     () => kit.pushHeader(packet, random.below(140)),
+    () => kit.pushVlan(packet, 7),
+    () => kit.popVlan(packet),
+    () => kit.setTcpOption(packet.quoted ?? packet, random.below(10), new Uint8Array(random.below(30))),
     () => kit.pushUdp(packet, end, end, 1, 2),
   ]
   for (let i = 0; i < 8; i++) {

@@ -16,6 +16,8 @@ import {
   buildPacket,
   Packet,
   type PacketSpec,
+  pushVlan,
+  setTcpOption,
   splitPacket,
 } from '../../src/stack/packet/index.ts'
 import { Arena, dupmsg, freemsg } from '../../src/stack/streams/index.ts'
@@ -102,7 +104,14 @@ function ipFields(spec: PacketSpec): Fields {
     'eth.dst': ethernet?.destination,
     'vlan.id': ethernet?.vlans?.at(-1),
   }
-  if (spec.arp) return { ...link, 'arp.src.proto_ipv4': source, 'arp.dst.proto_ipv4': destination }
+  if (spec.arp)
+    return {
+      ...link,
+      'arp.src.hw_mac': ethernet?.source,
+      'arp.dst.hw_mac': ethernet?.destination,
+      'arp.src.proto_ipv4': source,
+      'arp.dst.proto_ipv4': destination,
+    }
   return familyOf(spec) === 4
     ? {
         ...link,
@@ -161,6 +170,19 @@ function whole(before: PacketSpec): void {
     submit(part, after, transportFields(after, i))
 }
 
+/** Adds a tag and a TCP option to a frame. */
+function grown(tcp: PacketSpec): void {
+  const before = {
+    ...tcp,
+    ethernet: {},
+    ...pick(random, [{}, { checksum: 'unfinished' }, { gsoSize: 50 }] as const),
+  }
+  const options = [[1, 1, 4, 2], ...before.tcp!.options!]
+  const after = { ...before, ethernet: { vlans: [9] }, tcp: { ...before.tcp, options } }
+  const parts = edited(before, after, buildPacket(after), p => pushVlan(p, 9) && setTcpOption(p, 4, []))
+  for (const [i, part] of parts.entries()) submit(part, after, transportFields(after, i))
+}
+
 function fragments(before: PacketSpec): void {
   const { after, apply } = drawCalls(before)
   const wanted = buildFragments(after, MTU)
@@ -212,6 +234,7 @@ const reason = findProgram(['tshark']) === null ? 'no tshark' : ''
 describe('10,000 drawn packets through the setters', () => {
   beforeAll(() => {
     for (let i = 0; i < PACKETS; i++) drawOne()
+    for (let i = 0; i < 200; i++) grown(drawPacket(random, i % 2 === 0 ? 4 : 6, 'tcp', random.below(60) + 60))
   })
 
   it('equal those that are built with the new values, and meet every setter', () => {

@@ -12,10 +12,13 @@ import {
   packetAddress,
   parseMac,
   popHeaders,
+  popVlan,
   pushHeader,
   pushIp,
   pushUdp,
+  pushVlan,
   SYN,
+  setTcpOption,
   splitPacket,
 } from './index.ts'
 
@@ -111,6 +114,34 @@ describe.each([
       )
     },
   )
+
+  it.each([{}, { checksum: 'unfinished' }, { gsoSize: 4 }] as const)('resizes options and tags: %o', how => {
+    const frame = (vlans: number[], ...options: number[][]): PacketSpec => ({
+      ...ends,
+      ...how,
+      payload: 9,
+      ethernet: { vlans },
+      tcp: { options },
+    })
+    const scaled = frame([], [1, 3, 3, 7])
+    expectChange(frame([]), () => setTcpOption(packet, 3, [7]), scaled, true)
+    expectChange(scaled, () => setTcpOption(packet, 3, [8]), frame([], [1, 3, 3, 8]), true)
+    expectChange(scaled, () => setTcpOption(packet, 3, [8, 9]), frame([], [3, 4, 8, 9, 1, 1, 1, 1]), true)
+    expectChange(scaled, () => expect(setTcpOption(packet, 3, new Uint8Array(35))).toBe(false), scaled, true)
+    expectChange(frame([]), () => pushVlan(packet, 5) && pushVlan(packet, 6, 0x88a8), frame([6, 5]), true)
+    const untag = () => popVlan(packet) && popVlan(packet) && !popVlan(packet) && packet.setSource(OTHER)
+    expectChange(frame([5, 6]), untag, { ...frame([]), source: other }, true)
+  })
+
+  it('adds no option to a fragment or quote, and no tag without a frame', () => {
+    const tcp = { ...ends, tcp: {}, payload: 60 }
+    const grow = () => expect(setTcpOption(packet.quoted ?? packet, 4, []) || pushVlan(packet, 5)).toBe(false)
+    for (const one of [
+      buildFragments(tcp, 80)[0]!,
+      { ...ends, icmp: { type: error }, payload: buildPacket(tcp) },
+    ])
+      expectChange(one, grow, one)
+  })
 
   it('writes a UDP sum of zero as 0xffff', () => {
     packet.open(buildMessage(arena, { ...ends, udp: { sourcePort: 0 } }))

@@ -1,6 +1,7 @@
 import type { MacAddress } from '../base/mac.ts'
 import { TAG_AT } from '../base/vlan.ts'
 import { IPPROTO_SCTP, TCP_FLAGS, TCP_SEQUENCE } from '../base/wire.ts'
+import * as arp from '../inet/wire/arp.ts'
 import * as ethernet from '../inet/wire/ethernet.ts'
 import { ICMP_IDENTIFIER } from '../inet/wire/icmp.ts'
 import * as tcp from '../inet/wire/tcp.ts'
@@ -83,6 +84,14 @@ export class Packet extends PacketEditor {
 
   setDestinationMac(mac: MacAddress): boolean {
     return this.setMac(ethernet.DESTINATION, mac)
+  }
+
+  setArpSenderMac(mac: MacAddress): boolean {
+    return this.setMac(this.arpAt(arp.SENDER_MAC), mac)
+  }
+
+  setArpTargetMac(mac: MacAddress): boolean {
+    return this.setMac(this.arpAt(arp.TARGET_MAC), mac)
   }
 
   private setMac(at: number, mac: MacAddress): boolean {

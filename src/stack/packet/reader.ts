@@ -31,12 +31,12 @@ export class PacketReader extends PacketLayout {
   }
 
   get arpOperation(): number {
-    return this.family === 0 && this.networkAt >= 0 ? this.u16(this.networkAt + arp.OPERATION) : -1
+    return this.u16(this.arpAt(arp.OPERATION))
   }
 
   get destinationAt(): number {
     if (this.family !== 0) return this.sourceAt + (this.family === 4 ? 4 : 16)
-    return this.networkAt < 0 ? -1 : this.networkAt + arp.TARGET
+    return this.arpAt(arp.TARGET)
   }
 
   /** Hop limit, or IPv4's time to live. */
@@ -147,6 +147,14 @@ export class PacketReader extends PacketLayout {
     return this.hasMac(ethernet.DESTINATION, mac)
   }
 
+  arpSenderMacIs(mac: MacAddress): boolean {
+    return this.hasMac(this.arpAt(arp.SENDER_MAC), mac)
+  }
+
+  arpTargetMacIs(mac: MacAddress): boolean {
+    return this.hasMac(this.arpAt(arp.TARGET_MAC), mac)
+  }
+
   /** Allocates its result: for logs and tests. */
   source(): IpAddress | null {
     return this.addressAt(this.sourceAt)
@@ -164,6 +172,10 @@ export class PacketReader extends PacketLayout {
   protected get mssAt(): number {
     const at = (this.tcpFlags & wire.SYN) === 0 ? -1 : this.tcpOptionAt(OPTION_MSS)
     return at >= 0 && this.u8(at + 1) === 4 ? at + 2 : -1
+  }
+
+  protected arpAt(field: number): number {
+    return this.family === 0 && this.networkAt >= 0 ? this.networkAt + field : -1
   }
 
   protected portAt(field: number): number {

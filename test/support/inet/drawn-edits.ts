@@ -111,6 +111,16 @@ export function drawEdits(random: Random, spec: PacketSpec): Record<string, Draw
         inFrame({ destination: formatMac(mac.high, mac.low) }),
       ),
     }),
+    setArpSenderMac: edit(
+      p => p.setArpSenderMac(mac) && p.arpSenderMacIs(mac) && p.setSourceMac(mac),
+      spec.arp && inFrame({ source: formatMac(mac.high, mac.low) }),
+    ),
+    ...(spec.arp !== 'request' && {
+      setArpTargetMac: edit(
+        p => p.setArpTargetMac(mac) && p.arpTargetMacIs(mac) && p.setDestinationMac(mac),
+        spec.arp && inFrame({ destination: formatMac(mac.high, mac.low) }),
+      ),
+    }),
     set8: inPayload('set8', 1),
     set16: inPayload('set16', 2),
     set32: inPayload('set32', 4),

@@ -9,9 +9,9 @@ const HARDWARE = 0
 export const PROTOCOL = 2
 export const LENGTHS = 4
 export const OPERATION = 6
-const SENDER_MAC = 8
+export const SENDER_MAC = 8
 export const SENDER = 14
-const TARGET_MAC = 18
+export const TARGET_MAC = 18
 export const TARGET = 24
 export const ARP_SIZE = 28
 
