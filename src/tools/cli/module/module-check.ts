@@ -43,6 +43,9 @@ const ALLOWANCES: readonly (readonly [ComplianceOptions, string])[] = [
   ],
 ]
 
+const OPTIONS_HINT =
+  'if the module needs options, give --options JSON, or add: export const compliance = { open: { ... } }'
+
 /** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
 /** The same for rules that simulate whole transfers, which take up to a second. */
@@ -121,13 +124,16 @@ function checkModule(invocation: Invocation, info: AnyModule, options: Complianc
       const lenient = moduleCompliance(() => info, { ...options, ...allowance })
       return problemOf(lenient[rule]!.run, timeoutMs) === ''
     })?.[1] ?? ''
-  return checkRules(
+  const results = checkRules(
     invocation,
     info.name,
     moduleCompliance(() => info, options),
     hintFor,
     RULE_MS,
   )
+  if (options.open === undefined && results.length > 1 && results.every(({ ok }) => !ok))
+    invocation.out.line(OPTIONS_HINT)
+  return results
 }
 
 function checkRules(
@@ -148,7 +154,8 @@ function checkRules(
     const hint = found !== null && found !== '' && !(rule in packetRules) ? hintFor(i, timeoutMs) : ''
     const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
     out.line(`  ${mark} ${rule}`)
-    if (problem !== '') out.line(problem.replace(/^/gm, '       '))
+    const isRepeated = problem === results.at(-1)?.problem
+    if (problem !== '') out.line((isRepeated ? 'the same' : problem).replace(/^/gm, '       '))
     if (one.note) out.line(`       note: ${one.note}`)
     if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
     results.push({

@@ -30,6 +30,7 @@ const moduleNew: CommandSpec = {
     force: { type: 'flag', summary: 'overwrite existing files' },
   },
   examples: [
+    { command: 'module new hop --kind packet', text: 'hop/hop.ts, which changes packets' },
     { command: 'module new hop', text: 'hop/hop.mjs, its test and a README' },
     { command: 'module new mine --kind transport', text: 'mine/mine.ts, a reliable transport' },
   ],
