@@ -147,6 +147,31 @@ describe('samples', () => {
   })
 })
 
+describe('events', () => {
+  it('tell of ECN marks at most once in a round trip', () => {
+    const times: number[] = []
+    const drop: LinkOptions['drop'] = packet => {
+      if (packet.ecn !== 0) packet.ecn = 3
+      return false
+    }
+    const hooks: Hooks = { ...fixed(20_000), event: (flow, name) => name === 'ecn' && times.push(flow.nowUs) }
+    begin(hooks, { ...LINK, drop }, { settings: { ecn: 2 } }).transfer(300_000)
+    expect(times.length).toBeGreaterThan(5)
+    expect(Math.min(...times.slice(1).map((us, i) => us - times[i]!))).toBeGreaterThanOrEqual(20_000)
+  })
+
+  it('tell of a loss that a probe repaired', () => {
+    const events: string[] = []
+    let segments = 0
+    const drop: LinkOptions['drop'] = ({ bytes }) => bytes.length > 1_000 && ++segments === 5
+    const hooks: Hooks = { ...fixed(20_000), event: (_, name) => events.push(name) }
+    const { transfer } = begin(hooks, { ...LINK, drop })
+    transfer(5 * 1_448)
+    transfer(5 * 1_448)
+    expect(events.filter(name => name !== 'restart')).toEqual(['tail-loss'])
+  })
+})
+
 describe('a control that owns the window', () => {
   it.each([0, 1] as const)('hears of loss, timeouts and undoing, and keeps its window (sack %i)', sack => {
     const [events, windows] = [new Set<string>(), new Set<number>()]
@@ -200,6 +225,16 @@ describe('a control that owns the window', () => {
     expect(samples.length).toBeGreaterThan(100)
     expect(Math.max(...samples.map(one => one.deliveryRate))).toBeLessThan(1.2 * LINK_RATE)
   })
+})
+
+it('does not stall if pacing begins on a connection that has been busy for 40 minutes', () => {
+  const { transfer, tcp, client } = begin(fixed(20_000))
+  let steps = 0
+  transfer(300_000, () => {
+    if (++steps === 10) client.flight!.paceAtUs = (tcp.nowUs - 2_400e6) | 0
+    if (steps === 80) Object.assign(tcp, { settings: { ...tcp.settings, pacing: 1 } })
+  })
+  expect(tcp.settings.pacing).toBe(1)
 })
 
 describe('a control that fails', () => {

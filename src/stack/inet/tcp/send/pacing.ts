@@ -20,7 +20,11 @@ export function isPaced(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   if (controller !== null && controller.pacingRate > 0) {
     left = Math.max(0, controller.dueUs - tcp.clockUs) | 0
     if (left > 0) controller.isHeld = true
-  } else if (tcp.settings.pacing !== 0 && tcb.srtt !== 0) left = (flight.paceAtUs - tcp.nowUs) | 0
+  } else if (tcp.settings.pacing !== 0 && tcb.srtt !== 0) {
+    // After 36 minutes without pacing, or at a closed window, this time has wrapped and seems far ahead.
+    if (((flight.paceAtUs - tcp.nowUs) | 0) > tcb.rtoMs * 1_000) flight.paceAtUs = tcp.nowUs
+    left = (flight.paceAtUs - tcp.nowUs) | 0
+  }
   if (left <= 0) return false
   if ((tcb.timers & T_PACE) === 0) setTimer(tcp, tcb, T_PACE, (tcp.nowMs + Math.ceil(left / 1_000)) | 0)
   return true
@@ -32,8 +36,6 @@ export function pace(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: number): void {
   if (controller !== null && controller.pacingRate > 0) {
     const earliest = tcp.clockUs - (controller.isHeld ? HELD_CATCH_UP_US : PAUSE_CATCH_UP_US)
     controller.dueUs = Math.max(controller.dueUs, earliest) + (bytes * 1e6) / controller.pacingRate
-    // This time wraps, so keep it recent for when the control's rate ends.
-    flight.paceAtUs = tcp.nowUs
     return
   }
   if (tcp.settings.pacing === 0 || tcb.srtt === 0) return
