@@ -96,6 +96,19 @@ describe('packet rules', () => {
     expect(() => check(plantedNat(mistake), NAT, rule)).toThrow(reason)
   })
 
+  it.each<[string, (p: PacketReader) => boolean]>([
+    ['SYN-ACK', p => p.tcpFlags === 0x12],
+    ['FIN', p => p.tcpFlags === 0x19],
+    ['RST', p => p.tcpFlags === 0x14],
+    ['SACK', p => p.tcpOptionAt(5) >= 0],
+    ['ECN', p => p.family !== 0 && (p.trafficClass & 3) === 2],
+    ["don't fragment", p => p.family === 4 && p.u8(6) === 0x40],
+    ['too big', p => p.icmpType === 2],
+    ['echo reply', p => p.icmpType === 0],
+  ])('refuse a mistake that shows only with %s', (_, applies) => {
+    expect(() => check(changing((mp, p) => (applies(p) ? spoiled(mp) : mp)))).toThrow('checksum')
+  })
+
   it('note that no packet was changed, and find addresses and ports wherever they are', () => {
     const nat = plantedNat('header sum')
     expect(check(nat)).toContain('no packet was changed')

@@ -228,9 +228,9 @@ export function buildMessage(
 ): blocks.Mblk {
   const bytes = packet instanceof Uint8Array ? packet : buildPacket(packet)
   const starts = [0, ...cuts.filter(at => at > 0 && at < bytes.length)].sort((a, b) => a - b)
-  const parts = starts.flatMap(
-    (at, i) => blocks.messageFrom(arena, bytes, at, starts[i + 1] ?? bytes.length, 'edge') ?? [],
-  )
+  const parts = starts
+    .map((at, i) => blocks.messageFrom(arena, bytes, at, starts[i + 1] ?? bytes.length, 'edge'))
+    .filter(part => part !== null)
   if (parts.length < starts.length) {
     for (const part of parts) blocks.freemsg(part)
     refuse('the arena has no free block')

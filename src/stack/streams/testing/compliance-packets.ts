@@ -12,6 +12,8 @@ import { PacketTrial, type TrialForm } from './packet-trial.ts'
 
 /** Most flows of each family that the rules use. */
 const FLOWS_MAX = 12
+/** The traffic class of expedited forwarding (RFC 3246). */
+const EXPEDITED = 0xb8
 const SYN_OPTIONS = [
   { mss: 65_000 },
   { sackPermitted: true },
@@ -52,6 +54,20 @@ const segments = (flow: TrialFlow): PacketSpec[] =>
     { ...tcp(flow), payload: 1_000 },
   ].flatMap(spec => [spec, withOptions(spec)])
 
+/** The rest of a connection, with the marks that modules react to: "don't fragment", a class of service, and ECN. */
+const markedSegments = (flow: TrialFlow): PacketSpec[] =>
+  [
+    { flags: wire.SYN | wire.ACK, options: SYN_OPTIONS },
+    { options: [[1, 1], { timestamps: [8, 7] }, [1, 1], { sack: [[3_000, 4_000]] }] as const },
+    { flags: wire.FIN | wire.PSH | wire.ACK },
+    { flags: wire.RST | wire.ACK },
+  ].map((fields, ecn) => ({
+    ...flow,
+    dontFragment: true,
+    trafficClass: EXPEDITED | ecn,
+    tcp: { ...flow.ports, sequence: 0xffff_fffe, acknowledgment: 2_000, ...fields },
+  }))
+
 /** The packet with its addresses swapped, and also its ports. No checksum changes by that. */
 function mirrored(packet: PacketSnapshot, swapsPorts: boolean): PacketSnapshot {
   const p = fieldsOf(packet)
@@ -79,9 +95,10 @@ function exchange(
   const whole = out.filter(packet => fieldsOf(packet).fault === null)
   for (const swapsPorts of [true, false])
     for (const packet of whole) trial.send(back, mirrored(packet, swapsPorts), { ...form, isAnswer: true })
+  if (form.cut) return
   for (const packet of whole) {
     const p = fieldsOf(packet)
-    if (packet.offload !== 0 || p.isFragment || p.quoted !== null || form.cut) continue
+    if (packet.offload !== 0 || p.isFragment || p.quoted !== null) continue
     const ends = { source: formatAddress(p.destination()!), destination: formatAddress(p.source()!) }
     const reply = { type: p.family === 6 ? 129 : 0, word: p.i32(p.transportAt + 4) >>> 0 }
     if (p.isIcmp) trial.send(back, trial.build({ ...ends, icmp: reply }), form)
@@ -100,6 +117,15 @@ function samples(trial: PacketTrial, flow: TrialFlow): PacketSpec[] {
     error,
     ...(trial.allows(LINK_CSUM) ? [unfinished(tcp(flow))] : []),
   ]
+}
+
+/** An echo reply, "too big" and "time exceeded". The errors quote TCP of the opposite flow. */
+function otherIcmp(trial: PacketTrial, flow: TrialFlow): PacketSpec[] {
+  const payload = mirrored(trial.build(tcp(flow)), true).bytes
+  const kinds = isIpv6(flow)
+    ? [{ type: 129, word: 0x7001 }, { type: 2, word: 1_400 }, { type: 3 }]
+    : [{ type: 0, word: 0x7001 }, { type: 3, code: 4, word: 1_400 }, { type: 11 }]
+  return kinds.map(icmp => ({ ...flow, icmp, payload }))
 }
 
 /** A datagram whose checksum will be zero after the module's change: its payload has the checksum of a first try. */
@@ -130,15 +156,18 @@ export const packetRules: Readonly<
         summingToZero(trial, flow),
       ]
       if (!isIpv6(flow)) specs.push({ ...udp(flow), checksum: 'none' })
-      for (const isVerified of [false, true]) exchange(trial, flow, specs, { isVerified })
+      const packets = specs.map(spec => trial.build(spec))
+      for (const isVerified of [false, true]) exchange(trial, flow, packets, { isVerified })
     }
+    for (const flow of flows) exchange(trial, flow, [...otherIcmp(trial, flow), ...markedSegments(flow)])
     // These come last, because a module may hold one back and release it with the next packet.
     for (const flow of flows) sendDamaged(trial, flow)
   },
 
   'packets with unfinished checksums come out right': (trial, flows) => {
-    if (trial.allows(LINK_CSUM))
-      for (const flow of flows) exchange(trial, flow, segments(flow).map(unfinished))
+    if (!trial.allows(LINK_CSUM)) return
+    for (const make of [segments, markedSegments])
+      for (const flow of flows) exchange(trial, flow, make(flow).map(unfinished))
   },
 
   'super-packets come out right': (trial, flows) => {

@@ -81,8 +81,14 @@ function packetCases(makeInfo: () => AnyModule, options: ComplianceOptions): Com
   })
 }
 
+const ARENA_BYTES = 16 * 1024 * 1024
+/** Memory of the last check that passed. Allocating it costs more than most checks, and poison hides its past. */
+let spareMemory: Uint8Array | null = null
+
 function runCheck(info: AnyModule, options: ComplianceOptions, check: Check): void {
-  const test = makeTestRuntime({ arenaOptions: { sizeBytes: 16 * 1024 * 1024 } })
+  const memory = spareMemory ?? new Uint8Array(ARENA_BYTES)
+  spareMemory = null
+  const test = makeTestRuntime({ arenaOptions: { memory } })
   const rig = makeRig(test)
   const message = options.message ?? numberedPacket
   const bench: Bench = {
@@ -103,6 +109,7 @@ function runCheck(info: AnyModule, options: ComplianceOptions, check: Check): vo
   assert(test.runtime.timers.pollAt() === null, 'a timer is still armed after the stream was closed')
   test.advance(seconds(60))
   test.arena.assertWhole()
+  spareMemory = memory
 }
 
 function refuses({ stream, info, queue }: Bench, bad: unknown): void {

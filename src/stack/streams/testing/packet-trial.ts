@@ -80,8 +80,12 @@ export class PacketTrial {
     const { from, to } = endsOf(this.bench, direction)
     if (!from.canSend()) test.advance(options.patience ?? PATIENCE)
     if (!from.canSend()) return []
-    const { bytes, framed: _, ...offloads } = packet
-    const mp: Mblk = Object.assign(buildMessage(test.arena, bytes, [form.cut ?? 0]), offloads)
+    const { bytes } = packet
+    const mp = buildMessage(test.arena, bytes, form.cut ? [form.cut] : [])
+    mp.offload = packet.offload
+    mp.csumStart = packet.csumStart
+    mp.csumOffset = packet.csumOffset
+    mp.gsoSize = packet.gsoSize
     if (form.isVerified && direction === 'up') mp.offload ||= OFFLOAD_CSUM_VALID
     const before = { ...packet, offload: mp.offload }
     const kept = form.shared && dupmsg((form.shared === 'tail' && mp.cont) || mp)
