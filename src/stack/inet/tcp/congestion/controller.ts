@@ -112,7 +112,12 @@ class Controller implements FlightController {
     const { tcb } = this
     const isDry = ((flight.queue.endSeq - tcb.sndNxt) | 0) < tcb.sndMss && flight.board.waitingBytes === 0
     if (this.rate !== null && isDry && pipe(tcb, flight) < tcb.cwnd) this.markAppLimited()
-    if (this.control.event !== undefined && flight.queue.bytes === 0 && tcb.sndNxt !== tcb.firstAck)
+    if (
+      !this.control.lazy &&
+      this.control.event !== undefined &&
+      flight.queue.bytes === 0 &&
+      tcb.sndNxt !== tcb.firstAck
+    )
       this.notify('restart')
   }
 
