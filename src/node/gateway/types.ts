@@ -1,0 +1,118 @@
+/** The options of a gateway, and what its parts share. */
+
+import type { Server } from 'node:net'
+import type { Counters } from '../../stack/base/counters.ts'
+import type { TcpConnection } from '../../stack/socket/connections.ts'
+import type { ModuleInfo } from '../../stack/streams/index.ts'
+import type { Node } from '../node.ts'
+
+/** A TCP connection, the UDP datagrams between two ports, or the pings to one address, as the program addressed it. */
+export interface GatewayFlow {
+  readonly protocol: 'tcp' | 'udp' | 'icmp'
+  readonly address: string
+  /** Destination port; 0 for a ping. */
+  readonly port: number
+  readonly sourceAddress: string
+  readonly sourcePort: number
+}
+
+export interface NamedFlow extends GatewayFlow {
+  /** Name that the program looked up to get the address; null if there was none. */
+  readonly name: string | null
+}
+
+/** A module to push on the program's side of a flow. */
+export interface FlowModule {
+  readonly module: string | ModuleInfo
+  readonly options?: unknown
+}
+
+/** The fate of a flow. Modules are listed from the top down, so the last is nearest to the program. */
+export type FlowVerdict =
+  | {
+      readonly action: 'pass'
+      /** Destination of the host's socket. Its family may differ from the flow's. */
+      readonly address: string
+      readonly port: number
+      readonly modules: readonly FlowModule[]
+    }
+  | { readonly action: 'refuse' }
+  | { readonly action: 'drop' }
+  | {
+      /** Only for TCP. */
+      readonly action: 'serve'
+      readonly modules: readonly FlowModule[]
+      /** Takes over the established connection, on which the modules are pushed. It never throws. */
+      readonly serve: (connection: TcpConnection) => void
+    }
+
+/** A module, its name or its file, alone or with options. */
+export type ConnectModule = string | ModuleInfo | FlowModule
+
+export type ConnectAnswer =
+  | 'pass'
+  | 'refuse'
+  | 'drop'
+  | Server
+  | {
+      /** Another destination, as the host sees it: `HOST:PORT`. */
+      readonly redirect?: string
+      readonly server?: Server
+      /** Ends TLS in front of a `server` that has none of its own. By default only on port 443. */
+      readonly tls?: boolean
+      readonly modules?: readonly ConnectModule[]
+    }
+
+export type ConnectFunction = (flow: NamedFlow) => ConnectAnswer | PromiseLike<ConnectAnswer>
+
+export interface GatewayLimits {
+  /** TCP connections at once. */
+  readonly connections: number
+  /** SYNs that wait for a verdict or for the host's `connect`. */
+  readonly waitingSyns: number
+  readonly udpFlows: number
+  /** Remembered pairs of name and address. */
+  readonly names: number
+  /** Longest wait for an answer of `connect`, in ms. */
+  readonly decideMs: number
+}
+
+export interface GatewayOptions {
+  /** Decides each flow that the rules allow. Without it, those pass. */
+  readonly connect?: ConnectFunction | undefined
+  /** Rules such as `*.example.org:443`. If given, all other destinations are refused. */
+  readonly allow?: readonly string[] | undefined
+  /** Ports of the host's loopback that are reached at the gateway's address. */
+  readonly hostPorts?: readonly number[] | undefined
+  /** Ports of the host that lead inwards. */
+  readonly publish?: readonly string[] | undefined
+  readonly limits?: Partial<GatewayLimits> | undefined
+  /** The gateway's own addresses, without prefix length. */
+  readonly addresses?: readonly string[] | undefined
+  /** Addresses to which published ports lead. */
+  readonly guestAddresses?: readonly string[] | undefined
+  /** Receives each failure of `connect`, of its modules or of a mock's handshake. */
+  readonly onError?: ((error: Error, flow: NamedFlow) => void) | undefined
+}
+
+export interface GatewayContext {
+  readonly node: Node
+  readonly options: GatewayOptions
+  readonly limits: GatewayLimits
+  readonly addresses: readonly string[]
+  readonly guestAddresses: readonly string[]
+  /** Judges a new flow. It never throws or rejects. No host socket is opened without its `pass`. */
+  decide(flow: GatewayFlow): FlowVerdict | Promise<FlowVerdict>
+  /** Reports that the user's code failed for a flow, as when a module throws on its push. */
+  report(error: unknown, flow: GatewayFlow): void
+}
+
+/** No part keeps the process alive. */
+export interface GatewayPart {
+  readonly counters: Readonly<Counters>
+  /** Settles once the part serves; a rejection fails the start. */
+  readonly ready?: Promise<void>
+  /** Amount of the program's data and ends that the host does not have yet. A close waits while this changes. */
+  readonly unfinished?: number
+  close(): void | Promise<void>
+}
