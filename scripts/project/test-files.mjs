@@ -30,7 +30,7 @@ export const CORE = [
 ]
 
 /** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */
-export const INTEROP = ['test/{interop,page,lab}/**/*.test.ts']
+export const INTEROP = ['test/{interop,page,lab,gateway}/**/*.test.ts']
 
 /** A hundred nodes restart in one process, in real time. With a small share of a processor their connections time out. */
 export const ALONE = ['test/interop/guide-hundred-nodes.test.ts']
