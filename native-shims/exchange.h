@@ -74,7 +74,7 @@ int is_super_segment(const struct iovec *iov);
 int write_split(int fd, const struct iovec *packet, int count, int in_place, struct written *written);
 
 /* Writes or reads `count` fragments [region, offset, length] at word `at` with one call; bytes moved or -errno. */
-int32_t stream_move(struct exchange *x, int32_t at, int32_t count, int writing);
+int32_t stream_move(struct exchange *x, int fd, int32_t at, int32_t count, int writing);
 
 /* Ones-complement sum of bytes taken as big-endian 16-bit words, folded to 16 bits; an odd end is padded with 0. */
 uint16_t checksum_sum(const uint8_t *bytes, size_t length, uint32_t initial);

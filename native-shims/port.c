@@ -257,18 +257,18 @@ static napi_value call_exchange(napi_env env, napi_callback_info info) {
 static napi_value move_stream(napi_env env, napi_callback_info info, int writing) {
   struct args a = args_begin(env, info);
   struct port *port = arg_port(&a);
-  int32_t at = arg_int(&a), count = arg_int(&a);
+  int32_t at = arg_int(&a), count = arg_int(&a), fd = a.count > 3 ? arg_int(&a) : 0;
   if (a.failed) return NULL;
   if (port == NULL) return result_int(&a, -EBADF);
-  int32_t result = stream_move(&port->x, at, count, writing);
+  int32_t result = stream_move(&port->x, a.count > 3 ? fd : port->x.fd, at, count, writing);
   if (writing && port->x.pinned != 0) unpin(&port->x);
   return result_int(&a, result);
 }
 
-/* streamWrite(port, at, count) -> bytes written or -errno; one writev */
+/* streamWrite(port, at, count[, fd]) -> bytes written or -errno; one writev */
 static napi_value call_stream_write(napi_env env, napi_callback_info info) { return move_stream(env, info, 1); }
 
-/* streamRead(port, at, count) -> bytes read, 0 at the end, or -errno; one readv */
+/* streamRead(port, at, count[, fd]) -> bytes read, 0 at the end, or -errno; one readv */
 static napi_value call_stream_read(napi_env env, napi_callback_info info) { return move_stream(env, info, 0); }
 
 /* fdClose(fd) -> 0 or -errno; a descriptor that a port owns is refused with -EBUSY, detach closes it */

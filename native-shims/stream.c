@@ -18,9 +18,9 @@ static int gather_fragments(const struct exchange *x, int32_t at, int32_t count,
   return 1;
 }
 
-int32_t stream_move(struct exchange *x, int32_t at, int32_t count, int writing) {
+int32_t stream_move(struct exchange *x, int fd, int32_t at, int32_t count, int writing) {
   struct iovec iov[STREAM_FRAGMENT_MAX];
   if (!gather_fragments(x, at, count, iov)) return -EINVAL;
-  ssize_t moved = writing ? writev(x->fd, iov, count) : readv(x->fd, iov, count);
+  ssize_t moved = writing ? writev(fd, iov, count) : readv(fd, iov, count);
   return moved < 0 ? -errno : (int32_t)moved;
 }

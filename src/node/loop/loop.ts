@@ -224,6 +224,14 @@ export class NodeLoop {
     }
   }
 
+  /** Takes input that is no device's, and runs a turn for it without a tick or an immediate. For the event loop. */
+  runAfter(takeInput: () => void): void {
+    if (this.state === 'asleep') this.state = 'due'
+    this.runtime.refresh()
+    takeInput()
+    this.run(true)
+  }
+
   /** Starts a turn soon: there is something to do. Safe to call at any time, often. */
   wake(): void {
     const { scheduler, recent } = this.runtime

@@ -1,0 +1,28 @@
+/** The shim's calls for Internet sockets of the host. None blocks; each returns a value >= 0, or `-errno`. */
+import type { PortId } from './shim.ts'
+
+export const SOCK_STREAM = 1
+export const SOCK_DGRAM = 2
+
+export interface SocketCalls {
+  socketOpen(family: 4 | 6, type: number, protocol: number): number
+  socketBind(fd: number, address: string, port: number): number
+  socketConnect(fd: number, address: string, port: number): number
+  socketListen(fd: number, backlog: number): number
+  /** @param into - receives four words of the address, v4-mapped for IPv4, and the port */
+  socketName(fd: number, peer: 0 | 1, into: Int32Array): number
+  /** Reads and clears `SO_ERROR`. @returns 0 or `-errno` */
+  socketError(fd: number): number
+  /** @returns bytes written that the peer has not acknowledged */
+  socketUnsent(fd: number): number
+  /** Ends the sending direction. */
+  socketShutdown(fd: number): number
+  socketClose(fd: number, reset: 0 | 1): number
+  /** With `fd`, these two use the port's memory for another descriptor. */
+  streamWrite(port: PortId, at: number, count: number, fd: number): number
+  streamRead(port: PortId, at: number, count: number, fd: number): number
+  epollOpen(): number
+  epollAdd(set: number, fd: number, events: number, tag: number): number
+  /** @param into - receives `[fd, events, tag]` for at most 64 ready descriptors @returns their number */
+  epollTake(set: number, into: Int32Array): number
+}
