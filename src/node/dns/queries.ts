@@ -11,7 +11,7 @@ import { DnsWriter } from './writer.ts'
 
 const TIMEOUT_MS = 2_000
 
-function queryFor(name: string, type: number): Uint8Array {
+export function queryFor(name: string, type: number): Uint8Array {
   const writer = new DnsWriter()
   writer.question(name, type)
   writer.setU16(2, FLAG.RD)

@@ -82,6 +82,8 @@ export interface GatewayOptions {
   readonly connect?: ConnectFunction | undefined
   /** Rules such as `*.example.org:443`. If given, all other destinations are refused. */
   readonly allow?: readonly string[] | undefined
+  /** Receives one message for each destination that the rules refuse, with the rule that would allow it. */
+  readonly onRefused?: ((message: string) => void) | undefined
   /** Ports of the host's loopback that are reached at the gateway's address. */
   readonly hostPorts?: readonly number[] | undefined
   /** Ports of the host that lead inwards. */

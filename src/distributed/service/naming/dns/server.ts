@@ -1,5 +1,6 @@
 /** The DNS server of a node, on UDP, TCP and TLS. A UDP query is answered in the same turn, unless it is forwarded. */
 
+import { DnsStreams, Forwarder, type ServerAddress } from '../../../../node/dns/index.ts'
 import { HEADER_BYTES, MESSAGE_BYTES_MAX, RCODE, readName, UDP_BYTES } from '../../../../node/dns/names.ts'
 import { u16 } from '../../../../stack/base/bytes.ts'
 import { type Counters, makeCounters } from '../../../../stack/base/counters.ts'
@@ -11,8 +12,6 @@ import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { pullupmsg } from '../../../../stack/streams/mblk/pullup.ts'
 import { FLAGS, REMOTE_PORT, UD_NOT_UNICAST } from '../../../../stack/transport/unitdata.ts'
 import { DnsAnswers, DROP, ELSEWHERE } from './answers.ts'
-import { Forwarder, type ServerAddress } from './forwarder.ts'
-import { DnsStreams } from './streams.ts'
 import type { Zone } from './zone.ts'
 
 export interface DnsServerOptions {

@@ -1,21 +1,13 @@
-/** Forwards queries that this server cannot answer, and caches the answers for their TTL. */
+/** Forwards queries that a server cannot answer, and caches the answers for their TTL. */
 
-import {
-  aged,
-  askServers,
-  DnsQuestion,
-  type Inquiry,
-  LOWER,
-  type ServerAddress,
-  shortestTtl,
-  withOpt,
-} from '../../../../node/dns/index.ts'
-import { FLAG, HEADER_BYTES } from '../../../../node/dns/names.ts'
-import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
-import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
-import type { SocketHost } from '../../../../stack/socket/host.ts'
-
-export type { ServerAddress } from '../../../../node/dns/index.ts'
+import { BoundedMap } from '../../stack/base/bounded-map.ts'
+import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
+import { FLAG, HEADER_BYTES } from './constants.ts'
+import { withOpt } from './edns.ts'
+import { askServers, type Inquiry, type ServerAddress } from './exchange.ts'
+import { DnsQuestion, LOWER } from './question.ts'
+import { aged, shortestTtl } from './ttl.ts'
 
 /** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */
 const ASKED_MAX = 256

@@ -1,12 +1,12 @@
 /** DNS over TCP: RFC 7766. Each message has its length in front. A connection is answered query by query, in order. */
 
-import { ServiceLimit } from '../../../../node/services/limits.ts'
-import { u16 } from '../../../../stack/base/bytes.ts'
-import { after, milliseconds } from '../../../../stack/base/time.ts'
-import { Timer } from '../../../../stack/base/timers.ts'
-import { type TcpConnection, TcpListener } from '../../../../stack/socket/tcp-endpoint.ts'
-import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import type { GateOptions } from '../../../../stack/transport/gate.ts'
+import { u16 } from '../../stack/base/bytes.ts'
+import { after, milliseconds } from '../../stack/base/time.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import { type TcpConnection, TcpListener } from '../../stack/socket/tcp-endpoint.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { GateOptions } from '../../stack/transport/gate.ts'
+import { ServiceLimit } from '../services/limits.ts'
 
 const CONNECTIONS_MAX = 256
 /** Idle time after which a connection is closed, in ms. */
@@ -25,7 +25,11 @@ export class DnsStreams {
   private readonly limit: ServiceLimit
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
-  constructor(runtime: Runtime, place: { readonly port: number } & GateOptions, answer: Answer) {
+  constructor(
+    runtime: Runtime,
+    place: { readonly address?: string; readonly port: number } & GateOptions,
+    answer: Answer,
+  ) {
     this.runtime = runtime
     this.answer = answer
     this.limit = new ServiceLimit(

@@ -1,0 +1,187 @@
+/** Applies the rules to a program's lookups and flows, and links the two by the addresses that names gave. */
+
+import { isLoopback, parseAddress } from '../../stack/base/address.ts'
+import { u16 } from '../../stack/base/bytes.ts'
+import { makeCounters } from '../../stack/base/counters.ts'
+import { RCODE, TYPE } from '../dns/constants.ts'
+import { addressesIn } from '../dns/queries.ts'
+import { hostsFile, searchedNames, searchStem } from './dns-host.ts'
+import { NameMemory } from './dns-memory.ts'
+import { type GuestAnswer, type GuestQuery, serveDns } from './dns-server.ts'
+import type { UpstreamDns } from './dns-upstream.ts'
+import {
+  type DestinationRule,
+  formatRule,
+  HOST_NAME,
+  hostToAllow,
+  isAllowed,
+  isPlainName,
+  matchesName,
+  parseRule,
+  type RuleTarget,
+} from './rules.ts'
+import { DestinationList } from './rules-list.ts'
+import { scopeOf } from './rules-scope.ts'
+import type { GatewayContext, GatewayFlow, GatewayPart, NamedFlow } from './types.ts'
+
+const COUNTERS = [
+  'questions',
+  'forwarded',
+  'unanswered',
+  'refused-names',
+  'refused-flows',
+  'forgotten',
+  'refused-full',
+] as const
+/** SVCB, HTTPS (RFC 9460) and ANY: their answers would carry real addresses beside the invented ones. */
+const TYPES_WITH_ADDRESSES = [64, 65, TYPE.ANY]
+
+export class GatewayNames implements GatewayPart {
+  readonly counters = makeCounters(COUNTERS)
+  readonly list: DestinationList
+  private readonly context: GatewayContext
+  private readonly rules: readonly DestinationRule[] | null
+  private readonly memory: NameMemory
+  private readonly closers: (() => void)[]
+  private upstream: Promise<UpstreamDns> | null = null
+
+  constructor(context: GatewayContext) {
+    const { node, options, limits, addresses } = context
+    this.context = context
+    this.rules = options.allow?.map(text => parseRule(text)) ?? null
+    this.memory = new NameMemory(limits.names)
+    this.list = new DestinationList(limits.names)
+    this.closers = addresses.map(address => serveDns(node.runtime, address, query => this.answer(query)))
+  }
+
+  /** Names that gave an address, the newest first. Programs read the hosts file without asking the gateway. */
+  namesOf(address: string): readonly string[] {
+    if (this.context.addresses.includes(address)) return [HOST_NAME]
+    return [...this.memory.namesOf(address), ...(hostsFile().names.get(address) ?? [])]
+  }
+
+  /** Judges a flow before `connect` sees it. @returns null if it is refused */
+  admit(flow: GatewayFlow): NamedFlow | null {
+    const { protocol, address, port } = flow
+    const parsed = parseAddress(address)
+    // Only crafted packets have such a destination, and no rule allows it.
+    const isMapped = address.startsWith('::ffff:')
+    if (
+      scopeOf(parsed) === 'loopback' ||
+      isMapped ||
+      address.includes('%') ||
+      (port === 0 && protocol !== 'icmp')
+    ) {
+      this.counters['refused-flows']++
+      return null
+    }
+    const target = { protocol, port, address: this.outerAddress(address), names: this.namesOf(address) }
+    if (this.rules !== null && !this.check(target)) return null
+    const names = target.names.filter(name => this.allows({ ...target, names: [name] }))
+    if (this.allows(target)) this.list.addCall({ ...target, names })
+    return { ...flow, name: names[0] ?? target.names[0] ?? null }
+  }
+
+  /** The address that the host calls for an admitted flow. It never rejects. @returns null if it is refused */
+  hostAddress(flow: NamedFlow): string | null | Promise<string | null> {
+    const name = this.memory.invented.get(flow.address)
+    if (name !== undefined) return this.realAddress(flow, name).catch(() => null)
+    const address = this.outerAddress(flow.address)
+    return address === flow.address || this.check({ ...flow, address, names: [HOST_NAME] }) ? address : null
+  }
+
+  private outerAddress(address: string): string {
+    if (!this.context.addresses.includes(address)) return address
+    return address.includes(':') ? '::1' : '127.0.0.1'
+  }
+
+  private async realAddress(flow: GatewayFlow, name: string): Promise<string | null> {
+    const names = this.rules === null ? searchedNames(name) : [name]
+    const found = await (await this.openUpstream()).find(names, flow.address.includes(':') ? 6 : 4)
+    if (found === null) return null
+    const target = { ...flow, address: found.address, names: [found.name] }
+    if (!this.check(target)) return null
+    if (hostToAllow(target) !== name)
+      this.list.addCall(found.name === name ? { ...target, names: [] } : target)
+    return found.address
+  }
+
+  private allows(target: RuleTarget): boolean {
+    const isHostPort = this.context.options.hostPorts?.includes(target.port) === true
+    return (isHostPort && isLoopback(parseAddress(target.address)!)) || isAllowed(this.rules, target)
+  }
+
+  /** Like `allows`, and counts and reports a refusal. */
+  private check(target: RuleTarget): boolean {
+    if (this.allows(target)) return true
+    this.counters['refused-flows']++
+    const host = hostToAllow(target)
+    const remedy = host === HOST_NAME ? `name ${target.port} as a host port` : undefined
+    this.report(formatRule(target.names[0] ?? target.address, target), formatRule(host, target), remedy)
+    return false
+  }
+
+  private report(refused: string, rule: string, remedy = `add the rule ${rule}`): void {
+    if (!this.list.addRefusal(rule)) return
+    const message = `refused ${refused}; to allow it, ${remedy}`
+    this.context.node.runtime.event('info', 'gateway.refused', message)
+    this.context.options.onRefused?.(message)
+  }
+
+  private async answer(query: GuestQuery): Promise<GuestAnswer> {
+    const { name, type } = query
+    const { addresses, options } = this.context
+    this.counters.questions++
+    if (name === HOST_NAME) return addresses
+    // RFC 6761 §6.3. It is the program's own loopback.
+    if (/(^|\.)localhost$/.test(name)) return ['127.0.0.1', '::1']
+    if (this.rules?.some(rule => matchesName(rule, name)) === false) {
+      this.counters['refused-names']++
+      if (this.isOwnChoice(name)) this.report(`the lookup of ${name}`, name)
+      // Any other code would end a resolver's walk through its search list, or make it ask again.
+      return RCODE.NXDOMAIN
+    }
+    if (this.isOwnChoice(name)) this.list.addLookup(name)
+    const isAddress = type === TYPE.A || type === TYPE.AAAA
+    const listed = isAddress ? hostsFile().addresses.get(name) : undefined
+    if (listed !== undefined) return [...listed]
+    if (options.connect === undefined) return this.forward(query)
+    if (!isPlainName(name)) return RCODE.NXDOMAIN
+    // Without rules, nothing says yet that this name may be asked.
+    if (!isAddress)
+      return this.rules === null || TYPES_WITH_ADDRESSES.includes(type) ? [] : this.forward(query)
+    const invented = this.memory.invent(name, type === TYPE.A ? 4 : 6)
+    if (invented !== null) return [invented]
+    this.counters['refused-full']++
+    return RCODE.SERVFAIL
+  }
+
+  /** Whether a name is worth listing: not one that a resolver made from a known name and its search list. */
+  private isOwnChoice(name: string): boolean {
+    const stem = searchStem(name)
+    if (stem === null) return isPlainName(name)
+    const isKnown = this.list.hasName(stem) || this.rules?.some(rule => matchesName(rule, stem)) === true
+    return isPlainName(name) && !isKnown && stem !== HOST_NAME
+  }
+
+  private async forward({ name, bytes, limit }: GuestQuery): Promise<GuestAnswer> {
+    const answer = await (await this.openUpstream()).ask(bytes, limit)
+    this.counters[answer === null ? 'unanswered' : 'forwarded']++
+    if (answer === null || !isPlainName(name)) return answer ?? RCODE.SERVFAIL
+    if (u16(answer, 6) > 0 && !this.list.hasName(name)) this.list.addLookup(name)
+    for (const address of [TYPE.A, TYPE.AAAA].flatMap(each => addressesIn(answer, name, each)))
+      if (this.memory.add(address, name)) this.counters.forgotten++
+    return answer
+  }
+
+  private openUpstream(): Promise<UpstreamDns> {
+    if (this.closers.length === 0) return Promise.reject(new Error('the gateway is closed'))
+    this.upstream ??= import('./dns-upstream.ts').then(({ UpstreamDns }) => new UpstreamDns())
+    return this.upstream
+  }
+
+  async close(): Promise<void> {
+    for (const close of this.closers.splice(0)) close()
+    await (await this.upstream)?.close()
+  }
+}
