@@ -83,16 +83,19 @@ export class Impair {
   /** Median time from the process's waking until a packet gets here, in µs; 0 unless the cable measures it. */
   readUs = 0
   private isPrecise = false
+  private readonly outward: Queue<Impair>
 
-  constructor(q: Queue<Impair>, options: ImpairOptions) {
+  /** @param outward - the queue of the packets that count as going out */
+  constructor(q: Queue<Impair>, options: ImpairOptions, outward = q.other) {
     this.q = q
+    this.outward = outward
     this.runtime = q.stream.runtime
     this.options = options
     const { siblings } = this.runtime
     const name = instanceName(q)
     const seed = this.ownSeed(options.seed ?? this.runtime.random.int32())
-    this.out = new ImpairSide(q.other, options.out, seed, siblings?.number(`${name} out`))
-    this.in = new ImpairSide(q, options.in, ~seed, siblings?.number(`${name} in`))
+    this.out = new ImpairSide(outward, options.out, seed, siblings?.number(`${name} out`))
+    this.in = new ImpairSide(outward.other, options.in, ~seed, siblings?.number(`${name} in`))
     this.timer = this.runtime.timer(q, now => this.expire(now))
   }
 
@@ -103,7 +106,14 @@ export class Impair {
   }
 
   sideOf(q: Queue<Impair>): ImpairSide {
-    return q.isRead ? this.in : this.out
+    return q === this.outward ? this.out : this.in
+  }
+
+  /** @param mp - borrowed */
+  appliesTo(mp: Mblk, isOut: boolean): boolean {
+    const { match, from } = this.options
+    if (match.length > 0 && !remoteMatches(mp, isOut, match)) return false
+    return isOut || from.length === 0 || isFrom(mp, from)
   }
 
   expire(now: Instant): void {
@@ -161,7 +171,7 @@ export class Impair {
   /** Link capability bits to hide while the current impairments are active. */
   get masked(): number {
     const { out, in: into } = this.options
-    const single = actsPerPacket(out) ? LINK_TSO4 | LINK_TSO6 | LINK_USO : 0
+    const single = actsPerPacket(this.outward.isRead ? into : out) ? LINK_TSO4 | LINK_TSO6 | LINK_USO : 0
     return out.corrupt + into.corrupt > 0 ? single | LINK_CSUM | LINK_TRUSTED : single
   }
 }
@@ -193,7 +203,7 @@ export const impairModule: ModuleInfo<Impair> = {
  * Refuses to be pushed above a multiplexor. There M_DATA is a program's byte stream, in which dropped bytes would go
  * unnoticed.
  */
-function mustBeLink({ stream }: Queue<Impair>): void {
+export function mustBeLink({ stream }: Queue<Impair>): void {
   const { name, lower } = stream.bottom.info as AnyDriver
   if (lower === undefined) return
   throw new StackError('ERR_PLUMBING', `impair is for links: stream ${stream.name} ends in ${name}`, {
@@ -205,9 +215,7 @@ function put(q: Queue<Impair>, mp: Mblk): void {
   const impair = q.state
   if (mp.type !== M_DATA) return putOther(q, mp)
   const side = impair.sideOf(q)
-  const { match, from } = impair.options
-  if (side.idle || (match.length > 0 && !remoteMatches(mp, !q.isRead, match))) return pass(q, mp)
-  if (q.isRead && from.length > 0 && !isFrom(mp, from)) return pass(q, mp)
+  if (side.idle || !impair.appliesTo(mp, side === impair.out)) return pass(q, mp)
   side.arrive(mp, impair.runtime.clock.now())
   impair.arm()
 }
@@ -243,8 +251,8 @@ function flush(q: Queue<Impair>, mp: Mblk): void {
   flushAsAsked(q, mp)
   const flags = mp.bytes[mp.rptr]!
   if ((flags & FLUSHBAND) !== 0) return
-  if ((flags & FLUSHR) !== 0) q.state.in.discard()
-  if ((flags & FLUSHW) !== 0) q.state.out.discard()
+  if ((flags & FLUSHR) !== 0) q.state.sideOf(q.state.q).discard()
+  if ((flags & FLUSHW) !== 0) q.state.sideOf(q.state.q.other).discard()
   q.state.arm()
 }
 
