@@ -7,7 +7,7 @@ import type { Arena, ArenaState } from '../stack/streams/mblk/arena.ts'
 import type { NodeConfig } from './config/config.ts'
 import type { LinkStatus } from './links/link-status.ts'
 import type { Wires } from './links/wires.ts'
-import type { NetworkFactory } from './network/network.ts'
+import type { NetworkFactory, PartCounters } from './network/network.ts'
 import type { EventLog } from './status/event-log.ts'
 
 export interface NodeOptions {
@@ -34,6 +34,8 @@ export interface StartHooks<Node> {
   readonly follows?: (node: Node) => Promise<void>
   /** Called before the node has links, modules or services, so that a watch sees its whole start. */
   readonly onCreated?: ((node: Node) => void) | undefined
+  /** For a guest's node: the device of its link, set up already, and a call before the first packet is read. */
+  readonly adopts?: { takeDescriptor(): number; onLinked(node: Node): void }
 }
 
 /** The result of `Node.close`. With several processors, that of the first one whose memory was not all returned. */
@@ -69,6 +71,8 @@ export interface NodeStatus {
   readonly services: NodeConfig['services']
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
+  /** Counters of the gateway, if the node has one. */
+  readonly gateway?: PartCounters
   /** Only a node with several processors has it. */
   readonly processors?: readonly ProcessorStatus[]
 }

@@ -86,6 +86,8 @@ export class Node {
   processors: Processors | null = null
   /** Reads and changes all processors as one node. Null with one processor, and on all but the first. */
   whole: WholeNode | null = null
+  /** Not for programs: set by a gateway. */
+  gateway: { counters(): PartCounters } | null = null
   /** The other processors; null on those. */
   private threads: ProcessorThreads | null = null
   private readonly ownArena: boolean
@@ -164,7 +166,7 @@ export class Node {
   /** The steps of the start. Their order carries guarantees; those of the parts come at the places that `NodeSteps` names. */
   private async setUp(options: NodeOptions & StartHooks<Node>): Promise<void> {
     const { config, runtime, machine } = this
-    const { directory, signal, follows } = options
+    const { directory, signal, follows, adopts } = options
     const { shim } = this.loop
     if (config.verify)
       runtime.verifier = new (await import('../stack/packet/verify/verifier.ts')).LinkVerifier()
@@ -181,9 +183,10 @@ export class Node {
     if (follows !== undefined)
       return this.services.start(config.services, this.directory, signal, this.own.signed)
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
-    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined)
+    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined && !adopts)
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
-    for (const link of links) this.addLink(link)
+    for (const link of links) this.addLink(link, adopts?.takeDescriptor(), adopts !== undefined)
+    adopts?.onLinked(this)
     if (waitsForAddresses(config, machine)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
     if (this.threads !== null) await this.threads.ready()
@@ -299,7 +302,7 @@ export class Node {
   }
 
   /** Opens one more link. @param queue - only for a further processor @throws StackError; nothing stays open then */
-  addLink(config: LinkConfig, queue?: number): void {
+  addLink(config: LinkConfig, queue?: number, isSetUp = false): void {
     if (this.open.has(config.name))
       throw new StackError('ERR_ALREADY', `there is a link named ${config.name}`)
     const { loop, wires, directory } = this
@@ -308,7 +311,7 @@ export class Node {
     const descriptor = queue ?? this.guard?.claim(config)
     const multiQueue = this.processors !== null
     try {
-      link = openLink(config, { loop, wires, directory, node: this.config, descriptor, multiQueue })
+      link = openLink(config, { loop, wires, directory, node: this.config, descriptor, multiQueue, isSetUp })
       attachLink(this.network, link, this.threads)
     } catch (error) {
       this.guard?.release(name)
@@ -340,7 +343,8 @@ export class Node {
   }
 
   status(): NodeStatus {
-    return Object.assign(nodeStatus(this, VERSION), ...stepsParts().map(part => part.status?.(this)))
+    const gateway = this.gateway && { gateway: this.gateway.counters() }
+    return Object.assign(nodeStatus(this, VERSION), gateway, ...stepsParts().map(part => part.status?.(this)))
   }
 
   get uptimeSeconds(): number {
@@ -359,7 +363,8 @@ export class Node {
 
   /** Counters of IP, ICMP, UDP and services by part; those of modules are in the plumbing. */
   counters(): PartCounters {
-    return this.whole?.counters() ?? { ...this.network.counters(), ...this.services.counters }
+    const { whole, network, services, gateway } = this
+    return whole?.counters() ?? { ...network.counters(), ...services.counters, ...gateway?.counters() }
   }
 
   /** The text of `GET /metrics`. */

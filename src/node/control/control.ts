@@ -100,6 +100,12 @@ export class ControlPort {
     return port
   }
 
+  /** Lets the process end while the port has no client. */
+  unref(): this {
+    this.server.unref()
+    return this
+  }
+
   /** Stops listening, ends what is in progress, and removes the socket file. */
   async close(): Promise<void> {
     this.closing.abort()

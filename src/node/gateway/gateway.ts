@@ -1,5 +1,6 @@
 /** Carries the flows that reach a node on through the host's own sockets. */
 
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { Node } from '../node.ts'
 import type { GatewayContext, GatewayLimits, GatewayOptions, GatewayPart } from './types.ts'
@@ -12,21 +13,31 @@ const LIMITS: GatewayLimits = {
   decideMs: 10_000,
 }
 
+export const GATEWAY_ADDRESSES = ['10.0.2.2', 'fd00:2::2']
+/** Longest times of a drain, in ms: while no packet passes, and in all. */
+const STALL_MS = 5_000
+const DRAIN_MS = 60_000
+
+export const limitsOf = ({ limits }: GatewayOptions): GatewayLimits => ({ ...LIMITS, ...limits })
+
 export class Gateway {
   /** Settles once all parts serve. If it rejects, close the gateway. */
   readonly ready: Promise<void>
+  private readonly node: Node
   private readonly parts = new Map<string, GatewayPart>()
 
   constructor(node: Node, options: GatewayOptions = {}) {
     const context: GatewayContext = {
       node,
       options,
-      limits: { ...LIMITS, ...options.limits },
-      addresses: options.addresses ?? ['10.0.2.2', 'fd00:2::2'],
+      limits: limitsOf(options),
+      addresses: options.addresses ?? GATEWAY_ADDRESSES,
       guestAddresses: options.guestAddresses ?? ['10.0.2.100', 'fd00:2::100'],
       decide: ({ address, port }) => ({ action: 'pass', address, port, modules: [] }),
       report: error => node.events.add('error', 'gateway.failed', String(error)),
     }
+    this.node = node
+    node.gateway = this
     this.ready = this.start(context)
   }
 
@@ -37,7 +48,26 @@ export class Gateway {
 
   /** Counters by part. */
   counters(): Record<string, Counters> {
-    return Object.fromEntries([...this.parts].map(([name, part]) => [name, { ...part.counters }]))
+    return Object.fromEntries(
+      [...this.parts].map(([name, part]) => [`gateway-${name}`, { ...part.counters }]),
+    )
+  }
+
+  /** Waits until the host has all that ended programs have sent. Their kernel goes on sending after their exit. */
+  async drain(): Promise<void> {
+    const begin = performance.now()
+    let movedAt = begin
+    let before = ''
+    for (let now = begin; now < movedAt + STALL_MS && now < begin + DRAIN_MS; now = performance.now()) {
+      const left = [...this.parts.values()].reduce((sum, part) => sum + (part.unfinished ?? 0), 0)
+      const state = JSON.stringify([left, this.node.network.counters()])
+      if (state !== before) movedAt = now
+      else if (left === 0) return
+      before = state
+      await setTimeout(left === 0 ? 0 : 5)
+      // The event loop reads the device between a timer and an immediate.
+      await setImmediate()
+    }
   }
 
   async close(): Promise<void> {

@@ -3,8 +3,9 @@
 import type { Server } from 'node:net'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { TcpConnection } from '../../stack/socket/connections.ts'
-import type { ModuleInfo } from '../../stack/streams/index.ts'
+import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Node } from '../node.ts'
+import type { MockIssuer } from './mock-root.ts'
 
 /** A TCP connection, the UDP datagrams between two ports, or the pings to one address, as the program addressed it. */
 export interface GatewayFlow {
@@ -23,7 +24,7 @@ export interface NamedFlow extends GatewayFlow {
 
 /** A module to push on the program's side of a flow. */
 export interface FlowModule {
-  readonly module: string | ModuleInfo
+  readonly module: string | AnyModule
   readonly options?: unknown
 }
 
@@ -47,7 +48,7 @@ export type FlowVerdict =
     }
 
 /** A module, its name or its file, alone or with options. */
-export type ConnectModule = string | ModuleInfo | FlowModule
+export type ConnectModule = string | AnyModule | FlowModule
 
 export type ConnectAnswer =
   | 'pass'
@@ -93,7 +94,9 @@ export interface GatewayOptions {
   readonly addresses?: readonly string[] | undefined
   /** Addresses to which published ports lead. */
   readonly guestAddresses?: readonly string[] | undefined
-  /** Receives each failure of `connect`, of its modules or of a mock's handshake. */
+  /** Certifies mocks. */
+  readonly root?: MockIssuer | null | undefined
+  /** Receives each failure of `connect` or of its answer. By default it becomes a warning of the process. */
   readonly onError?: ((error: Error, flow: NamedFlow) => void) | undefined
 }
 
@@ -114,7 +117,7 @@ export interface GatewayPart {
   readonly counters: Readonly<Counters>
   /** Settles once the part serves; a rejection fails the start. */
   readonly ready?: Promise<void>
-  /** Amount of the program's data and ends that the host does not have yet. A close waits while this changes. */
+  /** Amount of the program's data and ends that the host does not have yet. A close waits for 0. */
   readonly unfinished?: number
   close(): void | Promise<void>
 }

@@ -61,6 +61,8 @@ interface LinkSurroundings {
   readonly multiQueue?: boolean
   /** The link's device, if a dead node's guard or the first processor has handed it over. The link then owns it. */
   readonly descriptor?: number | undefined
+  /** True if the descriptor's device is set up, in a namespace that this process cannot enter. */
+  readonly isSetUp?: boolean
 }
 
 let wireguard: typeof import('./wireguard-link.ts') | null = null
@@ -226,11 +228,15 @@ export function deviceSetup(config: LinkConfig, multiQueue: boolean): string | n
 
 function openDeviceLink(
   config: DeviceLinkConfig,
-  { loop, node, descriptor, multiQueue }: LinkSurroundings,
+  { loop, node, descriptor, multiQueue, isSetUp }: LinkSurroundings,
 ): NodeLink {
   const { runtime, shim } = loop
   if (shim === null) throw noShim(`a ${config.driver.toUpperCase()} device`)
   const { device, namespace, options } = deviceOptions(config)
+  if (isSetUp) {
+    const stream = Stream.open(runtime, 'tun', { name: config.name, options: { ...options, descriptor } })
+    return { config, stream, isJoined: always, close: () => stream.close() }
+  }
   using control = new LinkControl(shim, namespace)
   refuseOtherDevice(control, device, config.driver)
   const stream = Stream.open(runtime, config.driver, {

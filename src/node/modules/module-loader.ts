@@ -21,7 +21,7 @@ const isSide = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && typeof (value as { put?: unknown }).put === 'function'
 
 /** Whether a value has the shape of a ModuleInfo or DriverInfo. */
-function isModuleInfo(value: unknown): value is AnyModule {
+export function isModuleInfo(value: unknown): value is AnyModule {
   if (typeof value !== 'object' || value === null) return false
   const { name, hiwat, lowat, open, close, read, write } = value as Record<string, unknown>
   return (

@@ -27,7 +27,7 @@ export async function nameModules({ links, autopush }: Pushing, source: ModuleSo
   const named = async <T extends PushSpec>(specs: readonly T[]): Promise<T[]> => {
     const found: T[] = []
     for (const spec of specs) {
-      const name = names.get(spec.module) ?? (await nameOf(spec.module, source))
+      const name = names.get(spec.module) ?? (await nameOfModule(spec.module, source))
       names.set(spec.module, name)
       found.push({ ...spec, module: name })
     }
@@ -40,7 +40,10 @@ export async function nameModules({ links, autopush }: Pushing, source: ModuleSo
   return { links: own, autopush: drivers }
 }
 
-async function nameOf(module: string, { registry, directory, load }: ModuleSource): Promise<string> {
+export async function nameOfModule(
+  module: string,
+  { registry, directory, load }: ModuleSource,
+): Promise<string> {
   if (registry.has(module)) return module
   // An unknown name is reported later, when the module is pushed.
   if (!isModulePath(module) && findModuleFile(module, directory) === null) {

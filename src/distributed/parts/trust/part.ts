@@ -57,6 +57,7 @@ export const trustPart: LabPart = {
     readKeyWord,
     openGate: async (...given) => (await import('./code-gate.ts')).openGate(...given),
   },
+  makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
   routes: [
     {
       method: 'GET',
