@@ -245,6 +245,12 @@ export class InetStack {
     return this.shared
   }
 
+  /** The protocols' state, for `foreign.ts`. @internal */
+  get cores(): { ip: Ip; transport: TcpControl['transport']; udp: UdpControl['udp'] } {
+    const { transport } = this.tcpControl.bottom.state as TcpControl
+    return { ip: this.ip, transport, udp: (this.udpControl.bottom.state as UdpControl).udp }
+  }
+
   /** Sets the default TTL and hop limit, 1 to 255. */
   setHopLimit(hopLimit: number): void {
     setHopLimit(this.ip, hopLimit)

@@ -60,6 +60,7 @@ export function icmpInput(
   if (isRequest) {
     // RFC 1122 §3.2.2.6 allows ignoring broadcast requests. We ignore IPv6 multicast too; see docs/supported.md.
     if (notUnicast) return drop(ip, mp, 'icmp-echo-not-unicast')
+    if (ip.takeEcho?.(from, mp, headerBytes, size)) return
     return answerEcho(ip, from, mp, family, headerBytes, size)
   }
   if (type === (family === 4 ? ICMP4_ECHO_REPLY : ICMP6_ECHO_REPLY)) {

@@ -39,7 +39,7 @@ import {
   REMOTE,
   REMOTE_PORT,
 } from '../../transport/unitdata.ts'
-import { KIND_LOCAL, KIND_LOOPBACK } from '../ip/addresses/addresses.ts'
+import { KIND_FOREIGN, KIND_LOCAL, KIND_LOOPBACK } from '../ip/addresses/addresses.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import type { IpCounter } from '../ip/counters.ts'
 import { atFront } from '../ip/front.ts'
@@ -129,7 +129,7 @@ function isFromUs(ip: Ip, from: IpInterface): boolean {
   if (from.loopback) return local === KIND_LOCAL || local === KIND_LOOPBACK
   const remote =
     table[destinations.find(quote.remote0, quote.remote1, quote.remote2, quote.remote3, 0) + DEST_KIND]
-  return local === KIND_LOCAL && remote !== KIND_LOCAL && remote !== KIND_LOOPBACK
+  return (local === KIND_LOCAL || local === KIND_FOREIGN) && remote !== KIND_LOCAL && remote !== KIND_LOOPBACK
 }
 
 function readQuote4(mp: Mblk, headerBytes: number): IpCounter | null {

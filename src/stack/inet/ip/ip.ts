@@ -65,6 +65,8 @@ export class Ip implements RoutingTables {
   filter: FilterHooks | null = null
   /** Null unless this node has several processors. */
   sharing: Sharing | null = null
+  /** Null unless this node is a gateway. Consumes an echo request if it returns true. */
+  takeEcho: ((from: IpInterface, mp: Mblk, headerBytes: number, size: number) => boolean) | null = null
   hopLimit = HOP_LIMIT_DEFAULT
   /** Scratch records of the data path; nothing in them outlives a call. */
   readonly walk = new HeaderWalk()

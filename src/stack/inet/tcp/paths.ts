@@ -4,6 +4,8 @@ import type { SourceChoice } from '../udp/state.ts'
 
 /** TCP's direct calls to IP, as opposed to messages. */
 export interface Paths extends SourceChoice {
+  /** On a gateway: whether the stack stands in for this address of another host. */
+  isForeign?(address: IpAddress): boolean
   /** Whether a route leads to an address, by a link that is up. */
   hasRoute(remote: IpAddress): boolean
   /** IP's current path MTU to an address. */

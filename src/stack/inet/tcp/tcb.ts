@@ -68,6 +68,8 @@ export const F_TROUBLE_REPORTED = 1 << 27
 export const F_ERROR_REPORTED = 1 << 28
 /** Less than one window has been acknowledged so far, so `firstAck` is the lower bound for old ACKs. */
 export const F_YOUNG = 1 << 29
+/** The send buffer takes no more than the peer's window. */
+export const F_WINDOW_BOUND = 1 << 30
 
 /** Bits of `timers` in a {@link Tcb}, one for each deadline that is set. */
 export const T_RETRANSMIT = 1 << 0

@@ -30,6 +30,9 @@ export class Demux {
   private readonly seed: number
   /** Every endpoint that has a port. */
   readonly bound = new Set<UdpState>()
+  /** On a gateway: the endpoint for every port, and the choice between it and the one that was found. */
+  everyPort: UdpState | null = null
+  divert: ((found: UdpState | null, words: Int32Array, at: number) => UdpState | null) | null = null
 
   /** @param seed - random, so that an attacker cannot aim at one bucket */
   constructor(seed: number) {
@@ -54,7 +57,7 @@ export class Demux {
       best = e
       bestScore = score
     }
-    return best
+    return this.divert === null ? best : this.divert(best, words, at)
   }
 
   /** The connected endpoint whose tuple matches exactly. */

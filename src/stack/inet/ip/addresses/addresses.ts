@@ -48,6 +48,8 @@ export const KIND_LOOPBACK = 6
 export const KIND_INVALID = 7
 /** A link-local address whose zone matches none of our links. */
 export const KIND_ZONE_UNKNOWN = 8
+/** On a gateway, in place of `KIND_UNREACHABLE`: delivered here, and valid as a source (`../../foreign.ts`). */
+export const KIND_FOREIGN = 9
 
 /**
  * `own`: announced to neighbours, and used as the source of our packets.

@@ -33,6 +33,7 @@ import {
 import { destinationPort } from '../../wire/udp.ts'
 import {
   KIND_BROADCAST,
+  KIND_FOREIGN,
   KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
@@ -96,6 +97,7 @@ function byAddresses(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, t
   }
   switch (kind) {
     case KIND_LOCAL:
+    case KIND_FOREIGN:
       if (isPeer) destinations.noteInput4(source, destination)
       return toUs(ip, from, mp, headerBytes, total, false)
     case KIND_LOOPBACK:

@@ -24,6 +24,7 @@ import {
   ipv6SourceWord,
 } from '../../wire/ipv6.ts'
 import {
+  KIND_FOREIGN,
   KIND_JOINED_GROUP,
   KIND_LOCAL,
   KIND_LOOPBACK,
@@ -70,6 +71,7 @@ export function input6(ip: Ip, from: IpInterface, mp: Mblk): void {
     return drop(ip, mp, 'martian-source')
   switch (kind) {
     case KIND_LOCAL:
+    case KIND_FOREIGN:
       return toUs(ip, from, mp, total, false)
     case KIND_LOOPBACK:
       return from.loopback ? toUs(ip, from, mp, total, false) : drop(ip, mp, 'martian-destination')

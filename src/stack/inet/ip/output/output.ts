@@ -60,6 +60,7 @@ import { addressSum4, emitIpv4 } from '../../wire/ipv4.ts'
 import { emitIpv6, putIpv6Destination, putIpv6Source } from '../../wire/ipv6.ts'
 import {
   KIND_BROADCAST,
+  KIND_FOREIGN,
   KIND_INVALID,
   KIND_JOINED_GROUP,
   KIND_LOCAL,
@@ -151,6 +152,7 @@ function readRequest(ip: Ip, mp: Mblk, data: Mblk): number {
 function checkKind(kind: number, family: number, flags: number): number {
   switch (kind) {
     case KIND_UNREACHABLE:
+    case KIND_FOREIGN:
     case KIND_INVALID:
       return ERROR_NET_UNREACHABLE
     case KIND_ZONE_UNKNOWN:
@@ -220,7 +222,7 @@ function takePath(ip: Ip, at: number, out: IpInterface): boolean {
   if (request.local0 === LINK_LOCAL_WORD && request.local1 !== out.zone && !out.loopback) return false
   const own = destinations.find(request.local0, request.local1, request.local2, request.local3, 0)
   const kind = table[own + DEST_KIND]
-  return kind === KIND_LOCAL || (kind === KIND_LOOPBACK && out.loopback)
+  return kind === KIND_LOCAL || kind === KIND_FOREIGN || (kind === KIND_LOOPBACK && out.loopback)
 }
 
 /** Prepends the header and sends. @param mp - consumed: the control block alone; @param data - consumed */

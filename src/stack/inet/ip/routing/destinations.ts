@@ -83,6 +83,8 @@ export class Destinations {
   private inputGeneration = 0
   /** Lookups that the cache could not answer. */
   misses = 0
+  /** Kind of a unicast address without a route. */
+  unrouted: number = KIND_UNREACHABLE
   /** Called when addresses, routes or links may have changed. */
   readonly watchers: (() => void)[] = []
 
@@ -219,7 +221,8 @@ export class Destinations {
     const kind = this.kindOf(w0, w0 === LINK_LOCAL_WORD ? w1 : wanted[1], w2, w3, scope)
     const out = this.way(kind, family, scope === 0 && link !== null ? link.index : scope)
     table[at + DEST_HOP] = this.hop << 1
-    table[at + DEST_KIND] = kind === KIND_UNICAST && out === null ? KIND_UNREACHABLE : kind
+    const unrouted = w0 === LINK_LOCAL_WORD ? KIND_UNREACHABLE : this.unrouted
+    table[at + DEST_KIND] = kind === KIND_UNICAST && out === null ? unrouted : kind
     table[at + DEST_INTERFACE] = out === null ? 0 : out.index
     table[at + DEST_MTU] = out === null ? 0 : out.mtu
     if (out !== null) this.fillPath(at, family, out)

@@ -57,7 +57,7 @@ export function sendCookie(tcp: Tcp, listener: Listener, seg: Segment): void {
  */
 export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean {
   const mss = cookieMss(tcp, seg.words, seg.at, seg.ports, seg.seq, seg.ack)
-  if (mss < 0) return false
+  if (mss < 0 || listener.holder !== null) return false
   if (mss > 0) openByCookie(tcp, listener, seg, mss)
   else {
     tcp.counters['syn-cookies-wrong']++
@@ -76,7 +76,7 @@ export function cookieAckIn(tcp: Tcp, listener: Listener, seg: Segment): boolean
 export function cookieInstead(tcp: Tcp, index: number, listener: Listener, seg: Segment): boolean {
   if ((seg.control & (SYN | RST | ACK)) !== ACK) return false
   const mss = cookieMss(tcp, seg.words, seg.at, seg.ports, seg.seq, seg.ack)
-  if (mss <= 0) return false
+  if (mss <= 0 || listener.holder !== null) return false
   tcp.halfOpen.remove(index)
   openByCookie(tcp, listener, seg, mss)
   return true

@@ -47,6 +47,7 @@ export const HO_WORDS = 23
 export class HalfOpenTable extends TupleTable {
   /** Maximum number of records. Lowering it drops no existing record. */
   limit: number
+  onRemove: ((index: number) => void) | null = null
   /** Record deadlines. A record's wheel entry is its number plus one. */
   private readonly wheel = new DeadlineWheel()
 
@@ -83,6 +84,7 @@ export class HalfOpenTable extends TupleTable {
 
   remove(index: number): void {
     assert(this.words[index + HO_FAMILY]! >= 0, 'a half-open record is removed twice')
+    this.onRemove?.(index)
     this.release(index)
     this.wheel.clear(index / HO_WORDS + 1)
     this.words[index + HO_FAMILY] = -1

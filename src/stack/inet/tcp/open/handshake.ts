@@ -71,11 +71,12 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
     return
   }
   if (!hasRoom(tcp, listener, false)) return
-  if (settings.synCookies === 2 && !recycled) return sendCookie(tcp, listener, seg)
+  const cookies = listener.holder === null ? settings.synCookies : 0
+  if (cookies === 2 && !recycled) return sendCookie(tcp, listener, seg)
   const index = tcp.halfOpen.add(seg.words, seg.at, seg.ports, tcp.nowMs)
   if (index < 0) {
     counters['syn-backlog-full']++
-    if (settings.synCookies !== 0) sendCookie(tcp, listener, seg)
+    if (cookies !== 0) sendCookie(tcp, listener, seg)
     return
   }
   fillRecord(tcp, index, listener, seg)
@@ -85,8 +86,13 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
     if (((own[index + HO_ISS]! - beyond) | 0) <= 0)
       own[index + HO_ISS] = (beyond + 65_537 + tcp.random.below(65_536)) | 0
   }
+  if (listener.holder === null) answerSyn(tcp, index, listener)
+  else listener.holder.hold(index, seg)
+}
+
+export function answerSyn(tcp: Tcp, index: number, listener: Listener): void {
   emitSynAck(tcp, index, listener)
-  tcp.halfOpen.schedule(index, (tcp.nowMs + settings.rtoInitialMs + tcp.begunMs) | 0, tcp.nowMs)
+  tcp.halfOpen.schedule(index, (tcp.nowMs + tcp.settings.rtoInitialMs + tcp.begunMs) | 0, tcp.nowMs)
   tcp.host.timerMoved()
 }
 
@@ -152,6 +158,7 @@ export function halfOpenIn(tcp: Tcp, index: number, seg: Segment): void {
     tcp.halfOpen.remove(index)
     return closedIn(tcp, seg, tcp.connectionDefaults)
   }
+  if (listener.holder?.intercepts(index, seg)) return
   const irs = own[index + HO_IRS]!
   if ((control & (SYN | ACK | RST | FIN)) === SYN && seg.seq === irs)
     return repeatedSyn(tcp, index, listener, seg)
@@ -272,6 +279,7 @@ function complete(tcp: Tcp, index: number, listener: Listener, seg: Segment): vo
   tcb.challenge = own[index + HO_CHALLENGE]!
   tcb.rcvAdv = (tcb.rcvNxt + own[index + HO_WINDOW]!) | 0
   const rttUs = Math.max(1, (tcp.nowUs - own[index + HO_SENT_US]!) | 0)
+  listener.holder?.completed(index)
   tcp.halfOpen.remove(index)
   join(tcp, tcb, listener, seg, rttUs)
 }

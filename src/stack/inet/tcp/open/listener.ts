@@ -4,6 +4,7 @@ import type { IpAddress } from '../../../base/address.ts'
 import { assert } from '../../../base/assert.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
+import type { Segment } from '../segment.ts'
 import type { ConnectionUser, Tcb } from '../tcb.ts'
 
 /** Which local addresses of a family a listener accepts: none, any, or only its own. */
@@ -34,6 +35,13 @@ export interface ListenRequest {
   readonly user?: object | null
 }
 
+/** The hooks of `held-syns.ts`. Each takes the index of a half-open record. */
+export interface SynHolder {
+  hold(index: number, seg: Segment): void
+  intercepts(index: number, seg: Segment): boolean
+  completed(index: number): void
+}
+
 /** A listener is also the {@link Tcb.user} of the connections in its accept queue, so it is notified when they end. */
 export class Listener implements ConnectionUser {
   readonly tcb = null
@@ -57,6 +65,8 @@ export class Listener implements ConnectionUser {
   /** The next listener on the same port, in the demultiplexer's list. */
   nextOnPort: Listener | null = null
   closed = false
+  /** Set if each SYN waits for a decision. Such a listener neither sends nor accepts cookies. */
+  holder: SynHolder | null = null
   /**
    * Number of connections in the accept queue, including those that ended while queued. As on Linux, `accept` returns
    * those too, and the next call on the connection reports the error.

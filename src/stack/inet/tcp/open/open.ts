@@ -132,7 +132,7 @@ function chooseLocal(tcp: Tcp, { remote, local }: ConnectRequest): IpAddress {
       'ERR_BAD_ADDRESS',
       `connect: from ${formatAddress(local)} to ${formatAddress(remote)}`,
     )
-  if (!tcp.host.paths.isLocal(local))
+  if (!tcp.host.paths.isLocal(local) && !tcp.host.paths.isForeign?.(local))
     throw new StackError('ERR_ADDR_NOT_AVAILABLE', `connect: ${formatAddress(local)} is not this stack's`)
   return local
 }
@@ -156,7 +156,7 @@ function setTuple(tcp: Tcp, tcb: Tcb, request: ConnectRequest, local: IpAddress)
   // Refuse to connect a socket to itself: its segments would be dropped as a LAND attack.
   if (port === remotePort && sameAddress(request.remote, local)) inUse(request, port)
   if (given === 0) return
-  if (request.reuseAddress !== true && isListenedOn(tcp, local, given))
+  if (request.reuseAddress !== true && !tcp.host.paths.isForeign?.(local) && isListenedOn(tcp, local, given))
     throw new StackError('ERR_ADDR_IN_USE', `connect: a listener is using port ${given}`)
   if (
     tcp.halfOpen.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0 ||

@@ -22,6 +22,7 @@ import {
   F_TIMESTAMPS,
   F_URGENT_OUT,
   F_WANTS_ROOM,
+  F_WINDOW_BOUND,
   F_YOUNG,
   T_PERSIST,
   T_RETRANSMIT,
@@ -88,7 +89,7 @@ export function ackIn(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     // Free last, once the state is consistent, because a free routine may call back.
     freemsg(freed)
   }
-  if (advanced > 0) notifyRoom(tcp, tcb)
+  if (advanced > 0 || (opened > 0 && (tcb.flags & F_WINDOW_BOUND) !== 0)) notifyRoom(tcp, tcb)
   return true
 }
 

@@ -4,7 +4,7 @@ import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
 import { memoryInUse, SHORT, SPENT } from '../memory.ts'
-import { F_FIN_QUEUED, F_PUSH, type Tcb } from '../tcb.ts'
+import { F_FIN_QUEUED, F_PUSH, F_WINDOW_BOUND, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { takeFlight } from './flight-pool.ts'
 
@@ -38,8 +38,10 @@ const PRESSED_BYTES = 64 * 1024
 /** The send queue's limit in bytes. Once memory is exhausted, each connection may queue only one message at a time. */
 export function sendLimit(tcp: Tcp, tcb: Tcb): number {
   const inUse = memoryInUse(tcp)
-  if (inUse < SHORT) return tcb.sndBuf
-  return inUse < SPENT ? Math.min(tcb.sndBuf, PRESSED_BYTES) : 1
+  // A closed window leaves one byte, since only queued data makes TCP probe it.
+  const most = (tcb.flags & F_WINDOW_BOUND) === 0 ? tcb.sndBuf : Math.min(tcb.sndBuf, tcb.sndWnd || 1)
+  if (inUse < SHORT) return most
+  return inUse < SPENT ? Math.min(most, PRESSED_BYTES) : 1
 }
 
 /** Bytes that may still be queued. At 0 or less, set `F_WANTS_ROOM` and wait for `host.writable`. */

@@ -191,6 +191,10 @@ function sameTuple(a: Tcb, b: Tcb): boolean {
 export class ListenerTable {
   private readonly byPort = new Map<number, Listener>()
   size = 0
+  /** On a gateway: the listener for every port, and the choice between it and the one that was found. */
+  everyPort: Listener | null = null
+  divert: ((found: Listener | null, words: Int32Array, at: number, port: number) => Listener | null) | null =
+    null
 
   /** The listener for the control block's local address. @param at - index of its first word */
   find(words: Int32Array, at: number, port: number): Listener | null {
@@ -203,11 +207,12 @@ export class ListenerTable {
       best = l
       bestScore = score
     }
-    return best
+    return this.divert === null ? best : this.divert(best, words, at, port)
   }
 
   /** Finds a listener on a port by the id stored in half-open connections. */
   withId(port: number, id: number): Listener | null {
+    if (this.everyPort?.id === id) return this.everyPort
     let l = this.byPort.get(port) ?? null
     while (l !== null && l.id !== id) l = l.nextOnPort
     return l

@@ -1,0 +1,194 @@
+/**
+ * Makes a stack the inner half of a gateway. A unicast address without a route is then *foreign*: packets to it are
+ * delivered here, and it may be a source. Ordinary listeners and endpoints still get only the stack's own addresses.
+ */
+import { formatAddress, fromWords, type IpAddress, parseAddress } from '../base/address.ts'
+import { viewOf } from '../base/bytes.ts'
+import {
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  UDP_HEADER_SIZE,
+} from '../base/wire.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
+import type { Stream } from '../streams/stream.ts'
+import type { SocketName } from '../transport/names.ts'
+import {
+  ERROR_HOST_UNREACHABLE,
+  ERROR_NET_UNREACHABLE,
+  ERROR_PORT_UNREACHABLE,
+  ERROR_PROHIBITED,
+} from '../transport/path-errors.ts'
+import { LOCAL, LOCAL_PORT } from '../transport/unitdata.ts'
+import { answerEcho } from './icmp/echo.ts'
+import { sendIcmpError } from './icmp/send-error.ts'
+import { KIND_FOREIGN } from './ip/addresses/addresses.ts'
+import type { IpInterface } from './ip/addresses/interfaces.ts'
+import { DEST_KIND } from './ip/routing/destinations.ts'
+import type { InetStack } from './stack.ts'
+import { type HeldSyn, type HeldSynOptions, HeldSyns, type UnreachableKind } from './tcp/stream/held-syns.ts'
+import { emitIpv4, ipv4TimeToLive } from './wire/ipv4.ts'
+import { emitIpv6, ipv6HopLimit, putIpv6Destination, putIpv6Source } from './wire/ipv6.ts'
+
+export { windowRoom } from './tcp/stream/window-room.ts'
+export type { HeldSyn, HeldSyns, UnreachableKind }
+
+/** An echo request to a foreign address. It holds no block, and needs no answer. */
+export interface ForeignEcho {
+  readonly family: 4 | 6
+  readonly address: string
+  readonly sourceAddress: string
+  readonly hopLimit: number
+  /** The ICMP header and data. */
+  readonly message: Uint8Array
+  reply(): void
+  unreachable(kind: UnreachableKind): void
+}
+
+type FlowEnd = Pick<SocketName, 'address' | 'port'>
+
+const ERRORS = {
+  net: ERROR_NET_UNREACHABLE,
+  host: ERROR_HOST_UNREACHABLE,
+  port: ERROR_PORT_UNREACHABLE,
+  prohibited: ERROR_PROHIBITED,
+}
+/** ICMP errors per second. A host's limit would make the eleventh failing connect(2) wait. */
+const ERROR_RATE = 10_000
+/** Bytes of the transport header that an error quotes (RFC 792). */
+const QUOTED_BYTES = 8
+
+const byStack = new WeakMap<InetStack, ForeignAddresses>()
+
+/** The first call turns foreign addresses on, for the rest of the stack's life. */
+export function foreignOf(stack: InetStack): ForeignAddresses {
+  if (!byStack.has(stack)) byStack.set(stack, new ForeignAddresses(stack))
+  return byStack.get(stack)!
+}
+
+export class ForeignAddresses {
+  /** Called during IP's input, so it must not throw. While it is null, requests are dropped. */
+  onEcho: ((echo: ForeignEcho) => void) | null = null
+  private readonly cores: InetStack['cores']
+
+  constructor(stack: InetStack) {
+    this.cores = stack.cores
+    const { ip, transport, udp } = this.cores
+    const { listeners } = transport.tcp
+    ip.destinations.unrouted = KIND_FOREIGN
+    ip.destinations.invalidate()
+    ip.takeEcho = this.takeEcho.bind(this)
+    stack.setErrorLimit({
+      perSecond: ERROR_RATE,
+      burst: ERROR_RATE,
+      perDestinationPerSecond: ERROR_RATE,
+      perDestinationBurst: ERROR_RATE,
+    })
+    // All connections have one peer, whose paused downloads are no attack.
+    transport.tcp.settings.zeroWindowPerSource = Math.min(transport.tcp.settings.connectionsMax, 1 << 20)
+    transport.paths = { ...transport.paths, isForeign: address => this.has(address) }
+    listeners.divert = (found, words, at, port) =>
+      port === 0 || (found !== null && !this.isAt(words, at + LOCAL)) ? found : listeners.everyPort
+    udp.demux.divert = (found, words, at) => {
+      if (words[at + LOCAL_PORT] === 0 || (found !== null && !this.isAt(words, at + LOCAL))) return found
+      const { everyPort } = udp.demux
+      return everyPort?.q.stream.isClosed ? null : everyPort
+    }
+  }
+
+  has(address: IpAddress): boolean {
+    return this.isAt(address.words, 0)
+  }
+
+  private isAt(words: ArrayLike<number>, at: number): boolean {
+    const { destinations } = this.cores.ip
+    const entry = destinations.find(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, 0)
+    return destinations.table[entry + DEST_KIND] === KIND_FOREIGN
+  }
+
+  /** Holds each SYN to a foreign address, or to a port of the stack that has no listener. */
+  listen(onSyn: (syn: HeldSyn) => void, options: HeldSynOptions = {}): HeldSyns {
+    const sendError = (syn: HeldSyn, kind: UnreachableKind, sequence: number): void =>
+      this.sendError(quoteOf(IPPROTO_TCP, syn.remote, syn.local, sequence), kind)
+    return new HeldSyns(this.cores.transport, { onSyn, sendError }, options)
+  }
+
+  /**
+   * Gives an endpoint the datagrams and errors for foreign addresses, and for ports that have no endpoint. Its requests
+   * name their source in `LOCAL` and `LOCAL_PORT`.
+   * @param stream - an endpoint of both families, bound to any address
+   */
+  takeEveryPort(stream: Stream): void {
+    const { demux, endpoints } = this.cores.udp
+    demux.everyPort = [...endpoints].find(each => each.q.stream === stream)!
+    demux.everyPort.wantsErrors = true
+  }
+
+  /** Reports to `source` that its datagrams do not reach `destination`. */
+  udpUnreachable(source: FlowEnd, destination: FlowEnd, kind: UnreachableKind): void {
+    this.sendError(quoteOf(IPPROTO_UDP, source, destination, UDP_HEADER_SIZE << 16), kind)
+  }
+
+  private sendError(packet: Uint8Array, kind: UnreachableKind): void {
+    const mp = this.messageOf(packet)
+    if (mp !== null) sendIcmpError(this.cores.ip, mp, ERRORS[kind], 0)
+  }
+
+  private messageOf(packet: Uint8Array): Mblk | null {
+    const { arena, counters } = this.cores.ip
+    const mp = messageFrom(arena, packet, 0, packet.length, 'edge')
+    if (mp === null) counters['no-buffers']++
+    return mp
+  }
+
+  private takeEcho(from: IpInterface, mp: Mblk, headerBytes: number, size: number): boolean {
+    const { ip } = this.cores
+    const family = mp.bytes[mp.rptr]! >> 4 === 4 ? 4 : 6
+    const ends = { ...ip.packet }
+    const address = fromWords(
+      family,
+      ends.destination0,
+      ends.destination1,
+      ends.destination2,
+      ends.destination3,
+    )
+    if (!this.has(address)) return false
+    const packet = new Uint8Array(size)
+    readMessage(mp, 0, packet, 0, size, 'edge')
+    freemsg(mp)
+    this.onEcho?.({
+      family,
+      address: formatAddress(address),
+      sourceAddress: formatAddress(fromWords(family, ends.source0, ends.source1, ends.source2, ends.source3)),
+      hopLimit: family === 4 ? ipv4TimeToLive(packet, 0) : ipv6HopLimit(packet, 0),
+      message: packet.subarray(headerBytes),
+      reply: () => {
+        const request = this.messageOf(packet)
+        Object.assign(ip.packet, ends)
+        if (request !== null) answerEcho(ip, from, request, family, headerBytes, size)
+      },
+      unreachable: kind => this.sendError(packet, kind),
+    })
+    return true
+  }
+}
+
+/** Rebuilds the beginning of a flow's packet. @param rest - the four bytes behind the ports */
+function quoteOf(protocol: number, source: FlowEnd, destination: FlowEnd, rest: number): Uint8Array {
+  const from = parseAddress(source.address)!
+  const to = parseAddress(destination.address)!
+  const at = from.family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
+  const packet = new Uint8Array(at + QUOTED_BYTES)
+  if (from.family === 4) emitIpv4(packet, 0, 0, packet.length, 0, 0, 1, protocol, from.words[3], to.words[3])
+  else {
+    emitIpv6(packet, 0, 0, QUOTED_BYTES, protocol, 1)
+    putIpv6Source(packet, 0, ...from.words)
+    putIpv6Destination(packet, 0, ...to.words)
+  }
+  viewOf(packet).setInt32(at, (source.port << 16) | destination.port)
+  viewOf(packet).setInt32(at + 4, rest)
+  return packet
+}

@@ -1,0 +1,238 @@
+/**
+ * A gateway's listener for every port. Each SYN waits in its half-open record, unanswered, until the program decides.
+ * Only `accept` lets segments reach that record, and there are no cookies, so nothing else leads to a connection.
+ */
+import { StackError } from '../../../base/errors.ts'
+import { rethrow } from '../../../base/rethrow.ts'
+import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
+import { freemsg } from '../../../streams/mblk/alloc.ts'
+import { getq } from '../../../streams/queue.ts'
+import { Stream } from '../../../streams/stream.ts'
+import { type SocketName, socketNameOf } from '../../../transport/names.ts'
+import type { ConnectionSettings } from '../../../transport/settings.ts'
+import { LOCAL, REMOTE, UNITDATA_WORDS } from '../../../transport/unitdata.ts'
+import { HO_IRS, HO_RETRIES, HO_SENT_US } from '../open/half-open.ts'
+import { answerSyn, listenIn } from '../open/handshake.ts'
+import { BACKLOG_MAX, type SynHolder } from '../open/listener.ts'
+import { Segment } from '../segment.ts'
+import { emitReset } from '../send/emit-bare.ts'
+import type { Tcp } from '../tcp.ts'
+import type { Listening } from './listening.ts'
+import type { TcpTransport } from './transport.ts'
+
+export type UnreachableKind = 'net' | 'host' | 'port' | 'prohibited'
+
+/** A connection attempt. Only the first answer counts, and none once the attempt is gone. */
+export interface HeldSyn {
+  /** The destination that the client asked for. */
+  readonly local: SocketName
+  readonly remote: SocketName
+  /** Called if an undecided or accepted attempt ends without a connection. */
+  onGone: (() => void) | null
+  /** Sends the SYN-ACK. `onOpen` gets the connection's stream after the handshake. */
+  accept(onOpen: (stream: Stream) => void): void
+  refuse(): void
+  unreachable(kind: UnreachableKind): void
+  /** Ignores the SYN and its repetitions. */
+  drop(): void
+}
+
+export interface HeldSynOptions {
+  /** Maximum number of attempts whose handshake is not complete. Further ones are reset. */
+  readonly heldMax?: number | undefined
+  /** Longest wait for a decision, in ms. The default outlasts Linux's connect(2). */
+  readonly holdMs?: number | undefined
+  readonly settings?: Partial<ConnectionSettings> | undefined
+}
+
+interface SynHandlers {
+  onSyn(syn: HeldSyn): void
+  sendError(syn: HeldSyn, kind: UnreachableKind, sequence: number): void
+}
+
+interface SynAttempt extends HeldSyn {
+  state: 'held' | 'accepted' | 'refused' | 'unreachable' | 'dropped' | 'gone'
+  onOpen: ((stream: Stream) => void) | null
+}
+
+/** Retransmission count at which a record's deadline removes it, without a SYN-ACK. */
+const NO_RETRIES_LEFT = 0xffff
+
+export class HeldSyns implements SynHolder {
+  readonly counters = {
+    'syn-held': 0,
+    'syn-accepted': 0,
+    'syn-refused': 0,
+    'syn-unreachable': 0,
+    'syn-dropped': 0,
+    'syn-gone': 0,
+    'syn-held-full': 0,
+  }
+  private readonly tcp: Tcp
+  private readonly stream: Stream
+  private readonly listening: Listening
+  private readonly handlers: SynHandlers
+  private readonly heldMax: number
+  private readonly holdMs: number
+  /** Attempts by the index of their half-open record. */
+  private readonly attempts = new Map<number, SynAttempt>()
+  /** Records of dropped attempts, oldest first. They give way to new attempts. */
+  private readonly dropped = new Set<number>()
+  /** Attempts in the order of the accept queue. */
+  private readonly established: SynAttempt[] = []
+  /** New and gone attempts. The run queue reports them, since the program must not run within the core. */
+  private readonly unreported = new Set<SynAttempt>()
+
+  constructor({ tcp, runtime }: TcpTransport, handlers: SynHandlers, options: HeldSynOptions) {
+    if (tcp.listeners.everyPort !== null)
+      throw new StackError('ERR_ADDR_IN_USE', 'listen: another listener has every port')
+    this.tcp = tcp
+    this.handlers = handlers
+    this.heldMax = options.heldMax ?? 16_384
+    this.holdMs = options.holdMs ?? 130_000
+    const listen = { port: 0, backlog: BACKLOG_MAX, settings: options.settings ?? {} }
+    this.stream = Stream.open(runtime, 'tcp', { options: { listen } })
+    this.stream.onReadable = () => this.report()
+    this.stream.onUncaught = rethrow
+    this.listening = this.stream.bottom.state as Listening
+    const { listener } = this.listening
+    tcp.listeners.remove(listener)
+    listener.port = 0
+    listener.holder = this
+    tcp.listeners.everyPort = listener
+    tcp.halfOpen.onRemove = index => this.removed(index)
+  }
+
+  hold(index: number, seg: Segment): void {
+    const { tcp, attempts, heldMax } = this
+    const { halfOpen } = tcp
+    // Set each time, since a change of TCP's settings resets the limit.
+    halfOpen.limit = tcp.settings.synBacklog + heldMax
+    if (attempts.size >= heldMax) {
+      const [oldest] = this.dropped
+      halfOpen.remove(oldest ?? index)
+      if (oldest === undefined) {
+        this.counters['syn-held-full']++
+        return emitReset(tcp, seg, this.listening.listener.settings)
+      }
+    }
+    halfOpen.words[index + HO_RETRIES] = NO_RETRIES_LEFT
+    halfOpen.schedule(index, (tcp.nowMs + this.holdMs) | 0, tcp.nowMs)
+    tcp.host.timerMoved()
+    const attempt = this.makeAttempt(index, seg)
+    attempts.set(index, attempt)
+    this.reportLater(attempt, 'held')
+  }
+
+  private makeAttempt(index: number, seg: Segment): SynAttempt {
+    const { tcp } = this
+    const { listener, transport } = this.listening
+    const { family, ports, seq } = seg
+    const words = seg.words.slice(seg.at, seg.at + UNITDATA_WORDS)
+    const nameAt = (at: number, port: number): SocketName =>
+      socketNameOf(family as 4 | 6, words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, port)
+    const decides = (state: SynAttempt['state']): boolean => {
+      if (attempt.state !== 'held') return false
+      attempt.state = state
+      this.counters[`syn-${state}`]++
+      transport.touch()
+      return true
+    }
+    const attempt: SynAttempt = {
+      local: nameAt(LOCAL, ports >>> 16),
+      remote: nameAt(REMOTE, ports & 0xffff),
+      state: 'held',
+      onGone: null,
+      onOpen: null,
+      accept: onOpen => {
+        if (!decides('accepted')) return
+        attempt.onOpen = onOpen
+        tcp.halfOpen.words[index + HO_RETRIES] = 0
+        tcp.halfOpen.words[index + HO_SENT_US] = tcp.nowUs
+        answerSyn(tcp, index, listener)
+      },
+      refuse: () => {
+        if (!decides('refused')) return
+        tcp.halfOpen.remove(index)
+        emitReset(
+          tcp,
+          Object.assign(new Segment(), { words, family, ports, seq, control: SYN }),
+          listener.settings,
+        )
+      },
+      unreachable: kind => {
+        if (!decides('unreachable')) return
+        tcp.halfOpen.remove(index)
+        this.handlers.sendError(attempt, kind, seq)
+      },
+      drop: () => {
+        if (decides('dropped')) this.dropped.add(index)
+      },
+    }
+    return attempt
+  }
+
+  intercepts(index: number, seg: Segment): boolean {
+    const { tcp } = this
+    if (this.attempts.get(index)!.state === 'accepted') return false
+    const ahead = (seg.seq - tcp.halfOpen.words[index + HO_IRS]!) | 0
+    if ((seg.control & RST) !== 0 && ahead === 1) tcp.halfOpen.remove(index)
+    else if ((seg.control & (SYN | ACK | RST | FIN)) === SYN && ahead !== 0) {
+      // A client gives up without a segment. This one uses its port again.
+      tcp.halfOpen.remove(index)
+      listenIn(tcp, this.listening.listener, seg)
+    }
+    return true
+  }
+
+  completed(index: number): void {
+    this.established.push(this.attempts.get(index)!)
+    this.attempts.delete(index)
+  }
+
+  private removed(index: number): void {
+    const attempt = this.attempts.get(index)
+    this.attempts.delete(index)
+    this.dropped.delete(index)
+    if (attempt?.state === 'held' || attempt?.state === 'accepted') this.reportLater(attempt, 'gone')
+  }
+
+  private reportLater(attempt: SynAttempt, state: 'held' | 'gone'): void {
+    attempt.state = state
+    this.counters[`syn-${state}`]++
+    this.unreported.add(attempt)
+    if (!this.listening.listener.closed) this.listening.notify()
+  }
+
+  private report(): void {
+    const { stream, listening, unreported } = this
+    for (let mp = getq(stream.top); mp !== null; mp = getq(stream.top)) freemsg(mp)
+    while (listening.hasNext) this.open(this.established.shift()!)
+    for (const attempt of unreported) {
+      unreported.delete(attempt)
+      if (attempt.state === 'held') this.handlers.onSyn(attempt)
+      else attempt.onGone?.()
+    }
+  }
+
+  private open(attempt: SynAttempt): void {
+    let stream: Stream
+    try {
+      stream = Stream.open(this.stream.runtime, 'tcp', { options: { accept: this.listening } })
+    } catch {
+      // An autopushed module refused the connection, which is closed.
+      return this.reportLater(attempt, 'gone')
+    }
+    attempt.onOpen!(stream)
+  }
+
+  /** Ends all attempts. Connections that were handed over stay. */
+  close(): void {
+    if (this.tcp.listeners.everyPort !== this.listening.listener) return
+    this.stream.close()
+    this.tcp.listeners.everyPort = this.tcp.halfOpen.onRemove = null
+    const ended = [...this.established.splice(0), ...this.unreported]
+    this.unreported.clear()
+    for (const attempt of ended) attempt.onGone?.()
+  }
+}
