@@ -112,11 +112,7 @@ static void carrier_begin(struct carrier *c) {
                                .msg_controllen = sizeof c->control.bytes};
 }
 
-/* sendDescriptor(socket, fd) -> 0 or -errno: one byte with the descriptor (SCM_RIGHTS), or alone if fd is -1 */
-static napi_value call_send_descriptor(napi_env env, napi_callback_info info) {
-  struct args a = args_begin(env, info);
-  int32_t to = arg_int(&a), fd = arg_int(&a);
-  if (a.failed) return NULL;
+int send_descriptor(int to, int fd) {
   struct carrier c;
   carrier_begin(&c);
   struct cmsghdr *head = CMSG_FIRSTHDR(&c.message);
@@ -125,7 +121,15 @@ static napi_value call_send_descriptor(napi_env env, napi_callback_info info) {
   head->cmsg_type = SCM_RIGHTS;
   head->cmsg_len = CMSG_LEN(sizeof(int));
   memcpy(CMSG_DATA(head), &fd, sizeof(int));
-  return result_int(&a, sendmsg(to, &c.message, MSG_NOSIGNAL) == 1 ? 0 : -errno);
+  return sendmsg(to, &c.message, MSG_NOSIGNAL) == 1 ? 0 : -errno;
+}
+
+/* sendDescriptor(socket, fd) -> 0 or -errno: one byte with the descriptor (SCM_RIGHTS), or alone if fd is -1 */
+static napi_value call_send_descriptor(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t to = arg_int(&a), fd = arg_int(&a);
+  if (a.failed) return NULL;
+  return result_int(&a, send_descriptor(to, fd));
 }
 
 /* receiveDescriptor(socket) -> fd or -errno; -EBADMSG when the byte that came carries none, -ECONNRESET at the end */

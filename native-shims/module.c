@@ -78,7 +78,7 @@ NAPI_MODULE_INIT() {
   if (!define_files(env, exports, shim)) return NULL;
   if (!define_methods(env, exports, shim, methods, METHOD_COUNT(methods)) || !define_arena(env, exports, shim) ||
       !define_port(env, exports, shim) || !define_tun(env, exports, shim) || !define_namespace(env, exports, shim) ||
-      !define_abstract(env, exports, shim) ||
+      !define_abstract(env, exports, shim) || !define_guest(env, exports, shim) ||
       !define_process(env, exports, shim) || !define_terminal(env, exports, shim) ||
       !define_netlink(env, exports, shim) || !define_ipc(env, exports, shim) ||
       !define_packet(env, exports, shim))

@@ -79,10 +79,13 @@ bool define_packet(napi_env env, napi_value exports, struct shim *shim);
 bool define_namespace(napi_env env, napi_value exports, struct shim *shim);
 bool define_ipc(napi_env env, napi_value exports, struct shim *shim);
 bool define_abstract(napi_env env, napi_value exports, struct shim *shim);
+bool define_guest(napi_env env, napi_value exports, struct shim *shim);
 bool define_process(napi_env env, napi_value exports, struct shim *shim);
 bool define_terminal(napi_env env, napi_value exports, struct shim *shim);
 bool define_netlink(napi_env env, napi_value exports, struct shim *shim);
 bool define_tls(napi_env env, napi_value exports, struct shim *shim);
+
+int send_descriptor(int to, int fd); /* 0 or -errno */
 
 #define METHOD_COUNT(list) (sizeof(list) / sizeof((list)[0]))
 

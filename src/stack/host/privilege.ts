@@ -55,7 +55,7 @@ export function isOwnUserNamespace(uidMap: string): boolean {
   return !/^\s*0\s+0\s+4294967295\s*$/.test(uidMap)
 }
 
-function readText(path: string): string {
+export function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8').trim()
   } catch {

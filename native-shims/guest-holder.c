@@ -1,0 +1,143 @@
+/* The helper that makes a guest's namespaces and keeps its private files in place. See user_namespaces(7). */
+#include "guest.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <net/if.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <linux/if_tun.h>
+#include <linux/netlink.h>
+
+/* A directory that is known to exist. File systems are mounted on it for a moment, so nothing is written to disk. */
+#define STAGE "/dev/net"
+
+static int put(const char *path, const char *format, ...) {
+  int fd = open(path, O_WRONLY | O_CREAT, 0644);
+  if (fd < 0) return -1;
+  va_list values;
+  va_start(values, format);
+  int written = vdprintf(fd, format, values);
+  va_end(values);
+  close(fd);
+  return written;
+}
+
+static int bind_to(const char *from, const char *to) { return mount(from, to, NULL, MS_BIND | MS_REC, NULL); }
+static int mount_empty(const char *path) { return mount("putnext", path, "tmpfs", 0, "mode=755"); }
+
+/* Root gets a user namespace only if it must: there it would lose its access to the files of others. */
+static void make_namespaces(void) {
+  unsigned uid = geteuid(), gid = getegid();
+  if (unshare(CLONE_NEWNET | CLONE_NEWNS) != 0) {
+    guest_must(STEP_UNSHARE, unshare(CLONE_NEWUSER | CLONE_NEWNET | CLONE_NEWNS));
+    guest_must(STEP_MAP, put("/proc/self/setgroups", "deny"));
+    guest_must(STEP_MAP, put("/proc/self/uid_map", "%u %u 1", uid, uid));
+    guest_must(STEP_MAP, put("/proc/self/gid_map", "%u %u 1", gid, gid));
+  }
+  guest_must(STEP_MOUNT, mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL));
+  /* These may fail: /proc/sys is read-only in a container. Only mapped groups can be named. */
+  const char *ping = "/proc/sys/net/ipv4/ping_group_range";
+  if (put(ping, "0 %d", INT32_MAX) < 0) put(ping, "%u %u", gid, gid);
+  put("/proc/sys/net/ipv6/conf/default/router_solicitations", "0");
+  put("/proc/sys/net/ipv6/conf/default/disable_ipv6", "0");
+  if (mount("sysfs", STAGE, "sysfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0) return;
+  bind_to(STAGE "/class/net", "/sys/class/net");
+  bind_to(STAGE "/devices/virtual/net", "/sys/devices/virtual/net");
+  umount2(STAGE, MNT_DETACH);
+}
+
+/* A missing file cannot be mounted on. So /etc becomes a read-only directory with the host's entries, and `added`. */
+static void mirror_etc(const char *added) {
+  char from[PATH_BYTES], to[PATH_BYTES];
+  DIR *etc = opendir("/etc");
+  guest_must(STEP_MOUNT, etc == NULL ? -1 : mount_empty(STAGE));
+  for (struct dirent *entry; (entry = readdir(etc)) != NULL;) {
+    char link[PATH_BYTES] = "";
+    snprintf(from, sizeof from, "/etc/%s", entry->d_name);
+    snprintf(to, sizeof to, STAGE "/%s", entry->d_name);
+    if (readlink(from, link, sizeof link - 1) > 0) guest_must(STEP_MOUNT, symlink(link, to));
+    else if ((entry->d_type == DT_DIR ? mkdir(to, 0755) : put(to, "")) == 0) bind_to(from, to);
+  }
+  closedir(etc);
+  snprintf(to, sizeof to, STAGE "/%s", added);
+  guest_must(STEP_MOUNT, put(to, ""));
+  guest_must(STEP_MOUNT, mount(NULL, STAGE, NULL, MS_REMOUNT | MS_RDONLY, NULL));
+  guest_must(STEP_MOUNT, mount(STAGE, "/etc", NULL, MS_MOVE, NULL));
+}
+
+/* Mounts a text on a name in /etc. A symbolic link is covered itself, so its target may be missing or change. */
+static int cover(const char *name, const char *text) {
+  char path[PATH_BYTES];
+  snprintf(path, sizeof path, "/etc/%s", name);
+  int target = open(path, O_PATH | O_NOFOLLOW), result = -1;
+  if (target < 0) return -1;
+  snprintf(path, sizeof path, "/proc/self/fd/%d", target);
+  if (mount_empty(STAGE) == 0) {
+    if (put(STAGE "/file", "%s", text) >= 0) result = bind_to(STAGE "/file", path);
+    umount2(STAGE, MNT_DETACH);
+  }
+  close(target);
+  return result;
+}
+
+/* When the host replaces a file, the kernel takes our mount off it. */
+static void cover_again(int watch, char **files) {
+  _Alignas(struct inotify_event) char events[PATH_BYTES];
+  ssize_t length = read(watch, events, sizeof events);
+  for (ssize_t at = 0; at < length;) {
+    struct inotify_event *event = (struct inotify_event *)(events + at);
+    for (char **file = files; *file != NULL; file += 2)
+      if (event->len == 0 || strcmp(event->name, file[0]) == 0) cover(file[0], file[1]);
+    at += sizeof *event + event->len;
+  }
+}
+
+/* The holder is in Node's process group and blocks all signals, so one that went to the whole group is pending here. */
+static bool answer_about_signal(void) {
+  uint8_t signal;
+  sigset_t set;
+  if (read(CHANNEL, &signal, 1) != 1) return false;
+  sigemptyset(&set);
+  sigaddset(&set, signal);
+  guest_report(signal, sigtimedwait(&set, NULL, &(struct timespec){0}) > 0);
+  return true;
+}
+
+void guest_hold(char **files, char **hidden) {
+  umask(022);
+  make_namespaces();
+  struct ifreq request = {.ifr_name = "tun0", .ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR};
+  int tun = guest_must(STEP_TUN, open("/dev/net/tun", O_RDWR | O_NONBLOCK));
+  guest_must(STEP_TUN, ioctl(tun, TUNSETIFF, &request));
+  int netlink = guest_must(STEP_TUN, socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_ROUTE));
+  int watch = inotify_init();
+  inotify_add_watch(watch, "/etc", IN_CREATE | IN_MOVED_TO);
+  for (char **file = files; *file != NULL; file += 2) {
+    if (cover(file[0], file[1]) == 0) continue;
+    mirror_etc(file[0]);
+    guest_must(STEP_MOUNT, cover(file[0], file[1]));
+  }
+  for (; *hidden != NULL; hidden++) guest_must(STEP_MOUNT, mount_empty(*hidden));
+  guest_report(0, 0);
+  send_descriptor(CHANNEL, tun);
+  send_descriptor(CHANNEL, netlink);
+  close(tun);
+  close(netlink);
+  struct pollfd waits[] = {{CHANNEL, POLLIN, 0}, {watch, POLLIN, 0}};
+  while (poll(waits, 2, -1) > 0) {
+    if (waits[1].revents != 0) cover_again(watch, files);
+    if (waits[0].revents != 0 && !answer_about_signal()) return;
+  }
+}

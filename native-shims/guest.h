@@ -1,0 +1,22 @@
+/*
+ * A process with threads cannot enter a user namespace, so a guest's work is done by helpers: forks of this process
+ * that never return to Node. Each has a socket to it, and ends when that closes. src/stack/host/guest-helper.ts
+ * describes the calls.
+ */
+#ifndef PUTNEXT_GUEST_H
+#define PUTNEXT_GUEST_H
+
+#include "shim.h"
+
+enum { CHANNEL = 3 };
+/* In the order of STEPS in guest-helper.ts. */
+enum step { STEP_UNSHARE, STEP_MAP, STEP_TUN, STEP_MOUNT, STEP_ENTER, STEP_CWD, STEP_EXEC };
+
+/* The holder's life. `files` has pairs of a name in /etc and its text; `hidden` has directories. */
+void guest_hold(char **files, char **hidden);
+
+/* Returns the result of a system call. If that failed, reports the step and errno, and ends the process. */
+int guest_must(enum step step, int result);
+void guest_report(int32_t first, int32_t second);
+
+#endif

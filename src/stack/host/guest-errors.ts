@@ -1,0 +1,78 @@
+/** Explains why a guest or its program does not start, with the remedy. */
+
+import { existsSync } from 'node:fs'
+import { StackError } from '../base/errors.ts'
+import type { GuestStep } from './guest-helper.ts'
+import { ERRNO, errnoName, hostError } from './host-error.ts'
+import { explainTunNode, inspectTunNode, readText, TUN_PATH, userNamespaceBar } from './privilege.ts'
+
+/** The program itself cannot be run. */
+export class GuestStartError extends StackError {
+  /** As in a shell: 127 if the program was not found. */
+  readonly exitCode: 126 | 127 = this.code === 'ERR_NOT_FOUND' ? 127 : 126
+}
+
+export function startFailure(step: GuestStep, errno: number, command: string, cwd: string): StackError {
+  if (step !== 'exec')
+    return hostError(step === 'cwd' ? `change to ${cwd}` : 'start a program in the guest', errno)
+  const { code, message, hint } = hostError(`run ${command}`, errno, {
+    ENOENT:
+      command.includes('/') && existsSync(command)
+        ? {
+            meaning: 'its interpreter was not found',
+            hint: 'check its first line, also for a carriage return',
+          }
+        : { meaning: 'command not found', hint: 'check the name and PATH' },
+    EACCES: { meaning: 'permission denied', hint: 'it must be a file that you may execute (chmod +x)' },
+  })
+  return new GuestStartError(code, message, hint === undefined ? {} : { hint })
+}
+
+const CONTAINER = `start a container with --device ${TUN_PATH} --security-opt seccomp=unconfined --security-opt apparmor=unconfined`
+
+/** @param bar - a result of {@link userNamespaceBar} */
+export function userNamespaceRemedy(bar: string): string {
+  const [setting, value] = bar.split(' = ')
+  if (value === undefined) return 'run as root'
+  if (!bar.includes('apparmor')) return `sudo sysctl -w ${setting}=${bar.includes('max_') ? 15_000 : 1}`
+  const profile = `abi <abi/4.0>, profile putnext "${process.execPath}" flags=(unconfined) { userns, }`
+  const file = '/etc/apparmor.d/putnext'
+  return `allow them to this Node: echo '${profile}' | sudo tee ${file} && sudo apparmor_parser -r ${file}; or to all programs: sudo sysctl -w ${setting}=0`
+}
+
+function causeOf(step: GuestStep, errno: number): readonly [cause: string, hint: string] | null {
+  const tun = inspectTunNode()
+  if (step === 'tun' && tun.state !== 'ok') {
+    const { detail, remedy } = explainTunNode(tun)
+    return [`${TUN_PATH}: ${detail}`, remedy]
+  }
+  if (![ERRNO.EPERM, ERRNO.EACCES, ERRNO.ENOSPC, ERRNO.EINVAL, ERRNO.ENOSYS].includes(errno)) return null
+  const bar = userNamespaceBar()
+  if (errno === ERRNO.ENOSPC && !bar.includes('max_'))
+    return [
+      'a limit on namespaces is reached',
+      'raise the sysctl user.max_user_namespaces, user.max_net_namespaces or user.max_mnt_namespaces',
+    ]
+  // A container shows its host's AppArmor setting, so the filter comes first.
+  if (step === 'unshare' && errno !== ERRNO.ENOSPC && /^Seccomp:\s*2/m.test(readText('/proc/self/status')))
+    return [
+      'a seccomp filter forbids namespaces',
+      `${CONTAINER}; in a systemd unit, remove RestrictNamespaces`,
+    ]
+  if (bar !== '') return [`user namespaces are barred by ${bar}`, userNamespaceRemedy(bar)]
+  if (step === 'tun')
+    return ['a TUN device needs CAP_NET_ADMIN', 'start a container with --cap-add NET_ADMIN']
+  return [
+    `the system forbids ${step === 'mount' ? 'mounts' : 'user namespaces'}`,
+    `run outside of a chroot; ${CONTAINER}`,
+  ]
+}
+
+export function openFailure(step: GuestStep, errno: number): StackError {
+  const doing = 'make a network for the program'
+  const cause = causeOf(step, errno)
+  if (cause === null) return hostError(doing, errno)
+  return new StackError('ERR_PERMISSION', `cannot ${doing}: ${cause[0]} (${errnoName(errno)})`, {
+    hint: cause[1],
+  })
+}

@@ -1,0 +1,145 @@
+/** Runs one program in a guest: its streams, its signals and its end. */
+
+import { closeSync } from 'node:fs'
+import { Socket } from 'node:net'
+import { constants } from 'node:os'
+import type { Readable, Writable } from 'node:stream'
+import { StackError } from '../base/errors.ts'
+import { startFailure } from './guest-errors.ts'
+import { GuestHelper, guestShim } from './guest-helper.ts'
+import { orThrow } from './host-error.ts'
+import { processGroupOf, statFields } from './processes.ts'
+
+export type GuestStream = 'inherit' | 'pipe' | 'ignore'
+
+export interface GuestSpawnOptions {
+  readonly cwd?: string | undefined
+  /** The whole environment; ours by default. Its PATH finds the command. */
+  readonly env?: NodeJS.ProcessEnv | undefined
+  /** Default: `inherit`. A number is a descriptor of ours. */
+  readonly stdio?: GuestStream | readonly (GuestStream | number)[] | undefined
+  /** Pass this process's signals on to the program, and stop when it stops. For one program at a time. */
+  readonly foreground?: boolean
+}
+
+export interface GuestExit {
+  readonly status: number | null
+  readonly signal: NodeJS.Signals | null
+  /** The exit code, or 128 plus the signal's number. */
+  readonly shellCode: number
+}
+
+export interface GuestProgram {
+  readonly pid: number
+  readonly stdin: Writable | null
+  readonly stdout: Readable | null
+  readonly stderr: Readable | null
+  /** Never rejects. Descendants may live on, and keep the pipes open, until the guest is closed. */
+  readonly exited: Promise<GuestExit>
+  kill(signal?: NodeJS.Signals): void
+}
+
+const { signals } = constants
+const SIGNAL_EXIT = 128
+/** The low bits of a stopped process's status in wait(2). */
+const STOPPED = 0x7f
+const PASSED = ['HUP', 'INT', 'QUIT', 'TERM', 'USR1', 'USR2', 'ALRM', 'WINCH', 'TSTP', 'CONT'] as const
+
+function exitOf(number: number, status: number): GuestExit {
+  if (number === 0) return { status, signal: null, shellCode: status }
+  const signal = (Object.keys(signals) as NodeJS.Signals[]).find(name => signals[name] === number) ?? null
+  return { status: null, signal, shellCode: SIGNAL_EXIT + number }
+}
+
+/** Ends this process as the program ended: a shell leaves its loop only if its child died of the SIGINT. */
+export function exitLike({ status, shellCode }: GuestExit): never {
+  if (status === null) process.once('exit', () => guestShim().raiseDefault(shellCode - SIGNAL_EXIT))
+  process.exit(shellCode)
+}
+
+/**
+ * Passes our signals on, except those that reached the program through our process group, as a terminal's do.
+ * @returns the function to call when the program has stopped
+ */
+function passSignals(
+  holder: GuestHelper,
+  keeper: GuestHelper,
+  exited: Promise<unknown>,
+): (by: number) => void {
+  const pid = keeper.programPid
+  let isSuspending = false
+  const followStop = (): void => {
+    if (!isSuspending || statFields(pid)?.[0] !== 'T') return
+    isSuspending = false
+    guestShim().raiseDefault(signals.SIGTSTP)
+  }
+  holder.onReport = (signal, wentToGroup) => {
+    if (wentToGroup === 0 || processGroupOf(pid) !== processGroupOf(process.pid)) keeper.send(signal)
+  }
+  const ask = (name: NodeJS.Signals): void => {
+    if (holder.channel.writable) holder.send(signals[name])
+    else keeper.send(signals[name])
+    // Some programs answer Ctrl-Z with a SIGSTOP to themselves. Any other SIGSTOP concerns only the program.
+    if (name === 'SIGTSTP' || name === 'SIGCONT') isSuspending = name === 'SIGTSTP'
+    followStop()
+  }
+  for (const name of PASSED) {
+    process.on(`SIG${name}`, ask)
+    void exited.then(() => process.off(`SIG${name}`, ask))
+  }
+  return by => {
+    isSuspending ||= by === signals.SIGTSTP
+    followStop()
+  }
+}
+
+export function startInGuest(
+  holder: GuestHelper,
+  temporary: readonly string[],
+  argv: readonly string[],
+  { cwd, env = process.env, stdio = 'inherit', foreground }: GuestSpawnOptions & { readonly cwd: string },
+): { readonly keeper: GuestHelper; readonly program: GuestProgram } {
+  const pipes: (Socket | undefined)[] = []
+  const farEnds: number[] = []
+  const streamOf = (index: number): number | undefined => {
+    const kind = typeof stdio === 'string' ? stdio : (stdio[index] ?? 'inherit')
+    if (kind !== 'pipe') return kind === 'inherit' ? index : kind === 'ignore' ? undefined : kind
+    const ends = new Int32Array(2)
+    orThrow(guestShim().pipeMake(ends), 'make a pipe')
+    const [near, far] = index === 0 ? ends.reverse() : ends
+    pipes[index] = new Socket({ fd: near, readable: index > 0, writable: index === 0 })
+    farEnds.push(far!)
+    return far
+  }
+  const variables = Object.entries(env).flatMap(([key, value]) =>
+    value === undefined ? [] : `${key}=${value}`,
+  )
+  let keeper: GuestHelper
+  try {
+    keeper = new GuestHelper({
+      stdio: [0, 1, 2].map(streamOf),
+      lists: [temporary, [`/proc/${holder.pid}`, cwd], argv, variables],
+      explain: (step, errno) => startFailure(step, errno, argv[0]!, cwd),
+    })
+  } catch (error) {
+    for (const pipe of pipes) pipe?.destroy()
+    throw error
+  } finally {
+    for (const fd of farEnds) closeSync(fd)
+  }
+  const [stdin = null, stdout = null, stderr = null] = pipes
+  keeper.channel.ref()
+  const exited = new Promise<GuestExit>(resolve => {
+    keeper.onReport = (low, high) => (low === STOPPED ? onStop?.(high) : resolve(exitOf(low, high)))
+    void keeper.ended.then(() => resolve(exitOf(signals.SIGKILL, 0)))
+  }).finally(() => {
+    stdin?.destroy()
+    if (keeper.channel.writable) keeper.channel.unref()
+  })
+  const onStop: ((by: number) => void) | null = foreground ? passSignals(holder, keeper, exited) : null
+  const kill = (signal: NodeJS.Signals = 'SIGTERM'): void => {
+    if (!(signal in signals)) throw new StackError('ERR_BAD_ARGUMENT', `there is no signal ${signal}`)
+    keeper.send(signals[signal])
+  }
+  return { keeper, program: { pid: keeper.programPid, stdin, stdout, stderr, exited, kill } }
+}

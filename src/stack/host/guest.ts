@@ -1,0 +1,102 @@
+/** A guest: namespaces whose only link is a TUN device, and the programs in them. It needs no node, and no root. */
+
+import { closeSync, existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { StackError } from '../base/errors.ts'
+import { openFailure } from './guest-errors.ts'
+import { GuestHelper, guestShim } from './guest-helper.ts'
+import { type GuestProgram, type GuestSpawnOptions, startInGuest } from './guest-program.ts'
+import { LinkControl } from './links.ts'
+import { readText } from './privilege.ts'
+
+export { GuestStartError } from './guest-errors.ts'
+export { exitLike, type GuestExit, type GuestProgram, type GuestSpawnOptions } from './guest-program.ts'
+
+export interface GuestOptions {
+  /** Addresses with their prefix lengths. Each family among them gets a default route. */
+  readonly addresses?: readonly string[] | undefined
+  readonly mtu?: number | undefined
+  /** Text of the guest's /etc/resolv.conf. */
+  readonly resolvConf?: string | undefined
+  /** Files and directories to remove when the guest ends, even if this process is killed. */
+  readonly temporary?: readonly string[] | undefined
+}
+
+export interface Guest {
+  /** The TUN device, with virtio headers. The caller closes it, or the link that adopts it. */
+  readonly descriptor: number
+  /** Whether a packet waits in the device. */
+  hasSent(): boolean
+  /** @throws {@link GuestStartError} */
+  spawn(command: string, args?: readonly string[], options?: GuestSpawnOptions): GuestProgram
+  /** Kills all programs with their descendants, and waits until they are gone. */
+  close(): Promise<void>
+}
+
+const DEVICE = 'tun0'
+/** The C library asks a daemon here before it reads nsswitch.conf. */
+const NSCD = '/var/run/nscd'
+
+/** Other sources of host names, such as resolve and mdns, ask the host's daemons over Unix sockets. */
+function privateNsswitch(): string[] {
+  const text = readText('/etc/nsswitch.conf').replace(/^[ \t]*hosts\b.*/gm, line =>
+    line.includes('myhostname') ? 'hosts: files myhostname dns' : 'hosts: files dns',
+  )
+  return text === '' ? [] : ['nsswitch.conf', `${text}\n`]
+}
+
+function configure(netlink: number, { addresses, mtu = 1_500 }: GuestOptions): void {
+  addresses ??= ['10.0.2.100/24', ...(existsSync('/proc/net/if_inet6') ? ['fd00:2::100/64'] : [])]
+  const links = new LinkControl({ ...guestShim(), netlinkOpen: () => netlink })
+  try {
+    links.setUp('lo')
+    links.set(DEVICE, { up: true, mtu })
+    for (const address of addresses) links.addAddress(DEVICE, address)
+    for (const to of new Set(addresses.map(address => (address.includes(':') ? '::/0' : '0.0.0.0/0'))))
+      links.addRoute({ to, device: DEVICE })
+  } finally {
+    links.close()
+  }
+}
+
+/** @throws {@link StackError} with a hint, where namespaces or the TUN device are barred */
+export function openGuest(options: GuestOptions = {}): Guest {
+  if (process.platform !== 'linux')
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `a network for a program needs Linux, not ${process.platform}`,
+      {
+        hint: 'use a virtual machine or WSL 2',
+      },
+    )
+  const temporary = (options.temporary ?? []).filter(path => path !== '').map(path => resolve(path))
+  const files = ['resolv.conf', options.resolvConf ?? 'nameserver 10.0.2.2\n', ...privateNsswitch()]
+  const lists = [temporary, [], files, [NSCD].filter(existsSync)]
+  const holder = new GuestHelper({ lists, descriptors: 2, explain: openFailure })
+  const [descriptor, netlink] = holder.descriptors as [number, number]
+  try {
+    configure(netlink, options)
+  } catch (error) {
+    void holder.close()
+    closeSync(descriptor)
+    throw error
+  }
+  const helpers = new Set([holder])
+  const firstCwd = process.cwd()
+  return {
+    descriptor,
+    hasSent: () => guestShim().isReadable(descriptor) === 1,
+    spawn(command, args = [], spawning = {}) {
+      if (!holder.channel.writable)
+        throw new StackError('ERR_STREAM_CLOSED', `cannot run ${command}: the network is closed`)
+      const path = resolve(spawning.cwd ?? '.')
+      // After "sudo -u", the user may be unable to follow the path of the working directory.
+      const cwd = path === firstCwd && !existsSync(path) ? `/proc/${holder.pid}/cwd` : path
+      const { keeper, program } = startInGuest(holder, temporary, [command, ...args], { ...spawning, cwd })
+      helpers.add(keeper)
+      void keeper.ended.then(() => helpers.delete(keeper))
+      return program
+    },
+    close: async () => void (await Promise.all([...helpers].map(helper => helper.close()))),
+  }
+}
