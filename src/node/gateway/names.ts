@@ -144,7 +144,7 @@ export class GatewayNames implements GatewayPart {
     if (this.isOwnChoice(name)) this.list.addLookup(name)
     const isAddress = type === TYPE.A || type === TYPE.AAAA
     const listed = isAddress ? hostsFile().addresses.get(name) : undefined
-    if (listed !== undefined) return [...listed]
+    if (listed !== undefined) return this.remember(name, [...listed])
     if (options.connect === undefined) return this.forward(query)
     if (!isPlainName(name)) return RCODE.NXDOMAIN
     // Without rules, nothing says yet that this name may be asked.
@@ -169,9 +169,13 @@ export class GatewayNames implements GatewayPart {
     this.counters[answer === null ? 'unanswered' : 'forwarded']++
     if (answer === null || !isPlainName(name)) return answer ?? RCODE.SERVFAIL
     if (u16(answer, 6) > 0 && !this.list.hasName(name)) this.list.addLookup(name)
-    for (const address of [TYPE.A, TYPE.AAAA].flatMap(each => addressesIn(answer, name, each)))
-      if (this.memory.add(address, name)) this.counters.forgotten++
+    for (const type of [TYPE.A, TYPE.AAAA]) this.remember(name, addressesIn(answer, name, type))
     return answer
+  }
+
+  private remember(name: string, addresses: readonly string[]): readonly string[] {
+    for (const address of addresses) if (this.memory.add(address, name)) this.counters.forgotten++
+    return addresses
   }
 
   private openUpstream(): Promise<UpstreamDns> {
