@@ -3,6 +3,8 @@
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { Node } from '../node.ts'
+import { Decider } from './decide.ts'
+import { GatewayNames } from './names.ts'
 import type { GatewayContext, GatewayLimits, GatewayOptions, GatewayPart } from './types.ts'
 
 const LIMITS: GatewayLimits = {
@@ -23,6 +25,8 @@ export const limitsOf = ({ limits }: GatewayOptions): GatewayLimits => ({ ...LIM
 export class Gateway {
   /** Settles once all parts serve. If it rejects, close the gateway. */
   readonly ready: Promise<void>
+  readonly names: GatewayNames
+  readonly decider: Decider
   private readonly node: Node
   private readonly parts = new Map<string, GatewayPart>()
 
@@ -33,10 +37,13 @@ export class Gateway {
       limits: limitsOf(options),
       addresses: options.addresses ?? GATEWAY_ADDRESSES,
       guestAddresses: options.guestAddresses ?? ['10.0.2.100', 'fd00:2::100'],
-      decide: ({ address, port }) => ({ action: 'pass', address, port, modules: [] }),
-      report: error => node.events.add('error', 'gateway.failed', String(error)),
+      decide: flow => this.decider.decide(flow),
+      report: (error, flow) => this.decider.report(error, flow),
     }
     this.node = node
+    this.names = new GatewayNames(context)
+    this.decider = new Decider(context, this.names)
+    this.parts.set('names', this.names).set('flows', this.decider)
     node.gateway = this
     this.ready = this.start(context)
   }
