@@ -5,6 +5,7 @@ import type { Counters } from '../../stack/base/counters.ts'
 import type { Node } from '../node.ts'
 import { Decider } from './decide.ts'
 import { GatewayNames } from './names.ts'
+import { TcpRelay } from './tcp-relay.ts'
 import type { GatewayContext, GatewayLimits, GatewayOptions, GatewayPart } from './types.ts'
 
 const LIMITS: GatewayLimits = {
@@ -50,6 +51,8 @@ export class Gateway {
 
   private async start(context: GatewayContext): Promise<void> {
     const { parts } = this
+    const tcp = new TcpRelay(context)
+    parts.set('tcp', tcp)
     await Promise.all([...parts.values()].map(part => part.ready))
   }
 
