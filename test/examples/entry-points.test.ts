@@ -18,7 +18,10 @@ describe(PAGE, () => {
     expect(sections.map(({ name }) => name).sort()).toEqual(names.sort())
   })
 
-  it.for(sections)('$name', async ({ name, program, output }, { skip }) => {
+  // test/gateway/network.test.ts runs the gateway's, in a closed network.
+  const harmless = sections.filter(({ name }) => name !== 'putnext/gateway')
+
+  it.for(harmless)('$name', async ({ name, program, output }, { skip }) => {
     skip(name === 'putnext/ipc' && tryShim() === null, 'no native shim')
     expect(program).toContain(`from '${name}'`)
     // In the package's folder, where its own name leads to what it exports.

@@ -44,7 +44,7 @@ export class Mocks {
 
   /** Connections whose FIN has not arrived. */
   get unfinished(): number {
-    return [...this.open.values()].filter(({ state }) => /^(established|fin-wait)/i.test(state)).length
+    return [...this.open.values()].filter(({ state }) => /^(ESTABLISHED|FIN-WAIT)/.test(state)).length
   }
 
   /** @returns the function that takes the established connection @throws if there can be no certificate */

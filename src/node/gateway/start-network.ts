@@ -1,0 +1,104 @@
+/** A network for child processes: a guest, its node and the root of its mocks. */
+
+import { existsSync } from 'node:fs'
+import { StackError } from '../../stack/base/errors.ts'
+import { type Guest, type GuestProgram, type GuestSpawnOptions, openGuest } from '../../stack/host/guest.ts'
+import { controlSocketPath } from '../control/state-dir.ts'
+import type { Node } from '../node.ts'
+import type { GatewayCall } from './decide.ts'
+import { guestResolvConf } from './dns-host.ts'
+import { GATEWAY_ADDRESSES } from './gateway.ts'
+import { type GuestNode, type GuestNodeOptions, startGuestNode } from './guest-node.ts'
+import { type MockRoot, openMockRoot } from './mock-root.ts'
+import { checkNetworkOptions } from './network-options.ts'
+import { type NetworkRunOptions, type NetworkRunResult, runToEnd } from './run.ts'
+
+/** With a `name`, the node has a control port, so that commands and the page find it. */
+export type GuestNetworkOptions = Pick<
+  GuestNodeOptions,
+  | 'connect'
+  | 'onError'
+  | 'onRefused'
+  | 'allow'
+  | 'hostPorts'
+  | 'publish'
+  | 'limits'
+  | 'name'
+  | 'modules'
+  | 'mtu'
+>
+
+export class GuestNetwork {
+  readonly node: Node
+  /** The first 10,000 flows, with their verdicts. */
+  readonly calls: readonly GatewayCall[]
+  /** The root of the mocks as PEM, for programs that ignore the variables; null without `connect`. */
+  readonly certificate: string | null
+  private readonly guest: Guest
+  private readonly running: GuestNode
+  private readonly root: MockRoot | null
+  private closing: Promise<void> | null = null
+
+  constructor(guest: Guest, running: GuestNode, root: MockRoot | null) {
+    this.node = running.node
+    this.calls = running.gateway.decider.calls
+    this.certificate = root?.certificate ?? null
+    this.guest = guest
+    this.running = running
+    this.root = root
+  }
+
+  /** Starts a program, by default with pipes. @throws StackError if it cannot be started */
+  spawn(
+    command: string,
+    args: readonly string[] = [],
+    options: Omit<GuestSpawnOptions, 'foreground'> = {},
+  ): GuestProgram {
+    checkNetworkOptions('spawn', options)
+    if (typeof command !== 'string' || !Array.isArray(args))
+      throw new StackError('ERR_BAD_ARGUMENT', 'give the command, then a list of arguments, then options')
+    const { env = process.env, stdio = 'pipe' } = options
+    return this.guest.spawn(command, args, { ...options, stdio, env: this.root?.environment(env) ?? env })
+  }
+
+  /** Runs a program to its end. Rejects only if it cannot be started. */
+  async run(
+    command: string,
+    args: readonly string[] = [],
+    options: NetworkRunOptions = {},
+  ): Promise<NetworkRunResult> {
+    checkNetworkOptions('run', options)
+    const { input, timeout, maxBuffer, ...forSpawn } = options
+    return runToEnd(this.spawn(command, args, forSpawn), options)
+  }
+
+  /** Kills the programs that still run, delivers the data that they have sent, and ends the node. */
+  close(): Promise<void> {
+    this.closing ??= this.guest.close().finally(this.running.close)
+    return this.closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}
+
+/** @throws StackError for bad options, and where user namespaces or the TUN device are barred; nothing stays open then */
+export async function startNetwork(options: GuestNetworkOptions = {}): Promise<GuestNetwork> {
+  checkNetworkOptions('startNetwork', options)
+  const { connect, name, mtu } = options
+  const root = connect === undefined ? null : await openMockRoot()
+  let guest: Guest | undefined
+  try {
+    const resolvConf = guestResolvConf(GATEWAY_ADDRESSES[0]!, options)
+    // A socket that exists may be another node's.
+    const temporary = name === undefined ? [] : [controlSocketPath(name)].filter(path => !existsSync(path))
+    guest = openGuest({ mtu, resolvConf, temporary: temporary.concat(root?.folder ?? []) })
+    const running = await startGuestNode(guest, { ...options, root, control: name !== undefined })
+    return new GuestNetwork(guest, running, root)
+  } catch (error) {
+    await guest?.close()
+    root?.close()
+    throw error
+  }
+}
