@@ -25,6 +25,7 @@ export const PROGRAMS = {
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
   'lab/cable': 'src/cable.ts',
   'lab/router': 'src/tools/cli/route/router-process.ts',
+  'lab/uplink': 'src/uplink.ts',
   'node/guard/main': 'src/node/guard/main.ts',
   'node/processors/thread': 'src/processor.ts',
   'service/mapreduce/thread': 'src/distributed/service/mapreduce/thread.ts',

@@ -21,6 +21,8 @@ export type JournalEntry =
   | { readonly kind: 'holder'; readonly pid: number; readonly startTime: string }
   /** The cable process answers. */
   | ({ readonly kind: 'cable' } & CableRecord)
+  /** The uplink's gateway has started. From the lab's user namespace its mark cannot be read. */
+  | ({ readonly kind: 'gateway' } & ProcessRecord)
   /** A namespace is about to be created. None of this name existed before. */
   | { readonly kind: 'namespace'; readonly name: string }
   /** A link is about to be made in one of the lab's namespaces. */
@@ -144,6 +146,7 @@ export interface JournalSummary {
   readonly owner: ProcessRecord | null
   readonly holder: ProcessRecord | null
   readonly cable: CableRecord | null
+  readonly gateway: ProcessRecord | null
   readonly namespaces: readonly string[]
   readonly links: readonly { readonly namespace: string; readonly name: string }[]
   /** The existing pieces, by key. */
@@ -192,6 +195,7 @@ class Summary implements JournalSummary {
   owner: ProcessRecord | null = null
   holder: ProcessRecord | null = null
   cable: CableRecord | null = null
+  gateway: ProcessRecord | null = null
   namespaces: string[] = []
   readonly links: { namespace: string; name: string }[] = []
   readonly pieces = new Map<string, LabPiece>()
@@ -226,6 +230,7 @@ class Summary implements JournalSummary {
     } else if (entry.kind === 'holder') this.holder = recordIn(entry)
     else if (entry.kind === 'up') this.up = true
     else if (entry.kind === 'cable') this.cable = entry
+    else if (entry.kind === 'gateway') this.gateway = recordIn(entry)
     else if (entry.kind === 'fault') {
       this.faults.delete(entry.what)
       this.faults.set(entry.what, entry.value)

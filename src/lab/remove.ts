@@ -20,7 +20,7 @@ import {
 } from './netns/marks.ts'
 import { type NamespaceSite, ownNamespaces, removeNamespaces } from './netns/namespaces.ts'
 import { isInside } from './netns/privileges.ts'
-import { removeUplink } from './netns/uplink.ts'
+import { removeNat } from './netns/uplink-nat.ts'
 import { reportIfSlow } from './waiting.ts'
 
 export interface Removal {
@@ -33,11 +33,11 @@ export interface Removal {
 /** Processes of a lab: those on record, those that bear its mark, and those in its namespaces. */
 function livingProcesses(
   lab: string,
-  { id, allProcesses, holder }: JournalSummary,
+  { id, allProcesses, holder, gateway }: JournalSummary,
   namespaces: ReadonlySet<string>,
 ): ProcessRecord[] {
   const marked = id === null ? [] : markedProcesses(labMark(lab, id))
-  const recorded = [...allProcesses, ...(holder === null ? [] : [holder])].filter(isAlive)
+  const recorded = [...allProcesses, holder, gateway].filter(record => record !== null).filter(isAlive)
   const all = [...recorded, ...marked, ...processesInside(namespaces)]
   const byPid = new Map(all.map(record => [record.pid, record]))
   byPid.delete(process.pid)
@@ -115,7 +115,7 @@ export async function removeLab(
   const uplink = directory.readTopology()?.uplink
   const connected = uplink && namespaceName(lab, uplink)
   const foreign = site === null ? [] : removeNamespaces(site, summary.namespaces.toReversed(), connected)
-  if (!outside && shim !== null) removeUplink(directory, shim)
+  if (!outside && shim !== null) removeNat(directory, shim)
   directory.remove()
   return { processes: count, namespaces: summary.namespaces.length - foreign.length, foreign }
 }

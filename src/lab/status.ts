@@ -29,6 +29,7 @@ import {
 } from './netns/live-addresses.ts'
 import { type ProcessState, processState } from './netns/node-faults.ts'
 import { routerState } from './netns/router-state.ts'
+import { gatewayState } from './netns/uplink-gateway.ts'
 import type { RunningLab } from './running-lab.ts'
 import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
 
@@ -71,6 +72,8 @@ export interface LabStatus {
   readonly cable?: 'running' | 'dead'
   /** The same for the process of `routing: shortest`. */
   readonly router?: 'running' | 'dead'
+  /** State of the uplink's gateway, if the lab has one. */
+  readonly gateway?: 'running' | 'dead'
   /** Present with `verify: true`. */
   readonly wrongPackets?: readonly BlamedModule[]
 }
@@ -153,11 +156,22 @@ async function statusOf(
 }
 
 export async function labStatus(lab: RunningLab): Promise<LabStatus> {
-  const [summary, cable, router] = [lab.summary(), cableState(lab), routerState(lab)]
+  const [summary, cable, router, gateway] = [
+    lab.summary(),
+    cableState(lab),
+    routerState(lab),
+    gatewayState(lab),
+  ]
   const nodes = await Promise.all(lab.topology.nodes.map(node => nodeStatus(lab, node)))
   const status = await statusOf(lab.topology, nodes, faultState(lab), link => isMade(link, summary))
   const wrong = await askWrongPackets(lab.directory, lab.topology)
-  return { ...status, ...wrong, ...(cable !== 'unused' && { cable }), ...(router !== 'unused' && { router }) }
+  return {
+    ...status,
+    ...wrong,
+    ...(cable !== 'unused' && { cable }),
+    ...(router !== 'unused' && { router }),
+    ...(gateway !== 'unused' && { gateway }),
+  }
 }
 
 /** Builds the status of a single-process lab by querying its control sockets. */
@@ -184,13 +198,17 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
 }
 
 export function isHealthy(status: LabStatus): boolean {
-  return status.cable !== 'dead' && status.router !== 'dead' && status.nodes.every(node => node.healthy)
+  return (
+    ![status.cable, status.router, status.gateway].includes('dead') &&
+    status.nodes.every(node => node.healthy)
+  )
 }
 
-export function differenceLines({ name, differences, cable, router }: LabStatus): string[] {
+export function differenceLines({ name, differences, cable, router, gateway }: LabStatus): string[] {
   const lines = differences.map(({ text }) => `  ${text}`)
   if (cable === 'dead') lines.push('  the process that impairs its links has died')
   if (router === 'dead') lines.push('  the process that routes around faults does not run')
+  if (gateway === 'dead') lines.push('  the gateway of its uplink has died')
   return lines.length === 0
     ? []
     : [`${name} differs from its file (undo: lab fault reset --lab ${name}):`, ...lines]

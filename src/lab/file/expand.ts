@@ -69,7 +69,8 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
         `${link.name} closes a loop of switches, in which broadcast frames would circulate`,
       ),
   )
-  const { name, seed, uplink, ethernet } = input
+  const { name, seed, ethernet } = input
+  const uplink = typeof input.uplink === 'object' ? input.uplink.node : input.uplink
   const links = [...places.keys()]
   const drawn: Topology = {
     name,
@@ -80,6 +81,7 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
     numbers: numbers.given,
     ...(ethernet === true ? { ethernet } : {}),
     ...(uplink === undefined ? {} : { uplink }),
+    ...(typeof input.uplink === 'object' ? { uplinkVia: input.uplink.via } : {}),
   }
   const refuse = (node: string, message: string): void => complain(['nodes', node, 'addresses'], message)
   const topology =

@@ -274,7 +274,12 @@ const labEntries = {
     v.description('Links carry Ethernet frames between the stacks themselves, without a kernel between them'),
   ),
   uplink: v.pipe(
-    v.optional(name),
+    v.optional(
+      v.union(
+        [name, v.strictObject({ node: name, via: v.picklist(['gateway', 'nat']) })],
+        'must be a node, or {node: NODE, via: gateway} or {node: NODE, via: nat}',
+      ),
+    ),
     v.description('A node whose namespace leads out: from there all nodes reach what this host reaches'),
   ),
   routing: routingSchema,

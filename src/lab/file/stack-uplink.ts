@@ -1,9 +1,15 @@
-/** The uplink of a stack on an Ethernet: its link to the kernel in its namespace, which routes out of the lab. */
+/** The devices and addresses of an uplink. A stack on an Ethernet has a link to its kernel, which routes out of the lab. */
 import { nodeOf, type Topology } from './topology.ts'
+
+/** Name of the uplink device in the node's namespace. */
+export const UPLINK_DEVICE = 'uplink0'
+
+/** Addresses at the ends of that device if it leads to a gateway. The host never sees them, so all labs have the same. */
+export const UPLINK_GATEWAY = { address: '10.75.0.1', node: '10.75.0.2/30' } as const
 
 /**
  * The two devices that join a stack to the kernel in its namespace. On an Ethernet the stack forwards, and that kernel
- * only does NAT. The addresses are those that RFC 7335 reserves for use within a host.
+ * only leads out. The addresses are those that RFC 7335 reserves for use within a host.
  */
 export const UPLINK_OF_STACK = {
   device: 'uplink1',

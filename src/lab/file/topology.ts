@@ -202,6 +202,8 @@ export interface Topology {
   readonly code?: Pick<LabNode, 'load' | 'signing' | 'verify'>
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
+  /** Kind of the uplink. If absent, it is `nat` for root and `gateway` for other users. */
+  readonly uplinkVia?: 'gateway' | 'nat'
   /** Events for mode `sim` and for `--play`, in the order of the file; absent for none. */
   readonly events?: readonly LabEvent[]
   /** Set in mode `sim` if an event of the file makes a link so long that the nodes need more memory. */

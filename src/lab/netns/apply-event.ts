@@ -11,6 +11,7 @@ import { linkFaults, oneWaySender, setLink, setPartition } from './link-faults.t
 import { clearImpairment, impairLink } from './live-impairments.ts'
 import { continueNode, killNode, pauseNode, powerOffNode, processState, startAgain } from './node-faults.ts'
 import { routerState, startRouter } from './router-state.ts'
+import { updateUplink } from './uplink.ts'
 
 type ApplyFault = (lab: RunningLab, target: string, event: LabEvent, signal?: AbortSignal) => unknown
 
@@ -63,6 +64,7 @@ export function faultState(lab: RunningLab): FaultState {
 export async function applyEvent(lab: RunningLab, event: LabEvent, signal?: AbortSignal): Promise<void> {
   // This starts the cable process again if it has died.
   if (event.action === 'reset') await updateCable(lab)
+  if (event.action === 'reset' && lab.topology.uplinkVia === 'gateway') await updateUplink(lab)
   if (event.action === 'reset' && routerState(lab) === 'dead') await startRouter(lab)
   for (const plain of plainEvents(event, lab.topology, () => faultState(lab)))
     await FAULTS[plain.action]!(lab, plain.targets[0] ?? '', plain, signal)

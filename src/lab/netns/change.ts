@@ -96,7 +96,7 @@ export async function changeLab(
   const after = new RunningLab(topology.name, shim, state)
   for (const node of topology.nodes) setRoutes(lab.site, routed, node, stays(node))
   applyLinkFaults(after)
-  updateUplink(after.site, topology)
+  await updateUplink(after)
   await updateCable(after)
   await updateRunning(after, plan, journal, signal)
   const place = { ...after.place, topology: asImpairedNow(topology, after.summary()) }

@@ -1,6 +1,7 @@
 /**
  * Host ports forwarded into a lab. A socket stays in the namespace where it was opened, so the command opens it and the
- * node's process inherits it. A command inside a lab's user namespace gets the socket from its parent outside.
+ * node's process inherits it. A command inside a lab's user namespace gets the socket from its parent outside,
+ * which also starts the processes that need the host's network.
  */
 
 import type { ChildProcess } from 'node:child_process'
@@ -10,6 +11,7 @@ import { setTimeout } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
 import { onKernel } from '../../stack/base/on-kernel.ts'
 import type { LabNode, PortOnHost } from '../file/topology.ts'
+import { spawnMarked } from './marks.ts'
 
 const RETRY_MS = 50
 const TRIES = 20
@@ -72,20 +74,30 @@ export const PARENT_LISTENS_VARIABLE = 'PUTNEXT_PARENT_LISTENS'
 const hasParentOutside = (): boolean =>
   process.env[PARENT_LISTENS_VARIABLE] === '1' && process.connected === true
 
-/** The parent's answer. It comes with the server, unless `code` says why there is none. */
-interface ListenAnswer {
+type MarkedProgram = Parameters<typeof spawnMarked>
+
+/** The parent's answer. For a port it comes with the server, unless `code` says why there is none. */
+interface ParentAnswer {
   readonly code?: string
+  readonly pid?: number | undefined
+}
+
+/** As `spawnMarked`, but in the host's network. @returns the process id, or -1 */
+export async function spawnOnHost(...program: MarkedProgram): Promise<number> {
+  return (hasParentOutside() ? (await askParent(program))[0] : spawnMarked(...program)).pid ?? -1
 }
 
 /** Opens the ports that a child in another network namespace asks for, and sends it the sockets. */
 export function listenFor(child: ChildProcess): void {
-  child.on('message', (at: PortOnHost) => {
+  child.on('message', (at: PortOnHost | MarkedProgram) => {
+    if (Array.isArray(at))
+      return void child.send({ pid: spawnMarked(...at).pid } satisfies ParentAnswer, () => {})
     listen(at).then(
       server => {
         server.on('connection', socket => socket.destroy())
-        child.send({} satisfies ListenAnswer, server, () => server.close())
+        child.send({} satisfies ParentAnswer, server, () => server.close())
       },
-      ({ code = 'EIO' }: NodeJS.ErrnoException) => child.send({ code } satisfies ListenAnswer, () => {}),
+      ({ code = 'EIO' }: NodeJS.ErrnoException) => child.send({ code } satisfies ParentAnswer, () => {}),
     )
   })
 }
@@ -93,17 +105,19 @@ export function listenFor(child: ChildProcess): void {
 /** The most recent request to the parent. Requests are serialized, so answers need no ids. */
 let lastRequest: Promise<unknown> = Promise.resolve()
 
-function listenOutside(at: PortOnHost): Promise<Server> {
+async function listenOutside(at: PortOnHost): Promise<Server> {
+  const [{ code }, server] = await askParent(at)
+  if (code !== undefined) throw Object.assign(new Error(code), at, { code })
+  return server!
+}
+
+function askParent(wanted: PortOnHost | MarkedProgram): Promise<[ParentAnswer, Server?]> {
   const request = lastRequest.then(async () => {
     const done = new AbortController()
     const gone = once(process, 'disconnect', done).then(() => [{ code: 'EPIPE' }])
-    process.send!(at, () => {})
-    const [answer, server] = await Promise.race([once(process, 'message', done), gone]).finally(() =>
-      done.abort(),
-    )
-    const { code } = answer as ListenAnswer
-    if (code !== undefined) throw Object.assign(new Error(code), at, { code })
-    return server as Server
+    process.send!(wanted, () => {})
+    const answer = await Promise.race([once(process, 'message', done), gone]).finally(() => done.abort())
+    return answer as [ParentAnswer, Server?]
   })
   lastRequest = request.catch(() => {})
   return request

@@ -23,7 +23,7 @@ type Access =
   | { readonly way: 'user-namespace' }
   | { readonly way: 'none'; readonly missing: string; readonly remedy: string }
 
-/** @param needsTun - the lab has nodes with a stack of their own */
+/** @param needsTun - the lab has nodes with a stack of their own, or a gateway */
 export function judgeAccess(
   privileges: Privileges,
   programs: { readonly unshare: boolean; readonly nsenter: boolean },
@@ -61,8 +61,12 @@ export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> 
     unshare: findProgram(['unshare']) !== null,
     nsenter: findProgram(['nsenter']) !== null,
   }
-  const needsTun = topology.nodes.some(node => node.kind !== 'linux')
-  const access = judgeAccess(readPrivileges(), programs, needsTun)
+  const privileges = readPrivileges()
+  const { uplink, uplinkVia = privileges.capabilities.includes('CAP_NET_ADMIN') ? 'nat' : 'gateway' } =
+    topology
+  const needsTun =
+    topology.nodes.some(node => node.kind !== 'linux') || (uplink !== undefined && uplinkVia === 'gateway')
+  const access = judgeAccess(privileges, programs, needsTun)
   if (access.way !== 'none') return access
   throw new StackError('ERR_PERMISSION', `a lab in namespaces is not possible: ${access.missing}`, {
     hint: `${access.remedy}; or use --mode inproc, which needs nothing`,

@@ -19,6 +19,8 @@ import {
 import { isAlive, isPaused, recordOf } from './marks.ts'
 import { routerState } from './router-state.ts'
 import { bringUp, type UpOptions } from './up.ts'
+import { withUplink } from './uplink.ts'
+import { gatewayState } from './uplink-gateway.ts'
 import { forThisKernel } from './without-ipv6.ts'
 
 /**
@@ -33,7 +35,7 @@ export async function reconfigure(
   options: UpOptions,
 ): Promise<'up' | 'changed' | 'already'> {
   const { shim, state, say } = options
-  const topology = forThisKernel(asked, say)
+  const topology = withUplink(forThisKernel(asked, say), options.inUserNamespace)
   const lab = new RunningLab(topology.name, shim, state)
   const plan = planChange(lab, topology)
   const reason = wholeReason(lab.topology, topology, plan)
@@ -43,7 +45,8 @@ export async function reconfigure(
     await removeLab(lab.directory, shim, say)
     return bringUp(topology, options)
   }
-  const isWhole = plan.summary.isWhole && cableState(lab) !== 'dead' && routerState(lab) !== 'dead'
+  const isWhole =
+    plan.summary.isWhole && ![cableState(lab), routerState(lab), gatewayState(lab)].includes('dead')
   if (isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
   refusePaused(lab, plan)
   await checkModuleFiles(topology, plan.starting)
@@ -64,7 +67,7 @@ export async function reconfigure(
 
 /** A preview of {@link reconfigure}, as names and as readable lines. It changes nothing. */
 export function previewChange(lab: RunningLab, asked: Topology): { nodes: NodeChanges; lines: string[] } {
-  const topology = forThisKernel(asked)
+  const topology = withUplink(forThisKernel(asked), lab.summary().holder !== null)
   const plan = planChange(lab, topology)
   const reason = wholeReason(lab.topology, topology, plan)
   const nodes = nodeChanges(lab, reason === null ? plan : { ...plan, starting: topology.nodes })
@@ -93,6 +96,7 @@ const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => n
 function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
   for (const key of ['seed', 'mode', 'ethernet', 'uplink'] as const)
     if (before[key] !== after[key]) return `"${key}" differs`
+  if (before.uplinkVia !== after.uplinkVia) return '"uplink" differs'
   if (summary.version === 1 || summary.pieces.size === 0) return 'an earlier version of Putnext made this lab'
   const { name, uplink } = after
   if (uplink !== undefined && !difference.stay.has(`namespace ${namespaceName(name, uplink)}`))

@@ -18,7 +18,7 @@ import { giveWay, makePieces } from './namespaces.ts'
 import { type LabPlace, startHolder } from './node-process.ts'
 import { startRouter } from './router-state.ts'
 import { startNodes } from './start-nodes.ts'
-import { makeUplink } from './uplink.ts'
+import { makeUplink, withUplink } from './uplink.ts'
 import { forThisKernel } from './without-ipv6.ts'
 
 export interface UpOptions {
@@ -45,7 +45,7 @@ const SILENT = (): void => {}
  * @throws StackError if the host refuses an operation or a node does not come up
  */
 export async function bringUp(asked: Topology, options: UpOptions): Promise<'up' | 'already'> {
-  const topology = forThisKernel(asked, options.say)
+  const topology = withUplink(forThisKernel(asked, options.say), options.inUserNamespace)
   const directory = new LabDirectory(topology.name, options.state)
   const owner = recordOf(process.pid)!
   const id = randomBytes(8).toString('hex')
@@ -120,11 +120,11 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
     await giveWay(signal)
     setRoutes(site, topology, node)
   }
-  makeUplink(site, directory, topology)
   say(`made ${counted(topology.nodes.length, 'namespace')} and ${counted(topology.links.length, 'link')}`)
   const { memories } = summarize(readJournal(directory.journal))
   const place: LabPlace = { site, directory, topology, memories }
   const lab = new RunningLab(topology.name, options.shim, options.state, true)
+  await makeUplink(lab)
   await updateCable(lab)
   await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })
   await startRouter(lab)

@@ -1,97 +1,59 @@
-/**
- * A lab's uplink from one node's namespace to this host, which forwards the packets with its own address as the source.
- * nftables does NAT on both sides, so the host sees one address for the whole lab.
- */
-import { spawnSync } from 'node:child_process'
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { crc32c } from '../../stack/base/crc32c.ts'
+/** A lab's uplink from one node's namespace to this host's networks: through a gateway, or the kernel's NAT. */
 import { StackError } from '../../stack/base/errors.ts'
-import { LinkControl } from '../../stack/host/links.ts'
-import { insideNamespace, NETNS_DIRECTORY, netnsPath } from '../../stack/host/namespace.ts'
-import { findProgram } from '../../stack/host/privilege.ts'
-import type { Shim } from '../../stack/host/shim.ts'
-import { getSysctl, setSysctl } from '../../stack/host/sysctl.ts'
+import type { LinkControl } from '../../stack/host/links.ts'
+import { netnsPath } from '../../stack/host/namespace.ts'
 import { cidrAddress, familyOf } from '../file/addressing.ts'
 import { prefixesOf } from '../file/routes.ts'
-import { hasStackBetween, UPLINK_OF_STACK } from '../file/stack-uplink.ts'
-import { namespaceName, type Topology } from '../file/topology.ts'
-import { knownLabs, LabDirectory } from '../lab-directory.ts'
-import { type NamespaceSite, using } from './namespaces.ts'
+import { hasStackBetween, UPLINK_GATEWAY, UPLINK_OF_STACK } from '../file/stack-uplink.ts'
+import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { using } from './namespaces.ts'
+import { gatewayState, startGateway } from './uplink-gateway.ts'
+import { makeNat } from './uplink-nat.ts'
 
-/** Name of the uplink device in the node's namespace. */
-export const UPLINK_DEVICE = 'uplink0'
-const FORWARD = 'net.ipv4.ip_forward'
-/** Name of a marker file: forwarding was off on the host until this lab turned it on. */
-const TURNED_ON = 'forwarding-was-off'
-/** Number of subnets in 10.75.0.0/16, with four addresses for each lab. */
-const SUBNETS = 2 ** 14
-
-interface Ends {
-  readonly table: string
-  readonly device: string
-  readonly subnet: string
-  readonly host: string
-  readonly node: string
+/**
+ * Chooses the gateway for a lab without root. A gateway is the name server of the nodes that have no other.
+ * @throws StackError `ERR_PERMISSION` if such a lab asks for NAT
+ */
+export function withUplink(topology: Topology, inUserNamespace = false): Topology {
+  const { uplink, uplinkVia = inUserNamespace ? 'gateway' : 'nat' } = topology
+  if (uplinkVia === 'nat' && inUserNamespace)
+    throw new StackError('ERR_PERMISSION', 'only root can give a lab an uplink with "via: nat"', {
+      hint: 'run the command as root, or write "via: gateway"',
+    })
+  if (uplink === undefined || uplinkVia === 'nat') return topology
+  const withServer = (node: LabNode): LabNode =>
+    node.kind === 'switch' ? node : { ...node, dns: { servers: [UPLINK_GATEWAY.address], ...node.dns } }
+  return { ...topology, uplinkVia, nodes: topology.nodes.map(withServer) }
 }
 
-function endsOf(lab: string): Ends {
-  const number = crc32c(new TextEncoder().encode(lab)) >>> 0
-  const first = (number % SUBNETS) * 4
-  const at = (offset: number): string => `10.75.${(first + offset) >> 8}.${(first + offset) & 255}`
-  return {
-    table: `putnext-${lab}`,
-    device: `pn${number.toString(16)}`,
-    subnet: `${at(0)}/30`,
-    host: at(1),
-    node: at(2),
-  }
+/** @throws StackError if the host refuses an operation */
+export async function makeUplink(lab: RunningLab): Promise<void> {
+  const { site, topology } = lab
+  const { name, uplink, uplinkVia } = topology
+  if (uplink === undefined) return
+  const namespace = netnsPath(namespaceName(name, uplink), site.directory)
+  if (uplinkVia !== 'gateway') makeNat(site, lab.directory, namespace)
+  if (hasStackBetween(topology, uplink))
+    using(site, namespaceName(name, uplink), control => joinStack(control, namespace, site.mark))
+  await updateUplink(lab)
 }
 
-/** @throws StackError if nftables is missing or the host refuses an operation */
-export function makeUplink(site: NamespaceSite, directory: LabDirectory, topology: Topology): void {
+/** Updates the routes after the lab's nodes or links changed, and starts a gateway that does not run. */
+export async function updateUplink(lab: RunningLab): Promise<void> {
+  const { site, topology } = lab
   const { name, uplink } = topology
   if (uplink === undefined) return
-  if (site.directory !== NETNS_DIRECTORY)
-    throw new StackError('ERR_PERMISSION', 'only root can give a lab an uplink', {
-      hint: 'run the command as root, or take "uplink" out of the lab file',
-    })
-  if (findProgram(['nft']) === null)
-    throw new StackError('ERR_NOT_FOUND', 'an uplink needs nft(8)', {
-      hint: 'install nftables, or take "uplink" out of the lab file',
-    })
-  const { device, host, node, subnet, table } = endsOf(name)
-  const namespace = netnsPath(namespaceName(name, uplink), site.directory)
-  const outside = new LinkControl(site.shim)
-  const inside = new LinkControl(site.shim, namespace)
-  try {
-    outside.createVeth(device, { name: UPLINK_DEVICE, namespace })
-    outside.set(device, { alias: site.mark, up: true })
-    outside.addAddress(device, `${host}/30`)
-    inside.set(UPLINK_DEVICE, { alias: site.mark, up: true })
-    inside.addAddress(UPLINK_DEVICE, `${node}/30`)
-    inside.addRoute({ to: '0.0.0.0/0', via: host, device: UPLINK_DEVICE })
-    if (hasStackBetween(topology, uplink)) joinStack(inside, namespace, site.mark, topology)
-  } finally {
-    outside.close()
-    inside.close()
-  }
-  if (getSysctl(site.shim, '', FORWARD) === '0') {
-    writeFileSync(join(directory.path, TURNED_ON), '')
-    setSysctl(site.shim, '', FORWARD, 1)
-  }
-  nft(
-    `table ip ${table}\ndelete table ip ${table}\n${masquerade(table, `ip saddr ${subnet} oifname != "${device}"`)}`,
-  )
-  insideNamespace(site.shim, namespace, () => nft(masquerade(table, `oifname "${UPLINK_DEVICE}"`)))
+  const namespace = namespaceName(name, uplink)
+  if (hasStackBetween(topology, uplink)) using(site, namespace, control => leadIntoStack(control, topology))
+  if (gatewayState(lab) === 'dead') await startGateway(lab, namespace)
 }
 
-function joinStack(control: LinkControl, namespace: string, mark: string, topology: Topology): void {
+function joinStack(control: LinkControl, namespace: string, mark: string): void {
   const { device, kernel } = UPLINK_OF_STACK
   control.createVeth(kernel.device, { name: device, namespace })
   for (const name of [kernel.device, device]) control.set(name, { alias: mark, up: true })
   control.addAddress(kernel.device, kernel.address)
-  leadIntoStack(control, topology)
 }
 
 /** Routes all lab prefixes from the namespace's kernel through the stack. Idempotent. */
@@ -105,40 +67,4 @@ function leadIntoStack(control: LinkControl, topology: Topology): void {
     .filter(prefix => familyOf(prefix) === 4)
     .map(to => ({ to, via: cidrAddress(address), device: kernel.device }))
   control.addRoutes(routes, { replace: true })
-}
-
-/** Updates an existing uplink's routes after the lab's nodes or links changed. */
-export function updateUplink(site: NamespaceSite, topology: Topology): void {
-  const { name, uplink } = topology
-  if (uplink === undefined || !hasStackBetween(topology, uplink)) return
-  using(site, namespaceName(name, uplink), control => leadIntoStack(control, topology))
-}
-
-const masquerade = (table: string, what: string): string => `table ip ${table} {
-  chain out {
-    type nat hook postrouting priority 100
-    ${what} masquerade
-  }
-}
-`
-
-function nft(rules: string): void {
-  const { status, stderr } = spawnSync('nft', ['-f', '-'], { input: rules, encoding: 'utf8' })
-  if (status !== 0) throw new StackError('ERR_HOST', `nft refuses the rules of the uplink: ${stderr.trim()}`)
-}
-
-const isWantedElsewhere = ({ lab, path }: LabDirectory): boolean =>
-  knownLabs(dirname(path)).some(
-    other => other !== lab && new LabDirectory(other, dirname(path)).readTopology()?.uplink !== undefined,
-  )
-
-/** Removes the parts that do not end with the lab's namespaces. May be called again. */
-export function removeUplink(directory: LabDirectory, shim: Shim): void {
-  if (directory.readTopology()?.uplink === undefined) return
-  const { table } = endsOf(directory.lab)
-  if (findProgram(['nft']) !== null) nft(`table ip ${table}\ndelete table ip ${table}\n`)
-  if (existsSync(join(directory.path, TURNED_ON))) {
-    if (!isWantedElsewhere(directory)) setSysctl(shim, '', FORWARD, 0)
-    rmSync(join(directory.path, TURNED_ON))
-  }
 }

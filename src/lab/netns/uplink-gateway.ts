@@ -1,0 +1,78 @@
+/**
+ * Starts the gateway of a lab's uplink (`uplink-process.ts`). It runs in the host's network and may not enter the lab's
+ * user namespace, so the command opens the device and sends it over a Unix socket.
+ */
+import { rmSync } from 'node:fs'
+import { constants } from 'node:os'
+import { resolve } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../stack/base/errors.ts'
+import { orThrow } from '../../stack/host/host-error.ts'
+import { netnsPath } from '../../stack/host/namespace.ts'
+import { openTun } from '../../stack/host/tun.ts'
+import { compiledFile } from '../compiled-file.ts'
+import { UPLINK_DEVICE, UPLINK_GATEWAY } from '../file/stack-uplink.ts'
+import { FABRIC } from '../file/topology.ts'
+import { Journal } from '../journal.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { HEALTH_TIMEOUT_MS } from './health.ts'
+import { spawnOnHost } from './host-ports.ts'
+import { isAlive, recordOf, signalProcess } from './marks.ts'
+import { using } from './namespaces.ts'
+import { logTail } from './node-process.ts'
+
+const NAME = `${FABRIC}.uplink`
+const POLL_MS = 20
+const { EAGAIN, EBADMSG } = constants.errno
+
+export function gatewayState(lab: RunningLab): 'unused' | 'running' | 'dead' {
+  if (lab.topology.uplinkVia !== 'gateway') return 'unused'
+  const { gateway } = lab.summary()
+  return gateway !== null && isAlive(gateway) ? 'running' : 'dead'
+}
+
+/** The device and its route end with the process. @throws StackError `ERR_HOST` with the end of its log */
+export async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
+  const { site, directory } = lab
+  const { shim, mark } = site
+  const path = resolve(directory.path, NAME)
+  const held: number[] = []
+  const hold = (fd: number): number => {
+    held.push(orThrow(fd, "hand the uplink's device to its gateway"))
+    return fd
+  }
+  const journal = new Journal(directory.journal)
+  try {
+    rmSync(path, { force: true })
+    const listener = hold(shim.unixListen(path, 1))
+    const args = [compiledFile('lab/uplink.js'), path]
+    const gateway = recordOf(await spawnOnHost(mark, process.execPath, args, directory.log(NAME)))
+    const end = performance.now() + HEALTH_TIMEOUT_MS
+    const awaited = async (call: () => number, isWanted: (result: number) => boolean): Promise<number> => {
+      for (; gateway !== null && isAlive(gateway) && performance.now() < end; await delay(POLL_MS)) {
+        const result = call()
+        if (isWanted(result)) return result
+      }
+      if (gateway !== null) signalProcess(gateway, 'SIGKILL')
+      throw new StackError('ERR_HOST', `the uplink's gateway does not start\n${logTail(directory, NAME)}`)
+    }
+    const accept = (): number => shim.unixAccept(listener)
+    const socket = hold(await awaited(accept, fd => fd !== -EAGAIN))
+    journal.write({ kind: 'gateway', ...gateway! })
+    const device = hold(
+      openTun(shim, { name: UPLINK_DEVICE, namespace: netnsPath(namespace, site.directory) }).fd,
+    )
+    using(site, namespace, control => {
+      control.set(UPLINK_DEVICE, { alias: mark, up: true })
+      control.addAddress(UPLINK_DEVICE, UPLINK_GATEWAY.node)
+      control.addRoute({ to: '0.0.0.0/0', via: UPLINK_GATEWAY.address, device: UPLINK_DEVICE })
+    })
+    shim.sendDescriptor(socket, device)
+    // A byte without a descriptor reports that the gateway serves.
+    const receive = (): number => shim.receiveDescriptor(socket)
+    await awaited(receive, result => result === -EBADMSG)
+  } finally {
+    journal.close()
+    for (const fd of held) shim.fdClose(fd)
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * A lab's uplink from one node's namespace to this host, which forwards the packets with its own address as the source.
+ * nftables does NAT on both sides, so the host sees one address for the whole lab.
+ */
+import { spawnSync } from 'node:child_process'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { crc32c } from '../../stack/base/crc32c.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { LinkControl } from '../../stack/host/links.ts'
+import { insideNamespace } from '../../stack/host/namespace.ts'
+import { findProgram } from '../../stack/host/privilege.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import { getSysctl, setSysctl } from '../../stack/host/sysctl.ts'
+import { UPLINK_DEVICE } from '../file/stack-uplink.ts'
+import { knownLabs, LabDirectory } from '../lab-directory.ts'
+import type { NamespaceSite } from './namespaces.ts'
+
+const FORWARD = 'net.ipv4.ip_forward'
+/** Name of a marker file: forwarding was off on the host until this lab turned it on. */
+const TURNED_ON = 'forwarding-was-off'
+/** Number of subnets in 10.75.0.0/16, with four addresses for each lab. */
+const SUBNETS = 2 ** 14
+
+interface Ends {
+  readonly table: string
+  readonly device: string
+  readonly subnet: string
+  readonly host: string
+  readonly node: string
+}
+
+function endsOf(lab: string): Ends {
+  const number = crc32c(new TextEncoder().encode(lab)) >>> 0
+  const first = (number % SUBNETS) * 4
+  const at = (offset: number): string => `10.75.${(first + offset) >> 8}.${(first + offset) & 255}`
+  return {
+    table: `putnext-${lab}`,
+    device: `pn${number.toString(16)}`,
+    subnet: `${at(0)}/30`,
+    host: at(1),
+    node: at(2),
+  }
+}
+
+/** @throws StackError if nftables is missing or the host refuses an operation */
+export function makeNat(site: NamespaceSite, directory: LabDirectory, namespace: string): void {
+  if (findProgram(['nft']) === null)
+    throw new StackError('ERR_NOT_FOUND', 'an uplink needs nft(8)', {
+      hint: 'install nftables, or write "uplink: {node: NODE, via: gateway}"',
+    })
+  const { device, host, node, subnet, table } = endsOf(directory.lab)
+  const outside = new LinkControl(site.shim)
+  const inside = new LinkControl(site.shim, namespace)
+  try {
+    outside.createVeth(device, { name: UPLINK_DEVICE, namespace })
+    outside.set(device, { alias: site.mark, up: true })
+    outside.addAddress(device, `${host}/30`)
+    inside.set(UPLINK_DEVICE, { alias: site.mark, up: true })
+    inside.addAddress(UPLINK_DEVICE, `${node}/30`)
+    inside.addRoute({ to: '0.0.0.0/0', via: host, device: UPLINK_DEVICE })
+  } finally {
+    outside.close()
+    inside.close()
+  }
+  if (getSysctl(site.shim, '', FORWARD) === '0') {
+    writeFileSync(join(directory.path, TURNED_ON), '')
+    setSysctl(site.shim, '', FORWARD, 1)
+  }
+  nft(
+    `table ip ${table}\ndelete table ip ${table}\n${masquerade(table, `ip saddr ${subnet} oifname != "${device}"`)}`,
+  )
+  insideNamespace(site.shim, namespace, () => nft(masquerade(table, `oifname "${UPLINK_DEVICE}"`)))
+}
+
+const masquerade = (table: string, what: string): string => `table ip ${table} {
+  chain out {
+    type nat hook postrouting priority 100
+    ${what} masquerade
+  }
+}
+`
+
+function nft(rules: string): void {
+  const { status, stderr } = spawnSync('nft', ['-f', '-'], { input: rules, encoding: 'utf8' })
+  if (status !== 0) throw new StackError('ERR_HOST', `nft refuses the rules of the uplink: ${stderr.trim()}`)
+}
+
+function hasNat(directory: LabDirectory): boolean {
+  const topology = directory.readTopology()
+  return topology?.uplink !== undefined && topology.uplinkVia !== 'gateway'
+}
+
+const isWantedElsewhere = ({ lab, path }: LabDirectory): boolean =>
+  knownLabs(dirname(path)).some(other => other !== lab && hasNat(new LabDirectory(other, dirname(path))))
+
+/** Removes the parts that do not end with the lab's namespaces. May be called again. */
+export function removeNat(directory: LabDirectory, shim: Shim): void {
+  if (!hasNat(directory)) return
+  const { table } = endsOf(directory.lab)
+  if (findProgram(['nft']) !== null) nft(`table ip ${table}\ndelete table ip ${table}\n`)
+  if (existsSync(join(directory.path, TURNED_ON))) {
+    if (!isWantedElsewhere(directory)) setSysctl(shim, '', FORWARD, 0)
+    rmSync(join(directory.path, TURNED_ON))
+  }
+}

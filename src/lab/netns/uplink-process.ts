@@ -1,0 +1,26 @@
+/** The gateway of a lab's uplink, in the process that `uplink-gateway.ts` starts. */
+import { constants } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
+import { startGuestNode } from '../../node/gateway/guest-node.ts'
+import { orThrow } from '../../stack/host/host-error.ts'
+import { loadShim } from '../../stack/host/shim.ts'
+import { UPLINK_GATEWAY } from '../file/stack-uplink.ts'
+
+const POLL_MS = 10
+const HOUR_MS = 3_600_000
+
+export async function runUplink(path: string): Promise<void> {
+  const shim = loadShim()
+  const socket = orThrow(shim.unixConnect(path), 'reach the command that starts the lab')
+  let descriptor: number
+  do {
+    await delay(POLL_MS)
+    descriptor = shim.receiveDescriptor(socket)
+  } while (descriptor === -constants.errno.EAGAIN)
+  orThrow(descriptor, "receive the uplink's device")
+  await startGuestNode({ descriptor }, { addresses: [UPLINK_GATEWAY.address] })
+  shim.sendDescriptor(socket, -1)
+  shim.fdClose(socket)
+  // A gateway keeps no process alive.
+  setInterval(() => {}, HOUR_MS)
+}
