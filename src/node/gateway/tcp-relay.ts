@@ -43,7 +43,7 @@ export class TcpRelay implements GatewayPart {
   constructor(context: GatewayContext) {
     const { node, limits } = context
     this.context = context
-    this.syns = foreignOf(node.stack).listen(syn => this.judge(syn), {
+    this.syns = foreignOf(node.network).listen(syn => this.judge(syn), {
       heldMax: limits.waitingSyns,
       settings: SETTINGS,
     })
