@@ -51,6 +51,7 @@ const CORE_EFFECTS: OptionEffects = {
     'autopush.*',
     'modules',
     'modules.files',
+    'tcp.congestion',
     'services.app',
     'services.app.module',
     'services.app.args',

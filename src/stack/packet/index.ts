@@ -1,3 +1,4 @@
+/// <reference types="node" preserve="true" />
 /** `putnext/packet`: reads, changes and builds packets. */
 export { formatAddress } from '../base/address.ts'
 export { type MacAddress, parseMac } from '../base/mac.ts'

@@ -52,7 +52,7 @@ export function moduleCompliance(
 const NOTES = {
   ip: 'no packet was changed; if the module acts only on certain addresses or ports, name them: --address, --port, or "addresses" and "ports" in "compliance"',
   spoils: 'lengths and checksums were not checked: the module spoils packets on purpose',
-  none: "packets were not checked: the module's messages are no IP packets; if they are, declare packets: 'ip'",
+  none: "packets were not checked: the module's messages are no IP packets; a plain module for a link can declare packets: 'ip'",
 }
 
 function packetCases(makeInfo: () => AnyModule, options: ComplianceOptions): ComplianceCase[] {

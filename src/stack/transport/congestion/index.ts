@@ -1,3 +1,4 @@
+/// <reference types="node" preserve="true" />
 /** `putnext/congestion`: congestion controls of your own. */
 export type { AckSample, CongestionControl, CongestionEvent, CongestionFlow, LossSample } from './control.ts'
 export { cubic } from './cubic.ts'

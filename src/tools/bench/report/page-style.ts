@@ -67,7 +67,8 @@ td .range { display: block; color: var(--faint); font-size: .9em; }
 .plot .mark { fill: currentColor; stroke: currentColor; stroke-width: 1.2; }
 .plot .mark.hollow { fill: var(--ground); }${TONES}
 @media print {
-  :root { color-scheme: light; ${LIGHT} --ground: #fff; }
+  :root { color-scheme: light; ${LIGHT} }
+  :root { --ground: #fff; }
   @page { margin: 18mm 16mm; }
   body { padding: 0; max-width: none; font-size: 10.5pt; }
   h2 { break-after: avoid; margin-top: 2rem; }
