@@ -4,6 +4,7 @@ import { ERRNO } from '../../stack/host/host-error.ts'
 import { SOCK_STREAM } from '../../stack/host/socket-calls.ts'
 import { foreignOf, type HeldSyn, type UnreachableKind } from '../../stack/inet/foreign.ts'
 import { TcpConnection } from '../../stack/socket/connections.ts'
+import type { InetNetwork } from '../network/inet-network.ts'
 import { EDGES, HostSockets, PEER_ENDED, READABLE, URGENT, WRITABLE } from './host-sockets.ts'
 import { type JoinHost, TcpJoin } from './tcp-join.ts'
 import type { FlowModule, FlowVerdict, GatewayContext, GatewayFlow, GatewayPart } from './types.ts'
@@ -43,7 +44,7 @@ export class TcpRelay implements GatewayPart {
   constructor(context: GatewayContext) {
     const { node, limits } = context
     this.context = context
-    this.syns = foreignOf(node.network).listen(syn => this.judge(syn), {
+    this.syns = foreignOf((node.network as InetNetwork).stack).listen(syn => this.judge(syn), {
       heldMax: limits.waitingSyns,
       settings: SETTINGS,
     })
