@@ -137,9 +137,21 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
   return 0;
 }
 
+/* Also replaces the command line, or "pkill -f" would end the helpers with Node, before they have cleaned up. */
+static void take_name(const char *name) {
+  char text[PATH_BYTES] = "", *field = text;
+  prctl(PR_SET_NAME, name);
+  if (read(open("/proc/self/stat", O_RDONLY), text, sizeof text - 1) < 0) return;
+  /* Fields 48 and 49 are arg_start and arg_end: proc(5). */
+  for (int i = 1; i < 48 && field != NULL; i++) field = strchr(field + 1, ' ');
+  if (field == NULL) return;
+  uintptr_t start = strtoul(field, &field, 10), end = strtoul(field, NULL, 10);
+  if (end > start) strncpy((char *)start, name, end - start - 1);
+}
+
 static _Noreturn void become_helper(int *fds, char **temporary, char **place, char **first, char **second) {
   for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
-  prctl(PR_SET_NAME, *place == NULL ? "guest-holder" : "guest-keeper");
+  take_name(*place == NULL ? "guest-holder" : "guest-keeper");
   keep_only(fds);
   if (*place == NULL) {
     guest_hold(first, second);

@@ -53,6 +53,10 @@ export class GuestHelper {
   onReport: (first: number, second: number) => void = () => {}
 
   constructor({ stdio = [], lists, descriptors = 0, explain }: HelperPlan) {
+    if (process.permission?.has('child') === false)
+      throw new StackError('ERR_PERMISSION', 'this Node may not start processes', {
+        hint: 'add --allow-child-process',
+      })
     const shim = guestShim()
     const texts = lists.map(packed)
     const nothing = openSync('/dev/null', 'r+')

@@ -57,39 +57,51 @@ export function exitLike({ status, shellCode }: GuestExit): never {
   process.exit(shellCode)
 }
 
-/**
- * Passes our signals on, except those that reached the program through our process group, as a terminal's do.
- * @returns the function to call when the program has stopped
- */
-function passSignals(
-  holder: GuestHelper,
-  keeper: GuestHelper,
-  exited: Promise<unknown>,
-): (by: number) => void {
-  const pid = keeper.programPid
-  let isSuspending = false
-  const followStop = (): void => {
-    if (!isSuspending || statFields(pid)?.[0] !== 'T') return
-    isSuspending = false
+/** Passes our signals on, except those that reached the program through our process group, as a terminal's do. */
+class SignalRelay {
+  keeper!: GuestHelper
+  private readonly holder: GuestHelper
+  private isSuspending = false
+  private unanswered = 0
+
+  /** Create it before the program starts, so that no signal falls between. */
+  constructor(holder: GuestHelper) {
+    this.holder = holder
+    for (const name of PASSED) process.on(`SIG${name}`, this.onSignal)
+    holder.onReport = (signal, wentToGroup) => {
+      const isInGroup = processGroupOf(this.keeper.programPid) === processGroupOf(process.pid)
+      if (wentToGroup === 0 || !isInGroup) this.keeper.send(signal)
+      this.unanswered--
+      setImmediate(() => this.followStop())
+    }
+  }
+
+  private readonly onSignal = (name: NodeJS.Signals): void => {
+    // Some programs answer Ctrl-Z with a SIGSTOP to themselves. Any other SIGSTOP concerns only the program.
+    if (name === 'SIGTSTP' || name === 'SIGCONT') this.isSuspending = name === 'SIGTSTP'
+    this.ask(signals[name])
+  }
+
+  onStop(by: number): void {
+    this.isSuspending ||= by === signals.SIGTSTP
+    // A round trip lets our own SIGTSTP be handled first. After "fg" it would stop the program again.
+    this.ask(0)
+  }
+
+  private ask(signal: number): void {
+    this.unanswered++
+    if (this.holder.channel.writable) this.holder.send(signal)
+    else this.holder.onReport(signal, 0)
+  }
+
+  private followStop(): void {
+    if (!this.isSuspending || this.unanswered > 0 || statFields(this.keeper.programPid)?.[0] !== 'T') return
+    this.isSuspending = false
     guestShim().raiseDefault(signals.SIGTSTP)
   }
-  holder.onReport = (signal, wentToGroup) => {
-    if (wentToGroup === 0 || processGroupOf(pid) !== processGroupOf(process.pid)) keeper.send(signal)
-  }
-  const ask = (name: NodeJS.Signals): void => {
-    if (holder.channel.writable) holder.send(signals[name])
-    else keeper.send(signals[name])
-    // Some programs answer Ctrl-Z with a SIGSTOP to themselves. Any other SIGSTOP concerns only the program.
-    if (name === 'SIGTSTP' || name === 'SIGCONT') isSuspending = name === 'SIGTSTP'
-    followStop()
-  }
-  for (const name of PASSED) {
-    process.on(`SIG${name}`, ask)
-    void exited.then(() => process.off(`SIG${name}`, ask))
-  }
-  return by => {
-    isSuspending ||= by === signals.SIGTSTP
-    followStop()
+
+  close(): void {
+    for (const name of PASSED) process.off(`SIG${name}`, this.onSignal)
   }
 }
 
@@ -114,6 +126,7 @@ export function startInGuest(
   const variables = Object.entries(env).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${value}`,
   )
+  const relay = foreground ? new SignalRelay(holder) : null
   let keeper: GuestHelper
   try {
     keeper = new GuestHelper({
@@ -122,6 +135,7 @@ export function startInGuest(
       explain: (step, errno) => startFailure(step, errno, argv[0]!, cwd),
     })
   } catch (error) {
+    relay?.close()
     for (const pipe of pipes) pipe?.destroy()
     throw error
   } finally {
@@ -130,13 +144,14 @@ export function startInGuest(
   const [stdin = null, stdout = null, stderr = null] = pipes
   keeper.channel.ref()
   const exited = new Promise<GuestExit>(resolve => {
-    keeper.onReport = (low, high) => (low === STOPPED ? onStop?.(high) : resolve(exitOf(low, high)))
+    keeper.onReport = (low, high) => (low === STOPPED ? relay?.onStop(high) : resolve(exitOf(low, high)))
     void keeper.ended.then(() => resolve(exitOf(signals.SIGKILL, 0)))
   }).finally(() => {
+    relay?.close()
     stdin?.destroy()
     if (keeper.channel.writable) keeper.channel.unref()
   })
-  const onStop: ((by: number) => void) | null = foreground ? passSignals(holder, keeper, exited) : null
+  if (relay !== null) relay.keeper = keeper
   const kill = (signal: NodeJS.Signals = 'SIGTERM'): void => {
     if (!(signal in signals)) throw new StackError('ERR_BAD_ARGUMENT', `there is no signal ${signal}`)
     keeper.send(signals[signal])

@@ -1,6 +1,6 @@
 /** A guest: namespaces whose only link is a TUN device, and the programs in them. It needs no node, and no root. */
 
-import { closeSync, existsSync } from 'node:fs'
+import { closeSync, existsSync, readlinkSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { openFailure } from './guest-errors.ts'
@@ -69,6 +69,12 @@ export function openGuest(options: GuestOptions = {}): Guest {
         hint: 'use a virtual machine or WSL 2',
       },
     )
+  // With the /proc of another PID namespace, programs would enter the namespaces of an unrelated process.
+  if (!existsSync('/proc/self') || readlinkSync('/proc/self') !== `${process.pid}`)
+    throw new StackError('ERR_NOT_SUPPORTED', '/proc does not show this process', {
+      hint: 'mount it, as with unshare --mount-proc',
+    })
+  const firstCwd = process.cwd()
   const temporary = (options.temporary ?? []).filter(path => path !== '').map(path => resolve(path))
   const files = ['resolv.conf', options.resolvConf ?? 'nameserver 10.0.2.2\n', ...privateNsswitch()]
   const lists = [temporary, [], files, [NSCD].filter(existsSync)]
@@ -82,7 +88,6 @@ export function openGuest(options: GuestOptions = {}): Guest {
     throw error
   }
   const helpers = new Set([holder])
-  const firstCwd = process.cwd()
   return {
     descriptor,
     hasSent: () => guestShim().isReadable(descriptor) === 1,

@@ -2,11 +2,13 @@
 
 import '../../../with-node-parts.ts'
 import { spawnSync } from 'node:child_process'
-import { accessSync, constants } from 'node:fs'
+import { accessSync, closeSync, constants } from 'node:fs'
 import { declaredServices } from '../../../node/config/services.ts'
 import { stateDirectory } from '../../../node/control/state-dir.ts'
 import { clientParts } from '../../../node/given-parts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { openGuest } from '../../../stack/host/guest.ts'
+import { userNamespaceRemedy } from '../../../stack/host/guest-errors.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import {
@@ -64,16 +66,18 @@ export const doctor: CommandRun = async invocation => {
   const shim = shimCheck(privileges)
   const probe: ProbeResult =
     shim.state === 'ok' ? probeInNamespace() : { kind: 'refused', reason: 'no native shim' }
+  const exec = await execCheck()
   const checks = [
     nodeCheck(process.versions.node),
     shim,
     compilerCheck(privileges, shim.state === 'ok'),
     tunNodeCheck(privileges),
     capabilityCheck(privileges, probe),
-    userNamespaceCheck(privileges),
+    userNamespaceCheck(privileges, exec),
     deviceCheck(probe),
     offloadCheck(probe),
     multiQueueCheck(probe),
+    exec,
     stateCheck(),
     ok(
       'services',
@@ -84,7 +88,7 @@ export const doctor: CommandRun = async invocation => {
     ...toolChecks(),
   ]
   const code = verdict(checks)
-  const can = { netns: probe.kind === 'opened', inproc: true }
+  const can = { netns: probe.kind === 'opened', inproc: true, exec: exec.state === 'ok' }
   const more = await Promise.all(
     clientParts.get<NodeCommandsPart>().flatMap(part => part.doctor?.(invocation) ?? []),
   )
@@ -141,6 +145,7 @@ function shimCheck({ compiler }: Privileges): DoctorCheck {
     if (!(error instanceof StackError)) return { name, state: 'missing', detail: String(error), remedy: '' }
     const detail = error.message.split(';')[0]!
     if (error.code === 'ERR_PERMISSION') return { name, state: 'privilege', detail, remedy: error.hint ?? '' }
+    if (process.platform !== 'linux') return { name, state: 'missing', detail, remedy: 'devices need Linux' }
     const remedy = compiler === null ? `install a C compiler, then ${shimHint()}` : shimHint()
     return { name, state: 'missing', detail, remedy }
   }
@@ -180,18 +185,31 @@ export function capabilityCheck(
   }
 }
 
-function userNamespaceCheck({ userNamespacesBarredBy: bar, inUserNamespace }: Privileges): DoctorCheck {
+function userNamespaceCheck(
+  { userNamespacesBarredBy: bar, inUserNamespace }: Privileges,
+  exec: DoctorCheck,
+): DoctorCheck {
   const name = 'user namespaces'
+  // No setting shows a seccomp filter or a chroot; only the attempt does.
+  if (bar === '' && exec.detail.includes('namespaces'))
+    return { name, state: 'optional', detail: 'barred', remedy: 'see "exec" below' }
   if (inUserNamespace) return ok(name, 'we are in one')
   if (bar === '') return ok(name, 'allowed')
-  const setting = bar.includes(' = ') ? bar.split(' = ')[0]! : null
-  const value =
-    setting?.includes('apparmor') === true ? 0 : setting?.includes('max_user') === true ? 15_000 : 1
-  const remedy =
-    setting === null
-      ? 'labs need root here'
-      : `sysctl -w ${setting}=${value} (only labs without root need it)`
+  const remedy = process.platform === 'linux' ? `for labs and exec: ${userNamespaceRemedy(bar)}` : ''
   return { name, state: 'optional', detail: `barred by ${bar}`, remedy }
+}
+
+/** Makes the namespaces and the device as `putnext exec` does. */
+async function execCheck(): Promise<DoctorCheck> {
+  try {
+    const guest = openGuest()
+    closeSync(guest.descriptor)
+    await guest.close()
+    return ok('exec', 'a program can have a network of its own')
+  } catch (error) {
+    const { message, hint = '' } = error as StackError
+    return { name: 'exec', state: 'optional', detail: message, remedy: hint }
+  }
 }
 
 function deviceCheck(probe: ProbeResult): DoctorCheck {
