@@ -40,6 +40,8 @@ export const URGENT = [
   'src/tools/distributed/cli/commands.ts',
   'src/tools/distributed/cli/node/status-text.ts',
   'src/tools/cli/core-commands.ts',
+  'src/tools/cli/exec/exec-commands.ts',
+  'src/tools/cli/exec/exec.ts',
   'src/tools/cli/lab/lab-commands.ts',
   'src/tools/cli/lab/lab-down.ts',
   'src/tools/cli/lab/lab-fault.ts',

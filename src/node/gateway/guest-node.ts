@@ -5,8 +5,12 @@ import { checkNodeConfig, type NodeConfig } from '../config/config.ts'
 import type { ControlPort } from '../control/control.ts'
 import { controlSocketPath } from '../control/state-dir.ts'
 import { Node, type NodeOptions } from '../node.ts'
+import type { GatewayFault } from './fault-options.ts'
+import { LinkFaults } from './faults.ts'
 import { GATEWAY_ADDRESSES, Gateway, limitsOf } from './gateway.ts'
 import type { GatewayOptions } from './types.ts'
+
+export { openMockRoot } from './mock-root.ts'
 
 /** Size of the arena, in MiB: four packets for each of 10,000 connections. Only the part in use takes memory. */
 const ARENA_MIB = 256
@@ -19,12 +23,14 @@ export interface GuestNodeOptions extends GatewayOptions, Pick<NodeOptions, 'eve
   readonly modules?: readonly unknown[] | undefined
   /** Files of modules to load. */
   readonly load?: readonly string[] | undefined
+  readonly impair?: GatewayFault | readonly GatewayFault[] | undefined
   readonly mtu?: number | undefined
 }
 
 export interface GuestNode {
   readonly node: Node
   readonly gateway: Gateway
+  readonly faults: LinkFaults
   /** Delivers the data that ended programs have sent, and closes all. */
   close(): Promise<void>
 }
@@ -67,9 +73,13 @@ export async function startGuestNode(
   options: GuestNodeOptions = {},
 ): Promise<GuestNode> {
   let gateway!: Gateway
+  let faults!: LinkFaults
   let port: ControlPort | undefined
   const node = await startOn(descriptor, options, linked => {
+    faults = new LinkFaults(linked.links.get('tun0')!.stream, address => gateway.names.namesOf(address))
+    faults.set(options.impair ?? [])
     gateway = new Gateway(linked, options)
+    gateway.parts.set('faults', faults)
     // It is awaited only after the node's start.
     gateway.ready.catch(() => {})
   })
@@ -88,5 +98,5 @@ export async function startGuestNode(
     await close()
     throw error
   }
-  return { node, gateway, close: () => gateway.drain().finally(close) }
+  return { node, gateway, faults, close: () => gateway.drain().finally(close) }
 }

@@ -10,4 +10,6 @@ export interface CommandHost {
   readonly env: Readonly<Record<string, string | undefined>>
   /** See `Output.beginDaemon`. @returns with `isJson`, the log for the command's messages */
   beginDaemon?(isJson: boolean, hasProgram: boolean): Promise<MessageLog | null>
+  /** Leaves signals and broken pipes to a user's program. @returns a function that sets how this process ends */
+  yieldToProgram?(): (exit: () => never) => void
 }

@@ -6,6 +6,7 @@ import { BENCH_REPORT_COMMANDS } from './bench/bench-report-commands.ts'
 import type { CommandSpec, CommandsPart } from './command.ts'
 import { SHELLS, type Shell } from './completion.ts'
 import { DOCTOR_COMMANDS } from './doctor/doctor-commands.ts'
+import { EXEC_COMMAND } from './exec/exec-commands.ts'
 import { UsageError } from './exit-codes.ts'
 import { FILTER_COMMANDS } from './filter/filter-commands.ts'
 import { LAB_COMMANDS } from './lab/lab-commands.ts'
@@ -56,6 +57,7 @@ export const CORE_COMMANDS: readonly CommandSpec[] = [
   ...TRAFFIC_COMMANDS,
   ROUTE_COMMAND,
   ...FILTER_COMMANDS,
+  EXEC_COMMAND,
   ...RUN_COMMANDS,
   ...WG_COMMANDS,
   ...MODULE_COMMANDS,

@@ -12,6 +12,8 @@ const TABLES: readonly (() => Promise<readonly CommandSpec[]>)[] = [
 
 /** @returns only the command, if the line begins with the name of one of the core; else all commands */
 export async function programFor([first, second]: readonly string[]): Promise<CliProgram> {
+  if (first === 'exec')
+    return { commands: [(await import('./exec/exec-commands.ts')).EXEC_COMMAND], groups: [] }
   for (const load of TABLES) {
     const commands = (await load()).filter(({ name }) => name === first || name === `${first} ${second}`)
     if (commands.length > 0) return { commands, groups: [] }

@@ -37,6 +37,9 @@ async function beginDaemon(isJson: boolean, hasProgram: boolean): Promise<Messag
   return isJson ? (level, text) => host.stderr.write(logLine(level, 'command', text)) : null
 }
 
+let hasYielded = false
+let exit = (code: number): never => process.exit(code)
+
 const host: CommandHost = {
   // Node opens stdin at the first access.
   get stdin() {
@@ -46,13 +49,19 @@ const host: CommandHost = {
   stderr: process.stderr,
   env: process.env,
   beginDaemon,
+  yieldToProgram() {
+    hasYielded = true
+    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.removeAllListeners(name)
+    controller.signal.throwIfAborted()
+    return other => (exit = other)
+  },
 }
 
 // Exit silently if our output's reader quits, as in `putnext capture n1 -w - | head`: there is nowhere to report it.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // The terminal may be gone during a shutdown, and a daemon counts its lost lines.
-    if (controller.signal.aborted || log !== null) return
+    if (controller.signal.aborted || log !== null || hasYielded) return
     process.exit(error.code === 'EPIPE' ? 0 : EXIT_FAILED)
   })
 }
@@ -70,7 +79,7 @@ async function run(): Promise<void> {
   if (log !== null) setTimeout(() => process.exit(code), FLUSH_MS)
   // Writes to a pipe are asynchronous, so exiting now would truncate the output.
   await Promise.all([written(host.stdout), written(host.stderr)])
-  process.exit(code)
+  exit(code)
 }
 
 void run()

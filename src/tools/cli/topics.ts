@@ -20,7 +20,7 @@ const FIRST: readonly Topic[] = [
   },
   {
     title: 'Network tools',
-    words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'filter', 'wg'],
+    words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'exec', 'run', 'socks', 'filter', 'wg'],
   },
 ]
 

@@ -1,0 +1,82 @@
+/** The node of `putnext exec`, and the options that only a node can check. */
+
+import '../../../with-node-parts.ts'
+import * as v from 'valibot'
+import { controlSocketPath, resolveNode } from '../../../node/control/state-dir.ts'
+import {
+  type GuestNode,
+  type GuestNodeOptions,
+  openMockRoot,
+  startGuestNode,
+} from '../../../node/gateway/guest-node.ts'
+import { compileSooner } from '../../../node/loop/tuning.ts'
+import { blameModules } from '../../../node/modules/index.ts'
+import { importFile } from '../../../node/modules/module-loader.ts'
+import { nodeName } from '../../../node/services/options.ts'
+import { EventLog } from '../../../node/status/event-log.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Guest } from '../../../stack/host/guest.ts'
+import { assertFree } from '../../../stack/host/socket-file.ts'
+import { Uncaught } from '../../../stack/host/uncaught.ts'
+import type { Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+import type { Output } from '../output.ts'
+
+async function readConnect(file: string): Promise<GuestNodeOptions> {
+  const { path, exported } = await importFile(file, '.')
+  const connect = (exported['connect'] ?? exported['default']) as GuestNodeOptions['connect']
+  if (typeof connect === 'function') return { connect, root: await openMockRoot() }
+  throw new StackError('ERR_BAD_CONFIG', `${path} exports no function "connect"`, {
+    hint: "write: export const connect = ({ name, address, port }) => 'pass'",
+  })
+}
+
+async function readModule(text: string): Promise<unknown> {
+  // A path may have spaces, so only those in front of KEY= divide.
+  const [module, ...words] = text.trim().split(/\s+(?=[\w-]+=)/)
+  return { module, ...(await import('../plumb/plumb.ts')).optionsOf(words) }
+}
+
+/** The path must be free, or the end of this guest would remove another node's socket. */
+async function freeControlPath(name: string): Promise<string> {
+  const [issue] = v.safeParse(nodeName, name).issues ?? []
+  if (issue !== undefined) throw new UsageError(`--name ${name}: ${issue.message}`)
+  const path = controlSocketPath(name)
+  await assertFree(path)
+  return path
+}
+
+export async function readNodeOptions({
+  args,
+  host,
+}: Invocation): Promise<{ options: GuestNodeOptions; temporary: string[] }> {
+  const [name, node, file, connect] = ['name', 'node', 'write', 'connect'].map(key => args.string(key))
+  const temporary = name === undefined ? [] : [await freeControlPath(name)]
+  const modules = await Promise.all(args.strings('module').map(readModule))
+  if (file !== undefined) modules.push({ module: 'capture', options: { file } })
+  const options: GuestNodeOptions = {
+    name,
+    control: name !== undefined,
+    modules,
+    publish: args.strings('publish'),
+    ...(node !== undefined && { through: resolveNode(node, host.env) }),
+    ...(connect !== undefined && (await readConnect(connect))),
+  }
+  return { options, temporary: temporary.concat(options.root?.folder ?? []) }
+}
+
+export async function startNode(guest: Guest, options: GuestNodeOptions, out: Output): Promise<GuestNode> {
+  const events = new EventLog()
+  events.listen(({ level, name, text }) => {
+    if (level === 'error') out.error({ code: name, message: text })
+    else if (level === 'warn' || name === 'gateway.refused') out.note(`putnext: ${text}`)
+    else out.detail(`putnext: ${name}: ${text}`)
+  })
+  // As in any node, a module that throws from its own callback is removed, and the others go on.
+  new Uncaught(blameModules)
+  const running = await startGuestNode(guest, { ...options, events })
+  for (const { address, port, protocol, to } of running.gateway.published ?? [])
+    out.note(`putnext: port ${port}/${protocol} of ${address} leads to the program's port ${to}`)
+  compileSooner()
+  return running
+}

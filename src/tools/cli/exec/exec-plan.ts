@@ -1,0 +1,62 @@
+/** Reads and checks the options of `putnext exec`. It loads a node's code only for those that need it. */
+
+import { accessSync, appendFileSync, constants, existsSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { readAllowed, readFaults } from '../../../node/gateway/for-commands.ts'
+import type { GuestNodeOptions } from '../../../node/gateway/guest-node.ts'
+import { writeError } from '../../../stack/host/write-error.ts'
+import type { Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
+
+const LIST_FILE = 'putnext-allow.txt'
+
+export interface ExecPlan {
+  readonly options: GuestNodeOptions
+  /** Files to remove at the end, even if the command is killed. */
+  readonly temporary: readonly string[]
+  readonly listFile: string | undefined
+  /** The node's start can fail by an option, so the program waits for it. */
+  readonly isNodeFirst: boolean
+}
+
+function readPort(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= 65_535) return Number(text)
+  throw new UsageError(`--host-port: "${text}" is no port from 1 to 65535`)
+}
+
+/** Creates nothing: the program may expect an empty directory. */
+function checkWritable(file: string | undefined): void {
+  if (file === undefined) return
+  if (file === '-' || file === '') throw new UsageError('stdout belongs to the program', 'name a file')
+  try {
+    accessSync(existsSync(file) ? file : `${dirname(file)}/`, constants.W_OK)
+    if (existsSync(`${file}/`)) appendFileSync(file, '')
+  } catch (error) {
+    throw writeError(file, error)
+  }
+}
+
+export async function planExec(invocation: Invocation): Promise<ExecPlan> {
+  const { args } = invocation
+  if (args.rest.length === 0)
+    throw new UsageError('the command is missing', 'write: putnext exec -- curl https://example.org')
+  const listFile = args.string('list-file') ?? (args.flag('list') ? LIST_FILE : undefined)
+  checkWritable(listFile)
+  checkWritable(args.string('write'))
+  const allow = args.strings('allow')
+  const options: GuestNodeOptions = {
+    hostPorts: args.strings('host-port').map(readPort),
+    allow: allow.length === 0 ? undefined : readAllowed(allow),
+    impair: readFaults(args.strings('impair')),
+  }
+  const isNodeFirst =
+    ['connect', 'write', 'node', 'name'].some(name => args.string(name) !== undefined) ||
+    ['module', 'publish'].some(name => args.strings(name).length > 0)
+  const more = isNodeFirst ? await (await import('./exec-node.ts')).readNodeOptions(invocation) : null
+  return {
+    options: { ...options, ...more?.options },
+    temporary: more?.temporary ?? [],
+    listFile,
+    isNodeFirst,
+  }
+}
