@@ -42,7 +42,7 @@ export async function loadSwitchNetwork(): Promise<NetworkFactory> {
   return (runtime, config) => new InetNetwork(runtime, config, loaded.FrameSwitch)
 }
 
-class InetNetwork implements Network {
+export class InetNetwork implements Network {
   readonly stack: InetStack
   private readonly runtime: Runtime
   private echo: EchoClient | null = null
