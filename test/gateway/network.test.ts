@@ -5,6 +5,7 @@ import http from 'node:http'
 import http2 from 'node:http2'
 import https from 'node:https'
 import net from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { makeMockIssuer } from '../../src/distributed/parts/trust/mock-issuer.ts'
 import { type ConnectFunction, type GuestNetwork, type NamedFlow, startNetwork } from '../../src/gateway.ts'
@@ -141,11 +142,11 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
     const file = `${outside.folder}/next.mjs`
     writeFileSync(
       file,
-      `import { defineModule, M_DATA, putnext } from '${ROOT}/src/stack/streams/index.ts'
-      export default defineModule({ name: 'next', open: () => null, write: { put(q, mp) {
+      `import { M_DATA, putnext } from '${ROOT}/src/stack/streams/index.ts'
+      export default { name: 'next', hiwat: 4096, lowat: 1024, open: () => null, close() {}, read: { put: putnext }, write: { put(q, mp) {
         if (mp.type === M_DATA) for (let at = mp.rptr; at < mp.wptr; at++) mp.dblk.bytes[at]++
         putnext(q, mp)
-      } } })`,
+      } } }`,
     )
     connect = () => ({ modules: [double, file] })
     expect([(await network.run(...python(READ))).stdout, errors]).toEqual(['bbbbbb', []])
@@ -172,6 +173,30 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
   ])('serves curl: %s', async (_, server, args, stdout) => {
     connect = () => server
     expect(await curl(...args)).toMatchObject({ stdout, stderr: '' })
+  })
+
+  it('carries a large body through HTTP/2 and TLS, both ways', async () => {
+    connect = () => http2.createServer((request, response) => request.pipe(response))
+    const input = Array.from({ length: 300_000 }, (_, i) => i).join()
+    const { stdout } = await network.run('curl', ['-q', '--data-binary', '@-', 'https://api.example'], {
+      env,
+      input,
+    })
+    expect(stdout === input).toBe(true)
+  })
+
+  it('keeps the TLS settings of a mock', async () => {
+    connect = () =>
+      https.createServer({ maxVersion: 'TLSv1.2' }, ({ socket }, response) =>
+        response.end((socket as TLSSocket).getProtocol()),
+      )
+    expect((await curl('https://api.example')).stdout).toBe('TLSv1.2')
+  })
+
+  it('resets and reports if a mock throws', async () => {
+    connect = () => net.createServer(() => JSON.parse('{'))
+    expect((await curl('-4', 'api.example')).status).not.toBe(0)
+    expect(errors).toEqual([expect.stringMatching(/^api.example: .*JSON/)])
   })
 
   it('offers its root to curl, Python and Node, beside the roots that they had', async () => {

@@ -83,7 +83,10 @@ export async function startGuestNode(
     // It is awaited only after the node's start.
     gateway.ready.catch(() => {})
   })
+  // Only running programs keep the process alive, and the close.
+  node.loop.holds.countStreams(false)
   const close = async (): Promise<void> => {
+    node.loop.hold()
     await gateway.close()
     await node.close()
     await port?.close()
