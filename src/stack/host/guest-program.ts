@@ -1,6 +1,5 @@
 /** Runs one program in a guest: its streams, its signals and its end. */
 
-import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { constants } from 'node:os'
 import type { Readable, Writable } from 'node:stream'
@@ -139,7 +138,7 @@ export function startInGuest(
     for (const pipe of pipes) pipe?.destroy()
     throw error
   } finally {
-    for (const fd of farEnds) closeSync(fd)
+    for (const fd of farEnds) guestShim().fdClose(fd)
   }
   const [stdin = null, stdout = null, stderr = null] = pipes
   keeper.channel.ref()

@@ -1,6 +1,6 @@
 /** A guest: namespaces whose only link is a TUN device, and the programs in them. It needs no node, and no root. */
 
-import { closeSync, existsSync, readlinkSync } from 'node:fs'
+import { existsSync, readlinkSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../base/errors.ts'
 import { openFailure } from './guest-errors.ts'
@@ -84,7 +84,7 @@ export function openGuest(options: GuestOptions = {}): Guest {
     configure(netlink, options)
   } catch (error) {
     void holder.close()
-    closeSync(descriptor)
+    guestShim().fdClose(descriptor)
     throw error
   }
   const helpers = new Set([holder])
