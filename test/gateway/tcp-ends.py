@@ -5,7 +5,7 @@ usage: tcp-ends.py PID CASE ARGUMENT...; prints the case's result as JSON. It wa
 import ctypes, errno, fcntl, json, os, random, resource, select, socket, struct, sys, time
 from concurrent.futures import ThreadPoolExecutor
 
-FIONREAD, SIOCOUTQ, SIOCOUTQNSD, TCP_CLOSE = 0x541B, 0x5411, 0x894B, 7
+FIONREAD, SIOCOUTQ, SIOCOUTQNSD, TCP_CLOSE, SO_SNDBUFFORCE = 0x541B, 0x5411, 0x894B, 7, 32
 OUTSIDE, GUEST = (os.open(f'/proc/{pid}/ns/net', os.O_RDONLY) for pid in ('self', sys.argv[1]))
 setns = ctypes.CDLL(None).setns
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
@@ -135,14 +135,11 @@ def echo(address):
     return carries(client, server) and carries(server, client)
 
 
-def fill(ends):
-    """Writes until no end takes more. Returns the bytes that each took."""
-    sent = dict.fromkeys(ends, 0)
-    for end in ends:
-        end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
-    while ready := select.select([], ends, [], 0.1)[1]:
-        for end in ready:
-            sent[end] += end.send(memoryview(DATA)[sent[end]:], socket.MSG_DONTWAIT)
+def fill(end):
+    """Writes until the end takes no more. Returns the bytes that it took."""
+    sent = 0
+    while sent < len(DATA) and select.select([], [end], [], 0.1)[1]:
+        sent += end.send(memoryview(DATA)[sent:], socket.MSG_DONTWAIT)
     return sent
 
 
@@ -152,16 +149,19 @@ def directed(address, direction):
 
 def stalled(address, direction, count):
     pairs = [directed(address, direction) for _ in range(int(count))]
-    sent = fill([source for source, _ in pairs])
+    sent = DATA[:1 << 20]
+    for source, _ in pairs:
+        source.setsockopt(socket.SOL_SOCKET, SO_SNDBUFFORCE, 2 * len(sent))
+        source.sendall(sent)
     echoed = echo(address)
     pause()
-    return echoed and all(read(sink, sent[source]) == DATA[:sent[source]] for source, sink in pairs)
+    return echoed and all(read(sink, len(sent)) == sent for _, sink in pairs)
 
 
 def cut(address, direction):
     """The gateway has acknowledged more than the reader's window takes, and then the writer resets."""
     source, sink = directed(address, direction)
-    acknowledged = fill([source])[source] - queued(source, SIOCOUTQ)
+    acknowledged = fill(source) - queued(source, SIOCOUTQ)
     reset(source)
     got = b''
     while isinstance(more := attempt(sink.recv, 1 << 20), bytes) and more:

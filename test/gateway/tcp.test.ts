@@ -8,7 +8,14 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { type GuestNodeOptions, startGuestNode } from '../../src/node/gateway/guest-node.ts'
 import { openGuest } from '../../src/stack/host/guest.ts'
-import { esballoc, freemsg, M_DATA, type ModuleInfo, putnext } from '../../src/stack/streams/index.ts'
+import {
+  esballoc,
+  freemsg,
+  M_DATA,
+  type Mblk,
+  type ModuleInfo,
+  putnext,
+} from '../../src/stack/streams/index.ts'
 import { DEAD, describeOutside, OTHER, SERVER } from '../support/gateway/outside.ts'
 import { until } from '../support/until.ts'
 
@@ -67,6 +74,7 @@ describeOutside('the TCP relay', ['python3', 'prlimit'], () => {
   beforeAll(async () => {
     // Only in this file's network: less data fills a socket.
     writeFileSync('/proc/sys/net/ipv4/tcp_wmem', '4096 16384 262144')
+    writeFileSync('/proc/sys/net/ipv4/tcp_rmem', '4096 131072 262144')
     relay = await startRelay()
   })
   afterAll(() => relay.close())
@@ -102,9 +110,15 @@ describeOutside('the TCP relay', ['python3', 'prlimit'], () => {
   })
 
   it('echoes beside unread uploads that would take all blocks', async () => {
-    const taken = []
+    const taken: Mblk[] = []
     while (relay.arena.isRoomy) taken.push(relay.arena.take(65_536)!)
-    const isLean = () => until(() => relay.arena.classes[2]!.inUse < taken.length + 200)
+    // A margin for the blocks that the device holds now.
+    for (let i = 0; i < 100; i++) taken.push(relay.arena.take(65_536)!)
+    const isLean = () =>
+      until(
+        () =>
+          relay.counters()['parked-bytes']! > 2 ** 23 && relay.arena.classes[2]!.inUse < taken.length + 200,
+      )
     expect(await relay.play(['stalled', SERVER.v4, 'up', '100'], isLean)).toBe(true)
     taken.forEach(freemsg)
     expect(relay.counters()['parked-bytes']).toBe(0)
