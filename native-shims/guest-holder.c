@@ -109,9 +109,12 @@ static bool answer_about_signal(void) {
   uint8_t signal;
   sigset_t set;
   if (read(CHANNEL, &signal, 1) != 1) return false;
+  /* SIGTSTP and SIGCONT discard each other. The earlier one must not be passed on after the later one. */
+  sigpending(&set);
+  bool superseded = signal == SIGCONT ? sigismember(&set, SIGTSTP) : signal == SIGTSTP && sigismember(&set, SIGCONT);
   sigemptyset(&set);
   sigaddset(&set, signal);
-  guest_report(signal, sigtimedwait(&set, NULL, &(struct timespec){0}) > 0);
+  guest_report(signal, sigtimedwait(&set, NULL, &(struct timespec){0}) > 0 || superseded);
   return true;
 }
 

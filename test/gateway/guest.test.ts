@@ -180,7 +180,12 @@ describeOutside('where a guest is barred', ['python3'], outside => {
     ],
     ['seccomp', ':', without('unshare'), 'seccomp=unconfined'],
     ['the limit', ':', ['unshare', '-Ur', 'sh', '-c', limit, 'sh'], 'user.max_user_namespaces=15000'],
-    ["Debian's setting", setting('unprivileged_userns_clone', 0), ['unshare', '-U'], 'userns_clone=1'],
+    [
+      "Debian's setting",
+      setting('unprivileged_userns_clone', 0),
+      ['unshare', '--map-user=1'],
+      'userns_clone=1',
+    ],
     ['AppArmor', setting('apparmor_restrict_unprivileged_userns', 1), without('mount'), 'apparmor_parser'],
   ])('the error has the remedy for %s', async (_, stage, wrapper, remedy) => {
     const { code, stdout, stderr } = await staged(
