@@ -74,7 +74,7 @@ NAPI_MODULE_INIT() {
     return NULL;
   }
   if (!define_tls(env, exports, shim)) return NULL;
-  if (!define_socket(env, exports, shim)) return NULL;
+  if (!define_socket(env, exports, shim) || !define_datagram(env, exports, shim)) return NULL;
   if (!define_files(env, exports, shim)) return NULL;
   if (!define_methods(env, exports, shim, methods, METHOD_COUNT(methods)) || !define_arena(env, exports, shim) ||
       !define_port(env, exports, shim) || !define_tun(env, exports, shim) || !define_namespace(env, exports, shim) ||

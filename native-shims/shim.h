@@ -70,6 +70,7 @@ bool define_methods(napi_env env, napi_value exports, struct shim *shim, const s
 
 bool define_aead(napi_env env, napi_value exports, struct shim *shim);
 bool define_udp(napi_env env, napi_value exports, struct shim *shim);
+bool define_datagram(napi_env env, napi_value exports, struct shim *shim);
 bool define_socket(napi_env env, napi_value exports, struct shim *shim);
 bool define_arena(napi_env env, napi_value exports, struct shim *shim);
 bool define_files(napi_env env, napi_value exports, struct shim *shim);

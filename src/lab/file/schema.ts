@@ -14,6 +14,7 @@ import {
 } from '../../node/config/schema.ts'
 import { fromParts, givenParts } from '../../node/given-parts.ts'
 import { byName } from '../../node/services/options.ts'
+import { splitPortMapping } from '../../stack/base/port-mapping.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
 import { isCidr } from './addressing.ts'
 import { impairSchema } from './impair-schema.ts'
@@ -111,14 +112,8 @@ const services = v.pipe(
 const portOnHost = v.pipe(
   v.string('must be text, as "8080:80"'),
   v.rawTransform(({ dataset, addIssue, NEVER }) => {
-    const [to, port, ...address] = dataset.value.split(':').reverse()
-    const host =
-      address
-        .reverse()
-        .join(':')
-        .replace(/^\[(.*)\]$/, '$1') || '127.0.0.1'
-    const found = { address: host, port: Number(port), to: Number(to) }
-    if (isIP(host) !== 0 && [found.port, found.to].every(isPort)) return found
+    const found = splitPortMapping(dataset.value)
+    if (isIP(found.address) !== 0 && [found.port, found.to].every(isPort)) return found
     addIssue({ message: 'must be HOST_PORT:NODE_PORT, as "8080:80"' })
     return NEVER
   }),

@@ -4,9 +4,12 @@ import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { Node } from '../node.ts'
 import { Decider } from './decide.ts'
+import { InwardPorts } from './inward-ports.ts'
 import { GatewayNames } from './names.ts'
+import type { PublishedPort } from './published-port.ts'
 import { TcpRelay } from './tcp-relay.ts'
 import type { GatewayContext, GatewayLimits, GatewayOptions, GatewayPart } from './types.ts'
+import { DatagramRelay } from './udp-relay.ts'
 
 const LIMITS: GatewayLimits = {
   connections: 16_384,
@@ -28,6 +31,8 @@ export class Gateway {
   readonly ready: Promise<void>
   readonly names: GatewayNames
   readonly decider: Decider
+  /** The ports of `publish`, in its order, with the real port in place of 0. */
+  published: readonly PublishedPort[] = []
   private readonly node: Node
   private readonly parts = new Map<string, GatewayPart>()
 
@@ -53,6 +58,10 @@ export class Gateway {
     const { parts } = this
     const tcp = new TcpRelay(context)
     parts.set('tcp', tcp)
+    const udp = new DatagramRelay(context)
+    const ports = new InwardPorts(tcp, udp)
+    parts.set('udp', udp).set('ports', ports)
+    this.published = ports.publish(context.options.publish ?? [])
     await Promise.all([...parts.values()].map(part => part.ready))
   }
 

@@ -11,6 +11,7 @@ import { GATEWAY_ADDRESSES } from './gateway.ts'
 import { type GuestNode, type GuestNodeOptions, startGuestNode } from './guest-node.ts'
 import { type MockRoot, openMockRoot } from './mock-root.ts'
 import { checkNetworkOptions } from './network-options.ts'
+import type { PublishedPort } from './published-port.ts'
 import { type NetworkRunOptions, type NetworkRunResult, runToEnd } from './run.ts'
 
 /** With a `name`, the node has a control port, so that commands and the page find it. */
@@ -34,6 +35,8 @@ export class GuestNetwork {
   readonly calls: readonly GatewayCall[]
   /** The root of the mocks as PEM, for programs that ignore the variables; null without `connect`. */
   readonly certificate: string | null
+  /** The ports of `publish`, in its order, with the real port in place of 0. */
+  readonly published: readonly PublishedPort[]
   private readonly guest: Guest
   private readonly running: GuestNode
   private readonly root: MockRoot | null
@@ -43,6 +46,7 @@ export class GuestNetwork {
     this.node = running.node
     this.calls = running.gateway.decider.calls
     this.certificate = root?.certificate ?? null
+    this.published = running.gateway.published
     this.guest = guest
     this.running = running
     this.root = root

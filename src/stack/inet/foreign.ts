@@ -2,18 +2,17 @@
  * Makes a stack the inner half of a gateway. A unicast address without a route is then *foreign*: packets to it are
  * delivered here, and it may be a source. Ordinary listeners and endpoints still get only the stack's own addresses.
  */
-import { formatAddress, fromWords, type IpAddress, parseAddress } from '../base/address.ts'
+import { type IpAddress, parseAddress } from '../base/address.ts'
 import { viewOf } from '../base/bytes.ts'
 import {
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
   IPPROTO_TCP,
-  IPPROTO_UDP,
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
-  UDP_HEADER_SIZE,
 } from '../base/wire.ts'
-import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
+import { messageFrom } from '../streams/mblk/pullup.ts'
 import type { Stream } from '../streams/stream.ts'
 import type { SocketName } from '../transport/names.ts'
 import {
@@ -23,30 +22,19 @@ import {
   ERROR_PROHIBITED,
 } from '../transport/path-errors.ts'
 import { LOCAL, LOCAL_PORT } from '../transport/unitdata.ts'
-import { answerEcho } from './icmp/echo.ts'
 import { sendIcmpError } from './icmp/send-error.ts'
 import { KIND_FOREIGN } from './ip/addresses/addresses.ts'
 import type { IpInterface } from './ip/addresses/interfaces.ts'
+import { drop, indicate } from './ip/input/deliver.ts'
 import { DEST_KIND } from './ip/routing/destinations.ts'
 import type { InetStack } from './stack.ts'
 import { type HeldSyn, type HeldSynOptions, HeldSyns, type UnreachableKind } from './tcp/stream/held-syns.ts'
-import { emitIpv4, ipv4TimeToLive } from './wire/ipv4.ts'
-import { emitIpv6, ipv6HopLimit, putIpv6Destination, putIpv6Source } from './wire/ipv6.ts'
+import { emitIpv4 } from './wire/ipv4.ts'
+import { emitIpv6, putIpv6Destination, putIpv6Source } from './wire/ipv6.ts'
 
+export { errorOfIcmp4, errorOfIcmp6, icmpOfError } from './icmp/errors.ts'
 export { windowRoom } from './tcp/stream/window-room.ts'
 export type { HeldSyn, HeldSyns, UnreachableKind }
-
-/** An echo request to a foreign address. It holds no block, and needs no answer. */
-export interface ForeignEcho {
-  readonly family: 4 | 6
-  readonly address: string
-  readonly sourceAddress: string
-  readonly hopLimit: number
-  /** The ICMP header and data. */
-  readonly message: Uint8Array
-  reply(): void
-  unreachable(kind: UnreachableKind): void
-}
 
 type FlowEnd = Pick<SocketName, 'address' | 'port'>
 
@@ -70,8 +58,6 @@ export function foreignOf(stack: InetStack): ForeignAddresses {
 }
 
 export class ForeignAddresses {
-  /** Called during IP's input, so it must not throw. While it is null, requests are dropped. */
-  onEcho: ((echo: ForeignEcho) => void) | null = null
   private readonly cores: InetStack['cores']
 
   constructor(stack: InetStack) {
@@ -103,7 +89,8 @@ export class ForeignAddresses {
     return this.isAt(address.words, 0)
   }
 
-  private isAt(words: ArrayLike<number>, at: number): boolean {
+  /** As {@link has}, for four words. */
+  isAt(words: ArrayLike<number>, at: number): boolean {
     const { destinations } = this.cores.ip
     const entry = destinations.find(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, 0)
     return destinations.table[entry + DEST_KIND] === KIND_FOREIGN
@@ -117,61 +104,31 @@ export class ForeignAddresses {
   }
 
   /**
-   * Gives an endpoint the datagrams and errors for foreign addresses, and for ports that have no endpoint. Its requests
-   * name their source in `LOCAL` and `LOCAL_PORT`.
+   * Gives an endpoint the datagrams for foreign addresses, and for ports that have no endpoint. It also gets echo
+   * requests to foreign addresses, with their ICMP header.
    * @param stream - an endpoint of both families, bound to any address
    */
   takeEveryPort(stream: Stream): void {
     const { demux, endpoints } = this.cores.udp
     demux.everyPort = [...endpoints].find(each => each.q.stream === stream)!
-    demux.everyPort.wantsErrors = true
-  }
-
-  /** Reports to `source` that its datagrams do not reach `destination`. */
-  udpUnreachable(source: FlowEnd, destination: FlowEnd, kind: UnreachableKind): void {
-    this.sendError(quoteOf(IPPROTO_UDP, source, destination, UDP_HEADER_SIZE << 16), kind)
   }
 
   private sendError(packet: Uint8Array, kind: UnreachableKind): void {
-    const mp = this.messageOf(packet)
-    if (mp !== null) sendIcmpError(this.cores.ip, mp, ERRORS[kind], 0)
-  }
-
-  private messageOf(packet: Uint8Array): Mblk | null {
-    const { arena, counters } = this.cores.ip
-    const mp = messageFrom(arena, packet, 0, packet.length, 'edge')
-    if (mp === null) counters['no-buffers']++
-    return mp
-  }
-
-  private takeEcho(from: IpInterface, mp: Mblk, headerBytes: number, size: number): boolean {
     const { ip } = this.cores
-    const family = mp.bytes[mp.rptr]! >> 4 === 4 ? 4 : 6
-    const ends = { ...ip.packet }
-    const address = fromWords(
-      family,
-      ends.destination0,
-      ends.destination1,
-      ends.destination2,
-      ends.destination3,
-    )
-    if (!this.has(address)) return false
-    const packet = new Uint8Array(size)
-    readMessage(mp, 0, packet, 0, size, 'edge')
-    freemsg(mp)
-    this.onEcho?.({
-      family,
-      address: formatAddress(address),
-      sourceAddress: formatAddress(fromWords(family, ends.source0, ends.source1, ends.source2, ends.source3)),
-      hopLimit: family === 4 ? ipv4TimeToLive(packet, 0) : ipv6HopLimit(packet, 0),
-      message: packet.subarray(headerBytes),
-      reply: () => {
-        const request = this.messageOf(packet)
-        Object.assign(ip.packet, ends)
-        if (request !== null) answerEcho(ip, from, request, family, headerBytes, size)
-      },
-      unreachable: kind => this.sendError(packet, kind),
-    })
+    const mp = messageFrom(ip.arena, packet, 0, packet.length, 'edge')
+    if (mp === null) ip.counters['no-buffers']++
+    else sendIcmpError(ip, mp, ERRORS[kind], 0)
+  }
+
+  private takeEcho(from: IpInterface, mp: Mblk, headerBytes: number): boolean {
+    const { ip, udp } = this.cores
+    const { destination0, destination1, destination2, destination3 } = ip.packet
+    const entry = ip.destinations.find(destination0, destination1, destination2, destination3, 0)
+    if (ip.destinations.table[entry + DEST_KIND] !== KIND_FOREIGN) return false
+    const family = mp.bytes[mp.rptr]! >> 4
+    const q = udp.demux.everyPort?.q
+    if (q === undefined || q.stream.isClosed) drop(ip, mp, 'icmp-echo-unclaimed')
+    else indicate(ip, q, from, mp, family, family === 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6, headerBytes, false)
     return true
   }
 }

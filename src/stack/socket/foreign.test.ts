@@ -4,14 +4,14 @@ import { icmpMessage, ipv4Packet, ipv6Packet, pattern } from '../../../test/supp
 import { TestLink } from '../../../test/support/inet/test-link.ts'
 import { parseAddress } from '../base/address.ts'
 import { milliseconds } from '../base/time.ts'
-import { type ForeignEcho, foreignOf, type HeldSyn, windowRoom } from '../inet/foreign.ts'
+import { foreignOf, type HeldSyn, windowRoom } from '../inet/foreign.ts'
 import { InetStack } from '../inet/stack.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
 import { putnext } from '../streams/putnext.ts'
 import { flat } from '../streams/testing/messages.ts'
 import { makeTestRuntime } from '../streams/testing/runtime.ts'
-import { UdpEndpoint } from './endpoint.ts'
+import { localOf, remoteOf, UdpEndpoint } from './endpoint.ts'
 import { TcpConnection } from './tcp-connection.ts'
 import { TcpListener } from './tcp-listener.ts'
 
@@ -193,40 +193,27 @@ describe.each([
     }
   })
 
-  it('carries fragmented datagrams of every port, and errors', () => {
+  it('delivers fragmented datagrams of every port', () => {
     const ordinary = UdpEndpoint.open(gateway.runtime, { family: 6, bind: { port: 53 } })
     const every = UdpEndpoint.open(gateway.runtime, { family: 6, bind: { port: 0 } })
     foreignOf(gateway.stack).takeEveryPort(every.stream)
-    every.onMessage = mp => every.reply(mp)
-    every.onError = vi.fn()
     const client = UdpEndpoint.open(guest.runtime, {
       family,
       bind: { port: 5_000 },
       connect: { address: far, port: 53 },
     })
     const seen: unknown[] = []
-    client.onError = ({ error }) => seen.push(error.code)
-    client.onMessage = mp => {
+    every.onMessage = mp => {
       seen.push(flat(mp.cont!))
       freemsg(mp)
     }
     client.sendOwned(pattern(4_000), null, () => {})
     run()
-    foreignOf(gateway.stack).udpUnreachable(
-      { address: near, port: 5_000 },
-      { address: far, port: 53 },
-      'port',
-    )
-    run()
-    expect(seen).toEqual([pattern(4_000), 'ERR_CONN_REFUSED'])
+    expect(seen).toEqual([pattern(4_000)])
     expect(ordinary.getmsg()).toBeNull()
-    client.sendTo(null, null)
-    client.close()
-    run()
-    expect(every.onError).toHaveBeenCalledOnce()
   })
 
-  it('answers an echo request only when the hook does', () => {
+  it('hands an echo request over, and does not answer it', () => {
     const [source, destination] = [near, far].map(text =>
       parseAddress(text)!
         .words.flatMap(word => [24, 16, 8, 0].map(shift => (word >>> shift) & 0xff))
@@ -234,16 +221,17 @@ describe.each([
     ) as [number[], number[]]
     const message = icmpMessage(family, family === 4 ? 8 : 128, 0, pattern(20), source, destination)
     const fields = { source, destination, protocol: 1, nextHeader: 58 }
-    const echoes: ForeignEcho[] = []
-    foreignOf(gateway.stack).onEcho = echo => echoes.push(echo)
+    const every = UdpEndpoint.open(gateway.runtime, { family: 6, bind: { port: 0 } })
+    foreignOf(gateway.stack).takeEveryPort(every.stream)
     gateway.bring((family === 4 ? ipv4Packet : ipv6Packet)(message, fields))
     gateway.settle()
     expect(gateway.sent).toEqual([])
-    expect(echoes).toMatchObject([{ address: far, sourceAddress: near, message }])
-    echoes[0]!.reply()
-    gateway.settle()
-    expect(gateway.sent[0]!.bytes.slice(-24)).toEqual(
-      icmpMessage(family, family === 4 ? 0 : 129, 0, pattern(20), destination, source),
-    )
+    const echo = every.getmsg()!
+    expect([localOf(echo), remoteOf(echo), flat(echo.cont!)]).toEqual([
+      parseAddress(far),
+      parseAddress(near),
+      message,
+    ])
+    freemsg(echo)
   })
 })

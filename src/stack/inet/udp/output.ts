@@ -122,7 +122,7 @@ function setAddresses(udp: Udp, e: UdpState, mp: Mblk): boolean {
   // If the endpoint is bound to a link-local address, a destination without a zone is on that link.
   if (words[at + REMOTE] === LINK_LOCAL_WORD && words[at + REMOTE + 1] === 0 && e.local0 === LINK_LOCAL_WORD)
     words[at + REMOTE + 1] = e.local1
-  if (e !== udp.demux.everyPort) words[at + LOCAL_PORT] = e.port
+  words[at + LOCAL_PORT] = e.port
   // An endpoint bound to a group lets IP choose the source address.
   if (accept === ACCEPT_EXACT && !e.isInGroup) {
     words[at + LOCAL] = e.local0
@@ -184,14 +184,7 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   mp.cont = null
   if (data !== null) data = prepend(data, UDP_HEADER_SIZE)
   if (data === null) return refuse(udp, e, mp, 'no-buffers', ERROR_NO_BUFFERS)
-  emitUdp(
-    data.dblk.bytes,
-    data.rptr,
-    words[at + LOCAL_PORT]!,
-    words[at + REMOTE_PORT]!,
-    UDP_HEADER_SIZE + size,
-    0,
-  )
+  emitUdp(data.dblk.bytes, data.rptr, e.port, words[at + REMOTE_PORT]!, UDP_HEADER_SIZE + size, 0)
   const segment = words[at + SEGMENT_SIZE_FIELD]!
   data.offload = segment === 0 ? OFFLOAD_CSUM_NEEDED : OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP
   data.csumStart = 0

@@ -1,0 +1,10 @@
+/** Splits `[ADDRESS:]HOST_PORT:PORT`. The caller checks the values; a missing port is NaN. */
+export function splitPortMapping(text: string): { address: string; port: number; to: number } {
+  const [to, port, ...rest] = text.split(':').reverse()
+  const address = rest.reverse().join(':')
+  return {
+    address: address.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1',
+    port: Number(port || Number.NaN),
+    to: Number(to),
+  }
+}
