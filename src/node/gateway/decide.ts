@@ -96,7 +96,12 @@ export class Decider implements GatewayPart {
     const { redirect, server, tls, modules: listed } = checkAnswer(answer, flow)
     const modules = flow.protocol === 'icmp' ? [] : await Promise.all(listed.map(one => this.load(one)))
     if (redirect !== undefined)
-      return { action: 'pass', address: (await lookup(redirect.host)).address, port: redirect.port, modules }
+      return {
+        action: 'pass',
+        address: (await (this.context.options.outside ?? { lookup }).lookup(redirect.host)).address,
+        port: redirect.port,
+        modules,
+      }
     if (server === undefined) return this.pass(flow, modules)
     // No mistake: a browser tries QUIC first, and then falls back to TCP.
     if (flow.protocol !== 'tcp') return REFUSE

@@ -49,6 +49,7 @@ export class Gateway {
     this.node = node
     this.names = new GatewayNames(context)
     this.decider = new Decider(context, this.names)
+    if (options.outside) this.parts.set('node', options.outside)
     this.parts.set('names', this.names).set('flows', this.decider)
     node.gateway = this
     this.ready = this.start(context)

@@ -24,6 +24,8 @@ export interface GuestNodeOptions extends GatewayOptions, Pick<NodeOptions, 'eve
   /** Files of modules to load. */
   readonly load?: readonly string[] | undefined
   readonly impair?: GatewayFault | readonly GatewayFault[] | undefined
+  /** Control port of a node that takes the place of the host's network. */
+  readonly through?: string | undefined
   readonly mtu?: number | undefined
 }
 
@@ -72,6 +74,16 @@ export async function startGuestNode(
   { descriptor }: { readonly descriptor: number },
   options: GuestNodeOptions = {},
 ): Promise<GuestNode> {
+  if (options.through !== undefined) {
+    const outside = await (await import('./through-node.ts')).OutsideNode.attach(
+      options.through,
+      options.events,
+    )
+    return startGuestNode({ descriptor }, { ...options, through: undefined, outside }).catch(async error => {
+      await outside.close()
+      throw error
+    })
+  }
   let gateway!: Gateway
   let faults!: LinkFaults
   let port: ControlPort | undefined

@@ -97,7 +97,9 @@ export class GatewayNames implements GatewayPart {
 
   private async realAddress(flow: GatewayFlow, name: string): Promise<string | null> {
     const names = this.rules === null ? searchedNames(name) : [name]
-    const found = await (await this.openUpstream()).find(names, flow.address.includes(':') ? 6 : 4)
+    const family = flow.address.includes(':') ? 6 : 4
+    const found = await (this.context.options.outside?.lookup(name, family) ??
+      (await this.openUpstream()).find(names, family))
     if (found === null) return null
     const target = { ...flow, address: found.address, names: [found.name] }
     if (!this.check(target)) return null
@@ -164,8 +166,15 @@ export class GatewayNames implements GatewayPart {
     return isPlainName(name) && !isKnown && stem !== HOST_NAME
   }
 
-  private async forward({ name, bytes, limit }: GuestQuery): Promise<GuestAnswer> {
-    const answer = await (await this.openUpstream()).ask(bytes, limit)
+  private async forward({ name, type: asked, bytes, limit }: GuestQuery): Promise<GuestAnswer> {
+    const { outside } = this.context.options
+    if (outside && (asked === TYPE.A || asked === TYPE.AAAA || outside.dns === null)) {
+      const found = isPlainName(name) ? await outside.find(name) : []
+      this.counters[found === null ? 'unanswered' : 'forwarded']++
+      if (found === null) return RCODE.SERVFAIL
+      return found.length === 0 ? RCODE.NXDOMAIN : this.remember(name, found)
+    }
+    const answer = await (outside?.dns ?? (await this.openUpstream())).ask(bytes, limit)
     this.counters[answer === null ? 'unanswered' : 'forwarded']++
     if (answer === null || !isPlainName(name)) return answer ?? RCODE.SERVFAIL
     if (u16(answer, 6) > 0 && !this.list.hasName(name)) this.list.addLookup(name)

@@ -71,7 +71,8 @@ export class TcpRelay implements GatewayPart {
   }
 
   private hasRoom(): boolean {
-    const { connections } = this.context.limits
+    const { limits, options } = this.context
+    const connections = limits.connections - (options.outside?.counters.connections ?? 0)
     if (this.joins.size + this.served.size < connections || this.countOpen() < connections) return true
     this.counts['connections-full']++
     return false
@@ -111,6 +112,11 @@ export class TcpRelay implements GatewayPart {
     flow: GatewayFlow,
     { address, port, modules }: FlowVerdict & { action: 'pass' },
   ): void {
+    const { node, options } = this.context
+    if (options.outside?.carries(address))
+      return options.outside.connect(syn, { address, port }, node, use =>
+        this.accept(syn, flow, modules, use),
+      )
     const { calls } = this.host.sockets
     const fd = calls.socketOpen(address.includes(':') ? 6 : 4, SOCK_STREAM, 0)
     if (fd < 0) return this.reject(syn, -fd)

@@ -6,6 +6,7 @@ import type { TcpConnection } from '../../stack/socket/connections.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Node } from '../node.ts'
 import type { MockIssuer } from './mock-root.ts'
+import type { OutsideNode } from './through-node.ts'
 
 /** A TCP connection, the UDP datagrams between two ports, or the pings to one address, as the program addressed it. */
 export interface GatewayFlow {
@@ -89,6 +90,8 @@ export interface GatewayOptions {
   readonly hostPorts?: readonly number[] | undefined
   /** Ports of the host that lead inwards. */
   readonly publish?: readonly string[] | undefined
+  /** Carries flows and lookups in place of the host. The gateway closes it. */
+  readonly outside?: OutsideNode | undefined
   readonly limits?: Partial<GatewayLimits> | undefined
   /** The gateway's own addresses, without prefix length. */
   readonly addresses?: readonly string[] | undefined

@@ -38,7 +38,7 @@ function heldBytes(data: Mblk): number {
 export class OutwardFlow extends DatagramFlow {
   protected readonly flow: GatewayFlow
   protected readonly refusal: number = path.ERROR_PORT_UNREACHABLE
-  private verdict: FlowVerdict | null = null
+  protected verdict: FlowVerdict | null = null
   private readonly waiting: Mblk[] = []
   /** Stream of the verdict's modules, with the guest below and the host above. */
   private modules: Stream | null = null
@@ -182,7 +182,7 @@ export class OutwardFlow extends DatagramFlow {
   }
 
   /** Sends an ICMP error: from its real sender if the guest can see that address, otherwise from the gateway. */
-  private answerError(data: Mblk, error: number, isReceived: boolean): void {
+  protected answerError(data: Mblk, error: number, isReceived: boolean): void {
     const { words } = this.shared.host
     if (icmpOfError(this.tuple[FAMILY]!, error) === 0) return freemsg(data)
     const sent = this.asSent(data)

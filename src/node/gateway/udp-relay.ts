@@ -12,6 +12,7 @@ import type { InetNetwork } from '../network/inet-network.ts'
 import { HostDatagrams } from './host-datagrams.ts'
 import { HostSockets } from './host-sockets.ts'
 import { PingFlow } from './ping.ts'
+import { NodePingFlow, NodeUdpFlow } from './through-flows.ts'
 import type { GatewayContext, GatewayFlow, GatewayPart } from './types.ts'
 import { DATAGRAM_COUNTERS, type DatagramContext, type DatagramFlow } from './udp-flow.ts'
 import { OutwardFlow } from './udp-outward.ts'
@@ -115,7 +116,8 @@ export class DatagramRelay implements GatewayPart, DatagramContext {
       sourceAddress: formatAddress(remoteOf(mp)),
       sourcePort: tuple[unit.REMOTE_PORT]!,
     }
-    const flow = new (asked.protocol === 'udp' ? OutwardFlow : PingFlow)(this, tuple, asked)
+    const [Udp, Ping] = this.gateway.options.outside ? [NodeUdpFlow, NodePingFlow] : [OutwardFlow, PingFlow]
+    const flow = new (asked.protocol === 'udp' ? Udp : Ping)(this, tuple, asked)
     if (this.admit(this.outward, flow)) flow.decide()
     else flow.settle({ action: 'refuse' })
     return flow
