@@ -24,7 +24,10 @@ export const GATEWAY_ADDRESSES = ['10.0.2.2', 'fd00:2::2']
 const STALL_MS = 5_000
 const DRAIN_MS = 60_000
 
-export const limitsOf = ({ limits }: GatewayOptions): GatewayLimits => ({ ...LIMITS, ...limits })
+export const limitsOf = ({ limits = {} }: GatewayOptions): GatewayLimits => ({
+  ...LIMITS,
+  ...Object.fromEntries(Object.entries(limits).filter(([, value]) => value !== undefined)),
+})
 
 export class Gateway {
   /** Settles once all parts serve. If it rejects, close the gateway. */
@@ -78,16 +81,22 @@ export class Gateway {
     const begin = performance.now()
     let movedAt = begin
     let before = ''
-    for (let now = begin; now < movedAt + STALL_MS && now < begin + DRAIN_MS; now = performance.now()) {
+    for (let now = begin; now < begin + DRAIN_MS; now = performance.now()) {
       const left = [...this.parts.values()].reduce((sum, part) => sum + (part.unfinished ?? 0), 0)
       const state = JSON.stringify([left, this.node.network.counters()])
       if (state !== before) movedAt = now
       else if (left === 0) return
+      else if (now > movedAt + STALL_MS) break
       before = state
       await setTimeout(left === 0 ? 0 : 5)
       // The event loop reads the device between a timer and an immediate.
       await setImmediate()
     }
+    this.node.events.add(
+      'warn',
+      'gateway.undelivered',
+      'gave up waiting: data that was sent last may be lost',
+    )
   }
 
   async close(): Promise<void> {
