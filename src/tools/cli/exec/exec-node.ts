@@ -34,7 +34,7 @@ async function readConnect(file: string): Promise<GuestNodeOptions> {
 async function readModule(text: string): Promise<unknown> {
   // A path may have spaces, so only those in front of KEY= divide.
   const [module, ...words] = text.trim().split(/\s+(?=[\w-]+=)/)
-  return { module, ...(await import('../plumb/plumb.ts')).optionsOf(words) }
+  return words.length === 0 ? module : { [module!]: (await import('../plumb/plumb.ts')).optionsOf(words).options }
 }
 
 /** The path must be free, or the end of this guest would remove another node's socket. */
@@ -53,7 +53,7 @@ export async function readNodeOptions({
   const [name, node, file, connect] = ['name', 'node', 'write', 'connect'].map(key => args.string(key))
   const temporary = name === undefined ? [] : [await freeControlPath(name)]
   const modules = await Promise.all(args.strings('module').map(readModule))
-  if (file !== undefined) modules.push({ module: 'capture', options: { file } })
+  if (file !== undefined) modules.push({ capture: { file } })
   const options: GuestNodeOptions = {
     name,
     control: name !== undefined,
@@ -72,9 +72,9 @@ export async function startNode(guest: Guest, options: GuestNodeOptions, out: Ou
     else if (level === 'warn' || name === 'gateway.refused') out.note(`putnext: ${text}`)
     else out.detail(`putnext: ${name}: ${text}`)
   })
+  const running = await startGuestNode(guest, { ...options, events })
   // As in any node, a module that throws from its own callback is removed, and the others go on.
   new Uncaught(blameModules)
-  const running = await startGuestNode(guest, { ...options, events })
   for (const { address, port, protocol, to } of running.gateway.published ?? [])
     out.note(`putnext: port ${port}/${protocol} of ${address} leads to the program's port ${to}`)
   compileSooner()
