@@ -37,7 +37,7 @@ export class Gateway {
   /** The ports of `publish`, in its order, with the real port in place of 0. */
   published: readonly PublishedPort[] = []
   private readonly node: Node
-  private readonly parts = new Map<string, GatewayPart>()
+  readonly parts = new Map<string, GatewayPart>()
 
   constructor(node: Node, options: GatewayOptions = {}) {
     const context: GatewayContext = {

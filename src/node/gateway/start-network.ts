@@ -7,6 +7,7 @@ import { controlSocketPath } from '../control/state-dir.ts'
 import type { Node } from '../node.ts'
 import type { GatewayCall } from './decide.ts'
 import { guestResolvConf } from './dns-host.ts'
+import type { GatewayFault } from './fault-options.ts'
 import { GATEWAY_ADDRESSES } from './gateway.ts'
 import { type GuestNode, type GuestNodeOptions, startGuestNode } from './guest-node.ts'
 import { type MockRoot, openMockRoot } from './mock-root.ts'
@@ -23,6 +24,7 @@ export type GuestNetworkOptions = Pick<
   | 'allow'
   | 'hostPorts'
   | 'publish'
+  | 'impair'
   | 'limits'
   | 'name'
   | 'modules'
@@ -74,6 +76,11 @@ export class GuestNetwork {
     checkNetworkOptions('run', options)
     const { input, timeout, maxBuffer, ...forSpawn } = options
     return runToEnd(this.spawn(command, args, forSpawn), options)
+  }
+
+  /** Replaces all faults, also for open connections. @throws StackError for a bad one; nothing changes then */
+  impair(...faults: readonly (GatewayFault | readonly GatewayFault[])[]): void {
+    this.running.faults.set(faults.flat())
   }
 
   /** Kills the programs that still run, delivers the data that they have sent, and ends the node. */
