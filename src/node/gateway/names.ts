@@ -126,8 +126,10 @@ export class GatewayNames implements GatewayPart {
   private report(refused: string, rule: string, remedy = `add the rule ${rule}`): void {
     if (!this.list.addRefusal(rule)) return
     const message = `refused ${refused}; to allow it, ${remedy}`
-    this.context.node.runtime.event('info', 'gateway.refused', message)
-    this.context.options.onRefused?.(message)
+    const { node, options } = this.context
+    node.runtime.event('info', 'gateway.refused', message)
+    // In a tick of its own, since a verdict must not throw.
+    if (options.onRefused !== undefined) process.nextTick(options.onRefused, message)
   }
 
   private async answer(query: GuestQuery): Promise<GuestAnswer> {
