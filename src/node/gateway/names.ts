@@ -11,6 +11,7 @@ import { type GuestAnswer, type GuestQuery, serveDns } from './dns-server.ts'
 import type { UpstreamDns } from './dns-upstream.ts'
 import {
   type DestinationRule,
+  DNS_PORTS,
   formatRule,
   HOST_NAME,
   hostToAllow,
@@ -118,8 +119,11 @@ export class GatewayNames implements GatewayPart {
     if (this.allows(target)) return true
     this.counters['refused-flows']++
     const host = hostToAllow(target)
-    const remedy = host === HOST_NAME ? `name ${target.port} as a host port` : undefined
-    this.report(formatRule(target.names[0] ?? target.address, target), formatRule(host, target), remedy)
+    const rule = formatRule(host, target)
+    const caution = DNS_PORTS.includes(target.port) ? ', which lets the program ask there for any name' : ''
+    const remedy =
+      host === HOST_NAME ? `name ${target.port} as a host port` : `add the rule ${rule}${caution}`
+    this.report(formatRule(target.names[0] ?? target.address, target), rule, remedy)
     return false
   }
 

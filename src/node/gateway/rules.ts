@@ -99,7 +99,7 @@ export function matchesRule(rule: DestinationRule, { protocol, address, port, na
 }
 
 /** Ports of DNS and of DNS over TLS, through which a program could ask for any name. */
-const DNS_PORTS = [53, 853]
+export const DNS_PORTS = [53, 853]
 
 /**
  * Whether rules let a flow out. A match is not enough: a rule must name the host's loopback, a private address and a
