@@ -77,6 +77,8 @@ export class OutwardFlow extends DatagramFlow {
     const driver = {
       name: 'udp-flow',
       driver: true,
+      hiwat: 256 * 1024,
+      lowat: 64 * 1024,
       open: () => null,
       read: { put: putnext },
       write: { put },
