@@ -10,6 +10,7 @@ import { type ConnectAnswer, type GuestNetwork, startNetwork } from '../../src/g
 import { parsePublished } from '../../src/node/gateway/published-port.ts'
 import { esballoc, freemsg, M_DATA, type ModuleInfo, putnext } from '../../src/stack/streams/index.ts'
 import { DEAD, describeOutside, OTHER, SERVER, SILENT, USER } from '../support/gateway/outside.ts'
+import { until } from '../support/until.ts'
 
 const FLOWS_MAX = 100
 const ECHO = 7000
@@ -30,10 +31,6 @@ async function bound(address: string, port = 0): Promise<Socket> {
   const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4').bind(port, address)
   await once(socket, 'listening')
   return socket.unref()
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise(resolve => setTimeout(resolve, 2))
 }
 
 function barPingSockets(): void {
@@ -198,6 +195,7 @@ describeOutside('datagrams through a gateway', ['python3', 'ping'], outside => {
       hiwat: 65_536,
       lowat: 1024,
       open: () => null,
+      close: () => {},
       write: { put: putnext },
       read: {
         put(q, mp) {
@@ -275,7 +273,7 @@ describeOutside('datagrams through a gateway', ['python3', 'ping'], outside => {
       '-nc1',
       SERVER.v4,
     )
-    expect(stderr).toMatch(/127\.0\.0\.1\D+[1-9]\d{3}.*net\.ipv4\.ping_group_range/s)
+    expect(stderr).toMatch(/port [1-9]\d{3}.*net\.ipv4\.ping_group_range/s)
     expect([code, stdout]).toEqual([1, expect.stringContaining('Packet filtered')])
   })
 

@@ -80,6 +80,7 @@ export class OutwardFlow extends DatagramFlow {
       hiwat: 256 * 1024,
       lowat: 64 * 1024,
       open: () => null,
+      close: () => {},
       read: { put: putnext },
       write: { put },
     } as const
