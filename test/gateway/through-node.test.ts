@@ -20,7 +20,7 @@ const FILES = {
   'lab.yaml': `version: 1
 name: via
 nodes:
-  desk: {}
+  desk: { ipc: true }
   db: { wireguard: office.conf, services: { echo: true, dns: { domain: internal } } }
 links: [desk -- db]
 `,

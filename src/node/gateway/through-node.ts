@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { isLoopback, parseAddress } from '../../stack/base/address.ts'
 import { makeCounters } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import type { HeldSyn, UnreachableKind } from '../../stack/inet/foreign.ts'
+import { type HeldSyn, type UnreachableKind, windowRoom } from '../../stack/inet/foreign.ts'
 import { attach, type IpcClient } from '../../stack/ipc/index.ts'
 import { TcpConnection } from '../../stack/socket/connections.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
@@ -61,7 +61,13 @@ export class OutsideNode {
   static async attach(path: string, events?: EventLog): Promise<OutsideNode> {
     const control = new ControlClient(path)
     const { dns } = await control.json<{ dns: { servers: string[] } }>('GET', '/names')
-    const client = await attach(await control.programs(portPathBeside(path)))
+    const port = await control.programs(portPathBeside(path)).catch(error => {
+      if (error.code !== 'ERR_SHIM_MISSING') throw error
+      throw new StackError('ERR_NOT_SUPPORTED', 'the node has no port for programs', {
+        hint: 'in a lab of mode inproc, give the node "ipc: true"',
+      })
+    })
+    const client = await attach(port)
     client.onDown = () =>
       events?.add(
         'warn',
@@ -125,7 +131,11 @@ export class OutsideNode {
         .on('error', () => {})
         .unref()
       this.open.set(outer, socket)
-      accept(inner => void relay(acceptSocket(inside, inner, SOCKET_OPTIONS).unref(), socket).then(forget))
+      accept(inner => {
+        // Binds the send buffer to the program's window.
+        windowRoom(inner.stream)
+        void relay(acceptSocket(inside, inner, SOCKET_OPTIONS).unref(), socket).then(forget)
+      })
     }
   }
 
