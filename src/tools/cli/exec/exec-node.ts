@@ -34,7 +34,9 @@ async function readConnect(file: string): Promise<GuestNodeOptions> {
 async function readModule(text: string): Promise<unknown> {
   // A path may have spaces, so only those in front of KEY= divide.
   const [module, ...words] = text.trim().split(/\s+(?=[\w-]+=)/)
-  return words.length === 0 ? module : { [module!]: (await import('../plumb/plumb.ts')).optionsOf(words).options }
+  return words.length === 0
+    ? module
+    : { [module!]: (await import('../plumb/plumb.ts')).optionsOf(words).options }
 }
 
 /** The path must be free, or the end of this guest would remove another node's socket. */
@@ -75,7 +77,7 @@ export async function startNode(guest: Guest, options: GuestNodeOptions, out: Ou
   const running = await startGuestNode(guest, { ...options, events })
   // As in any node, a module that throws from its own callback is removed, and the others go on.
   new Uncaught(blameModules)
-  for (const { address, port, protocol, to } of running.gateway.published ?? [])
+  for (const { address, port, protocol, to } of running.gateway.published)
     out.note(`putnext: port ${port}/${protocol} of ${address} leads to the program's port ${to}`)
   compileSooner()
   return running
