@@ -34,6 +34,8 @@ export interface Guest {
 }
 
 const DEVICE = 'tun0'
+/** One packet for each connection. With the kernel's 500, many connections lose packets and retransmit in step. */
+const QUEUE_PACKETS = 16_384
 /** The C library asks a daemon here before it reads nsswitch.conf. */
 const NSCD = '/var/run/nscd'
 
@@ -50,7 +52,7 @@ function configure(netlink: number, { addresses, mtu = 1_500 }: GuestOptions): v
   const links = new LinkControl({ ...guestShim(), netlinkOpen: () => netlink })
   try {
     links.setUp('lo')
-    links.set(DEVICE, { up: true, mtu })
+    links.set(DEVICE, { up: true, mtu, transmitQueueLength: QUEUE_PACKETS })
     for (const address of addresses) links.addAddress(DEVICE, address)
     for (const to of new Set(addresses.map(address => (address.includes(':') ? '::/0' : '0.0.0.0/0'))))
       links.addRoute({ to, device: DEVICE })

@@ -7,6 +7,7 @@ import { knownNodes, resolveNode } from '../../../node/control/state-dir.ts'
 import { clientParts } from '../../../node/given-parts.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { counted } from '../../../stack/base/counted.ts'
+import { nonZero } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -49,6 +50,10 @@ async function statusLines(status: NodeStatus): Promise<string[]> {
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services)}`,
     ...lines,
+    ...Object.entries(status.gateway ?? {}).flatMap(([part, counters]) => {
+      const counts = Object.entries(nonZero(counters)).map(pair => pair.join(' '))
+      return counts.length === 0 ? [] : `  ${part}: ${counts.join(', ')}`
+    }),
     `  arena: ${arena.blocksInUse} blocks in use, ${Math.round(arena.bytes / 1024 / 1024)} MiB`,
     ...(status.processors ?? []).map(processorLine),
   ]
