@@ -61,6 +61,14 @@ describeOutside('an uplink through a gateway', ['curl', 'nft', 'nsenter'], outsi
     },
   )
 
+  it('serves a new node without a restart', async () => {
+    const gateway = recordOf('gateway')
+    write('uplink: b\nnodes: {b: {kind: linux}, c: {kind: linux}, d: {kind: linux}}\nlinks: [b -- c, c -- d]')
+    await user('lab up --reconfigure out.yaml')
+    expect(await user(`lab exec d -- curl -sS ${PAGE}`)).toBe(BODY)
+    expect(isAlive(gateway)).toBe(true)
+  })
+
   it('refuses NAT without root, and leaves the lab as it is', async () => {
     write(`uplink: {node: b, via: nat}\n${HOSTS}`)
     expect((await outside.putnext('lab', 'up', '--reconfigure', 'out.yaml')).stderr).toContain('only root')
@@ -83,6 +91,7 @@ describeOutside('an uplink through a gateway', ['curl', 'nft', 'nsenter'], outsi
     writeFileSync(forwarding, '0')
     write('ethernet: true\nuplink: {node: b, via: gateway}\nnodes: {b: , c: {kind: linux}}\nlinks: [b -- c]')
     await root('lab up out.yaml')
+    expect(await root(`curl b ${PAGE}`)).toBe(BODY)
     expect(await root(`lab exec c -- curl -sS ${PAGE}`)).toBe(BODY)
     expect(await outside.run('nft', 'list', 'ruleset')).toMatchObject({ code: 0, stdout: '' })
     expect(readFileSync(forwarding, 'utf8')).toBe('0\n')

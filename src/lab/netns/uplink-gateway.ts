@@ -6,12 +6,14 @@ import { rmSync } from 'node:fs'
 import { constants } from 'node:os'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { openTun } from '../../stack/host/tun.ts'
 import { compiledFile } from '../compiled-file.ts'
-import { UPLINK_DEVICE, UPLINK_GATEWAY } from '../file/stack-uplink.ts'
+import { subnetOf } from '../file/addressing.ts'
+import { UPLINK_DEVICE, UPLINK_GATEWAY, UPLINK_OF_STACK } from '../file/stack-uplink.ts'
 import { FABRIC } from '../file/topology.ts'
 import { Journal } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
@@ -31,8 +33,20 @@ export function gatewayState(lab: RunningLab): 'unused' | 'running' | 'dead' {
   return gateway !== null && isAlive(gateway) ? 'running' : 'dead'
 }
 
+const controlPath = ({ directory }: RunningLab): string => resolve(directory.path, `${FABRIC}.gateway`)
+
+/** Starts the gateway unless it runs, and gives it the routes into the lab. It relays to all other addresses. */
+export async function updateGateway(lab: RunningLab, namespace: string, prefixes: string[]): Promise<void> {
+  if (gatewayState(lab) === 'dead') await startGateway(lab, namespace)
+  const routes = [...prefixes, subnetOf(UPLINK_OF_STACK.address)].map(to => ({ to, link: 'tun0' }))
+  await new ControlClient(controlPath(lab), HEALTH_TIMEOUT_MS).json('POST', '/routes', {
+    op: 'replace',
+    routes,
+  })
+}
+
 /** The device and its route end with the process. @throws StackError `ERR_HOST` with the end of its log */
-export async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
+async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
   const { site, directory } = lab
   const { shim, mark } = site
   const path = resolve(directory.path, NAME)
@@ -43,9 +57,9 @@ export async function startGateway(lab: RunningLab, namespace: string): Promise<
   }
   const journal = new Journal(directory.journal)
   try {
-    rmSync(path, { force: true })
+    for (const stale of [path, controlPath(lab)]) rmSync(stale, { force: true })
     const listener = hold(shim.unixListen(path, 1))
-    const args = [compiledFile('lab/uplink.js'), path]
+    const args = [compiledFile('lab/uplink.js'), path, controlPath(lab)]
     const gateway = recordOf(await spawnOnHost(mark, process.execPath, args, directory.log(NAME)))
     const end = performance.now() + HEALTH_TIMEOUT_MS
     const awaited = async (call: () => number, isWanted: (result: number) => boolean): Promise<number> => {

@@ -1,15 +1,15 @@
 /** The gateway of a lab's uplink, in the process that `uplink-gateway.ts` starts. */
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
+import { ControlPort } from '../../node/control/control.ts'
 import { startGuestNode } from '../../node/gateway/guest-node.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { UPLINK_GATEWAY } from '../file/stack-uplink.ts'
 
 const POLL_MS = 10
-const HOUR_MS = 3_600_000
 
-export async function runUplink(path: string): Promise<void> {
+export async function runUplink(path: string, control: string): Promise<void> {
   const shim = loadShim()
   const socket = orThrow(shim.unixConnect(path), 'reach the command that starts the lab')
   let descriptor: number
@@ -18,9 +18,8 @@ export async function runUplink(path: string): Promise<void> {
     descriptor = shim.receiveDescriptor(socket)
   } while (descriptor === -constants.errno.EAGAIN)
   orThrow(descriptor, "receive the uplink's device")
-  await startGuestNode({ descriptor }, { addresses: [UPLINK_GATEWAY.address] })
+  const { node } = await startGuestNode({ descriptor }, { addresses: [UPLINK_GATEWAY.address] })
+  await ControlPort.open(node, { path: control })
   shim.sendDescriptor(socket, -1)
   shim.fdClose(socket)
-  // A gateway keeps no process alive.
-  setInterval(() => {}, HOUR_MS)
 }

@@ -8,7 +8,7 @@ import { hasStackBetween, UPLINK_GATEWAY, UPLINK_OF_STACK } from '../file/stack-
 import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { using } from './namespaces.ts'
-import { gatewayState, startGateway } from './uplink-gateway.ts'
+import { updateGateway } from './uplink-gateway.ts'
 import { makeNat } from './uplink-nat.ts'
 
 /**
@@ -46,7 +46,7 @@ export async function updateUplink(lab: RunningLab): Promise<void> {
   if (uplink === undefined) return
   const namespace = namespaceName(name, uplink)
   if (hasStackBetween(topology, uplink)) using(site, namespace, control => leadIntoStack(control, topology))
-  if (gatewayState(lab) === 'dead') await startGateway(lab, namespace)
+  if (topology.uplinkVia === 'gateway') await updateGateway(lab, namespace, labPrefixes(topology))
 }
 
 function joinStack(control: LinkControl, namespace: string, mark: string): void {
@@ -56,15 +56,14 @@ function joinStack(control: LinkControl, namespace: string, mark: string): void 
   control.addAddress(kernel.device, kernel.address)
 }
 
+function labPrefixes({ nodes, links }: Topology): string[] {
+  const prefixes = [...nodes.flatMap(prefixesOf), ...links.flatMap(({ subnets }) => subnets)]
+  return prefixes.filter(prefix => familyOf(prefix) === 4)
+}
+
 /** Routes all lab prefixes from the namespace's kernel through the stack. Idempotent. */
 function leadIntoStack(control: LinkControl, topology: Topology): void {
   const { address, kernel } = UPLINK_OF_STACK
-  const prefixes = [
-    ...topology.nodes.flatMap(prefixesOf),
-    ...topology.links.flatMap(({ subnets }) => subnets),
-  ]
-  const routes = prefixes
-    .filter(prefix => familyOf(prefix) === 4)
-    .map(to => ({ to, via: cidrAddress(address), device: kernel.device }))
+  const routes = labPrefixes(topology).map(to => ({ to, via: cidrAddress(address), device: kernel.device }))
   control.addRoutes(routes, { replace: true })
 }
