@@ -6,7 +6,7 @@
 /** The bundler writes all imports first, one on each line, and all exports on the last line of code. */
 const IMPORTS = /^(?:import [^\n]*";\n)*/
 const IMPORT = /^import \{ ([^}]+) \} (from "\.[^"]+";)$/gm
-const EXPORT = /^export \{ ([^}\n]+) \};(?=\s*(?:\/\/# sourceMappingURL=\S+\s*)?(?![\s\S]))/m
+const EXPORT = /^export \{(?: ([^}\n]+) )?\};(?=\s*(?:\/\/# sourceMappingURL=\S+\s*)?(?![\s\S]))/m
 /** Compiled enums and decorated classes have `let` too, but keep the value that they have once the chunk has run. */
 const VARIABLE = /^let ([\w$]+)(?![\w$]| = (?:[\w$]+ = )?class | = (?:\/\* @__PURE__ \*\/ )?\(?function\()/gm
 /** Statements that cannot stand in a function. */
@@ -30,8 +30,9 @@ function bindImport(_, list, source) {
   return `import { ${names.join(', ')} } ${source} const ${constants.join(', ')};`
 }
 
-/** @param {string} code @param {string} list */
+/** @param {string} code @param {string | undefined} list */
 function bindExport(code, list) {
+  if (list === undefined) return 'return {}; }), import.meta.url); export {};'
   const pairs = pairsOf(list)
   const variables = new Set(Array.from(code.matchAll(VARIABLE), ([, name]) => name))
   const [variable] = pairs.find(([inner]) => variables.has(inner)) ?? []

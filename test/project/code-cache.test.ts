@@ -38,6 +38,12 @@ function node(...args: string[]): string {
   return stdout
 }
 const start = (...options: string[]): unknown => JSON.parse(node(...options, at('dist/cli/cached-start.js')))
+const buildCache = (): string =>
+  node(
+    '-e',
+    'import("./scripts/project/build-cache.mjs").then(m => m.buildCache(process.argv[1]))',
+    `${root}/`,
+  )
 
 beforeEach(() => {
   root = realpathSync(mkdtempSync(join(tmpdir(), 'putnext cache ')))
@@ -47,16 +53,22 @@ beforeEach(() => {
   writeFileSync(at('dist/chunks/a.js'), bindNames(CHUNK))
   writeFileSync(at('dist/cli/run-process.js'), COMMAND)
   writeFileSync(at('user.js'), 'export { Thing } from "./dist/chunks/a.js"')
-  node(
-    '-e',
-    'import("./scripts/project/build-cache.mjs").then(m => m.buildCache(process.argv[1]))',
-    `${root}/`,
-  )
+  buildCache()
 })
 afterEach(() => rmSync(root, { recursive: true }))
 
 it("cached code acts as its module does, and shares its classes with a user's module", () => {
   expect(start()).toEqual({ ...AS_A_MODULE, isCached: true })
+})
+
+it('a chunk that exports nothing is cached too', () => {
+  writeFileSync(
+    at('dist/chunks/a.js'),
+    bindNames('console.log(typeof $imported === "object");\nexport {};\n'),
+  )
+  writeFileSync(at('dist/cli/run-process.js'), 'import "../chunks/a.js";')
+  buildCache()
+  expect(start()).toBe(true)
 })
 
 it('options of Node turn the cache off', () => {
