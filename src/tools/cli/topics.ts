@@ -5,7 +5,7 @@ import type { CommandSpec, CommandsPart, Topic } from './command.ts'
 const FIRST: readonly Topic[] = [
   {
     title: 'Nodes in namespaces',
-    words: ['lab', 'node', 'route', 'connections', 'view', 'doctor'],
+    words: ['lab', 'node', 'exec', 'route', 'connections', 'view', 'doctor'],
     start: 'putnext lab new office; sudo putnext lab up office.yaml',
   },
   {
@@ -20,7 +20,7 @@ const FIRST: readonly Topic[] = [
   },
   {
     title: 'Network tools',
-    words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'exec', 'run', 'socks', 'filter', 'wg'],
+    words: ['ping', 'nc', 'curl', 'serve', 'iperf', 'run', 'socks', 'filter', 'wg'],
   },
 ]
 

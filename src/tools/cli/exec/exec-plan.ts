@@ -2,7 +2,7 @@
 
 import { accessSync, appendFileSync, constants, existsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { readAllowed, readFaults } from '../../../node/gateway/for-commands.ts'
+import { loadFaultOptions, readAllowed } from '../../../node/gateway/for-commands.ts'
 import type { GuestNodeOptions } from '../../../node/gateway/guest-node.ts'
 import { writeError } from '../../../stack/host/write-error.ts'
 import type { Invocation } from '../command.ts'
@@ -43,11 +43,11 @@ export async function planExec(invocation: Invocation): Promise<ExecPlan> {
   const listFile = args.string('list-file') ?? (args.flag('list') ? LIST_FILE : undefined)
   checkWritable(listFile)
   checkWritable(args.string('write'))
-  const allow = args.strings('allow')
+  const [allow, impair] = [args.strings('allow'), args.strings('impair')]
   const options: GuestNodeOptions = {
     hostPorts: args.strings('host-port').map(readPort),
     allow: allow.length === 0 ? undefined : readAllowed(allow),
-    impair: readFaults(args.strings('impair')),
+    impair: impair.length === 0 ? undefined : (await loadFaultOptions()).readFaults(impair),
   }
   const isNodeFirst =
     ['connect', 'write', 'node', 'name'].some(name => args.string(name) !== undefined) ||

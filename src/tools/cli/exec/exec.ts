@@ -31,6 +31,8 @@ export const exec: CommandRun = async invocation => {
     const { exit, running } = await runInGuest(invocation, plan, guest)
     const listed = listFile === undefined ? {} : writeList(out, listFile, running)
     out.report({ command: args.rest, exitCode: exit.shellCode, signal: exit.signal, ...listed })
+    if (exit.status !== 0)
+      out.failed({ code: 'ERR_FAILED', message: `the program ended with ${exit.signal ?? exit.shellCode}` })
     endWith?.(() => exitLike(exit))
     return exit.shellCode
   } catch (error) {
