@@ -42,6 +42,7 @@ const TITLES = {
   filter: 'Filter',
   watch: 'Watching',
   link: 'Links',
+  exec: 'Gateway',
   modules: 'Modules',
   copies: 'Copies',
 }

@@ -57,6 +57,7 @@ export const PLAN = [
   },
   { save: 'filter', command: 'filter --rounds 7 --seconds 0.1', minutes: 0.2 },
   { save: 'link', command: 'link --rounds 5', minutes: 1.4 },
+  { save: 'exec', command: 'exec --rounds 5', minutes: 2.2, needs: ['slirp4netns', 'pasta'] },
   { save: 'watch', command: 'watch --rounds 9', minutes: 0.9 },
   { save: 'farm', command: 'farm packets --rounds 5 --seconds 0.3', minutes: 0.2 },
   { save: 'capacity-farm', command: 'farm capacity --rounds 5', minutes: 0.6, unguarded: true },

@@ -24,7 +24,7 @@ const START_TIMEOUT_MS = 15_000
 const END_TIMEOUT_MS = 5_000
 const STDERR_TAIL_BYTES = 2_000
 
-abstract class Process implements ArmProcess {
+export abstract class BenchProcess implements ArmProcess {
   protected child: ChildProcess | null = null
   private said = ''
   private ended: Promise<void> = Promise.resolve()
@@ -82,7 +82,7 @@ export async function endChild(child: ChildProcess, signal: NodeJS.Signals = 'SI
 }
 
 /** A process that answers requests over its message channel. */
-abstract class AskedProcess<Question extends object | string> extends Process {
+abstract class AskedProcess<Question extends object | string> extends BenchProcess {
   /** @throws StackError `ERR_HOST` with the process's output */
   async ask<T>(question: Question, timeoutMs = START_TIMEOUT_MS): Promise<T> {
     if (this.child === null) throw new StackError('ERR_HOST', 'a process of the measurement was stopped')
@@ -137,7 +137,7 @@ export class EndProcess extends MeasuringProcess<EndQuestion> {
 }
 
 /** A third-party server that reports readiness in its log file. */
-export class LoggingProcess extends Process {
+export class LoggingProcess extends BenchProcess {
   private readonly place: PeerSite
   private readonly command: readonly string[]
   private readonly ready: { readonly file: string; readonly text: string }
@@ -238,7 +238,7 @@ export class NodeProcess extends AskedProcess<'now' | 'collected'> {
  * A `native-shims/bench` peer that prints `{"ready":true}` and runs until stopped, or another program that prints a
  * line.
  */
-export class PeerProcess extends Process {
+export class PeerProcess extends BenchProcess {
   private readonly place: PeerSite | null
   private readonly command: string
   private readonly args: readonly string[]

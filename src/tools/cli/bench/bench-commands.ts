@@ -97,6 +97,18 @@ const benchLink: CommandSpec = {
   load: measuring(() => import('../../bench/link/link.ts')),
 }
 
+const benchExec: CommandSpec = {
+  name: 'bench exec',
+  summary: 'the network of "putnext exec", compared with slirp4netns and pasta',
+  description:
+    'A program and its servers in a closed namespace, candidates in turn each round. A peer that is not installed is left out. ' +
+    'Scenarios: bulk, turns (round trips and connections), unread (an echo beside 100 unread downloads), start. Needs root and bash.',
+  arguments: [SCENARIOS],
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('0.5'), check: CHECK },
+  examples: [{ command: 'bench exec', text: 'about two minutes, as root' }],
+  load: measuring(() => import('../../bench/exec/exec.ts')),
+}
+
 const benchHttp: CommandSpec = {
   name: 'bench http',
   summary: "Node's HTTP servers on a node, compared with the kernel's sockets",
@@ -217,5 +229,6 @@ export const BENCH_COMMANDS: readonly CommandSpec[] = [
   benchFilter,
   benchWatch,
   benchLink,
+  benchExec,
   benchCopies,
 ]

@@ -1,0 +1,75 @@
+/** The candidates of `putnext bench exec`: programs that give a command a network through the host's sockets. */
+import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { compiledFile } from '../../../lab/compiled-file.ts'
+import { processesInside } from '../../../lab/netns/marks.ts'
+import { findProgram } from '../../../stack/host/privilege.ts'
+import { tuneKernel } from '../harness/network.ts'
+import { type PeerSite, spawnIn } from '../harness/peers.ts'
+import { BenchProcess } from '../harness/processes.ts'
+
+export interface ExecRelay {
+  readonly name: string
+  readonly title: string
+  /** Words before the `--` and the command. */
+  readonly words: readonly string[]
+}
+
+/** MTU at which both peers are fastest: they have no offload. */
+const MTU = 65_520
+
+/** slirp4netns starts no command. It runs in the namespace `$0`, and ends with this shell. */
+const SLIRP = `coproc nsenter --net="$0" slirp4netns -c --mtu=${MTU} -e 0 -r 3 $$ tap0 3>&1 >/dev/null
+shift; read -n1 <&$COPROC && "$@"; exit`
+/** Without forwarded ports pasta splices nothing, so all passes its tap device. */
+const PASTA = `pasta -q -f -4 --config-net --runas 0 -m ${MTU} -t none -u none -T none -U none`
+
+/** Debian's pasta does not know its own version, so its package is asked. */
+function versionOf(program: string, debianPackage: string): string {
+  const printed = (command: string, ...args: string[]): string | undefined =>
+    /^.*?[ \t](\d\S*)/.exec(spawnSync(command, args, { encoding: 'utf8' }).stdout ?? '')?.[1]
+  return printed(program, '--version') ?? printed('dpkg-query', '-W', debianPackage) ?? 'of unknown version'
+}
+
+/** Putnext, and the peers that are installed. @param state - directory for the control socket */
+export function relaysIn({ namespace }: PeerSite, state: string): ExecRelay[] {
+  const peer = (name: string, debianPackage: string, words: string[]): ExecRelay[] =>
+    findProgram([name]) === null
+      ? []
+      : [{ name, title: `${name} ${versionOf(name, debianPackage)}, MTU ${MTU}`, words }]
+  const words = ['env', `PUTNEXT_STATE_DIR=${state}`, process.execPath, compiledFile('cli/main.js'), 'exec']
+  return [
+    { name: 'putnext', title: 'putnext exec, MTU 1500', words },
+    ...peer('slirp4netns', 'slirp4netns', ['unshare', '-n', 'bash', '-c', SLIRP, namespace]),
+    ...peer('pasta', 'passt', PASTA.split(' ')),
+  ]
+}
+
+/** A relay whose command only waits, so that loads can run in its namespace. */
+export class RelayProcess extends BenchProcess {
+  private readonly host: PeerSite
+  private readonly words: readonly string[]
+  /** Namespace of the command, once it has started. */
+  inside!: PeerSite
+
+  constructor(host: PeerSite, words: readonly string[]) {
+    super()
+    this.host = host
+    this.words = words
+  }
+
+  async start(): Promise<void> {
+    const [program, ...args] = [...this.words, '--', 'sh', '-c', 'stat -Lc %d:%i /proc/self/ns/net; exec cat']
+    const child = this.begun(spawnIn(this.host, program!, args, {}))
+    // pasta's command has process ids of its own, so it is found by its namespace.
+    const [identity] = await this.orEnd(once(child.stdout!, 'data'))
+    const [first] = processesInside(new Set([String(identity).trim()]))
+    this.inside = { shim: this.host.shim, namespace: `/proc/${first!.pid}/ns/net` }
+    tuneKernel(this.inside)
+  }
+
+  override stop(): Promise<unknown> {
+    this.child?.stdin?.destroy()
+    return super.stop()
+  }
+}
