@@ -9,7 +9,7 @@ import { GatewayNames } from './names.ts'
 import type { PublishedPort } from './published-port.ts'
 import { TcpRelay } from './tcp-relay.ts'
 import type { GatewayContext, GatewayLimits, GatewayOptions, GatewayPart } from './types.ts'
-import { DatagramRelay } from './udp-relay.ts'
+import { UdpRelay } from './udp-relay.ts'
 
 const LIMITS: GatewayLimits = {
   connections: 16_384,
@@ -62,7 +62,7 @@ export class Gateway {
     const { parts } = this
     const tcp = new TcpRelay(context)
     parts.set('tcp', tcp)
-    const udp = new DatagramRelay(context)
+    const udp = new UdpRelay(context)
     const ports = new InwardPorts(tcp, udp)
     parts.set('udp', udp).set('ports', ports)
     this.published = ports.publish(context.options.publish ?? [])

@@ -19,9 +19,9 @@ import { EDGES, READABLE } from './host-sockets.ts'
 import { type PublishedPort, parsePublished } from './published-port.ts'
 import type { TcpRelay } from './tcp-relay.ts'
 import type { GatewayPart } from './types.ts'
-import { DatagramFlow } from './udp-flow.ts'
+import { RelayedFlow } from './udp-flow.ts'
 import { familyAt, isRoutable, TUPLE_WORDS } from './udp-packets.ts'
-import type { DatagramRelay } from './udp-relay.ts'
+import type { UdpRelay } from './udp-relay.ts'
 
 const SO_REUSEADDR = 2
 const IPV6_V6ONLY = 26
@@ -47,13 +47,13 @@ interface InwardListener {
 export class InwardPorts implements GatewayPart {
   readonly counters: Counters<'accepted' | 'accept-failed'> = makeCounters(['accepted', 'accept-failed'])
   private readonly tcp: TcpRelay
-  private readonly udp: DatagramRelay
+  private readonly udp: UdpRelay
   private readonly listeners: InwardListener[] = []
   /** Addresses of guest and gateway, for each family that both have. */
   private readonly pairs: { readonly guest: IpAddress; readonly gateway: IpAddress }[]
   private readonly tuple = new Int32Array(TUPLE_WORDS)
 
-  constructor(tcp: TcpRelay, udp: DatagramRelay) {
+  constructor(tcp: TcpRelay, udp: UdpRelay) {
     this.tcp = tcp
     this.udp = udp
     const [own, guests] = [udp.gateway.addresses, udp.gateway.guestAddresses].map(list =>
@@ -153,7 +153,7 @@ export class InwardPorts implements GatewayPart {
   }
 
   /** The flow's tuple leads to this client alone. Datagrams of the guest with any other are decided as usual. */
-  private flowOf(client: Int32Array, { fd, at }: InwardListener): DatagramFlow | null {
+  private flowOf(client: Int32Array, { fd, at }: InwardListener): RelayedFlow | null {
     const { tuple, udp } = this
     this.place(client, at)
     let freePort = 0
@@ -165,7 +165,7 @@ export class InwardPorts implements GatewayPart {
       else if (flow.fd === fd && hasEnds(flow, client)) return flow
     }
     tuple[unit.LOCAL_PORT] = freePort
-    const flow = new DatagramFlow(udp, tuple.slice())
+    const flow = new RelayedFlow(udp, tuple.slice())
     flow.fd = fd
     flow.ends.set(client.subarray(0, ENDS_WORDS))
     if (freePort === 0) udp.counters['flows-full']++
@@ -181,7 +181,7 @@ export class InwardPorts implements GatewayPart {
   }
 }
 
-function hasEnds({ ends }: DatagramFlow, words: Int32Array): boolean {
+function hasEnds({ ends }: RelayedFlow, words: Int32Array): boolean {
   for (let i = 0; i < ENDS_WORDS; i++) if (ends[i] !== words[i]) return false
   return true
 }

@@ -38,7 +38,7 @@ export interface DatagramContext {
 }
 
 /** By itself it is the flow of a published port's client, and shares that port's socket. */
-export class DatagramFlow {
+export class RelayedFlow {
   readonly tuple: Int32Array
   /** Both ends of the host's socket. */
   readonly ends: Int32Array = new Int32Array(ENDS_WORDS)

@@ -9,7 +9,7 @@ import { FAMILY, LOCAL, LOCAL_PORT, REMOTE_PORT } from '../../stack/transport/un
 import { HOST_ICMP, HOST_MTU, READS_MAX, RECEIVE_ERRORS } from './host-datagrams.ts'
 import { FAILED, READABLE } from './host-sockets.ts'
 import type { FlowModule, FlowVerdict, GatewayFlow } from './types.ts'
-import { type DatagramContext, DatagramFlow } from './udp-flow.ts'
+import { type DatagramContext, RelayedFlow } from './udp-flow.ts'
 import { errorAbout, familyAt, isRoutable, withUdp } from './udp-packets.ts'
 
 /** Bounds of the datagrams that wait for verdicts: their number in one flow, and their blocks' bytes in all. */
@@ -35,7 +35,7 @@ function heldBytes(data: Mblk): number {
   return bytes
 }
 
-export class OutwardFlow extends DatagramFlow {
+export class OutwardFlow extends RelayedFlow {
   protected readonly flow: GatewayFlow
   protected readonly refusal: number = path.ERROR_PORT_UNREACHABLE
   protected verdict: FlowVerdict | null = null

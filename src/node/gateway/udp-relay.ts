@@ -14,7 +14,7 @@ import { HostSockets } from './host-sockets.ts'
 import { PingFlow } from './ping.ts'
 import { NodePingFlow, NodeUdpFlow } from './through-flows.ts'
 import type { GatewayContext, GatewayFlow, GatewayPart } from './types.ts'
-import { DATAGRAM_COUNTERS, type DatagramContext, type DatagramFlow } from './udp-flow.ts'
+import { DATAGRAM_COUNTERS, type DatagramContext, type RelayedFlow } from './udp-flow.ts'
 import { OutwardFlow } from './udp-outward.ts'
 import { TUPLE_WORDS } from './udp-packets.ts'
 
@@ -23,14 +23,14 @@ const SWEEP_SECONDS = 5
 const portsAt = (words: Int32Array, at: number): number =>
   (words[at + unit.LOCAL_PORT]! << 16) | words[at + unit.REMOTE_PORT]!
 
-class DatagramFlows extends TupleTable {
-  private readonly flows = new Map<number, DatagramFlow>()
+class RelayedFlows extends TupleTable {
+  private readonly flows = new Map<number, RelayedFlow>()
 
-  get(words: Int32Array, at: number): DatagramFlow | undefined {
+  get(words: Int32Array, at: number): RelayedFlow | undefined {
     return this.flows.get(this.find(words, at, portsAt(words, at)))
   }
 
-  add(flow: DatagramFlow): void {
+  add(flow: RelayedFlow): void {
     const at = this.allocate()
     this.words.set(flow.tuple.subarray(unit.REMOTE), at)
     this.words[at + REC_PORTS] = portsAt(flow.tuple, 0)
@@ -52,7 +52,7 @@ class DatagramFlows extends TupleTable {
   }
 }
 
-export class DatagramRelay implements GatewayPart, DatagramContext {
+export class UdpRelay implements GatewayPart, DatagramContext {
   readonly counters: DatagramContext['counters'] = makeCounters(DATAGRAM_COUNTERS)
   readonly gateway: GatewayContext
   readonly sockets: HostSockets
@@ -60,8 +60,8 @@ export class DatagramRelay implements GatewayPart, DatagramContext {
   readonly foreign: ForeignAddresses
   readonly ip: Stream
   /** Each direction has its own table, so that clients outside cannot use up the guest's flows. */
-  readonly inward: DatagramFlows
-  readonly outward: DatagramFlows
+  readonly inward: RelayedFlows
+  readonly outward: RelayedFlows
   waitingBytes = 0
   private readonly endpoint: UdpEndpoint
   private sweep: NodeJS.Timeout | null
@@ -71,8 +71,8 @@ export class DatagramRelay implements GatewayPart, DatagramContext {
     this.gateway = gateway
     this.sockets = HostSockets.acquire(loop)
     this.host = new HostDatagrams(this.sockets, runtime.arena, this.counters)
-    this.inward = new DatagramFlows(REC_OWN, runtime.identity.int32())
-    this.outward = new DatagramFlows(REC_OWN, runtime.identity.int32())
+    this.inward = new RelayedFlows(REC_OWN, runtime.identity.int32())
+    this.outward = new RelayedFlows(REC_OWN, runtime.identity.int32())
     this.ip = Stream.open(runtime, 'ip', { name: 'ip-gateway' })
     // IP returns the requests that it refuses, and counts them.
     this.ip.onReadable = () => {
@@ -124,7 +124,7 @@ export class DatagramRelay implements GatewayPart, DatagramContext {
   }
 
   /** @returns false if the table is full */
-  admit(table: DatagramFlows, flow: DatagramFlow): boolean {
+  admit(table: RelayedFlows, flow: RelayedFlow): boolean {
     const hasRoom = table.size < this.gateway.limits.udpFlows
     this.counters[hasRoom ? 'flows' : 'flows-full']++
     if (hasRoom) table.add(flow)
