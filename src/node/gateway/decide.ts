@@ -18,7 +18,7 @@ export interface GatewayCall extends Pick<NamedFlow, 'protocol' | 'name' | 'addr
   readonly action: FlowVerdict['action']
 }
 
-export class Decider implements GatewayPart {
+export class FlowDecider implements GatewayPart {
   readonly counters = makeCounters(['pass', 'refuse', 'drop', 'serve', 'failed', 'timed-out'])
   /** The first flows, in the order of their verdicts. */
   readonly calls: GatewayCall[] = []

@@ -3,7 +3,7 @@
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { Node } from '../node.ts'
-import { Decider } from './decide.ts'
+import { FlowDecider } from './decide.ts'
 import { InwardPorts } from './inward-ports.ts'
 import { GatewayNames } from './names.ts'
 import type { PublishedPort } from './published-port.ts'
@@ -33,7 +33,7 @@ export class Gateway {
   /** Settles once all parts serve. If it rejects, close the gateway. */
   readonly ready: Promise<void>
   readonly names: GatewayNames
-  readonly decider: Decider
+  readonly decider: FlowDecider
   /** The ports of `publish`, in its order, with the real port in place of 0. */
   published: readonly PublishedPort[] = []
   private readonly node: Node
@@ -51,7 +51,7 @@ export class Gateway {
     }
     this.node = node
     this.names = new GatewayNames(context)
-    this.decider = new Decider(context, this.names)
+    this.decider = new FlowDecider(context, this.names)
     if (options.outside) this.parts.set('node', options.outside)
     this.parts.set('names', this.names).set('flows', this.decider)
     node.gateway = this
