@@ -20,7 +20,7 @@ import {
 import { fromJson, JsonFault, jsonInSteps, toJson } from '../protobuf/index.ts'
 import { jsonPage, type StatusPage, textPage } from './status-pages.ts'
 
-export interface GatewayOptions {
+export interface JsonGatewayOptions {
   /** Largest request, in bytes. */
   readonly maxBytes: number
   readonly pacer: Pacer
@@ -52,7 +52,7 @@ const HTTP_STATUSES: Partial<Readonly<Record<GrpcStatus, number>>> = {
 }
 const httpStatus = (status: GrpcStatus): number => HTTP_STATUSES[status] ?? 500
 
-export function createGateway(served: readonly Served[], options: GatewayOptions): Server {
+export function createGateway(served: readonly Served[], options: JsonGatewayOptions): Server {
   const calls = new Map<string, Served>()
   for (const one of served)
     for (const path of one.method.httpPaths ?? []) if (!calls.has(path)) calls.set(path, one)
