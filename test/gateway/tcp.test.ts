@@ -32,7 +32,7 @@ async function startRelay(options: GuestNodeOptions = {}) {
     guest,
     arena,
     counters,
-    async play<Result>(args: string[], onPause = (): unknown => {}): Promise<Result> {
+    async play<Result>(args: string[], onPause: () => unknown = () => {}): Promise<Result> {
       const child = spawn('python3', [ENDS, `${pid}`, ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
       onTestFinished(() => void child.kill())
       let result = ''
@@ -62,7 +62,7 @@ const shout: ModuleInfo = {
   read: {
     put(q, mp) {
       if (mp.type !== M_DATA) return putnext(q, mp)
-      const text = Buffer.from(mp.bytes.subarray(mp.rptr, mp.wptr)).toString()
+      const text = Buffer.from((mp.bytes as Uint8Array).subarray(mp.rptr, mp.wptr)).toString()
       freemsg(mp)
       putnext(q, esballoc(q.stream.runtime.arena, Buffer.from(text.toUpperCase()), () => {})!)
     },
