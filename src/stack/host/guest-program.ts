@@ -61,6 +61,7 @@ class SignalRelay {
   keeper!: GuestHelper
   private readonly holder: GuestHelper
   private isSuspending = false
+  private hasPassedStop = false
   private unanswered = 0
 
   /** Create it before the program starts, so that no signal falls between. */
@@ -69,7 +70,7 @@ class SignalRelay {
     for (const name of PASSED) process.on(`SIG${name}`, this.onSignal)
     holder.onReport = (signal, wentToGroup) => {
       const isInGroup = processGroupOf(this.keeper.programPid) === processGroupOf(process.pid)
-      if (wentToGroup === 0 || !isInGroup) this.keeper.send(signal)
+      if (wentToGroup === 0 || !isInGroup) this.pass(signal)
       this.unanswered--
       setImmediate(() => this.followStop())
     }
@@ -93,8 +94,24 @@ class SignalRelay {
     else this.holder.onReport(signal, 0)
   }
 
+  /** Signals that arrived around our own stop are handled late, when the holder can no longer count them. */
+  private pass(signal: number): void {
+    if (signal === signals.SIGTSTP) {
+      if (!this.isSuspending) return
+      this.hasPassedStop = true
+    } else if (signal === signals.SIGCONT) {
+      if (this.isSuspending || !(this.hasPassedStop || this.isStopped())) return
+      this.hasPassedStop = false
+    }
+    this.keeper.send(signal)
+  }
+
+  private isStopped(): boolean {
+    return statFields(this.keeper.programPid)?.[0] === 'T'
+  }
+
   private followStop(): void {
-    if (!this.isSuspending || this.unanswered > 0 || statFields(this.keeper.programPid)?.[0] !== 'T') return
+    if (!this.isSuspending || this.unanswered > 0 || !this.isStopped()) return
     this.isSuspending = false
     guestShim().raiseDefault(signals.SIGTSTP)
   }
