@@ -2,7 +2,6 @@
  * The host's sockets of one node, which read and write the arena's blocks. All are in one epoll set, which is a single
  * port of the shim. So watching costs one system call in a socket's life, and the node's polling sees all with one.
  */
-import { isMapped } from '../../stack/base/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import {
   DESC_WORDS,
@@ -13,7 +12,6 @@ import {
 } from '../../stack/host/shim.ts'
 import type { SocketCalls } from '../../stack/host/socket-calls.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
-import { type SocketName, socketNameOf } from '../../stack/transport/names.ts'
 import type { NodeLoop } from '../loop/loop.ts'
 
 // Events of epoll(7).
@@ -94,14 +92,6 @@ export class HostSockets {
   close(fd: number, reset = false): void {
     this.watchers[fd] = null
     this.calls.socketClose(fd, reset ? 1 : 0)
-  }
-
-  /** @returns null if the peer is gone */
-  name(fd: number, peer: boolean): SocketName | null {
-    const words = new Int32Array(5)
-    if (this.calls.socketName(fd, peer ? 1 : 0, words) < 0) return null
-    const [w0 = 0, w1 = 0, w2 = 0, w3 = 0, port = 0] = words
-    return socketNameOf(isMapped(w0, w1, w2) ? 4 : 6, w0, w1, w2, w3, port)
   }
 
   /** Calls writev(2) once. @param mp - stays the caller's @returns bytes written, or `-errno` */
