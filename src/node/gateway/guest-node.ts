@@ -8,6 +8,7 @@ import { Node, type NodeOptions } from '../node.ts'
 import type { GatewayFault } from './fault-options.ts'
 import { LinkFaults } from './faults.ts'
 import { GATEWAY_ADDRESSES, Gateway, limitsOf } from './gateway.ts'
+import type { MockRoot } from './mock-root.ts'
 import type { GatewayOptions } from './types.ts'
 
 export { openMockRoot } from './mock-root.ts'
@@ -27,6 +28,7 @@ export interface GuestNodeOptions extends GatewayOptions, Pick<NodeOptions, 'eve
   /** Control port of a node that takes the place of the host's network. */
   readonly through?: string | undefined
   readonly mtu?: number | undefined
+  readonly root?: MockRoot | null | undefined
 }
 
 export interface GuestNode {
