@@ -97,6 +97,15 @@ describeOutside('exec --node', ['python3', 'ping', 'curl', 'dig'], outside => {
     expect(await check(options, probes, 'curl -s host.putnext.internal:8080')).toMatch(/^host\n/)
   })
 
+  it('refuses by --allow alone what the WireGuard peer would serve', async () => {
+    await check(['--node', 'wg0', '--allow', 'db.internal:7', '--allow', '10.0.0.0/8:7'], {
+      'tcp,db.internal,7': 'echoed',
+      'udp,db.internal,7': 'ECONNREFUSED',
+      'tcp,fd09::1,7': 'ECONNREFUSED',
+      'tcp,desk.internal,7': 'unknown',
+    })
+  })
+
   it('carries TCP, UDP, ping and names through WireGuard, and nothing once the node is gone', async () => {
     const probes = ['tcp', 'udp'].flatMap(kind => [
       [`${kind},db.internal,7`, 'echoed'],

@@ -108,8 +108,15 @@ export class LinkFaults implements GatewayPart {
       .flatMap(({ queue: { state } }) => (state instanceof DestinationImpair ? state : []))
   }
 
+  /** The program's packets in any module of the link or of a UDP flow. A TCP flow waits for its own FIN. */
   get unfinished(): number {
-    return this.instances.reduce((sum, { out }) => sum + out.waiting.packets, 0)
+    const { streams, arena } = this.link.runtime
+    const upwards = [...streams]
+      .filter(stream => stream === this.link || stream.driver.name === 'udp-flow')
+      .flatMap(stream => stream.instances().map(({ queue }) => queue))
+    let sum = arena.countHeldBy(new Set(upwards))
+    for (const q of upwards) if (q.state instanceof Impair) sum += q.state.sideOf(q).waiting.packets
+    return sum
   }
 
   /** The instances close with their link. */

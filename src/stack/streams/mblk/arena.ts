@@ -291,6 +291,11 @@ export class Arena {
     return { blocksInUse, viewsInUse: this.viewsInUse, foreignInUse: this.foreignInUse, holders }
   }
 
+  /** Number of messages that these holders have, queued or not. Scans all views. */
+  countHeldBy(holders: ReadonlySet<Holder | null>): number {
+    return holders.size === 0 ? 0 : this.views.filter(mp => mp.live && holders.has(mp.at)).length
+  }
+
   /** Names a data block's holder. Checks all its `Mblk`s, since its own may be free while another is still in use. */
   private holderOf(dblk: Dblk): string {
     const { own } = dblk
