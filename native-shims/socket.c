@@ -7,7 +7,6 @@
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 enum { EVENTS_MAX = 64, NAME_WORDS = 5 };
 
@@ -86,13 +85,11 @@ static napi_value call_shutdown(napi_env env, napi_callback_info info) {
   return a.failed ? NULL : result_call(&a, shutdown(fd, SHUT_WR));
 }
 
-static napi_value call_close(napi_env env, napi_callback_info info) {
+static napi_value call_reset_on_close(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   int32_t fd = arg_int(&a);
   struct linger linger = {.l_onoff = arg_int(&a)};
-  if (a.failed) return NULL;
-  if (linger.l_onoff) (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
-  return result_call(&a, close(fd));
+  return a.failed ? NULL : result_call(&a, setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger));
 }
 
 static napi_value call_epoll_open(napi_env env, napi_callback_info info) {
@@ -126,7 +123,7 @@ static napi_value call_epoll_take(napi_env env, napi_callback_info info) {
 static const struct method methods[] = {
     {"socketOpen", call_open},      {"socketBind", call_bind},         {"socketConnect", call_connect},
     {"socketListen", call_listen},  {"socketName", call_name},         {"socketError", call_error},
-    {"socketUnsent", call_unsent},  {"socketShutdown", call_shutdown}, {"socketClose", call_close},
+    {"socketUnsent", call_unsent},  {"socketShutdown", call_shutdown}, {"socketResetOnClose", call_reset_on_close},
     {"epollOpen", call_epoll_open}, {"epollAdd", call_epoll_add},      {"epollTake", call_epoll_take},
 };
 

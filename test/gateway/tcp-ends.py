@@ -169,6 +169,30 @@ def cut(address, direction):
     return [got[:acknowledged] == DATA[:acknowledged], more or 'end']
 
 
+def blocked(address):
+    """In each direction a reset waits behind data that nobody reads. The reader writes meanwhile."""
+    def play(direction):
+        source, sink = directed(address, direction)
+        fill(source)
+        reset(source)
+        return attempt(sink.sendall, DATA * 4)
+    with ThreadPoolExecutor() as pool:
+        return list(pool.map(play, ['up', 'down']))
+
+
+def forgotten(address):
+    """No server closes. One client closes, and its kernel soon forgets it; the other only ends its data."""
+    (gone, first), (client, second) = pair(address), pair(address)
+    gone.setsockopt(socket.IPPROTO_TCP, socket.TCP_LINGER2, 1)
+    gone.close()
+    client.shutdown(socket.SHUT_WR)
+    await_fin(first)
+    await_fin(second)
+    pause()
+    second.send(b'late')
+    return read(client, 4).decode()
+
+
 def greet(address):
     client, server = pair(address)
     client.send(b'hello')

@@ -5,8 +5,9 @@ import { writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { type GuestNodeOptions, startGuestNode } from '../../src/node/gateway/guest-node.ts'
+import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { openGuest } from '../../src/stack/host/guest.ts'
 import {
   esballoc,
@@ -16,7 +17,7 @@ import {
   type ModuleInfo,
   putnext,
 } from '../../src/stack/streams/index.ts'
-import { DEAD, describeOutside, OTHER, SERVER } from '../support/gateway/outside.ts'
+import { DEAD, describeOutside, OTHER, PUTNEXT, SERVER, SILENT } from '../support/gateway/outside.ts'
 import { until } from '../support/until.ts'
 
 const ENDS = fileURLToPath(new URL('tcp-ends.py', import.meta.url))
@@ -30,6 +31,7 @@ async function startRelay(options: GuestNodeOptions = {}) {
   const counters = () => gateway.counters()['gateway-tcp']!
   return {
     guest,
+    tcp: (node.network as InetNetwork).stack.cores.transport.tcp,
     arena,
     counters,
     async play<Result>(args: string[], onPause: () => unknown = () => {}): Promise<Result> {
@@ -69,7 +71,7 @@ const shout: ModuleInfo = {
   },
 }
 
-describeOutside('the TCP relay', ['python3', 'prlimit'], () => {
+describeOutside('the TCP relay', ['python3', 'prlimit'], outside => {
   let relay: Awaited<ReturnType<typeof startRelay>>
   beforeAll(async () => {
     // Only in this file's network: less data fills a socket.
@@ -102,6 +104,44 @@ describeOutside('the TCP relay', ['python3', 'prlimit'], () => {
 
   it.each(['up', 'down'])('delivers acknowledged data before a reset: %s', async direction => {
     expect(await relay.play(['cut', SERVER.v4, direction])).toEqual([true, 'ECONNRESET'])
+  })
+
+  it('ends what would wait for ever: a reset behind unread data, and a connect without an answer', async () => {
+    writeFileSync('/proc/sys/net/ipv4/tcp_syn_retries', '1')
+    onTestFinished(() => writeFileSync('/proc/sys/net/ipv4/tcp_syn_retries', '6'))
+    const program = `import socket; socket.create_connection(('${SILENT.v4}', 9))`
+    const waiting = relay.guest.spawn('python3', ['-c', program], { stdio: 'ignore' })
+    onTestFinished(() => void waiting.kill('SIGKILL'))
+    expect(await relay.play(['blocked', SERVER.v4])).toEqual(['ECONNRESET', 'ECONNRESET'])
+    await until(() => relay.counters()['syn-dropped'] === 1 && relay.counters()['connections'] === 0)
+  })
+
+  it('frees a connection that only the program has closed, and keeps a half-closed one', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const own = await startRelay()
+    onTestFinished(own.close)
+    own.tcp.settings.keepIdleMs = own.tcp.settings.keepIntervalMs = 200
+    const sweep = () =>
+      until(() => {
+        vi.advanceTimersByTime(60_000)
+        return own.counters()['connections'] === 1
+      })
+    expect(await own.play(['forgotten', SERVER.v4], sweep)).toBe('late')
+  })
+
+  it('resets the server if the gateway is killed, so that a part does not look like the whole', async () => {
+    const server = createServer().listen(0, SERVER.v4).unref()
+    await once(server, 'listening')
+    const program = `import socket
+end = socket.create_connection(('${SERVER.v4}', ${(server.address() as AddressInfo).port}))
+end.send(b'part'); end.recv(1)`
+    const [command, ...args] = outside.asUser(...PUTNEXT, 'exec', '--', 'python3', '-c', program)
+    const child = spawn(command, args, { cwd: outside.folder, stdio: 'ignore' })
+    const [socket] = (await once(server, 'connection')) as [Socket]
+    await once(socket, 'data')
+    child.kill('SIGKILL')
+    await expect(once(socket, 'end')).rejects.toThrow('ECONNRESET')
   })
 
   it('echoes beside 100 unread downloads, which hold almost no blocks', async () => {

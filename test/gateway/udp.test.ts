@@ -189,6 +189,23 @@ describeOutside('datagrams through a gateway', ['python3', 'ping'], outside => {
     expect(await python('out = [s.recv(1)[0] for _ in range(64)]')).toEqual([...Array(64).keys()])
   })
 
+  it('keeps the hop limit of each datagram that waits for the verdict', async () => {
+    let decide!: (late: ConnectAnswer) => void
+    decideBy(
+      new Promise(resolve => {
+        decide = resolve
+      }),
+    )
+    const flows = count('flows')
+    await python(`s = udp('${FAR.v4}', ${CLOSED}); s.setsockopt(0, 11, 1)`)
+    await python(`[(s.setsockopt(0, IP_TTL, hops), s.send(b'%d' % hops)) for hops in (9, 1)]`)
+    // The flow of a later datagram shows that both have arrived.
+    await python(`udp('${SILENT.v4}', 9).send(b'')`)
+    await until(() => count('flows') === flows + 2)
+    decide('pass')
+    expect(await python('select.select([s], [], []); out = s.recv(9, MSG_ERRQUEUE)')).toBe('1')
+  })
+
   it('passes datagrams through modules, and refuses the flow once one throws', async () => {
     const module: ModuleInfo = {
       name: 'replace',

@@ -89,9 +89,9 @@ export class HostSockets {
     return this.calls.epollAdd(this.set, fd, events, this.generations[fd])
   }
 
-  close(fd: number, reset = false): void {
+  close(fd: number): void {
     this.watchers[fd] = null
-    this.calls.socketClose(fd, reset ? 1 : 0)
+    this.calls.fdClose(fd)
   }
 
   /** Calls writev(2) once. @param mp - stays the caller's @returns bytes written, or `-errno` */

@@ -57,6 +57,8 @@ export class TcpJoin implements SocketWatcher {
   constructor(host: JoinHost, fd: number) {
     this.host = host
     this.fd = fd
+    // If this process dies, a FIN would make a part of the data look like the whole.
+    host.sockets.calls.socketResetOnClose(fd, 1)
   }
 
   /** 0 if the host has all that the program sent; otherwise a number that changes while the server reads. */
@@ -113,20 +115,33 @@ export class TcpJoin implements SocketWatcher {
     if ((this.events & (WRITABLE | FAILED)) === WRITABLE) {
       const error = upload.write(this.fd)
       if (error === 0) {
-        if (inner.ended && !this.hasSentFin) this.host.sockets.calls.socketShutdown(this.fd)
-        this.hasSentFin = inner.ended
+        if (inner.ended && !this.hasSentFin) this.sendFin()
         return true
       }
       if (error === -ERRNO.EAGAIN) this.events &= ~WRITABLE
       else if (error !== -ERRNO.ENOBUFS) this.fail(error)
     }
-    if ((this.events & FAILED) !== 0) upload.discard()
-    else {
-      if (!inner.stream.runtime.arena.isRoomy) upload.park()
-      // Blocks may get scarce later, and a reset behind unread data is not reported.
-      this.retry()
-    }
+    // The data also stays after a failure: if it were discarded, all of the program's writes would succeed.
+    if (!inner.stream.runtime.arena.isRoomy) upload.park()
+    // Blocks may get scarce later, and a reset behind unread data is not reported.
+    this.retry()
     return false
+  }
+
+  private sendFin(): void {
+    const { calls } = this.host.sockets
+    calls.socketShutdown(this.fd)
+    calls.socketResetOnClose(this.fd, 0)
+    this.hasSentFin = true
+  }
+
+  /**
+   * A FIN does not show whether the program has closed its socket, and the server may never close its own. A keep-alive
+   * probe gets a reset once the program's kernel has forgotten the connection. The server must have all data by then.
+   */
+  probeIfEnded(): void {
+    if (!this.hasSentFin || this.inner!.settings.keepAlive) return
+    if (this.host.sockets.calls.socketUnsent(this.fd) === 0) this.inner!.set({ keepAlive: true })
   }
 
   private fail(error: number): void {
@@ -193,11 +208,12 @@ export class TcpJoin implements SocketWatcher {
     this.retryUs = Math.min(2 * this.retryUs, RETRY_MAX_US)
   }
 
-  /** Ends both sides now. By default the server gets a reset if its data is cut short. */
+  /** Ends both sides now. The server always gets a reset if its data is cut short. */
   close(reset = !this.hasSentFin): void {
     if (this.fd < 0) return
     const { host, inner } = this
-    host.sockets.close(this.fd, reset)
+    if (reset && this.hasSentFin) host.sockets.calls.socketResetOnClose(this.fd, 1)
+    host.sockets.close(this.fd)
     this.fd = -1
     host.ended(this)
     if (inner === null) return

@@ -11,6 +11,7 @@ import type { FlowModule, FlowVerdict, GatewayContext, GatewayFlow, GatewayPart 
 
 const SOL_TCP = 6
 const TCP_NODELAY = 1
+const SWEEP_MS = 60_000
 /** The sender's kernel has applied Nagle's algorithm already, if its program wants that. */
 const SETTINGS = { noDelay: true, troubleReports: false }
 
@@ -39,6 +40,7 @@ export class TcpRelay implements GatewayPart {
   /** Connections that mocks have taken over. Closed ones leave when the set is counted. */
   private readonly served = new Set<TcpConnection>()
   private readonly syns: Pick<GatewayPart, 'counters' | 'close'>
+  private readonly sweep: NodeJS.Timeout
   private isClosed = false
 
   constructor(context: GatewayContext) {
@@ -53,6 +55,9 @@ export class TcpRelay implements GatewayPart {
       counters: this.counts,
       ended: join => this.joins.delete(join),
     }
+    this.sweep = setInterval(() => {
+      for (const join of this.joins) join.probeIfEnded()
+    }, SWEEP_MS).unref()
   }
 
   get counters(): GatewayPart['counters'] {
@@ -124,7 +129,7 @@ export class TcpRelay implements GatewayPart {
     syn.onGone = () => join.close()
     join.onAnswer = error => {
       if (error === 0) return this.accept(syn, flow, modules, inner => join.begin(inner))
-      join.close(false)
+      join.close()
       this.reject(syn, -error)
     }
     const begun = calls.socketConnect(fd, address, port)
@@ -183,6 +188,7 @@ export class TcpRelay implements GatewayPart {
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
+    clearInterval(this.sweep)
     this.syns.close()
     for (const join of this.joins) join.close()
     this.host.sockets.release()

@@ -39,7 +39,7 @@ export class OutwardFlow extends RelayedFlow {
   protected readonly flow: GatewayFlow
   protected readonly refusal: number = path.ERROR_PORT_UNREACHABLE
   protected verdict: FlowVerdict | null = null
-  private readonly waiting: Mblk[] = []
+  private readonly waiting: { data: Mblk; hopLimit: number; trafficClass: number }[] = []
   /** Stream of the verdict's modules, with the guest below and the host above. */
   private modules: Stream | null = null
   private isRedirected = false
@@ -65,7 +65,9 @@ export class OutwardFlow extends RelayedFlow {
       this.isRedirected = verdict.address !== this.flow.address
       if (verdict.modules.length > 0) this.plumb(verdict.modules)
     }
-    for (const data of this.waiting.splice(0)) {
+    for (const { data, hopLimit, trafficClass } of this.waiting.splice(0)) {
+      this.hopLimit = hopLimit
+      this.trafficClass = trafficClass
       this.shared.waitingBytes -= heldBytes(data)
       this.fromGuest(data)
     }
@@ -112,7 +114,7 @@ export class OutwardFlow extends RelayedFlow {
       if (this.waiting.length === WAITING_MAX || shared.waitingBytes >= WAITING_BYTES_MAX)
         return this.drop(data, 'waiting-full')
       shared.waitingBytes += heldBytes(data)
-      this.waiting.push(data)
+      this.waiting.push({ data, hopLimit: this.hopLimit, trafficClass: this.trafficClass })
     } else if (verdict.action === 'drop') this.drop(data, 'dropped')
     else if (verdict.action !== 'pass') {
       shared.counters.refused++

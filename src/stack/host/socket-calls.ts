@@ -17,7 +17,8 @@ export interface SocketCalls {
   socketUnsent(fd: number): number
   /** Ends the sending direction. */
   socketShutdown(fd: number): number
-  socketClose(fd: number, reset: 0 | 1): number
+  /** Chooses whether a close resets the connection, also the close at the end of the process. */
+  socketResetOnClose(fd: number, reset: 0 | 1): number
   /** With `fd`, these two use the port's memory for another descriptor. */
   streamWrite(port: PortId, at: number, count: number, fd: number): number
   streamRead(port: PortId, at: number, count: number, fd: number): number

@@ -46,6 +46,8 @@ const ERRORS = {
 }
 /** ICMP errors per second. A host's limit would make the eleventh failing connect(2) wait. */
 const ERROR_RATE = 10_000
+/** Time after which Linux forgets a closed socket whose peer stays open, in ms. */
+const KEEP_IDLE_MS = 60_000
 /** Bytes of the transport header that an error quotes (RFC 792). */
 const QUOTED_BYTES = 8
 
@@ -75,6 +77,7 @@ export class ForeignAddresses {
     })
     // All connections have one peer, whose paused downloads are no attack.
     transport.tcp.settings.zeroWindowPerSource = Math.min(transport.tcp.settings.connectionsMax, 1 << 20)
+    transport.tcp.settings.keepIdleMs = KEEP_IDLE_MS
     transport.paths = { ...transport.paths, isForeign: address => this.has(address) }
     listeners.divert = (found, words, at, port) =>
       port === 0 || (found !== null && !this.isAt(words, at + LOCAL)) ? found : listeners.everyPort
