@@ -230,6 +230,15 @@ describeOutside('datagrams through a gateway', ['python3', 'ping'], outside => {
     expect(await python('ask(s)')).toBe('ECONNREFUSED')
   })
 
+  it('redirects to a mapped address, and refuses one with a zone', async () => {
+    const line = `out = ask(udp('${DEAD.v4}', ${ECHO}))`
+    decideBy({ redirect: `[::ffff:${SERVER.v4}]:${ECHO}` })
+    expect(await python(line)).toBe('?')
+    decideBy({ redirect: `[fe80::1%no-link-has-this.name]:${ECHO}` })
+    expect(await python(line)).toBe('ECONNREFUSED')
+    expect(errors.pop()).toContain('without a zone')
+  })
+
   it('counts broadcast and multicast, and begins no flow', async () => {
     const [flows, groups] = [count('flows'), count('multicast-not-member', 'ip')]
     await python(

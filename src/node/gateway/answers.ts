@@ -31,8 +31,8 @@ export function checkAnswer(answer: unknown, flow: GatewayFlow): CheckedAnswer {
     throw bad('tls must be true or false, and needs a server')
   const [host, port = flow.port] = typeof redirect === 'string' ? splitHostPort(redirect) : []
   const isPort = port === flow.port || (Number(port) >= 1 && Number(port) <= 65_535)
-  if (redirect !== undefined && (host === undefined || /^\d+$/.test(host) || !isPort))
-    throw bad('redirect must be HOST, HOST:PORT or [ADDRESS]:PORT')
+  if (redirect !== undefined && (host === undefined || /^\d+$|%/.test(host) || !isPort))
+    throw bad('redirect must be HOST, HOST:PORT or [ADDRESS]:PORT, without a zone')
   if (modules !== undefined && !Array.isArray(modules)) throw bad('modules must be a list')
   const specs = ((modules ?? []) as FlowModule[]).map(one =>
     one?.module === undefined ? { module: one } : one,

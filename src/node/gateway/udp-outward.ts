@@ -1,5 +1,5 @@
 /** A flow that the guest began: its verdict, its connected socket on the host, and the errors that come back. */
-import { parseAddress } from '../../stack/base/address.ts'
+import { formatV4Word, parseAddress } from '../../stack/base/address.ts'
 import { ERRNO } from '../../stack/host/host-error.ts'
 import { SOCK_DGRAM } from '../../stack/host/socket-calls.ts'
 import { errorOfIcmp4, errorOfIcmp6, icmpOfError } from '../../stack/inet/foreign.ts'
@@ -148,11 +148,14 @@ export class OutwardFlow extends RelayedFlow {
   private connect(): number {
     const { sockets, host } = this.shared
     if (this.verdict?.action !== 'pass') return -ERRNO.EPERM
-    this.fd = this.open(familyAt(this.ends, 0))
+    const family = familyAt(this.ends, 0)
+    // The verdict may have an IPv4 address in its mapped form.
+    const address = family === 4 ? formatV4Word(this.ends[3]!) : this.verdict.address
+    this.fd = this.open(family)
     if (this.fd < 0) return this.fd
     host.prepare(this.fd, RECEIVE_ERRORS)
     const result =
-      sockets.calls.socketConnect(this.fd, this.verdict.address, this.verdict.port) ||
+      sockets.calls.socketConnect(this.fd, address, this.verdict.port) ||
       sockets.watch(this.fd, this, READABLE)
     if (result < 0) this.disconnect()
     return result
