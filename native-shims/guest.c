@@ -153,6 +153,7 @@ static _Noreturn void become_helper(int *fds, char **temporary, char **place, ch
   for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
   take_name(*place == NULL ? "guest-holder" : "guest-keeper");
   keep_only(fds);
+  int host_root = guest_must(STEP_ENTER, open("/", O_PATH | O_CLOEXEC));
   if (*place == NULL) {
     guest_hold(first, second);
   } else {
@@ -160,7 +161,9 @@ static _Noreturn void become_helper(int *fds, char **temporary, char **place, ch
     environ = second;
     if (!keep(first)) _exit(0);
   }
-  for (; *temporary != NULL; temporary++) nftw(*temporary, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+  /* The guest's mounts may hide the files. */
+  if (fchdir(host_root) != 0 || chroot(".") != 0) _exit(1);
+  for (; *temporary != NULL; temporary++) nftw(*temporary, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
   _exit(0);
 }
 

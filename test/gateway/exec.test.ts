@@ -33,7 +33,7 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
 
   function start(...words: string[]) {
     const [program, ...args] = outside.asUser(...PUTNEXT, 'exec', ...words)
-    const child = spawn(program, args, { cwd: outside.folder })
+    const child = spawn(program, args, { cwd: outside.folder, detached: true })
     const started = { child, output: '', ended: once(child, 'close') }
     for (const stream of [child.stdout, child.stderr]) stream.on('data', text => (started.output += text))
     onTestFinished(() => void child.kill('SIGKILL'))
@@ -64,6 +64,21 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
       run.child.kill(signal)
     }
     expect(await run.ended).toEqual([null, 'SIGTERM'])
+  })
+
+  it.each([
+    ['the command', 1],
+    ['its group', -1],
+  ])('hides its control port from the program, and leaves no file after a SIGKILL to %s', async (_, sign) => {
+    writeFileSync(`${outside.folder}/refuse.mjs`, "export const connect = () => 'refuse'")
+    const script = 'echo $(ls putnext) $(dirname $SSL_CERT_FILE); exec sleep 999'
+    const run = start('--name', 'killed', '--connect', './refuse.mjs', '--', 'sh', '-c', script)
+    await until(() => run.output.endsWith('\n'))
+    expect(run.output).toMatch(/^\S+putnext-roots-\w+\n$/)
+    const files = [run.output.trim(), `${outside.folder}/putnext/killed.sock`]
+    expect(files.filter(existsSync)).toEqual(files)
+    process.kill(sign * run.child.pid!, 'SIGKILL')
+    await until(() => !files.some(existsSync))
   })
 
   it.each([

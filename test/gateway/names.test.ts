@@ -8,7 +8,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { OutsideNameServer } from '../support/gateway/name-server.ts'
-import { describeOutside, OTHER, PRIVATE, RESOLVER, SERVER } from '../support/gateway/outside.ts'
+import { DEAD, describeOutside, OTHER, PRIVATE, RESOLVER, SERVER } from '../support/gateway/outside.ts'
 
 const CLIENT = readFileSync(new URL('names-client.py', import.meta.url), 'utf8')
 const REFUSED = 'ECONNREFUSED'
@@ -94,6 +94,8 @@ describeOutside('gateway: names and rules', ['python3', 'dig'], outside => {
     second.names.set(SERVER.name, [OTHER.v4])
     outside.dns.names
       .set('db.corp.test', [PRIVATE.v4])
+      .set('spare.example', ['127.0.0.1', DEAD.v4, PRIVATE.v4, OTHER.v4])
+      .set('web.corp.test', [SERVER.v4])
       .set('many.example', MANY)
       .set('www.good.example', [SERVER.name])
       .set('inner.good.example', [PRIVATE.name])
@@ -185,6 +187,42 @@ describeOutside('gateway: names and rules', ['python3', 'dig'], outside => {
       [`tcp ${SERVER.v4} 81`]: SERVER.v4,
       'tcp server.example 80 4': SERVER.v4,
       'tcp server.example 81 4': OTHER.v4,
+    })
+  })
+
+  /** Flags for a function that passes all names but those that begin with "mock". */
+  function mocking(...rules: string[]): string[] {
+    writeFileSync(
+      join(outside.folder, 'mock.mjs'),
+      `import { createServer } from 'node:net'
+      export const connect = ({ name }) => /^mock/.test(name) ? createServer(s => s.resume().end(name)) : 'pass'`,
+    )
+    return ['--connect', './mock.mjs', ...rules.flatMap(rule => ['--allow', rule])]
+  }
+
+  it('with connect, tries each allowed address and each allowed search domain', async () => {
+    await expectSteps(mocking('spare.example', '*.test'), {
+      'tcp spare.example 80 4': OTHER.v4,
+      'tcp spare.example 82 4': REFUSED,
+      'tcp web 80': SERVER.v4,
+      'tcp mock 80': 'mock.none.test',
+      'tcp mock.corp.test 80': 'mock.corp.test',
+      'tcp mock.example 80': 'no name',
+    })
+    expect(arrived).toEqual([`${OTHER.v4} 80`, `${SERVER.v4} 80`])
+    expect(new Set(outside.dns.asked.filter(name => !name.endsWith('.test')))).toEqual(
+      new Set(['spare.example']),
+    )
+  })
+
+  it('serves mocks offline under their own names, and passes once it is online', async () => {
+    useServer('127.0.0.55')
+    onArrival = () => useServer(RESOLVER)
+    await expectSteps(mocking('*'), {
+      'tcp mock 80': 'mock',
+      'tcp server.example 80': REFUSED,
+      [`tcp ${OTHER.v4} 80`]: OTHER.v4,
+      'tcp web 80': SERVER.v4,
     })
   })
 

@@ -18,6 +18,14 @@ export interface GatewayCall extends Pick<NamedFlow, 'protocol' | 'name' | 'addr
   readonly action: FlowVerdict['action']
 }
 
+function passTo(
+  [address, ...others]: readonly string[],
+  port: number,
+  modules: readonly FlowModule[],
+): FlowVerdict {
+  return address === undefined ? REFUSE : { action: 'pass', address, others, port, modules }
+}
+
 export class FlowDecider implements GatewayPart {
   readonly counters = makeCounters(['pass', 'refuse', 'drop', 'serve', 'failed', 'timed-out'])
   /** The first flows, in the order of their verdicts. */
@@ -95,13 +103,7 @@ export class FlowDecider implements GatewayPart {
     if (answer === 'pass') return this.pass(flow, [])
     const { redirect, server, tls, modules: listed } = checkAnswer(answer, flow)
     const modules = flow.protocol === 'icmp' ? [] : await Promise.all(listed.map(one => this.load(one)))
-    if (redirect !== undefined)
-      return {
-        action: 'pass',
-        address: (await (this.context.options.outside ?? { lookup }).lookup(redirect.host)).address,
-        port: redirect.port,
-        modules,
-      }
+    if (redirect !== undefined) return passTo(await this.addressesOf(redirect.host), redirect.port, modules)
     if (server === undefined) return this.pass(flow, modules)
     // No mistake: a browser tries QUIC first, and then falls back to TCP.
     if (flow.protocol !== 'tcp') return REFUSE
@@ -111,10 +113,15 @@ export class FlowDecider implements GatewayPart {
   }
 
   private pass(flow: NamedFlow, modules: readonly FlowModule[]): FlowVerdict | Promise<FlowVerdict> {
-    const to = (address: string | null): FlowVerdict =>
-      address === null ? REFUSE : { action: 'pass', address, port: flow.port, modules }
-    const found = this.names.hostAddress(flow)
+    const to = (addresses: readonly string[]): FlowVerdict => passTo(addresses, flow.port, modules)
+    const found = this.names.hostAddresses(flow)
     return found instanceof Promise ? found.then(to) : to(found)
+  }
+
+  private async addressesOf(host: string): Promise<readonly string[]> {
+    const { outside } = this.context.options
+    if (outside) return (await outside.lookup(host)).addresses
+    return (await lookup(host, { all: true })).map(({ address }) => address)
   }
 
   /** Loads each file once. @throws StackError if there is no such module */

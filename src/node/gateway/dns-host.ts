@@ -70,14 +70,14 @@ export function searchStem(name: string): string | null {
   return stem.includes('.') ? stem : null
 }
 
-/** With `connect` and no rules every name exists, so the gateway must apply the search list in the guest's place. */
+/** With `connect` every allowed name exists, so the gateway must apply the search list in the guest's place. */
 export function guestResolvConf(
   gateway: string,
-  given: { readonly connect?: unknown; readonly allow?: unknown; readonly through?: unknown } = {},
+  given: { readonly connect?: unknown; readonly through?: unknown } = {},
 ): string {
   const { search, options } = hostResolvConf()
   // Another node applies its own list.
-  const domains = given.through || (given.connect !== undefined && given.allow === undefined) ? ['.'] : search
+  const domains = given.through || given.connect ? ['.'] : search
   return Object.entries({ nameserver: [gateway], search: domains, options })
     .map(([key, words]) => (words.length > 0 ? `${key} ${words.join(' ')}\n` : ''))
     .join('')

@@ -28,13 +28,16 @@ export class UpstreamDns {
   }
 
   /** Finds the first of the names that has an address, if possible of this family. */
-  async find(names: readonly string[], family: Family): Promise<{ name: string; address: string } | null> {
+  async find(
+    names: readonly string[],
+    family: Family,
+  ): Promise<{ name: string; addresses: string[] } | null> {
     for (const name of names) {
       for (const type of family === 4 ? [TYPE.A, TYPE.AAAA] : [TYPE.AAAA, TYPE.A]) {
         const answer = await this.ask(queryFor(name, type), MESSAGE_BYTES_MAX)
         if (answer === null) return null
-        const [address] = addressesIn(answer, name, type)
-        if (address !== undefined) return { name, address }
+        const addresses = addressesIn(answer, name, type)
+        if (addresses.length > 0) return { name, addresses }
       }
     }
     return null

@@ -1,9 +1,12 @@
 /** A node on the device of a guest, with its gateway. */
 
+import { realpathSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { loadShim } from '../../stack/host/shim.ts'
+import { makeStateDirectory } from '../../stack/host/socket-file.ts'
 import { checkNodeConfig, type NodeConfig } from '../config/config.ts'
 import type { ControlPort } from '../control/control.ts'
-import { controlSocketPath } from '../control/state-dir.ts'
+import { controlSocketPath, stateDirectory } from '../control/state-dir.ts'
 import { Node, type NodeOptions } from '../node.ts'
 import type { GatewayFault } from './fault-options.ts'
 import { LinkFaults } from './faults.ts'
@@ -37,6 +40,15 @@ export interface GuestNode {
   readonly faults: LinkFaults
   /** Delivers the data that ended programs have sent, and closes all. */
   close(): Promise<void>
+}
+
+/** Directories to hide from a guest: through the control port of its nodes, a program could lift its rules. */
+export function hiddenFromGuest({ allow, connect, name, through }: GuestNodeOptions): string[] {
+  if ((allow ?? connect) === undefined || (name ?? through) === undefined) return []
+  makeStateDirectory(stateDirectory())
+  const state = realpathSync(stateDirectory())
+  const isNeeded = [process.cwd(), tmpdir()].some(path => `${path}/`.startsWith(`${state}/`))
+  return isNeeded ? [] : [state]
 }
 
 function configOf(options: GuestNodeOptions): NodeConfig {

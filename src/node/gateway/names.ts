@@ -36,6 +36,8 @@ const COUNTERS = [
 ] as const
 /** SVCB, HTTPS (RFC 9460) and ANY: their answers would carry real addresses beside the invented ones. */
 const TYPES_WITH_ADDRESSES = [64, 65, TYPE.ANY]
+/** Most real addresses of one name that a flow tries. */
+const TRIED_MAX = 16
 
 export class GatewayNames implements GatewayPart {
   readonly counters = makeCounters(COUNTERS)
@@ -52,7 +54,12 @@ export class GatewayNames implements GatewayPart {
     this.rules = options.allow?.map(text => parseRule(text)) ?? null
     this.memory = new NameMemory(limits.names)
     this.list = new DestinationList(limits.names)
-    this.closers = addresses.map(address => serveDns(node.runtime, address, query => this.answer(query)))
+    this.closers = addresses.map(address =>
+      serveDns(node.runtime, address, query => {
+        this.counters.questions++
+        return this.answer(query)
+      }),
+    )
   }
 
   /** Names that gave an address, the newest first. Programs read the hosts file without asking the gateway. */
@@ -83,12 +90,12 @@ export class GatewayNames implements GatewayPart {
     return { ...flow, name: names[0] ?? target.names[0] ?? null }
   }
 
-  /** The address that the host calls for an admitted flow. It never rejects. @returns null if it is refused */
-  hostAddress(flow: NamedFlow): string | null | Promise<string | null> {
+  /** The addresses that the host may call for an admitted flow; none if it is refused. It never rejects. */
+  hostAddresses(flow: NamedFlow): string[] | Promise<string[]> {
     const name = this.memory.invented.get(flow.address)
-    if (name !== undefined) return this.realAddress(flow, name).catch(() => null)
+    if (name !== undefined) return this.realAddresses(flow, name).catch(() => [])
     const address = this.outerAddress(flow.address)
-    return address === flow.address || this.check({ ...flow, address, names: [HOST_NAME] }) ? address : null
+    return address === flow.address || this.check({ ...flow, address, names: [HOST_NAME] }) ? [address] : []
   }
 
   private outerAddress(address: string): string {
@@ -96,17 +103,30 @@ export class GatewayNames implements GatewayPart {
     return address.includes(':') ? '::1' : '127.0.0.1'
   }
 
-  private async realAddress(flow: GatewayFlow, name: string): Promise<string | null> {
-    const names = this.rules === null ? searchedNames(name) : [name]
+  private async realAddresses(flow: GatewayFlow, name: string): Promise<string[]> {
     const family = flow.address.includes(':') ? 6 : 4
     const found = await (this.context.options.outside?.lookup(name, family) ??
-      (await this.openUpstream()).find(names, family))
-    if (found === null) return null
-    const target = { ...flow, address: found.address, names: [found.name] }
-    if (!this.check(target)) return null
-    if (hostToAllow(target) !== name)
-      this.list.addCall(found.name === name ? { ...target, names: [] } : target)
-    return found.address
+      (await this.openUpstream()).find(searchedNames(name).filter(this.mayAsk), family))
+    if (found === null) return []
+    const targets = found.addresses.map(address => ({ ...flow, address, names: [found.name] }))
+    const allowed = targets.filter(target => this.allows(target)).slice(0, TRIED_MAX)
+    if (!this.check(allowed[0] ?? targets[0]!)) return []
+    for (const [host, target] of new Map(allowed.map(one => [hostToAllow(one), one])))
+      if (host !== name) this.list.addCall(found.name === name ? { ...target, names: [] } : target)
+    return allowed.map(({ address }) => address)
+  }
+
+  private readonly mayAsk = (name: string): boolean =>
+    this.rules?.some(rule => matchesName(rule, name)) ?? true
+
+  /** The allowed name that a forbidden one is short for. Only with `connect` does the gateway apply the search list. */
+  private async longName(name: string): Promise<string | null> {
+    const { connect, outside } = this.context.options
+    const names = connect && !outside ? searchedNames(name).filter(this.mayAsk) : []
+    if (names.length === 0) return null
+    const found = await (await this.openUpstream()).find(names, 4)
+    // A single label that no server knows may be a mock's.
+    return found?.name ?? (name.includes('.') ? null : names[0]!)
   }
 
   private allows(target: RuleTarget): boolean {
@@ -139,18 +159,19 @@ export class GatewayNames implements GatewayPart {
   private async answer(query: GuestQuery): Promise<GuestAnswer> {
     const { name, type } = query
     const { addresses, options } = this.context
-    this.counters.questions++
     if (name === HOST_NAME) return addresses
     // RFC 6761 §6.3. It is the program's own loopback.
     if (/(^|\.)localhost$/.test(name)) return ['127.0.0.1', '::1']
-    if (this.rules?.some(rule => matchesName(rule, name)) === false) {
+    const isAddress = type === TYPE.A || type === TYPE.AAAA
+    if (!this.mayAsk(name)) {
+      const long = isAddress ? await this.longName(name) : null
+      if (long !== null) return this.answer({ ...query, name: long })
       this.counters['refused-names']++
       if (this.isOwnChoice(name)) this.report(`the lookup of ${name}`, name)
       // Any other code would end a resolver's walk through its search list, or make it ask again.
       return RCODE.NXDOMAIN
     }
     if (this.isOwnChoice(name)) this.list.addLookup(name)
-    const isAddress = type === TYPE.A || type === TYPE.AAAA
     const listed = isAddress ? hostsFile().addresses.get(name) : undefined
     if (listed !== undefined) return this.remember(name, [...listed])
     if (options.connect === undefined) return this.forward(query)

@@ -9,7 +9,7 @@ import type { GatewayCall } from './decide.ts'
 import { guestResolvConf } from './dns-host.ts'
 import type { GatewayFault } from './fault-options.ts'
 import { GATEWAY_ADDRESSES } from './gateway.ts'
-import { type GuestNode, type GuestNodeOptions, startGuestNode } from './guest-node.ts'
+import { type GuestNode, type GuestNodeOptions, hiddenFromGuest, startGuestNode } from './guest-node.ts'
 import { type MockRoot, openMockRoot } from './mock-root.ts'
 import { checkNetworkOptions } from './network-options.ts'
 import type { PublishedPort } from './published-port.ts'
@@ -104,7 +104,8 @@ export async function startNetwork(options: GuestNetworkOptions = {}): Promise<G
     const resolvConf = guestResolvConf(GATEWAY_ADDRESSES[0]!, options)
     // A socket that exists may be another node's.
     const temporary = name === undefined ? [] : [controlSocketPath(name)].filter(path => !existsSync(path))
-    guest = openGuest({ mtu, resolvConf, temporary: temporary.concat(root?.folder ?? []) })
+    const hidden = hiddenFromGuest(options)
+    guest = openGuest({ mtu, resolvConf, hidden, temporary: temporary.concat(root?.folder ?? []) })
     const running = await startGuestNode(guest, { ...options, root, control: name !== undefined })
     return new GuestNetwork(guest, running, root)
   } catch (error) {

@@ -112,25 +112,30 @@ export class TcpRelay implements GatewayPart {
     })
   }
 
-  private connect(
-    syn: HeldSyn,
-    flow: GatewayFlow,
-    { address, port, modules }: FlowVerdict & { action: 'pass' },
-  ): void {
+  private connect(syn: HeldSyn, flow: GatewayFlow, verdict: FlowVerdict & { action: 'pass' }): void {
     const { node, options } = this.context
+    const { address, port, modules } = verdict
+    const [next, ...others] = verdict.others
+    const tryNext =
+      next === undefined ? null : () => this.connect(syn, flow, { ...verdict, address: next, others })
+    const fail = tryNext ?? ((errno: number) => this.reject(syn, errno))
     if (options.outside?.carries(address))
-      return options.outside.connect(syn, { address, port }, node, use =>
-        this.accept(syn, flow, modules, use),
+      return options.outside.connect(
+        syn,
+        { address, port },
+        node,
+        use => this.accept(syn, flow, modules, use),
+        tryNext,
       )
     const { calls } = this.host.sockets
     const fd = calls.socketOpen(address.includes(':') ? 6 : 4, SOCK_STREAM, 0)
-    if (fd < 0) return this.reject(syn, -fd)
+    if (fd < 0) return fail(-fd)
     const join = new TcpJoin(this.host, fd)
     syn.onGone = () => join.close()
     join.onAnswer = error => {
       if (error === 0) return this.accept(syn, flow, modules, inner => join.begin(inner))
       join.close()
-      this.reject(syn, -error)
+      fail(-error)
     }
     const begun = calls.socketConnect(fd, address, port)
     const error = begun === 0 || begun === -ERRNO.EINPROGRESS ? this.watch(fd, join) : begun

@@ -87,26 +87,27 @@ export class OutsideNode {
     return this.client.findName?.(name, 0).catch(() => null) ?? Promise.resolve(null)
   }
 
-  /** One address of a name, if possible of this family. @throws StackError `ERR_NOT_FOUND` */
-  async lookup(name: string, family: 4 | 6 = 4): Promise<{ name: string; address: string }> {
+  /** The addresses of a name, if possible of this family. @throws StackError `ERR_NOT_FOUND` */
+  async lookup(name: string, family: 4 | 6 = 4): Promise<{ name: string; addresses: string[] }> {
     const found = parseAddress(name) === null ? await this.find(name) : [name]
-    const address = found?.find(each => each.includes(':') === (family === 6)) ?? found?.[0]
-    if (address !== undefined) return { name, address }
+    const same = found?.filter(address => address.includes(':') === (family === 6)) ?? []
+    if (found?.length) return { name, addresses: same.length > 0 ? same : [...found] }
     throw new StackError('ERR_NOT_FOUND', `the node ${this.client.node.name} finds no address of ${name}`)
   }
 
-  /** Connects, and fails the SYN as the node's attempt fails. @param accept - completes the program's handshake */
+  /** Connects, or fails the SYN unless `tryNext` takes it. @param accept - completes the program's handshake */
   connect(
     syn: HeldSyn,
     { address, port }: { address: string; port: number },
     inside: SocketHost,
     accept: (join: (inner: TcpConnection) => void) => void,
+    tryNext: (() => void) | null,
   ): void {
     let outer: TcpConnection
     try {
       outer = TcpConnection.connect(this.client.runtime, { address, port })
     } catch {
-      return syn.unreachable('net')
+      return tryNext ? tryNext() : syn.unreachable('net')
     }
     const forget = (): void => {
       this.open.delete(outer)
@@ -121,7 +122,8 @@ export class OutsideNode {
     outer.onClosed = (reason, error) => {
       const kind = UNREACHABLE[error?.code ?? '']
       syn.onGone!()
-      if (kind !== undefined) syn.unreachable(kind)
+      if (tryNext) tryNext()
+      else if (kind !== undefined) syn.unreachable(kind)
       else if (reason === 'timed-out') syn.drop()
       else syn.refuse()
     }

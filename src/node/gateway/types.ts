@@ -35,6 +35,8 @@ export type FlowVerdict =
       readonly action: 'pass'
       /** Destination of the host's socket. Its family may differ from the flow's. */
       readonly address: string
+      /** Further addresses of the destination's name, which TCP tries in turn after a failure. */
+      readonly others: readonly string[]
       readonly port: number
       readonly modules: readonly FlowModule[]
     }

@@ -20,6 +20,8 @@ export interface GuestOptions {
   readonly resolvConf?: string | undefined
   /** Files and directories to remove when the guest ends, even if this process is killed. */
   readonly temporary?: readonly string[] | undefined
+  /** Directories that look empty in the guest. */
+  readonly hidden?: readonly string[] | undefined
 }
 
 export interface Guest {
@@ -79,7 +81,7 @@ export function openGuest(options: GuestOptions = {}): Guest {
   const firstCwd = process.cwd()
   const temporary = (options.temporary ?? []).filter(path => path !== '').map(path => resolve(path))
   const files = ['resolv.conf', options.resolvConf ?? 'nameserver 10.0.2.2\n', ...privateNsswitch()]
-  const lists = [temporary, [], files, [NSCD].filter(existsSync)]
+  const lists = [temporary, [], files, [NSCD, ...(options.hidden ?? [])].filter(existsSync)]
   const holder = new GuestHelper({ lists, descriptors: 2, explain: openFailure })
   const [descriptor, netlink] = holder.descriptors as [number, number]
   try {

@@ -6,6 +6,7 @@ import { controlSocketPath, resolveNode } from '../../../node/control/state-dir.
 import {
   type GuestNode,
   type GuestNodeOptions,
+  hiddenFromGuest,
   openMockRoot,
   startGuestNode,
 } from '../../../node/gateway/guest-node.ts'
@@ -48,15 +49,16 @@ async function freeControlPath(name: string): Promise<string> {
   return path
 }
 
-export async function readNodeOptions({
-  args,
-  host,
-}: Invocation): Promise<{ options: GuestNodeOptions; temporary: string[] }> {
+export async function readNodeOptions(
+  { args, host }: Invocation,
+  given: GuestNodeOptions,
+): Promise<{ options: GuestNodeOptions; temporary: string[]; hidden: string[] }> {
   const [name, node, file, connect] = ['name', 'node', 'write', 'connect'].map(key => args.string(key))
   const temporary = name === undefined ? [] : [await freeControlPath(name)]
   const modules = await Promise.all(args.strings('module').map(readModule))
   if (file !== undefined) modules.push({ capture: { file } })
   const options: GuestNodeOptions = {
+    ...given,
     name,
     control: name !== undefined,
     modules,
@@ -64,7 +66,11 @@ export async function readNodeOptions({
     ...(node !== undefined && { through: resolveNode(node, host.env) }),
     ...(connect !== undefined && (await readConnect(connect))),
   }
-  return { options, temporary: temporary.concat(options.root?.folder ?? []) }
+  return {
+    options,
+    temporary: temporary.concat(options.root?.folder ?? []),
+    hidden: hiddenFromGuest(options),
+  }
 }
 
 export async function startNode(guest: Guest, options: GuestNodeOptions, out: Output): Promise<GuestNode> {

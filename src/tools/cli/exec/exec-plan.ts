@@ -14,6 +14,7 @@ export interface ExecPlan {
   readonly options: GuestNodeOptions
   /** Files to remove at the end, even if the command is killed. */
   readonly temporary: readonly string[]
+  readonly hidden: readonly string[]
   readonly listFile: string | undefined
   /** The node's start can fail by an option, so the program waits for it. */
   readonly isNodeFirst: boolean
@@ -52,11 +53,7 @@ export async function planExec(invocation: Invocation): Promise<ExecPlan> {
   const isNodeFirst =
     ['connect', 'write', 'node', 'name'].some(name => args.string(name) !== undefined) ||
     ['module', 'publish'].some(name => args.strings(name).length > 0)
-  const more = isNodeFirst ? await (await import('./exec-node.ts')).readNodeOptions(invocation) : null
-  return {
-    options: { ...options, ...more?.options },
-    temporary: more?.temporary ?? [],
-    listFile,
-    isNodeFirst,
-  }
+  if (!isNodeFirst) return { options, temporary: [], hidden: [], listFile, isNodeFirst }
+  const { readNodeOptions } = await import('./exec-node.ts')
+  return { ...(await readNodeOptions(invocation, options)), listFile, isNodeFirst }
 }

@@ -25,9 +25,9 @@ export const exec: CommandRun = async invocation => {
   // Until the program runs, a signal just ends this process: the guest's helpers clean up.
   const endWith = host.yieldToProgram?.()
   const plan = await planExec(invocation)
-  const { options, temporary, listFile } = plan
+  const { options, temporary, hidden, listFile } = plan
   try {
-    const guest = openGuest({ resolvConf: guestResolvConf('10.0.2.2', options), temporary })
+    const guest = openGuest({ resolvConf: guestResolvConf('10.0.2.2', options), temporary, hidden })
     const { exit, running } = await runInGuest(invocation, plan, guest)
     const listed = listFile === undefined ? {} : writeList(out, listFile, running)
     out.report({ command: args.rest, exitCode: exit.shellCode, signal: exit.signal, ...listed })
