@@ -101,6 +101,26 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
     expect([code === 0, existsSync(`${outside.folder}/ran`)]).toEqual([false, false])
   })
 
+  it('adds its list to a file of rules, and reports each mishap once', async () => {
+    const local = createServer(socket => socket.end()).listen(5432, '127.0.0.1')
+    onTestFinished(() => void local.close())
+    const [file, mine] = [`${outside.folder}/rules`, '# mine\ngone.example:7 # why']
+    await outside.runAsUser('touch', file)
+    writeFileSync(file, mine)
+    writeFileSync(`${outside.folder}/pass.mjs`, "export default () => 'pass'")
+    const { stderr } = await bash(
+      `socat /dev/null TCP4:gone.example:7; : </dev/tcp/${OTHER.v4}/7; : </dev/tcp/host.putnext.internal/5432`,
+      ...'--list-file rules --allow ./rules --host-port 5432 --connect ./pass.mjs'.split(' '),
+      ...['shpo', 'gone'].flatMap(name => ['--impair', `to=${name}.example delay=1ms`]),
+    )
+    expect(readFileSync(file, 'utf8')).toBe(`${mine}\nhost.putnext.internal:5432\n`)
+    expect(stderr).toContain(` 1  host.putnext.internal:5432\n     1  ${OTHER.v4}:7  (refused)`)
+    expect(stderr.match(/no (address|packet) .*example/g)).toEqual([
+      'no address of gone.example',
+      'no packet matched to=shpo.example',
+    ])
+  })
+
   it('delivers a datagram and an upload that the program sent just before its end', async () => {
     await Promise.all([
       bash(`echo plain > /dev/udp/${SERVER.v4}/9`),

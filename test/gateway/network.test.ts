@@ -130,6 +130,29 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
     expect((await warned)[0].message).toContain('no decision within 1 ms')
   })
 
+  it('reports a passed name that has no address', async () => {
+    connect = () => 'pass'
+    expect((await curl('-4', 'gone.example')).status).toBe(REFUSED)
+    expect(errors).toEqual(['gone.example: the host finds no address of gone.example'])
+  })
+
+  it('warns if its close gives up', async () => {
+    const mock = http.createServer()
+    await using cut = await startNetwork({ connect: () => mock })
+    cut.spawn('curl', ['-q', SERVER.v4], { env })
+    await once(mock, 'request')
+    cut.impair('partition=true')
+    const [[warning]] = await Promise.all([once(process, 'warning'), cut.close({ timeout: 1 })])
+    expect(warning.code).toBe('gateway.undelivered')
+  })
+
+  it('lets an HTTPS mock reset its connection', async () => {
+    const mock = https.createServer()
+    mock.on('connection', (raw: net.Socket) => mock.once('request', () => raw.resetAndDestroy()))
+    connect = () => mock
+    expect((await curl('-4', 'https://api.example')).stderr).toContain('reset by peer')
+  })
+
   it('pushes modules in their order, for the host and for a mock', async () => {
     const double = defineConnectionModule({
       name: 'double',

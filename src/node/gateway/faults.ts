@@ -22,6 +22,7 @@ const key = new Int32Array(KEY_WORDS)
 
 class DestinationImpair extends Impair {
   to = '*'
+  hasMatched = false
   private rules: readonly DestinationRule[] = []
   private readonly namesOf: NamesOfAddress
   private readonly keys = new Int32Array(KEY_WORDS << FLOW_BITS)
@@ -38,7 +39,10 @@ class DestinationImpair extends Impair {
     const { to = this.to, ...values } = (options ?? {}) as Record<string, unknown>
     const rules = destinationsOf(String(to))
     this.change(parseImpairOptions(values, this.options))
-    if (String(to) !== this.to) this.keys.fill(0)
+    if (String(to) !== this.to) {
+      this.keys.fill(0)
+      this.hasMatched = false
+    }
     this.to = String(to)
     this.rules = rules
   }
@@ -65,7 +69,9 @@ class DestinationImpair extends Impair {
     const protocol =
       packet.protocol === IPPROTO_TCP ? 'tcp' : packet.protocol === IPPROTO_UDP ? 'udp' : 'icmp'
     const names = this.namesOf(address)
-    return this.rules.some(rule => matchesRule(rule, { protocol, address, port, names }))
+    const isMatch = this.rules.some(rule => matchesRule(rule, { protocol, address, port, names }))
+    this.hasMatched ||= isMatch
+    return isMatch
   }
 }
 
@@ -119,6 +125,14 @@ export class LinkFaults implements GatewayPart {
     return sum
   }
 
+  /** Warns of destinations that may be misspelt. An idle fault looks at no packet. */
+  reportUnmatched(ending = this.instances): void {
+    for (const fault of ending) {
+      if (fault.to === '*' || fault.hasMatched || (fault.out.idle && fault.in.idle)) continue
+      this.link.runtime.event('warn', 'gateway.unmatched', `impair: no packet matched to=${fault.to}`)
+    }
+  }
+
   /** The instances close with their link. */
   close(): void {}
 
@@ -131,6 +145,7 @@ export class LinkFaults implements GatewayPart {
       if (at < 0) added.push(fault)
       else stale.splice(at, 1)[0]!.configure({ ...fault, reset: true })
     }
+    this.reportUnmatched(stale)
     for (const { q } of stale) this.link.remove(q)
     for (const fault of added) this.link.push(impairModule.name, fault)
   }

@@ -76,13 +76,17 @@ export class Gateway {
     )
   }
 
+  private get unfinished(): number {
+    return [...this.parts.values()].reduce((sum, part) => sum + (part.unfinished ?? 0), 0)
+  }
+
   /** Waits until the host has all that ended programs have sent. Their kernel goes on sending after their exit. */
-  async drain(): Promise<void> {
+  async drain(limitMs = DRAIN_MS): Promise<void> {
     const begin = performance.now()
     let movedAt = begin
     let before = ''
-    for (let now = begin; now < begin + DRAIN_MS; now = performance.now()) {
-      const left = [...this.parts.values()].reduce((sum, part) => sum + (part.unfinished ?? 0), 0)
+    for (let now = begin; now < begin + limitMs; now = performance.now()) {
+      const left = this.unfinished
       const state = JSON.stringify([left, this.node.network.counters()])
       if (state !== before) movedAt = now
       else if (left === 0) return
@@ -92,6 +96,7 @@ export class Gateway {
       // The event loop reads the device between a timer and an immediate.
       await setImmediate()
     }
+    if (this.unfinished === 0) return
     this.node.events.add(
       'warn',
       'gateway.undelivered',

@@ -39,7 +39,7 @@ export interface GuestNode {
   readonly gateway: Gateway
   readonly faults: LinkFaults
   /** Delivers the data that ended programs have sent, and closes all. */
-  close(): Promise<void>
+  close(limitMs?: number): Promise<void>
 }
 
 /** Directories to hide from a guest: through the control port of its nodes, a program could lift its rules. */
@@ -127,5 +127,9 @@ export async function startGuestNode(
     await close()
     throw error
   }
-  return { node, gateway, faults, close: () => gateway.drain().finally(close) }
+  const finish = async (limitMs?: number): Promise<void> => {
+    await gateway.drain(limitMs)
+    faults.reportUnmatched()
+  }
+  return { node, gateway, faults, close: limitMs => finish(limitMs).finally(close) }
 }

@@ -25,7 +25,14 @@ export interface MockRoot extends MockIssuer {
 }
 
 /** Variables whose file replaces a program's roots. */
-const REPLACING = ['SSL_CERT_FILE', 'CURL_CA_BUNDLE', 'REQUESTS_CA_BUNDLE', 'GIT_SSL_CAINFO']
+const REPLACING = [
+  'SSL_CERT_FILE',
+  'CURL_CA_BUNDLE',
+  'REQUESTS_CA_BUNDLE',
+  'GIT_SSL_CAINFO',
+  'HTTPLIB2_CA_CERTS',
+  'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH',
+]
 /** Variables that win over the others, and so need the root only if they are set. */
 const OVERRIDING = ['PIP_CERT', 'AWS_CA_BUNDLE', 'CARGO_HTTP_CAINFO', 'npm_config_cafile']
 /** The system's roots on Debian, Fedora, openSUSE and Alpine. */

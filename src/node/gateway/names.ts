@@ -3,6 +3,7 @@
 import { isLoopback, parseAddress } from '../../stack/base/address.ts'
 import { u16 } from '../../stack/base/bytes.ts'
 import { makeCounters } from '../../stack/base/counters.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import { RCODE, TYPE } from '../dns/constants.ts'
 import { addressesIn } from '../dns/queries.ts'
 import { hostsFile, searchedNames, searchStem } from './dns-host.ts'
@@ -90,12 +91,17 @@ export class GatewayNames implements GatewayPart {
     return { ...flow, name: names[0] ?? target.names[0] ?? null }
   }
 
-  /** The addresses that the host may call for an admitted flow; none if it is refused. It never rejects. */
+  /** The addresses that the host may call for an admitted flow; none if it is refused. Rejects if its lookup fails. */
   hostAddresses(flow: NamedFlow): string[] | Promise<string[]> {
     const name = this.memory.invented.get(flow.address)
-    if (name !== undefined) return this.realAddresses(flow, name).catch(() => [])
+    if (name !== undefined) return this.realAddresses(flow, name)
     const address = this.outerAddress(flow.address)
-    return address === flow.address || this.check({ ...flow, address, names: [HOST_NAME] }) ? [address] : []
+    if (address === flow.address) return [address]
+    const target = { ...flow, address, names: [HOST_NAME] }
+    if (!this.check(target)) return []
+    // The host's name has both families, but many servers listen on only one.
+    const other = address === '::1' ? '127.0.0.1' : '::1'
+    return this.allows({ ...target, address: other }) ? [address, other] : [address]
   }
 
   private outerAddress(address: string): string {
@@ -107,7 +113,7 @@ export class GatewayNames implements GatewayPart {
     const family = flow.address.includes(':') ? 6 : 4
     const found = await (this.context.options.outside?.lookup(name, family) ??
       (await this.openUpstream()).find(searchedNames(name).filter(this.mayAsk), family))
-    if (found === null) return []
+    if (found === null) throw new StackError('ERR_NOT_FOUND', `the host finds no address of ${name}`)
     const targets = found.addresses.map(address => ({ ...flow, address, names: [found.name] }))
     const allowed = targets.filter(target => this.allows(target)).slice(0, TRIED_MAX)
     if (!this.check(allowed[0] ?? targets[0]!)) return []

@@ -31,6 +31,7 @@ const SCHEMAS = {
     ...ofPrograms,
     stdio: v.union([stdio, v.pipe(v.array(v.union([stdio, v.number()])), v.length(3))]),
   }),
+  close: optional({ timeout: ms }),
   run: optional({
     ...ofPrograms,
     input: v.union([v.string(), v.instance(Uint8Array)]),

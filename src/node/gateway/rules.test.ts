@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { NameMemory } from './dns-memory.ts'
 import { isAllowed, matchesName, parseRule, type RuleTarget } from './rules.ts'
-import { formatRulesFile, parseRulesFile, readAllowed } from './rules-file.ts'
+import { formatRulesFile, openRulesFile, parseRulesFile, readAllowed } from './rules-file.ts'
 import { DestinationList } from './rules-list.ts'
 
 const TARGET: RuleTarget = { protocol: 'tcp', address: '192.0.2.1', port: 443, names: ['a.example.org'] }
@@ -100,12 +100,14 @@ describe('gateway: the list and its file', () => {
     expect([list.refused(), list.missed]).toEqual([[{ rule: 'a', count: 2 }], 1])
   })
 
-  it.each(['utf8', 'utf16le'] as const)('reads a file that Windows saved as %s', encoding => {
+  it.each(['utf8', 'utf16le'] as const)('reads and extends a file that Windows saved as %s', encoding => {
     const folder = mkdtempSync(join(tmpdir(), 'putnext-rules-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const file = join(folder, 'rules')
     writeFileSync(file, '\uFEFFversion 1\r\n\r\n\ta.example:1 # why\r\n"*.b.example"', encoding)
     expect(readAllowed([file, 'c'])).toEqual(['a.example:1', '*.b.example', 'c'])
+    expect(openRulesFile(file)(['a.example:1', 'd'])).toBe(1)
+    expect(readAllowed([file])).toEqual(['a.example:1', '*.b.example', 'd'])
   })
 
   it('says where a file is wrong, and does not guess that a rule is a file', () => {

@@ -52,6 +52,9 @@ export class GuestNetwork {
     this.guest = guest
     this.running = running
     this.root = root
+    this.node.events.listen(({ level, name, text }) => {
+      if (level === 'warn' && name.startsWith('gateway.')) process.emitWarning(text, 'PutnextWarning', name)
+    })
   }
 
   /** Starts a program, by default with pipes. @throws StackError if it cannot be started */
@@ -83,9 +86,10 @@ export class GuestNetwork {
     this.running.faults.set(faults.flat())
   }
 
-  /** Kills the programs that still run, delivers the data that they have sent, and ends the node. */
-  close(): Promise<void> {
-    this.closing ??= this.guest.close().finally(this.running.close)
+  /** Kills the programs that still run, delivers the data that they have sent for at most `timeout` ms, and ends the node. */
+  async close(options: { readonly timeout?: number } = {}): Promise<void> {
+    checkNetworkOptions('close', options)
+    this.closing ??= this.guest.close().finally(() => this.running.close(options.timeout))
     return this.closing
   }
 

@@ -80,7 +80,8 @@ export async function startNode(guest: Guest, options: GuestNodeOptions, out: Ou
     else if (level === 'warn' || name === 'gateway.refused') out.note(`putnext: ${text}`)
     else out.detail(`putnext: ${name}: ${text}`)
   })
-  const running = await startGuestNode(guest, { ...options, events })
+  // Each failure is an event too, so it needs no warning of the process.
+  const running = await startGuestNode(guest, { ...options, events, onError: () => {} })
   // As in any node, a module that throws from its own callback is removed, and the others go on.
   new Uncaught(blameModules)
   for (const { address, port, protocol, to } of running.gateway.published)

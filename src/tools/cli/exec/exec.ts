@@ -1,7 +1,6 @@
 /** `putnext exec`: runs a program in a guest. The node starts while the program does, whose packets wait in the device. */
 
-import { writeFileSync } from 'node:fs'
-import { formatRulesFile, guestResolvConf } from '../../../node/gateway/for-commands.ts'
+import { guestResolvConf, openRulesFile } from '../../../node/gateway/for-commands.ts'
 import type { GuestNode } from '../../../node/gateway/guest-node.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import {
@@ -27,9 +26,10 @@ export const exec: CommandRun = async invocation => {
   const plan = await planExec(invocation)
   const { options, temporary, hidden, listFile } = plan
   try {
+    const writeList = listFile === undefined ? null : listWriter(out, listFile)
     const guest = openGuest({ resolvConf: guestResolvConf('10.0.2.2', options), temporary, hidden })
     const { exit, running } = await runInGuest(invocation, plan, guest)
-    const listed = listFile === undefined ? {} : writeList(out, listFile, running)
+    const listed = writeList?.(running)
     out.report({ command: args.rest, exitCode: exit.shellCode, signal: exit.signal, ...listed })
     if (exit.status !== 0)
       out.failed({ code: 'ERR_FAILED', message: `the program ended with ${exit.signal ?? exit.shellCode}` })
@@ -68,16 +68,20 @@ async function runInGuest(
   }
 }
 
-function writeList(out: Output, file: string, running: GuestNode | null): object {
-  const list = running?.gateway.names.list
-  const [called, refused] = [list?.called() ?? [], list?.refused() ?? []]
-  for (const { rule, count } of called) out.note(`${String(count).padStart(6)}  ${rule}`)
-  if (list?.missed) out.warn('the list is incomplete: the program called too many destinations')
-  try {
-    writeFileSync(file, formatRulesFile(list?.rules() ?? []))
-  } catch (error) {
-    throw writeError(file, error)
+/** Checks the file at once. @returns the function that shows the list, and adds it to the file */
+function listWriter(out: Output, file: string): (running: GuestNode | null) => object {
+  const add = openRulesFile(file)
+  return running => {
+    const list = running?.gateway.names.list
+    const [called, refused] = [list?.called() ?? [], list?.refused() ?? []]
+    for (const { rule, count } of called) out.note(`${String(count).padStart(6)}  ${rule}`)
+    for (const { rule, count } of refused) out.note(`${String(count).padStart(6)}  ${rule}  (refused)`)
+    if (list?.missed) out.warn('the list is incomplete: the program called too many destinations')
+    try {
+      out.note(`${counted(add(list?.rules() ?? []), 'destination')} added to ${file}`)
+    } catch (error) {
+      throw writeError(file, error)
+    }
+    return { called, refused }
   }
-  out.note(`${counted(called.length, 'destination')} written to ${file}`)
-  return { called, refused }
 }
