@@ -86,6 +86,8 @@ export function openGuest(options: GuestOptions = {}): Guest {
   const [descriptor, netlink] = holder.descriptors as [number, number]
   try {
     configure(netlink, options)
+    // The kernel then removes the device with its namespace, in the background. Otherwise our exit would wait for that.
+    guestShim().tunPersist(descriptor, 1)
   } catch (error) {
     void holder.close()
     guestShim().fdClose(descriptor)
