@@ -21,8 +21,8 @@ import { etcdRefusal, isForLater } from './refusals.ts'
 import { holderKey } from './reserved.ts'
 
 /**
- * Timeout of the first attempt, in ms. It doubles with each attempt, so that a slow cluster is not mistaken for a dead
- * one.
+ * Timeout of the first attempt, in ms. It doubles each time it passes, so that a slow cluster is not mistaken for a
+ * dead one. Other failures leave it short: a follower silently loses what it forwards to a leader that has just died.
  */
 const PATIENCE_MS = 3_000
 const CONNECT_MS = 1_000
@@ -75,7 +75,7 @@ export class EtcdLink {
     const { clock } = runtime
     const end = after(clock.now(), this.timeout)
     let isUnsure = false
-    for (let patienceMs = PATIENCE_MS; ; patienceMs *= 2) {
+    for (let patienceMs = PATIENCE_MS; ; ) {
       let client: GrpcClient | null = null
       const request = requestFor(isUnsure)
       const leftMs = Math.max(1, (end - clock.now()) / 1_000)
@@ -89,6 +89,7 @@ export class EtcdLink {
         if (error instanceof GrpcError && !isForLater(error)) return { isDone: false, error, isUnsure }
         if (!(error instanceof GrpcError || error instanceof StackError)) throw error
         isUnsure ||= client !== null
+        if (error instanceof GrpcError && error.status === 'DEADLINE_EXCEEDED') patienceMs *= 2
         if (this.isClosed || runtime.gone !== null || clock.now() >= end) throw this.lost(isUnsure, error)
         if (client !== null) this.leave(client)
         await delay(this.host.runtime, RETRY_MS)

@@ -30,8 +30,11 @@ import { isReadOnly } from '../../store/state.ts'
 import { responseHeader } from '../etcd/messages/kv.ts'
 import { EtcdApi } from './connect.ts'
 
-/** Time in ms after which a client gets the answer that etcd is unavailable. The client may keep retrying. */
-const TIMEOUT_MS = 5_000
+/**
+ * Time in ms after which a client gets the answer that etcd is unavailable. A command cannot repeat its change, so this
+ * outlasts an election of several rounds, and ends before the command's own 10 seconds.
+ */
+const TIMEOUT_MS = 8_500
 /** Most concurrent calls, of all clients and of one. Calls that wait for changes are not counted. */
 const CALLS_MAX = 4_096
 const CLIENT_CALLS_MAX = 1_024
