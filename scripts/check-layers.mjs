@@ -41,6 +41,7 @@ export const ALLOWED = {
 
   lab: [...STACK, 'node', 'node/services'],
   'lab/sim': [...STACK, 'node', 'node/services', 'lab'],
+  'lab/simulate': CORE,
 
   'distributed/rpc': on('stack', 'base streams transport socket'),
   'distributed/store': [...on('stack', 'base machine'), 'distributed/rpc'],
@@ -95,6 +96,7 @@ const BUILTINS = {
   'node/services': OF_SERVICES,
   lab: ANY_BUILTIN,
   'lab/sim': /^node:path$/,
+  'lab/simulate': ANY_BUILTIN,
   'distributed/trust': ANY_BUILTIN,
   'distributed/service': OF_SERVICES,
   'distributed/parts': ANY_BUILTIN,
@@ -113,6 +115,7 @@ const PACKAGES = {
   node: ['yaml', 'valibot'],
   'node/services': ['valibot'],
   lab: ['yaml', 'valibot'],
+  'lab/simulate': ['valibot'],
   'distributed/trust': [
     '@noble/hashes',
     '@peculiar/asn1-csr',

@@ -2,7 +2,7 @@
 import { Prng } from '../../stack/base/prng.ts'
 import { type Clock, type Duration, type Instant, instant, ManualClock } from '../../stack/base/time.ts'
 import { Timer, Timers } from '../../stack/base/timers.ts'
-import type { Life, Machine } from '../../stack/machine/machine.ts'
+import type { Incarnation, Machine } from '../../stack/machine/machine.ts'
 import { VirtualDisk } from './disk.ts'
 import { VirtualProcessor } from './processor.ts'
 
@@ -224,7 +224,7 @@ export class VirtualMachine implements Machine {
     return START_WALL_MS + Math.floor((this.time.now() - START_US) / 1_000) + this.wallErrorMs
   }
 
-  beginLife(): Life {
+  beginLife(): Incarnation {
     const number = this.world.nextLife()
     return {
       number,

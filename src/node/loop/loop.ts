@@ -29,7 +29,7 @@ import { sharedFiles } from '../../stack/host/shared-memory.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { Deadline } from '../../stack/machine/deadline.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
-import type { Life, Machine } from '../../stack/machine/machine.ts'
+import type { Incarnation, Machine } from '../../stack/machine/machine.ts'
 import { ProgramHold } from '../../stack/socket/program-hold.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
@@ -41,7 +41,7 @@ export interface NodeLoopOptions {
   /** The machine whose time and event loop drive the stack; this host by default. */
   readonly machine?: Machine
   /** The stack's identity; a new life of the machine by default. */
-  readonly life?: Life
+  readonly life?: Incarnation
   /** The native shim, loaded by default. Null runs without devices, even if the shim is available. */
   readonly shim?: Shim | null
   /** An arena shared with other wired stacks in this process. Default: a new one. */

@@ -6,7 +6,7 @@ import { type Shim, tryShim } from '../host/shim.ts'
 import { UptimeClock } from '../host/uptime-clock.ts'
 import type { ProcessorUsage } from '../streams/runtime.ts'
 import { HostDisk } from './host-disk.ts'
-import type { Alarm, Life, Machine } from './machine.ts'
+import type { Alarm, Incarnation, Machine } from './machine.ts'
 import { PreciseAlarm } from './precise-alarm.ts'
 
 /** Longest alarm in ms. Node's timers pause during suspend, so this bounds how late a deadline fires after resume. */
@@ -39,7 +39,7 @@ export class HostMachine implements Machine {
     return Date.now()
   }
 
-  beginLife(): Life {
+  beginLife(): Incarnation {
     const identity = new HostRandom()
     // 53 bits, as many as a number holds exactly.
     const number = (identity.int32() >>> 0) * LIFE_BITS_LOW + identity.below(LIFE_BITS_LOW)

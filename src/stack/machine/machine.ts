@@ -11,7 +11,7 @@ import type { Disk } from './disk.ts'
 import type { PreciseAlarm } from './precise-alarm.ts'
 
 /** One run of a node. A restarted node gets a new identity. */
-export interface Life {
+export interface Incarnation {
   /** Unique for each start on any machine. Part of every identity that must not outlive the node. */
   readonly number: number
   /** Random numbers that differ on every start of a node: for client ids, secrets and ports. */
@@ -43,7 +43,7 @@ export interface Machine {
   /** Milliseconds since 1970, UTC. May jump, so use it only for display and certificates. */
   wallMs(): number
 
-  beginLife(): Life
+  beginLife(): Incarnation
 
   /** Calls back after the pending microtasks. */
   soon<T>(callback: (of: T) => void, of: T): void

@@ -7,10 +7,10 @@ import { VirtualDisk } from '../../../lab/sim/hardware.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Node } from '../../../node/node.ts'
 import { HostMachine } from '../../../stack/machine/host.ts'
-import type { Life } from '../../../stack/machine/machine.ts'
+import type { Incarnation } from '../../../stack/machine/machine.ts'
 
 class ScratchMachine extends HostMachine {
-  override beginLife(): Life {
+  override beginLife(): Incarnation {
     const life = super.beginLife()
     const disk = new VirtualDisk(
       { now: () => this.clock.now(), setAlarm: (_, act) => setImmediate(act) },

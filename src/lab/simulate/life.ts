@@ -1,0 +1,108 @@
+/** A life is one start of one host's program. It follows the program's code through callbacks and promises. */
+import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Node } from '../../node/node.ts'
+import type { Random } from '../../stack/base/prng.ts'
+import type { VirtualMachine } from '../sim/machine.ts'
+
+/** After `exit` and `crash` the host's stack closes the program's sockets. After `power-off` peers get nothing. */
+export type LifeEnd = 'exit' | 'crash' | 'power-off'
+
+/** The run of one seed, as its lives need it. */
+export interface LifeOwner {
+  hold<T>(work: Promise<T>, life: Life): Promise<T>
+  /** Fails the test, with the name of the life's host. */
+  fail(error: unknown, life: Life): void
+}
+
+const lives = new AsyncLocalStorage<Life | undefined>()
+
+/** Returns the life of the running code, which may be dead. The test runner and the simulator have none. */
+export const currentLife = (): Life | undefined => lives.getStore()
+
+export const outsideLives = <T>(work: () => T): T => lives.run(undefined, work)
+
+/** Removes the hooks that follow lives, which slow every promise. The next life brings them back. */
+export const stopFollowingLives = (): void => lives.disable()
+
+export class Life {
+  readonly name: string
+  readonly machine: VirtualMachine
+  /** The host's stack; null for the body of the test. */
+  readonly node: Node | null
+  readonly random: Random
+  readonly owner: LifeOwner
+  /** Time of the start on the machine's clock, in µs. */
+  readonly startUs: number
+  /** Time of the start on the machine's wall clock, in ms. */
+  readonly startWallMs: number
+  /** Functions that list the things for which the program waits, as "a connection to port 80". */
+  readonly waits: (() => string[])[] = []
+  isDead = false
+  /** Receives errors that the program did not catch. */
+  onUncaught = (error: unknown): void => this.fail(error)
+  private readonly endings = new Set<(how: LifeEnd) => void>()
+
+  constructor(parts: Pick<Life, 'name' | 'machine' | 'node' | 'random' | 'owner'>) {
+    this.name = parts.name
+    this.machine = parts.machine
+    this.node = parts.node
+    this.random = parts.random
+    this.owner = parts.owner
+    this.startUs = this.machine.clock.now()
+    this.startWallMs = this.machine.wallMs()
+  }
+
+  run<T>(work: () => T): T {
+    return lives.run(this, work)
+  }
+
+  /** Delivers a callback to the program: at once, after its pause, or never if it is dead. */
+  guard(work: () => void): void {
+    if (this.isDead) return
+    try {
+      if (this.machine.isPaused)
+        this.machine.nextTurn(
+          later => this.guard(later),
+          AsyncLocalStorage.bind(() => this.run(work)),
+        )
+      else this.run(work)
+    } catch (error) {
+      if (!this.isDead) this.run(() => this.onUncaught(error))
+    }
+  }
+
+  /** Stops the clock until `work` settles. */
+  hold<T>(work: Promise<T>): Promise<T> {
+    return this.owner.hold(work, this)
+  }
+
+  /** Calls back when the life ends. @returns a function that cancels this */
+  onEnd(ending: (how: LifeEnd) => void): () => void {
+    this.endings.add(ending)
+    return () => this.endings.delete(ending)
+  }
+
+  end(how: LifeEnd): void {
+    if (this.isDead) return
+    this.isDead = true
+    for (const ending of this.endings) this.run(() => ending(how))
+    this.endings.clear()
+    this.waits.length = 0
+  }
+
+  /** Fails the test and ends the life, even if the program catches errors. */
+  fail(error: unknown): void {
+    if (this.isDead) return
+    outsideLives(() => this.owner.fail(error, this))
+    this.end('crash')
+  }
+}
+
+/** Returns a function that gives each life its own value, made at the first use. */
+export function perLife<T>(make: (life: Life) => T): (life: Life) => T {
+  const values = new WeakMap<Life, T>()
+  return life => {
+    if (!values.has(life)) values.set(life, make(life))
+    return values.get(life)!
+  }
+}

@@ -1,0 +1,60 @@
+/** Changes to Node's globals and built-in modules, which can be undone. */
+import { syncBuiltinESMExports } from 'node:module'
+import { currentLife, type Life, stopFollowingLives } from './life.ts'
+
+// biome-ignore lint/suspicious/noExplicitAny: Node's overloaded functions and inner objects have no usable types
+export type Untyped = any
+
+export type Replacement = (this: Untyped, life: Life, args: Untyped[], original: Untyped) => unknown
+
+export class Patches {
+  private readonly undoings: (() => void)[] = [stopFollowingLives]
+
+  /** Applies all parts, or none if one throws. Named imports of built-in modules follow. */
+  static apply(parts: readonly ((patches: Patches) => void)[]): Patches {
+    const patches = new Patches()
+    try {
+      for (const part of parts) part(patches)
+    } catch (error) {
+      patches.undo()
+      throw error
+    }
+    syncBuiltinESMExports()
+    return patches
+  }
+
+  /** Defines a property for all code, also outside lives. */
+  define(object: object, key: PropertyKey, descriptor: PropertyDescriptor & ThisType<Untyped>): void {
+    const before = Object.getOwnPropertyDescriptor(object, key)
+    Object.defineProperty(object, key, { configurable: true, ...descriptor })
+    this.onUndo(() =>
+      before ? Object.defineProperty(object, key, before) : Reflect.deleteProperty(object, key),
+    )
+  }
+
+  set(object: object, key: PropertyKey, value: unknown): void {
+    this.define(object, key, { value, writable: true })
+  }
+
+  /** Replaces a function for code of lives, if this version of Node has it. Other callers get the original. */
+  swap(object: object, key: PropertyKey, replacement: Replacement): void {
+    const original: unknown = Reflect.get(object, key)
+    if (typeof original !== 'function') return
+    function swapped(this: unknown, ...args: unknown[]): unknown {
+      const life = currentLife()
+      return life
+        ? replacement.call(this, life, args, original)
+        : Reflect.apply(original as Untyped, this, args)
+    }
+    this.set(object, key, Object.defineProperties(swapped, Object.getOwnPropertyDescriptors(original)))
+  }
+
+  onUndo(undoing: () => void): void {
+    this.undoings.push(undoing)
+  }
+
+  undo(): void {
+    for (const undoing of this.undoings.splice(0).reverse()) undoing()
+    syncBuiltinESMExports()
+  }
+}
