@@ -91,7 +91,7 @@ describe('the repository', () => {
       ...JSON.parse(readFileSync(join(ROOT, 'test/packages/package.json'), 'utf8')).devDependencies,
       ...manifest.peerDependencies,
     })
-    expect(versions.filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(String(version)))).toEqual([])
+    expect(versions.filter(([, version]) => !/^(npm:.+@)?\d+\.\d+\.\d+$/.test(String(version)))).toEqual([])
     expect(Object.keys(manifest.dependencies).sort()).toEqual([
       '@peculiar/asn1-csr',
       '@peculiar/asn1-schema',
