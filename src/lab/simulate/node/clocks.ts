@@ -1,0 +1,87 @@
+/** Every clock that a program can read shows the time of its machine. */
+import os from 'node:os'
+import { performance } from 'node:perf_hooks'
+import { currentLife, type Life, perLife } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
+
+export const uptimeMs = (life: Life): number => (life.machine.clock.now() - life.startUs) / 1_000
+
+const wallMs = (life: Life): number => Math.floor(life.machine.wallMs())
+
+/** Returns the date, or the life's present for a missing one. */
+function orNow(date?: unknown): unknown {
+  const life = currentLife()
+  return life && date === undefined ? wallMs(life) : date
+}
+
+function mapGetter(patches: Patches, object: object, key: string, map: (value: Untyped) => unknown): void {
+  const original = Object.getOwnPropertyDescriptor(object, key)!.get!
+  patches.define(object, key, {
+    get() {
+      return map(original.call(this))
+    },
+  })
+}
+
+function patchDates(patches: Patches): void {
+  patches.swap(Date, 'now', wallMs)
+  // A proxy shares the prototype, so `instanceof` holds for dates from before, during and after a simulation.
+  const virtual: DateConstructor = new Proxy(Date, {
+    construct: (real, args, target) =>
+      Reflect.construct(
+        real,
+        args.length === 0 ? [orNow() ?? real.now()] : args,
+        target === virtual ? real : target,
+      ),
+    apply: () => new virtual().toString(),
+  })
+  patches.set(Date.prototype, 'constructor', virtual)
+  patches.set(globalThis, 'Date', virtual)
+
+  const formats = Intl.DateTimeFormat.prototype
+  mapGetter(patches, formats, 'format', format => (date: unknown) => format(orNow(date)))
+  patches.swap(formats, 'formatToParts', function (_, [date], original) {
+    return original.call(this, orNow(date))
+  })
+
+  const { Now, Instant } = (globalThis as Untyped).Temporal ?? { Now: {} }
+  patches.swap(Now, 'instant', life => Instant.fromEpochMilliseconds(wallMs(life)))
+  patches.swap(Now, 'zonedDateTimeISO', (_, [zone = Now.timeZoneId()]) =>
+    Now.instant().toZonedDateTimeISO(zone),
+  )
+  for (const kind of ['DateTime', 'Date', 'Time'])
+    patches.swap(Now, `plain${kind}ISO`, (_, [zone]) => Now.zonedDateTimeISO(zone)[`toPlain${kind}`]())
+}
+
+/** Times of a life's marks by name, in ms. Node has one table for all hosts. */
+const marksOf = perLife(() => new Map<unknown, number>())
+
+function patchPerformance(patches: Patches): void {
+  const prototype = Object.getPrototypeOf(performance)
+  patches.swap(prototype, 'now', uptimeMs)
+  mapGetter(patches, prototype, 'timeOrigin', real => currentLife()?.startWallMs ?? real)
+  patches.swap(prototype, 'mark', function (life, [name, options], original) {
+    const mark = original.call(this, name, { ...options, startTime: options?.startTime ?? uptimeMs(life) })
+    marksOf(life).set(mark.name, mark.startTime)
+    return mark
+  })
+  patches.swap(prototype, 'measure', function (life, [name, from, to], original) {
+    const span = { end: to, ...(typeof from === 'string' ? { start: from } : from) }
+    if (span.start === undefined || span.duration === undefined) span.end ??= uptimeMs(life)
+    for (const side of ['start', 'end']) span[side] = marksOf(life).get(span[side]) ?? span[side]
+    return original.call(this, name, span)
+  })
+}
+
+export function patchClocks(patches: Patches): void {
+  patchDates(patches)
+  patchPerformance(patches)
+  patches.swap(os, 'uptime', life => life.machine.clock.now() / 1e6)
+  patches.swap(process, 'uptime', life => uptimeMs(life) / 1_000)
+  patches.swap(process.hrtime, 'bigint', life => BigInt(life.machine.clock.now()) * 1_000n)
+  patches.swap(process, 'hrtime', (life, [[seconds, nanoseconds] = [0, 0]]) => {
+    const us = life.machine.clock.now()
+    const rest = (us % 1e6) * 1_000 - nanoseconds
+    return [Math.floor(us / 1e6) - seconds - (rest < 0 ? 1 : 0), rest < 0 ? rest + 1e9 : rest]
+  })
+}

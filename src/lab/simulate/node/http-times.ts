@@ -1,0 +1,56 @@
+/** The places where Node's HTTP reads the real clock by itself: `Date` headers, deadlines of requests, and pings. */
+import http2 from 'node:http2'
+import { takeDateHeader, takeRequestDeadlines } from '../internals.ts'
+import type { Patches, Replacement, Untyped } from '../patches.ts'
+import { uptimeMs } from './clocks.ts'
+
+const httpDate = (): string => new Date().toUTCString()
+
+/** @param at - position of the headers among the arguments; the options follow them */
+const withDate = (at: number): Replacement =>
+  function (_, args, original) {
+    const [headers = {}, options] = args.slice(at)
+    const isRaw = Array.isArray(headers)
+    const names = isRaw
+      ? headers.filter((_, i) => i % 2 === 0)
+      : Object.keys(headers).filter(name => headers[name])
+    if ((options?.sendDate ?? true) && !names.some(name => /^date$/i.test(name)))
+      args[at] = isRaw
+        ? Object.assign([...headers, 'date', httpDate()], headers)
+        : { ...headers, date: httpDate() }
+    args[at + 1] = { ...options, sendDate: false }
+    return original.apply(this, args)
+  }
+
+/** Node sends the real time as the default payload, and reports the real round trip. */
+const ping: Replacement = function (life, args, original) {
+  const callback = args.at(-1)
+  if (typeof callback !== 'function') return original.apply(this, args)
+  const sentMs = uptimeMs(life)
+  const payload = args.at(-2) ?? BigUint64Array.of(process.hrtime.bigint())
+  return original.call(this, payload, (error: Error | null, _: number, echo: Buffer) =>
+    error ? callback(error) : callback(null, uptimeMs(life) - sentMs, echo),
+  )
+}
+
+const OF_HTTP2 = { ping, respond: withDate(0), respondWithFile: withDate(1), respondWithFD: withDate(1) }
+
+export function patchHttpTimes(patches: Patches): void {
+  takeDateHeader(patches, httpDate)
+  takeRequestDeadlines(patches, uptimeMs)
+  // Node does not export the classes of sessions and streams, so their first objects lead to them.
+  const patched = new Set<object>()
+  const patchClassOf = (object: Untyped): void => {
+    const prototype = Object.getPrototypeOf(object)
+    if (patched.has(prototype)) return
+    patched.add(prototype)
+    for (const [name, replacement] of Object.entries(OF_HTTP2)) patches.swap(prototype, name, replacement)
+  }
+  for (const name of ['createServer', 'createSecureServer', 'performServerHandshake', 'connect'])
+    patches.swap(http2, name, (_, args, original) => {
+      const made = original(...args)
+      patchClassOf(made)
+      if (name === 'connect') return made
+      return made.prependOnceListener('session', patchClassOf).prependOnceListener('stream', patchClassOf)
+    })
+}

@@ -1,0 +1,84 @@
+/** Timers of lives are alarms of their machines. They are taken at their class, which includes those inside Node. */
+import { AsyncResource } from 'node:async_hooks'
+import { clearTimeout } from 'node:timers'
+import { instant } from '../../../stack/base/time.ts'
+import type { Timer } from '../../../stack/base/timers.ts'
+import { nodeTimer, type TimerKeeper, takeImmediates, takeTimers } from '../internals.ts'
+import { currentLife, type Life, perLife } from '../life.ts'
+import type { Patches } from '../patches.ts'
+
+/** Number of immediates that the process made during simulations. */
+export const immediates = { made: 0 }
+
+const pendingOf = perLife(life => {
+  const pending = new Set<NodeJS.Timeout>()
+  life.onEnd(() => pending.forEach(clearTimeout))
+  return pending
+})
+
+/** True if a timer would keep the program's process running. */
+export const hasRefTimers = (life: Life): boolean => [...pendingOf(life)].some(timer => timer.hasRef())
+
+/** Node links a timer into its own lists after arming it. A microtask takes it out before it can fire there. */
+const linked: VirtualTimer[] = []
+
+function unlinkAll(): void {
+  for (const { life, timer } of linked.splice(0)) {
+    if (life.isDead) clearTimeout(timer)
+    else nodeTimer.unlink(timer)
+  }
+}
+
+class VirtualTimer implements TimerKeeper {
+  readonly life: Life
+  readonly timer: NodeJS.Timeout
+  private readonly scope = new AsyncResource('Timeout')
+  private alarm: Timer | null = null
+
+  constructor(life: Life, timer: NodeJS.Timeout) {
+    this.life = life
+    this.timer = timer
+  }
+
+  arm(ms: number): void {
+    const { life, scope } = this
+    const { machine } = life
+    if (linked.push(this) === 1) void Promise.resolve().then(unlinkAll)
+    if (life.isDead) return
+    if (this.alarm) machine.cancelAlarm(this.alarm)
+    else pendingOf(life).add(this.timer)
+    // A turn for each timer lets ticks and promises run between two that are due together.
+    const alarm: Timer = machine.setAlarm(instant(machine.clock.now() + Math.trunc(ms) * 1_000), () =>
+      machine.nextTurn(() => scope.runInAsyncScope(() => life.guard(() => this.fire(alarm))), null),
+    )
+    this.alarm = alarm
+  }
+
+  cancel(): void {
+    if (this.alarm) this.life.machine.cancelAlarm(this.alarm)
+    this.alarm = null
+    pendingOf(this.life).delete(this.timer)
+  }
+
+  private fire(alarm: Timer): void {
+    if (alarm !== this.alarm) return
+    try {
+      nodeTimer.call(this.timer)
+    } finally {
+      if (alarm === this.alarm) nodeTimer.repeatOrEnd(this.timer)
+    }
+  }
+}
+
+export function patchTimers(patches: Patches): void {
+  takeTimers(patches, timer => {
+    const life = currentLife()
+    return life && new VirtualTimer(life, timer)
+  })
+  // Immediates take no time, so they stay Node's own.
+  takeImmediates(patches, (immediate, callback) => {
+    immediates.made++
+    const life = currentLife()
+    return life ? (...args) => life.guard(() => callback.apply(immediate, args)) : callback
+  })
+}
