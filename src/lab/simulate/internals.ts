@@ -1,4 +1,5 @@
 /** Every undocumented part of Node that simulations use. Each has a probe, which runs when this file is loaded. */
+import dns from 'node:dns'
 import http from 'node:http'
 import { PassThrough } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
@@ -184,3 +185,16 @@ export function takeRequestDeadlines(patches: Patches, nowMs: (life: Life) => nu
 // Modules, the process and fetch
 
 // Sockets
+
+/** The channel of c-ares, through which all forms of `dns.resolve` and `dns.reverse` ask. */
+export const dnsChannel = probe('the channel of a dns.Resolver', () => {
+  const prototype = Object.getPrototypeOf((new dns.Resolver() as Untyped)._handle)
+  const methods = Object.getOwnPropertyNames(prototype).filter(name => name.startsWith('query'))
+  const queries = new Map(methods.map(name => [name, name.slice('query'.length).toUpperCase()]))
+  queries.set('getHostByAddr', 'reverse')
+  const complete = (request: Untyped, answer: unknown[] | string): void => {
+    if (typeof answer === 'string') request.oncomplete(answer)
+    else request.oncomplete(0, answer, new Array(answer.length).fill(0))
+  }
+  return prototype.queryA && prototype.getHostByAddr && { prototype, queries, complete }
+})

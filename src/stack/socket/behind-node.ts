@@ -18,6 +18,15 @@ import { readCall } from './net-arguments.ts'
 type Call = (this: never, ...args: never[]) => unknown
 type Options = Readonly<Record<string, unknown>>
 
+interface SocketRoutes {
+  /** Returns the stack for a call with these options; undefined for the kernel. */
+  hostOf(options: Options): SocketHost | undefined
+  onServer?(server: Server): void
+  /** Returns the error for a socket that was made in another way, and would reach the machine's network. */
+  refuse(ways: string): Error
+  set(object: object, key: string, value: unknown): void
+}
+
 const NodeSocket = net.Socket
 let isTaken = false
 
@@ -25,7 +34,7 @@ let isTaken = false
 const optionsOf = (args: readonly unknown[]): Options =>
   readCall<Options>(Array.isArray(args[0]) ? args[0] : args).options
 
-const isForKernel = ({ path, fd, handle, _handle }: Options): boolean =>
+export const isForKernel = ({ path, fd, handle, _handle }: Options): boolean =>
   isOnKernel() || Boolean(path || handle || _handle) || (typeof fd === 'number' && fd >= 0)
 
 /** True for a server or socket of any stack, also of another copy of Putnext. */
@@ -49,6 +58,23 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
     Reflect.set(object, key, value)
     undo.push(() => Reflect.set(object, key, old))
   }
+  routeSockets({
+    hostOf: options => (isForKernel(options) ? undefined : host),
+    refuse: ways => coded(Error, 'ENOTSUP', `in "services.app" ${ways}: use "putnext run"`),
+    onServer,
+    set,
+  })
+  set(dgram, 'Socket', dgramOn(host).Socket)
+  syncBuiltinESMExports()
+  return () => {
+    for (const step of undo.splice(0)) step()
+    syncBuiltinESMExports()
+    isTaken = false
+  }
+}
+
+/** Replaces the functions of Node that open sockets. */
+export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): void {
   /** @param ours - returns undefined for a call that is the kernel's */
   const replace = (object: object, key: string, ours: (args: never[], self: never) => unknown): void => {
     const nodes = Reflect.get(object, key) as Call
@@ -58,57 +84,48 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
   }
 
   replace(net.Server.prototype, 'listen', (args, server: net.Server) => {
-    if (overrides(server, net.Server.prototype, '_listen2') || isForKernel(optionsOf(args))) return undefined
+    const host = !overrides(server, net.Server.prototype, '_listen2') && hostOf(optionsOf(args))
+    if (!host) return undefined
     const listener = new Server(host, { blockList: Reflect.get(server, 'blockList') })
     if (Reflect.get(server, '_unref') === true) listener.unref()
-    onServer(listener)
+    onServer?.(listener)
     return serve(server, listener).listen(...(args as []))
   })
-  const open = (args: never[]) =>
-    isForKernel(optionsOf(args)) ? undefined : connect(host, ...(args as [never]))
+  const open = (args: never[]): Socket | undefined => {
+    const host = hostOf(optionsOf(args))
+    return host && connect(host, ...(args as [never]))
+  }
   replace(net, 'connect', open)
   replace(net, 'createConnection', open)
   replace(http.Agent.prototype, 'createConnection', open)
-  replace(tls, 'connect', args => connectSecurely(host, args))
-  replace(dgram, 'createSocket', args =>
-    isOnKernel() ? undefined : createSocket(host, ...(args as [never])),
-  )
-  set(dgram, 'Socket', dgramOn(host).Socket)
-  set(net, 'Socket', socketClass(host))
-  replace(NodeSocket.prototype, 'connect', refuseKernel)
-  syncBuiltinESMExports()
-  return () => {
-    for (const step of undo.splice(0)) step()
-    syncBuiltinESMExports()
-    isTaken = false
-  }
+  replace(tls, 'connect', args => connectSecurely(hostOf, args))
+  replace(dgram, 'createSocket', args => {
+    const host = hostOf({})
+    return host && createSocket(host, ...(args as [never]))
+  })
+  set(net, 'Socket', socketClass(hostOf))
+  replace(NodeSocket.prototype, 'connect', (args, socket: net.Socket) => {
+    if (!hostOf(optionsOf(args)) || overrides(socket, NodeSocket.prototype, '_writeGeneric')) return undefined
+    return socket.destroy(refuse('only net.connect, tls.connect and new net.Socket() connect'))
+  })
 }
 
-function connectSecurely(host: SocketHost, args: readonly unknown[]): tls.TLSSocket | undefined {
+function connectSecurely(hostOf: SocketRoutes['hostOf'], args: unknown[]): tls.TLSSocket | undefined {
   const { options: first, callback } = readCall<Options>(args)
   const more = args.slice(1).find(arg => typeof arg === 'object' && arg !== null)
   const options: Options = { ...first, ...more }
-  if (options['socket'] || isForKernel(options)) return undefined
-  return connectTls(host, options, (callback ?? undefined) as (() => void) | undefined)
+  const host = options['socket'] ? undefined : hostOf(options)
+  return host && connectTls(host, options, (callback ?? undefined) as (() => void) | undefined)
 }
 
 /** Node's own classes call `net.Socket` without `new`, and programs ask it with `instanceof`; both stay as they are. */
-function socketClass(host: SocketHost): object {
+function socketClass(hostOf: SocketRoutes['hostOf']): object {
   const proxy: object = new Proxy(NodeSocket, {
     construct: (_class, [options]: [net.SocketConstructorOpts?], target): object => {
       if (target !== proxy) return Reflect.construct(NodeSocket, [options], target)
-      const isKernels = typeof options === 'number' || isForKernel({ ...options })
-      return isKernels ? new NodeSocket(options) : new Socket(host, options as never)
+      const host = hostOf(typeof options === 'number' ? { fd: options } : { ...options })
+      return host ? new Socket(host, options as never) : new NodeSocket(options)
     },
   })
   return proxy
-}
-
-/** A socket that was made in another way must not reach the machine's network unnoticed. */
-function refuseKernel(args: readonly unknown[], socket: net.Socket): net.Socket | undefined {
-  if (overrides(socket, NodeSocket.prototype, '_writeGeneric') || isForKernel(optionsOf(args)))
-    return undefined
-  const text =
-    'in "services.app" only net.connect, tls.connect and new net.Socket() connect: use "putnext run"'
-  return socket.destroy(coded(Error, 'ENOTSUP', text))
 }

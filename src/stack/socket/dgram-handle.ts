@@ -64,6 +64,7 @@ export class UdpHandle extends ClosedHandle {
   readonly stream: Stream
   private readonly family: 4 | 6
   private readonly service: SocketHost['service']
+  private readonly program: SocketHost['program']
   private readonly owner: UdpHandleOwner
   private readonly find: Lookup
   private readonly keepalive: Keepalive | null
@@ -113,6 +114,8 @@ export class UdpHandle extends ClosedHandle {
     })
     this.stream.onUncaught = rethrow
     this.stream.onDown = () => owner.onDown(this.stream.poll().error)
+    this.program = host.program
+    this.program?.handles.add(this)
   }
 
   // ---- bind and connect
@@ -229,7 +232,7 @@ export class UdpHandle extends ClosedHandle {
     _port: unknown,
     address?: string,
   ): number {
-    const { callback } = request
+    const callback = request.callback && (this.program?.bind(request.callback) ?? request.callback)
     if (address === undefined) this.sender.send(list, null, undefined, undefined, callback)
     else if (!isListed(this.sendBlockList, address))
       this.sender.send(list, address, request.port, request.address, callback)
@@ -251,6 +254,15 @@ export class UdpHandle extends ClosedHandle {
     this.sender.close()
     this.stream.close()
     this.hold()
+    this.program?.handles.delete(this)
+  }
+
+  abandon(): void {
+    this.close()
+  }
+
+  waitsFor(): string | null {
+    return this.holdsRef ? `a datagram on port ${this.names.local?.port}` : null
   }
 
   // ---- settings

@@ -7,6 +7,23 @@ export type { Keepalive } from '../streams/runtime.ts'
 /** Names and their addresses, as in `/etc/hosts`. */
 export type Hosts = Readonly<Record<string, readonly string[]>>
 
+export interface ProgramHandle {
+  /** Describes why the handle keeps its program running; null if it does not. */
+  waitsFor(): string | null
+  /** Closes as the kernel does for a dead process: no callback runs. */
+  abandon(): void
+}
+
+/** A program that can pause and die apart from this process. */
+export interface SocketProgram {
+  readonly handles: { add(handle: ProgramHandle): void; delete(handle: ProgramHandle): void }
+  run<T>(work: () => T): T
+  /** Replaces `setImmediate` for one of the scheduler's `programEvents`. */
+  later(event: () => void): void
+  /** Returns a function that runs `callback` in a later turn, in the current async context. */
+  bind<A extends unknown[]>(callback: (...args: A) => void): (...args: A) => void
+}
+
 /** The stack that sockets are opened on. */
 export interface SocketHost {
   readonly runtime: Runtime
@@ -28,6 +45,8 @@ export interface SocketHost {
   findName?(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null>
   /** Resolves names like `dns.lookup`, for sockets without their own lookup. Default: `lookup.ts`. */
   readonly lookup?: LookupFunction
+  /** Only for `putnext/simulate`. */
+  readonly program?: SocketProgram
 }
 
 /** The keepalive that keeps the program running while a socket of this stack waits for something. */

@@ -7,7 +7,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../base/errors.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { type Keepalive, keepaliveOf, type SocketHost } from './host.ts'
+import { type Keepalive, keepaliveOf, type SocketHost, type SocketProgram } from './host.ts'
 import { takeChunk } from './net-inbox.ts'
 import { Outbox, type WriteChunk } from './net-outbox.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
@@ -47,6 +47,7 @@ const finishShutdown = (handle: TcpHandle): void => handle.finishShutdown()
 export class TcpHandle extends AsyncResource {
   readonly connection: TcpConnection
   private readonly keepalive: Keepalive | null
+  private readonly program: SocketProgram | undefined
   private readonly runtime: Runtime
   private readonly outbox: Outbox
   private owner: HandleOwner | null
@@ -76,6 +77,8 @@ export class TcpHandle extends AsyncResource {
   constructor(host: SocketHost, connection: TcpConnection, owner: HandleOwner, connecting: boolean) {
     super('TCPWRAP')
     this.keepalive = keepaliveOf(host)
+    this.program = host.program
+    this.program?.handles.add(this)
     this.connection = connection
     this.runtime = connection.stream.runtime
     this.owner = owner
@@ -131,7 +134,8 @@ export class TcpHandle extends AsyncResource {
     if (this.due) return
     this.due = true
     const { scheduler } = this.runtime
-    if (scheduler.takesEvent && scheduler.programEvents === 0) scheduler.event = this
+    if (this.program !== undefined) this.program.later(this.step.bind(this))
+    else if (scheduler.takesEvent && scheduler.programEvents === 0) scheduler.event = this
     else setImmediate(stepOf, this)
     scheduler.programEvents++
   }
@@ -366,20 +370,32 @@ export class TcpHandle extends AsyncResource {
    */
   close(reset: boolean, closed: () => void): void {
     if (this.owner === null) return
-    this.owner = null
-    const { connection, writeDone, shutdownDone } = this
-    this.shutdownDone = null
-    this.outbox.clear()
-    if (reset) connection.abort()
-    else connection.close()
-    this.letGo()
+    const { writeDone, shutdownDone } = this
+    this.abandon(reset)
     if (writeDone !== null) setImmediate(() => this.runInAsyncScope(writeDone, undefined, 'ECANCELED'))
     if (shutdownDone !== null) setImmediate(() => this.runInAsyncScope(shutdownDone))
     // Run after the immediates that are already queued, like libuv's close callbacks.
     setImmediate(() => setImmediate(() => this.runInAsyncScope(closed)))
   }
 
+  abandon(reset = false): void {
+    this.owner = null
+    this.shutdownDone = null
+    this.outbox.clear()
+    if (reset) this.connection.abort()
+    else this.connection.close()
+    this.letGo()
+    this.program?.handles.delete(this)
+  }
+
   // ---- keeping the program running
+
+  waitsFor(): string | null {
+    if (!this.holdsRef) return null
+    const { address, port } = this.connection.remote
+    const need = this.writeDone === null ? 'data from' : 'room to write to'
+    return `${this.connecting ? 'an answer from' : need} ${address} port ${port}`
+  }
 
   ref(): void {
     this.wantsRef = true

@@ -38,13 +38,15 @@ class ListenerHandle extends ClosedHandle {
     this.take = take
     listener.stream.release()
     listener.onConnection = () => this.wake()
+    host.program?.handles.add(this)
   }
 
   private wake(): void {
     if (this.due) return
     this.due = true
     this.host.runtime.scheduler.programEvents++
-    setImmediate(() => this.acceptNext())
+    const later = this.host.program?.later ?? setImmediate
+    later(() => this.acceptNext())
   }
 
   private acceptNext(): void {
@@ -83,6 +85,15 @@ class ListenerHandle extends ClosedHandle {
     this.isClosed = true
     this.listener.close()
     this.unref()
+    this.host.program?.handles.delete(this)
+  }
+
+  abandon(): void {
+    this.close()
+  }
+
+  waitsFor(): string | null {
+    return this.holdsRef ? `a connection to port ${this.listener.local.port}` : null
   }
 
   ref(): void {
@@ -197,7 +208,8 @@ export class Server extends NodeServer {
       if (error !== null) process.nextTick(() => this.#fail(handle, errorOf(error)))
       else if (this._handle === handle) super._listen2(address, port, listener.local.family, 0)
     }
-    listener.onDown = error => process.nextTick(() => this.#fail(handle, errorOf(error)))
+    const down = (error: unknown): void => process.nextTick(() => this.#fail(handle, errorOf(error)))
+    listener.onDown = this.#host.program?.bind(down) ?? down
     // If the stack is in another process, the listener opens asynchronously.
     if (listener.isOpen) opened(null)
     else listener.onOpen = opened

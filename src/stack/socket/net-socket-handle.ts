@@ -115,13 +115,14 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
    * Creates the handle of an accepted connection. As in node:net, it belongs to none of the program's async contexts.
    */
   static accepted(host: SocketHost, connection: TcpConnection, mapped: boolean): NetSocketHandle {
-    return root.runInAsyncScope(() => {
+    const make = (): NetSocketHandle => {
       const handle = new NetSocketHandle(host)
       handle.#mapped = mapped
       handle.hasConnected = true
       handle.#use(connection, false)
       return handle
-    })
+    }
+    return root.runInAsyncScope(() => host.program?.run(make) ?? make())
   }
 
   #use(connection: TcpConnection, connecting: boolean): void {
@@ -358,7 +359,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   #later(action: () => void): void {
     const { scheduler } = this.#host.runtime
     scheduler.programEvents++
-    setImmediate(() => {
+    const later = this.#host.program?.later ?? setImmediate
+    later(() => {
       scheduler.eventDue()
       action()
     })

@@ -1,0 +1,52 @@
+/** Puts the current life's stack behind Node's sockets, and refuses the ways to the kernel's. */
+import dgram from 'node:dgram'
+import net from 'node:net'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { DatagramSocket, dgramOn } from '../../../stack/socket/index.ts'
+import { isForKernel, routeSockets } from '../../../stack/socket/net-classes.ts'
+import { currentLife } from '../life.ts'
+import type { Patches } from '../patches.ts'
+import { patchNames } from './names.ts'
+import { refuseNetwork, socketHostOf } from './socket-host.ts'
+
+const DGRAM_CALLS = [
+  'bind',
+  'bindSync',
+  'connect',
+  'connectSync',
+  'send',
+  'addMembership',
+  'addSourceSpecificMembership',
+]
+
+function hostOf(options: Readonly<Record<string, unknown>>): SocketHost | undefined {
+  const life = currentLife()
+  // Node opens the standard streams at their first use.
+  if (life === undefined || [0, 1, 2].includes(options['fd'] as number)) return undefined
+  if (!isForKernel(options)) return socketHostOf(life)
+  const kind = options['path'] ? `the Unix socket ${options['path']}` : 'a descriptor of the kernel'
+  return refuseNetwork(life, `${kind} cannot be simulated`, 'Use a port of localhost.')
+}
+
+const refuse = (ways: string): never =>
+  refuseNetwork(currentLife()!, 'this socket would reach the real network', `In a host's files, ${ways}.`)
+
+export function patchSockets(patches: Patches): void {
+  routeSockets({ hostOf, refuse, set: patches.set.bind(patches) })
+  patches.set(net, 'Stream', net.Socket)
+  if ('BoundSocket' in net) {
+    const { BoundSocket } = net
+    patches.define(net, 'BoundSocket', { get: () => (currentLife() ? undefined : BoundSocket) })
+  }
+  const { Socket } = dgram
+  patches.define(dgram, 'Socket', { get: () => (currentLife()?.node ? dgramOn(hostOf({})!).Socket : Socket) })
+  for (const call of DGRAM_CALLS)
+    patches.swap(Socket.prototype, call, function (_life, args, original) {
+      return this instanceof DatagramSocket ? original.apply(this, args) : refuse('call dgram.createSocket')
+    })
+  patches.swap(DatagramSocket.prototype, 'bind', function (_life, args, original) {
+    hostOf({ fd: args[0]?.fd })
+    return original.apply(this, args)
+  })
+  patchNames(patches)
+}
