@@ -1,9 +1,10 @@
 /**
  * Whole nodes in virtual time, joined by wires. Nothing waits: the clock jumps to the next deadline once all due work
- * has run, including promises. A seed determines the run packet for packet, provided that programs use only the nodes
+ * has run, promises and ticks too. A seed determines the run packet for packet, provided that programs use only the nodes
  * and their machines, and not Node's timers, streams or files.
  */
 
+import { AsyncResource } from 'node:async_hooks'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
@@ -27,6 +28,12 @@ export interface WorldOptions {
   readonly onPacket?: PacketListener
   /** Called for each event in a node's log. */
   readonly onEvent?: (node: string, event: NodeEvent) => void
+}
+
+/** A loop that steps a world in place of the world's own. */
+export interface WorldDriver {
+  /** Waits for a promise, as the world's method of that name does. */
+  follow<T>(call: 'still' | 'until', promise: Promise<T>): Promise<T>
 }
 
 /** Maximum steps at one instant before a livelock is assumed. */
@@ -53,6 +60,8 @@ export class World {
   private readonly leaks: string[] = []
   private readonly onEvent: WorldOptions['onEvent']
   private steps = 0
+  private foreignIds = 0
+  private driver: WorldDriver | null = null
 
   constructor(options: WorldOptions = {}) {
     this.seed = options.seed ?? 1
@@ -231,8 +240,15 @@ export class World {
     this.time.setAlarm(this.in(Math.max(0, ms - this.nowMs)), callback)
   }
 
+  /** Leaves the steps to `driver`; null takes them back. For `putnext/simulate` only. */
+  driveBy(driver: WorldDriver | null): VirtualTime {
+    this.driver = driver
+    return this.time
+  }
+
   /** Lets time pass. */
   async run(ms: number): Promise<void> {
+    if (this.driver !== null) return this.until(this.delay(ms))
     const end = this.in(ms)
     await this.rest()
     while (await this.next(end));
@@ -246,6 +262,7 @@ export class World {
    * @throws Error if no pending event could settle it, or it takes more than `limitMs`
    */
   async until<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
+    if (this.driver !== null) return this.driver.follow('until', promise)
     const end = this.in(limitMs)
     const state = watch(promise)
     await this.rest()
@@ -256,6 +273,7 @@ export class World {
 
   /** Waits for a host operation, such as loading a module, while virtual time stands still. */
   async still<T>(promise: Promise<T>): Promise<T> {
+    if (this.driver !== null) return this.driver.follow('still', promise)
     const state = watch(promise)
     await this.rest()
     while (!state.settled) {
@@ -280,8 +298,10 @@ export class World {
     await settled()
     for (let left = STEPS_MAX; ; ) {
       if (!this.time.step()) {
-        if (!this.time.isHeld) return
+        if (!this.time.isHeld && this.foreignIds === countForeignIds()) return
+        // A turn of the event loop ends every chain of ticks, but is too slow to take before each jump.
         await new Promise(resolve => setImmediate(resolve))
+        this.foreignIds = countForeignIds()
         continue
       }
       if (left-- === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
@@ -301,8 +321,17 @@ export class World {
   }
 }
 
+/** Number of Node's async ids that this file has used. */
+let ownIds = 0
+
+/** Counts the async ids of all other code. Each tick takes one, so an unchanged count means that none was queued. */
+function countForeignIds(): number {
+  return new AsyncResource('World', { requireManualDestroy: true }).asyncId() - ++ownIds
+}
+
 /** Resolves once no microtask is left. */
 function settled(): Promise<void> {
+  ownIds++
   return new Promise(resolve => process.nextTick(resolve))
 }
 

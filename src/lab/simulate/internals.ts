@@ -1,7 +1,12 @@
 /** Every undocumented part of Node that simulations use. Each has a probe, which runs when this file is loaded. */
+import { createHook } from 'node:async_hooks'
+import { ChildProcess } from 'node:child_process'
+import { pbkdf2Sync } from 'node:crypto'
 import dns from 'node:dns'
+import { access, opendirSync } from 'node:fs'
 import http from 'node:http'
 import { PassThrough } from 'node:stream'
+import { deflateSync } from 'node:zlib'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Life } from './life.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
@@ -181,6 +186,90 @@ export function takeRequestDeadlines(patches: Patches, nowMs: (life: Life) => nu
 }
 
 // Work of other threads
+
+/** Returns the first asynchronous resource that `make` creates. */
+function resourceOf(make: () => void): Untyped {
+  const made: object[] = []
+  const hook = createHook({ init: (_id, _type, _trigger, resource) => made.push(resource) }).enable()
+  try {
+    make()
+  } finally {
+    hook.disable()
+  }
+  return made[0]
+}
+
+export const fsBinding = probe("process.binding('fs')", () => {
+  const calls = (process as Untyped).binding('fs')
+  const { FSReqCallback: Request, kUsePromises: usePromises, FileHandle } = calls
+  return Request && usePromises && { calls, Request, usePromises, fileHandle: FileHandle.prototype }
+})
+
+/** Objects whose methods start requests for files. */
+export const fsOwners: object[] = [
+  fsBinding.calls,
+  probe('the class DirHandle', () => Object.getPrototypeOf(resourceOf(() => opendirSync('.').closeSync()))),
+]
+
+export const spawnMethod = probe('ChildProcess.spawn', () => 'spawn' in ChildProcess.prototype && 'spawn')
+probe('writeSync of a zlib handle', () => resourceOf(() => deflateSync('')).writeSync)
+
+/** Types of asynchronous resources, and their members. */
+export const WORK = {
+  /** Resources that never wait for another thread, or that other patches cover. */
+  harmless:
+    /^(Timeout|HTTP(INCOMINGMESSAGE|CLIENTREQUEST|2.*)|(TCP|TCPSERVER|UDP|WRITE|SHUTDOWN|SIGNAL)WRAP|JSSTREAM|DNSCHANNEL|(FILE|DIR)HANDLE.*|BLOBREADER|ELDHISTOGRAM|CustomGC)$/,
+  withImmediates: /^(HTTP2SESSION|TLSWRAP|MESSAGEPORT)$/,
+  files: /^FSREQ/,
+  crypto: /REQUEST$/,
+  run: probe(
+    'run of a crypto job',
+    () => resourceOf(() => pbkdf2Sync('a', 'b', 1, 1, 'sha256')).run && 'run',
+  ),
+  onCryptoDone: 'ondone',
+  onFileDone: probe(
+    'oncomplete of a request',
+    () => resourceOf(() => access('.', () => {})).oncomplete && 'oncomplete',
+  ),
+  isLoaderThread: (worker: object): boolean => worker.constructor.name === 'InternalWorker',
+  /** Keeps a refused worker or watcher from starting. */
+  disarm(handle: Untyped): void {
+    for (const name of ['start', 'startThread']) if (name in handle) handle[name] = () => 0
+  },
+  /** Calls back at the end of a request of `opendir`, whose binding is out of reach. @returns false for others */
+  afterOpendir(request: Untyped, callback: () => void): boolean {
+    const { promise, oncomplete } = request
+    if (promise) promise.then(callback, callback)
+    else if (oncomplete?.name !== 'opendirCallback') return false
+    request.oncomplete = (...results: unknown[]) => {
+      callback()
+      oncomplete(...results)
+    }
+    return true
+  },
+  /** Passes each write of a new zlib handle to `defer`, in place of the thread pool. */
+  deferZlib(handle: Untyped, defer: (write: () => void) => void): void {
+    const { init, close } = handle
+    let onWritten: () => void
+    handle.init = (...args: Untyped[]) => {
+      onWritten = args.find(each => typeof each === 'function')
+      return init.apply(handle, args)
+    }
+    handle.close = () => {
+      handle.writeSync = () => {}
+      close.call(handle)
+    }
+    handle.write = (...args: unknown[]) =>
+      defer(() => {
+        handle.writeSync(...args)
+        onWritten.call(handle)
+      })
+  },
+}
+
+/** Returns true while vitest asks its main process for a module. */
+export const isRunnerImporting = (): boolean =>
+  (globalThis as Untyped).__vitest_worker__?.resolvingModules?.size > 0
 
 // Modules, the process and fetch
 

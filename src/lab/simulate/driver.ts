@@ -1,0 +1,246 @@
+/**
+ * Takes one step of a world in each turn of Node's event loop, so that ticks, promises and immediates stay Node's own.
+ * The clock jumps once none of them is left, and no other thread works for a life.
+ */
+import { instant } from '../../stack/base/time.ts'
+import type { VirtualTime } from '../sim/machine.ts'
+import type { World, WorldDriver } from '../sim/world.ts'
+import { isRunnerImporting } from './internals.ts'
+import { currentLife, type Life, outsideLives } from './life.ts'
+
+/** Immediates and jobs take no time, up to this many turns in a row. Then polling must see the clock move. */
+const FREE_TURNS = 10_000
+const TURNS_PER_MS = 100
+/** Longest run of turns for immediates outside lives: those of sockets end soon, the test runner's need not. */
+const FOREIGN_TURNS = 16
+
+const LIMITS = { limitMs: 86_400_000, realLimitMs: 30_000, limitTurns: 1_000_000 }
+
+/** Work that takes real time. Jobs run one at a time, so their effects and results have one order. */
+interface RealJob {
+  readonly what: string
+  readonly life: Life | undefined
+  /** Starts the work, which passes the delivery of its result to `finish`. */
+  begin: ((finish: (deliver: () => void) => void) => void) | null
+  deliver?: () => void
+}
+
+/** The driver that is running. Simulations take turns. */
+export let activeDriver: Driver | undefined
+
+export class Driver implements WorldDriver {
+  /** Turns without work before a jump, for native code whose immediates no hook reports. */
+  quietTurns = 0
+  /** Work whose result cannot be kept back, with its description. The world takes no step meanwhile. */
+  readonly freezes = new Map<object, string>()
+  private readonly world: World
+  private readonly limits: typeof LIMITS
+  private readonly lives = new Set<Life>()
+  private readonly jobs: RealJob[] = []
+  /** Work that may wait for jobs, and so comes after them. */
+  private readonly holds: RealJob[] = []
+  private readonly calls = { still: 0, until: 0 }
+  private busy: Life | undefined
+  private isForeignBusy = false
+  private quiet = 0
+  /** Counts since the world was last idle. */
+  private spins = 0
+  private steps = 0
+  private waitingSinceMs: number | null = null
+  private wake: (() => void) | null = null
+  private outcome: (() => Promise<unknown>) | null = null
+
+  constructor(world: World, limits: Partial<typeof LIMITS> = {}) {
+    this.world = world
+    this.limits = { ...LIMITS, ...limits }
+  }
+
+  add(life: Life): void {
+    this.lives.add(life)
+    life.onEnd(() => this.lives.delete(life))
+  }
+
+  /** Drives the world until the promise of `body` settles, or the run fails. */
+  async run<T>(body: () => T | Promise<T>): Promise<T> {
+    const time = this.world.driveBy(this)
+    activeDriver = this
+    await new Promise<void>(resolve => {
+      const turn = (): void => {
+        if (this.outcome !== null) return void resolve()
+        try {
+          const awaited = this.turn(time)
+          if (awaited !== null) return void this.wait(awaited, turn)
+        } catch (error) {
+          this.fail(error)
+        }
+        this.waitingSinceMs = null
+        const { isForeignBusy } = this
+        setImmediate(turn)
+        this.isForeignBusy = isForeignBusy
+      }
+      time.push(() => {
+        const result = (async () => body())()
+        const settle = (): unknown => (this.outcome ??= () => result)
+        result.then(settle, settle)
+      })
+      outsideLives(() => setImmediate(turn))
+    })
+    activeDriver = undefined
+    this.world.driveBy(null)
+    return this.outcome!() as Promise<T>
+  }
+
+  /** Ends the run. The first failure counts. */
+  fail(error: unknown): void {
+    this.outcome ??= () => Promise.reject(error)
+  }
+
+  /** Notes that the next turn of the event loop has work. */
+  noteBusy(life: Life | undefined): void {
+    if (life === undefined) this.isForeignBusy = true
+    else this.busy = life
+  }
+
+  queue(life: Life, what: string, begin: RealJob['begin']): void {
+    this.jobs.push({ life, what, begin })
+  }
+
+  queuePromise<T>(
+    life: Life | undefined,
+    what: string,
+    work: () => T | Promise<T>,
+    list = this.jobs,
+  ): Promise<T> {
+    return new Promise(resolve => {
+      const begin: RealJob['begin'] = finish => {
+        const result = (async () => work())()
+        const settle = (): void => finish(() => resolve(result))
+        result.then(settle, settle)
+      }
+      list.push({ life, what, begin })
+    })
+  }
+
+  /** Runs `work` outside lives, once the world is at rest. The clock stands until it is done. */
+  exclusive<T>(work: () => T | Promise<T>, life = currentLife()): Promise<T> {
+    return this.queuePromise(life, 'work outside the simulation', work, this.holds)
+  }
+
+  /** Stops the clock until `work` settles. Results arrive in the order of asking. */
+  hold<T>(work: Promise<T>, life = currentLife()): Promise<T> {
+    work.catch(() => {})
+    return this.exclusive(() => work, life)
+  }
+
+  follow<T>(call: 'still' | 'until', promise: Promise<T>): Promise<T> {
+    this.calls[call]++
+    return promise.finally(() => this.calls[call]--)
+  }
+
+  /** Does the next thing. @returns the real work that must end first, if any */
+  private turn(time: VirtualTime): string | null {
+    if (this.freezes.size > 0) return [...this.freezes.values()].join(', ')
+    const { busy, isForeignBusy, calls } = this
+    this.busy = undefined
+    this.isForeignBusy = false
+    if (this.jobs[0]?.begin === null) return this.advance(this.jobs, time)
+    if (this.step(time)) return null
+    if (busy !== undefined) {
+      this.quiet = 0
+      if (!this.spin(busy, time)) return null
+    } else if (this.quiet++ < (isForeignBusy ? FOREIGN_TURNS : this.quietTurns)) return null
+    if (this.jobs.length > 0) return this.advance(this.jobs, time)
+    if (calls.still > 0 || time.isHeld) return 'the start or end of a node'
+    if (isRunnerImporting()) return 'an import() of the test'
+    if (this.holds.length > 0) {
+      const awaited = this.advance(this.holds, time)
+      if (awaited === null || calls.until === 0) return awaited
+    }
+    if (busy !== undefined) return null
+    this.spins = 0
+    this.jump(time, Number.POSITIVE_INFINITY)
+    this.step(time)
+    return null
+  }
+
+  private step(time: VirtualTime): boolean {
+    if (!time.step()) return false
+    this.quiet = 0
+    if (++this.steps > this.limits.limitTurns)
+      throw this.stuck(
+        `the hosts took ${this.limits.limitTurns} steps at one instant. Give their links a delay`,
+      )
+    return true
+  }
+
+  /** Begins the first job of a list, or delivers its result. @returns its description while it runs */
+  private advance(list: RealJob[], time: VirtualTime): string | null {
+    const job = list[0]!
+    const { begin, life } = job
+    job.begin = null
+    if (begin !== null && life?.isDead) job.deliver = () => {}
+    else
+      begin?.(deliver => {
+        job.deliver = deliver
+        this.wake?.()
+      })
+    if (job.deliver === undefined) return life ? `${job.what} of ${life.name}` : job.what
+    list.shift()
+    this.quiet = 0
+    if (life === undefined) job.deliver()
+    else {
+      this.spin(life, time)
+      life.guard(job.deliver)
+    }
+    return null
+  }
+
+  /** Charges a life for a turn. @returns whether other work is due, although the life is still busy */
+  private spin(life: Life, time: VirtualTime): boolean {
+    if (++this.spins > this.limits.limitTurns)
+      throw new Error(
+        `${life.name} spins: it kept the event loop busy for ${this.limits.limitTurns} turns. Let it wait for a timer or an event.`,
+      )
+    if (this.spins % TURNS_PER_MS !== 0) return false
+    const isHeld = this.holds.length + this.calls.still > 0 || time.isHeld || isRunnerImporting()
+    if (this.spins > FREE_TURNS && !isHeld) this.jump(time, time.now() + 1_000)
+    return true
+  }
+
+  private jump(time: VirtualTime, latest: number): void {
+    this.world.onRest?.()
+    const at = Math.min(time.pollAt() ?? latest, latest)
+    if (at === Number.POSITIVE_INFINITY) throw this.stuck('all hosts wait for ever')
+    const { limitMs } = this.limits
+    if (time.elapsed + at - time.now() > limitMs * 1_000)
+      throw this.stuck(
+        `the test is not done within ${limitMs / 1_000} s of virtual time. Unless it waits for ever, raise the option "limit"`,
+      )
+    this.steps = 0
+    time.moveTo(instant(at))
+  }
+
+  /** Calls back when a job ends, or after a real millisecond: other work does not report its end. */
+  private wait(what: string, turn: () => void): void {
+    const { realLimitMs } = this.limits
+    this.waitingSinceMs ??= performance.now()
+    if (performance.now() - this.waitingSinceMs > realLimitMs)
+      throw new Error(
+        `the clock stood for ${realLimitMs / 1_000} real seconds, waiting for ${what}. Such work must not wait for a timer or a host. If it is only slow, raise the option "realLimit".`,
+      )
+    this.wake = () => {
+      this.wake = null
+      clearTimeout(timer)
+      outsideLives(() => setImmediate(turn))
+    }
+    const timer = setTimeout(this.wake, 1)
+  }
+
+  private stuck(problem: string): Error {
+    const lines = [...this.lives].map(({ name, machine, waits }) => {
+      const all = [...new Set(waits.flatMap(list => list()))].join('; ') || 'no timer and no socket'
+      return `\n  ${name} ${machine.isPaused ? 'is paused, and ' : ''}waits for ${all}`
+    })
+    return new Error(`${problem}.${lines.join('')}`)
+  }
+}

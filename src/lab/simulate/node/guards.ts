@@ -1,0 +1,68 @@
+/** Fails the test for work that the simulation cannot wait for, since the clock would run away from it. */
+import childProcess from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { Readable } from 'node:stream'
+import { Worker } from 'node:worker_threads'
+import { spawnMethod, WORK } from '../internals.ts'
+import { currentLife, type Life, perLife } from '../life.ts'
+import type { Patches } from '../patches.ts'
+
+/** Kinds of work, with a description and advice. */
+const REFUSALS: readonly (readonly [RegExp, string, string])[] = [
+  [/^PROCESSWRAP$/, 'a child process', 'Make that program a host of its own.'],
+  [/^WORKER$/, 'a worker thread', 'Do its work in the main thread.'],
+  [/^(FSEVENTWRAP|STATWATCHER)$/, 'a watcher of files', 'Switch watching off, or poll with a timer.'],
+  [/^stdin$/, 'standard input', 'Pass the input in a file, in "args" or in "env".'],
+  [/^file stream$/, 'a native stream of a file', 'Use createReadStream().'],
+  [/^PIPE/, 'a pipe or a Unix socket', 'Use TCP.'],
+  [/^add-on /, 'an add-on with sockets or events of its own', 'Use a package in plain JavaScript.'],
+  [/^/, 'unknown asynchronous work', 'Use its synchronous form, or a package in plain JavaScript.'],
+]
+
+/** Imports of an add-on that start work of which Node's hooks see nothing. */
+const UNSEEN_CALLS =
+  /\0_?(socket|uv_(?:poll_start|tcp_init|udp_init|timer_start|async_init|queue_work|spawn))\0/
+
+/** Fails the test. @returns the error, whose stack shows the program's call */
+export function refuse(life: Life, kind: string): Error {
+  const [, what, advice] = REFUSALS.find(([pattern]) => pattern.test(kind))!
+  const hint = life.node === null ? 'Do it before simulate(), or in sim.outside(() => ...).' : advice
+  const error = new Error(`${life.name} uses ${what} (${kind}), which cannot be simulated. ${hint}`)
+  life.fail(error)
+  return error
+}
+
+const stdinOf = perLife(life => new Readable({ read: () => void refuse(life, 'stdin') }))
+
+export function patchGuards(patches: Patches): void {
+  // Node opens these at their first use, which must not count as the work of a life.
+  void [process.stdout, process.stderr]
+  const stdin = Object.getOwnPropertyDescriptor(process, 'stdin')!
+  patches.define(process, 'stdin', {
+    get: () => {
+      const life = currentLife()
+      return life ? stdinOf(life) : (stdin.get?.call(process) ?? stdin.value)
+    },
+  })
+  patches.swap(childProcess.ChildProcess.prototype, spawnMethod, life => {
+    throw refuse(life, 'PROCESSWRAP')
+  })
+  for (const name of ['spawnSync', 'execSync', 'execFileSync'])
+    patches.swap(childProcess, name, (life, args, original) => {
+      if (life.node !== null) throw refuse(life, 'PROCESSWRAP')
+      return original(...args)
+    })
+  patches.swap(Worker.prototype, 'postMessage', function (life, args, original) {
+    if (!WORK.isLoaderThread(this)) throw refuse(life, 'WORKER')
+    return original.apply(this, args)
+  })
+  patches.swap(Atomics, 'waitAsync', (life, args, original) => {
+    if (life.node !== null) throw refuse(life, 'Atomics.waitAsync')
+    return original(...args)
+  })
+  patches.swap(process, 'dlopen', (life, args, original) => {
+    const call = UNSEEN_CALLS.exec(readFileSync(args[1], 'latin1'))
+    if (call !== null) throw refuse(life, `add-on ${args[1]} calls ${call[1]}`)
+    return original(...args)
+  })
+}
