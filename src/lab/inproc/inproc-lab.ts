@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path'
 import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
 import { givenParts } from '../../node/given-parts.ts'
+import { takeOver } from '../../node/live-changes.ts'
 import type { Node } from '../../node/node.ts'
 import { counted } from '../../stack/base/counted.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -44,11 +45,11 @@ export interface InprocOptions {
 }
 
 export class InprocLab implements LiveLab {
-  readonly topology: Topology
+  topology: Topology
   readonly shares: InprocShare[] = []
   readonly watch: LabWatch
   private temporary: string | null = null
-  private readonly wires: readonly PlannedWire[]
+  private wires: readonly PlannedWire[]
   private readonly thisProcess = new ThisProcess()
   private readonly place: NodePlace
   private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
@@ -59,7 +60,7 @@ export class InprocLab implements LiveLab {
   /**
    * The hosts table shared by all nodes. In a large lab, validating and storing one per node would dominate startup.
    */
-  private readonly hosts: NodeConfig['hosts']
+  private hosts: NodeConfig['hosts']
 
   private constructor(topology: Topology, options: InprocOptions) {
     this.topology = topology
@@ -110,6 +111,18 @@ export class InprocLab implements LiveLab {
     } catch (error) {
       await lab.close()
       throw error
+    }
+  }
+
+  /** Not for programs: accepts a topology with fixed routes that has further nodes and links at its end. Starts no node. */
+  grow(topology: Topology): void {
+    this.topology = topology
+    this.wires = wiresOf(topology)
+    this.hosts = hostsOf(topology)
+    this.faults.grow(topology, this.wires)
+    for (const [name, { node }] of this.running) {
+      const { links, routes } = inprocConfigOf(topology, nodeOf(topology, name), this.wires, null)
+      takeOver(node, { ...checkNodeConfig({ version: 1, name, links, routes }), hosts: this.hosts }, [])
     }
   }
 

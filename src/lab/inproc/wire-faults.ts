@@ -25,8 +25,8 @@ export interface WireStatus {
 }
 
 export class WireFaults {
-  private readonly topology: Topology
-  private readonly wires: readonly PlannedWire[]
+  private topology: Topology
+  private wires: readonly PlannedWire[]
   private readonly nodeOf: (name: string) => Node | null
   /** The links with their current impairments, by name. */
   private readonly links: Map<string, LabLink>
@@ -43,6 +43,13 @@ export class WireFaults {
     this.wires = wires
     this.nodeOf = nodeOf
     this.links = new Map(topology.links.map(link => [link.name, link]))
+  }
+
+  /** Accepts further nodes and links. The faults stay. */
+  grow(topology: Topology, wires: readonly PlannedWire[]): void {
+    this.topology = topology
+    this.wires = wires
+    for (const link of topology.links) if (!this.links.has(link.name)) this.links.set(link.name, link)
   }
 
   /** @param impair - null removes the impairment @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */

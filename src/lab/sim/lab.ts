@@ -68,7 +68,7 @@ export const AFTER_LAST_MS = 5_000
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
  * versions.
  */
-const notSimulated = (): string[] =>
+export const notSimulated = (): string[] =>
   declaredServices()
     .filter(([, service]) => service.needsRealTime)
     .map(([name]) => name)
@@ -144,7 +144,7 @@ export interface SimulationPlace {
 
 /** A started lab, initially at time zero. */
 export class Simulation implements LiveLab, SimStage {
-  readonly topology: Topology
+  topology: Topology
   readonly world: World
   lab!: InprocLab
   /** Virtual seconds per real second; null unless {@link runAt} runs the lab. */
@@ -300,12 +300,20 @@ export class Simulation implements LiveLab, SimStage {
     const end =
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(timed(this.world, [action, ...targets, ...end].join(' ')))
-    await this.lab.perform(event, plain => {
-      // The lab plays the actions that are the same in real time.
-      const play = this.players.find(({ plays }) => Object.hasOwn(plays, plain.action))?.plays[plain.action]
-      return play === undefined ? this.lab.play(plain) : play(plain)
-    })
+    await this.lab.perform(event, plain => this.playPlain(plain))
     for (const ending of endingEvents(event, this.topology)) this.plan(ending)
+  }
+
+  playPlain(event: LabEvent): unknown {
+    // The lab plays the actions that are the same in real time.
+    const play = this.players.find(({ plays }) => Object.hasOwn(plays, event.action))?.plays[event.action]
+    return play === undefined ? this.lab.play(event) : play(event)
+  }
+
+  /** As {@link InprocLab.grow}. */
+  grow(topology: Topology): void {
+    this.topology = topology
+    this.lab.grow(topology)
   }
 
   /** Adds an event to those of the file. */
