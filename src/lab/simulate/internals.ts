@@ -6,6 +6,7 @@ import dns from 'node:dns'
 import { access, opendirSync } from 'node:fs'
 import http from 'node:http'
 import { PassThrough } from 'node:stream'
+import { compileFunction } from 'node:vm'
 import { deflateSync } from 'node:zlib'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Life } from './life.ts'
@@ -272,6 +273,23 @@ export const isRunnerImporting = (): boolean =>
   (globalThis as Untyped).__vitest_worker__?.resolvingModules?.size > 0
 
 // Modules, the process and fetch
+
+/** Returns a function that makes a new copy of a library which Node has built in. */
+const builtInLibrary = (name: string) =>
+  probe(`the source of ${name}`, () => {
+    const source = (process as Untyped).binding('natives')[`internal/deps/${name}`]
+    const names = ['require', 'module', 'exports', 'globalThis']
+    const run = compileFunction(source, names, { filename: `node:${name}` })
+    return (global: object = globalThis, module = { exports: {} }): Untyped => {
+      run((process as Untyped).getBuiltinModule, module, module.exports, global)
+      return module.exports
+    }
+  })
+
+export const acorn = builtInLibrary('acorn/acorn/dist/acorn')()
+export const acornWalk = builtInLibrary('acorn/acorn-walk/dist/walk')()
+export const loadUndici = builtInLibrary('undici/undici')
+export const ADD_REQUEST = probe('Agent.addRequest', () => 'addRequest' in http.globalAgent && 'addRequest')
 
 // Sockets
 

@@ -1,7 +1,7 @@
 /** Lets this process import module files in TypeScript where Node cannot: before 22.18 it does not strip types. */
-import { createRequire, register } from 'node:module'
+import Module, { createRequire, register } from 'node:module'
 import { join, sep } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { isTypeScript } from './module-path.ts'
@@ -52,6 +52,15 @@ export async function ownTranspiler(path: string): Promise<Transpiler | undefine
   if (found.name !== 'amaro') process.setSourceMapsEnabled(true)
   const exported = (await import(found.url)) as Record<string, unknown>
   return transpilers[found.name]!((exported['default'] ?? exported) as never)
+}
+
+/** Strips types without waiting, for a loader other than Node's. */
+export function stripTypes(text: string, path: string): string {
+  const { stripTypeScriptTypes } = Module as { stripTypeScriptTypes?: (text: string, how: object) => string }
+  if (stripTypeScriptTypes) return stripTypeScriptTypes(text, { sourceUrl: pathToFileURL(path).href })
+  const found = findTranspiler([path, join(import.meta.dirname, 'index.js')])
+  if (found === null) throw noTypeScript(path, 'npm install --save-dev amaro')
+  return transpilers[found.name]!(createRequire(path)(fileURLToPath(found.url)) as never)(text, path)
 }
 
 function findTranspiler(places: readonly string[]): { name: string; url: string } | null {

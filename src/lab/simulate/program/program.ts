@@ -1,0 +1,63 @@
+/** Starts a file in a life, as `node FILE` starts it in a process. */
+import { Console } from 'node:console'
+import fs from 'node:fs'
+import Module from 'node:module'
+import os from 'node:os'
+import { fileURLToPath } from 'node:url'
+import type { Life } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
+import { divide, patchGlobals } from './globals.ts'
+import { LifeModules } from './modules.ts'
+import { type LifeProgramOptions, makeProcess } from './process.ts'
+import { resolve, resolved, sourceOf } from './sources.ts'
+
+const programs = new WeakMap<Life, { readonly process: Untyped; readonly modules: LifeModules }>()
+let globalOf: (life: Life) => Untyped
+
+/** Resolves to the file's exports, after its top-level `await`. Never settles if the life ends before that. */
+export function loadProgram(life: Life, path: string, options: LifeProgramOptions): Promise<Untyped> {
+  const loading = life.run(async () => {
+    const file = resolve(path, life.name, 'import')
+    const process = makeProcess(life, file, options)
+    const console = Object.assign(new Console(process.stdout, process.stderr), { Console })
+    const modules = new LifeModules(Object.assign(globalOf(life), { process, console }), file)
+    programs.set(life, { process, modules })
+    return sourceOf(file).links ? modules.import(file) : modules.require(file)
+  })
+  return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
+}
+
+/** Comes after all other patches. */
+export function patchPrograms(patches: Patches): void {
+  globalOf = patchGlobals(patches)
+  patches.onUndo(() => resolved.clear())
+  // Node's own code reads these from the real process.
+  for (const key of ['env', 'argv']) divide(patches, process, key, life => programs.get(life)?.process)
+  patches.swap(os, 'hostname', (life, _, original) => (life.node ? life.name : original()))
+  patches.swap(Module, 'createRequire', (life, [from], original) => {
+    const path = String(from).startsWith('file:') ? fileURLToPath(from) : from
+    return programs.get(life)?.modules.requireFrom(path) ?? original(from)
+  })
+  patches.swap(process, 'emit', function (life, args, original) {
+    const [event, error] = args
+    if (event !== 'uncaughtException' && event !== 'unhandledRejection') return original.apply(this, args)
+    life.guard(() => {
+      if (event === 'uncaughtException' || !programs.get(life)?.process.emit(...args))
+        Reflect.apply(life.onUncaught, life, [error, event])
+    })
+    return true
+  })
+  // An error that leaves a microtask has lost its life.
+  patches.swap(globalThis, 'queueMicrotask', (life, [task], original) => original(() => life.guard(task)))
+  for (const name of ['write', 'writeSync', 'writev', 'writevSync', 'writeFileSync'])
+    patches.swap(fs, name, (life, args, original) => {
+      const [fd, data, offset, length] = args
+      const stream = (fd === 1 || fd === 2) && programs.get(life)?.process[fd === 1 ? 'stdout' : 'stderr']
+      if (!stream) return original(...args)
+      let bytes = Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data)
+      if (ArrayBuffer.isView(data) && typeof offset === 'number')
+        bytes = bytes.subarray(offset, typeof length === 'number' ? offset + length : undefined)
+      stream.write(bytes)
+      return name.endsWith('Sync') ? bytes.length : process.nextTick(args.at(-1), null, bytes.length, data)
+    })
+}
