@@ -27,6 +27,7 @@ import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from
 import type { LiveLab } from '../lab-port.ts'
 import { LabWatch } from '../lab-watch.ts'
 import { type LifeListener, supervisorOf } from '../supervised.ts'
+import { keepInFlight } from './in-flight.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from './inproc-wiring.ts'
 import { type NodePlace, ThisProcess } from './node-place.ts'
 import type { InprocPart, InprocShare } from './shares.ts'
@@ -283,7 +284,8 @@ export class InprocLab implements LiveLab {
         if (this.running.has(first)) await this.killNode(first)
         return this.startNode(first)
       case 'pause':
-        return this.place.setPaused(this.node(first).name, true)
+        for (const { stream } of this.node(first).links.values()) keepInFlight(stream)
+        return this.place.setPaused(first, true)
       case 'continue':
         return this.place.setPaused(first, false)
     }

@@ -1,11 +1,11 @@
 /** The places where the nodes of a lab in one process run. */
 
 import type { NodeConfig } from '../../node/config/config.ts'
-import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../../node/node.ts'
 import { EventLog } from '../../node/status/event-log.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
 import { type LifeListener, type LoadSupervisor, type Supervisor, supervisorOf } from '../supervised.ts'
+import { LabWires } from './in-flight.ts'
 import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
@@ -26,7 +26,7 @@ export interface NodePlace {
 
 /** Runs nodes in this process in real time, joined by wires whose ends can attach and detach. */
 export class ThisProcess implements NodePlace {
-  private readonly wires = new Wires({ alwaysUp: true })
+  private readonly wires = new LabWires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
   private readonly kept = new Map<string, Supervisor>()
   private readonly starts = new StartQueue()

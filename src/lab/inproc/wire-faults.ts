@@ -10,6 +10,7 @@ import { impairOf, impairSteps, rateOf, SegmentRates, withImpairment } from '../
 import { checkPartition, groupOf, type Partition } from '../file/partition.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import type { LabLink, Topology } from '../file/topology.ts'
+import { impairInFlight } from './in-flight.ts'
 import { type PlannedWire, wireLinkName } from './inproc-wiring.ts'
 
 const IMPAIR = 'impair'
@@ -129,7 +130,10 @@ export class WireFaults {
   }
 
   private applyTo(wire: PlannedWire, name: string, impair: ImpairInput | null): void {
-    const end = this.nodeOf(name)?.links.get(wireLinkName(this.wires, wire, name))
+    const endOf = (node: string) => this.nodeOf(node)?.links.get(wireLinkName(this.wires, wire, node))
+    const far = endOf(wire.nodes.find(node => node !== name)!)
+    if (far !== undefined) impairInFlight(far.stream, impair)
+    const end = endOf(name)
     if (end === undefined) return
     const { stream } = end
     const there = this.instanceAt(stream, wire, name)

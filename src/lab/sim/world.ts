@@ -6,7 +6,6 @@
 
 import { AsyncResource } from 'node:async_hooks'
 import type { NodeConfig } from '../../node/config/config.ts'
-import { Wires } from '../../node/links/wires.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { EventLog, type NodeEvent } from '../../node/status/event-log.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -15,6 +14,7 @@ import type { WireOptions } from '../../stack/driver/wire.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
 import { type AnyDriver, type AnyQueue, type DriverInfo, M_DATA } from '../../stack/streams/index.ts'
+import { LabWires } from '../inproc/in-flight.ts'
 import { type LifeListener, type LoadSupervisor, type Supervisor, supervisorOf } from '../supervised.ts'
 import { keepArena, takeArena } from './arenas.ts'
 import { VirtualMachine, VirtualTime } from './machine.ts'
@@ -345,7 +345,7 @@ function watch(promise: Promise<unknown>): { settled: boolean } {
 }
 
 /** Wires whose ends can be attached and detached, and which add every packet to the trace. */
-class TracedWires extends Wires {
+class TracedWires extends LabWires {
   private readonly trace: Trace
   private made = 0
 

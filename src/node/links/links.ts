@@ -311,6 +311,7 @@ function openWireLink(
   const end: DriverInfo = wires.take(config.wire, { mtu: config.mtu, frames: config.ethernet })
   let stream: Stream | null = null
   const close = (): void => {
+    if (stream !== null) wires.closing?.(stream)
     stream?.close()
     wires.giveBack(config.wire, end)
   }

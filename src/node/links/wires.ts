@@ -4,6 +4,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { type DuplexOptions, makeDuplexDriver } from '../../stack/driver/duplex.ts'
 import { makeWire, type WireOptions } from '../../stack/driver/wire.ts'
 import type { AnyDriver, DriverInfo } from '../../stack/streams/module.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 
 /** Shared by the nodes that are to be joined. */
 export class Wires {
@@ -65,6 +66,9 @@ export class Wires {
   isJoined(name: string): boolean {
     return this.free.get(name)?.length === 0
   }
+
+  /** Called before the stream of an end closes. */
+  closing?(stream: Stream): void
 
   /** Takes an end back, so that another link may use it. */
   giveBack(name: string, end: DriverInfo): void {

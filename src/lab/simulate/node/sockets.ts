@@ -1,9 +1,13 @@
 /** Puts the current life's stack behind Node's sockets, and refuses the ways to the kernel's. */
 import dgram from 'node:dgram'
 import net from 'node:net'
+import os from 'node:os'
+import { interfacesOf } from '../../../stack/ipc/program/interfaces.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { DatagramSocket, dgramOn } from '../../../stack/socket/index.ts'
 import { isForKernel, routeSockets } from '../../../stack/socket/net-classes.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
+import type { LinkAddresses } from '../../../stack/transport/link-addresses.ts'
 import { currentLife } from '../life.ts'
 import type { Patches } from '../patches.ts'
 import { patchNames } from './names.ts'
@@ -47,6 +51,12 @@ export function patchSockets(patches: Patches): void {
   patches.swap(DatagramSocket.prototype, 'bind', function (_life, args, original) {
     hostOf({ fd: args[0]?.fd })
     return original.apply(this, args)
+  })
+  patches.swap(os, 'networkInterfaces', life => {
+    const stream = Stream.open(socketHostOf(life).runtime, 'udp')
+    const links = stream.ioctlNow('udp.links') as LinkAddresses[]
+    stream.close()
+    return interfacesOf(links)
   })
   patchNames(patches)
 }

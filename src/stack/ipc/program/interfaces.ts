@@ -9,14 +9,16 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { RelayLink } from './link.ts'
 
 export function leadInterfaces(link: RelayLink): void {
-  os.networkInterfaces = () =>
-    Object.fromEntries(
-      (link.ask({ kind: 'links' }).value ?? [])
-        .filter(({ addresses }) => addresses.length > 0)
-        .map(each => [each.name, each.addresses.map(cidr => infoOf(each, cidr))]),
-    )
+  os.networkInterfaces = () => interfacesOf(link.ask({ kind: 'links' }).value ?? [])
   syncBuiltinESMExports()
 }
+
+export const interfacesOf = (links: readonly LinkAddresses[]): Record<string, NetworkInterfaceInfo[]> =>
+  Object.fromEntries(
+    links
+      .filter(({ addresses }) => addresses.length > 0)
+      .map(each => [each.name, each.addresses.map(cidr => infoOf(each, cidr))]),
+  )
 
 /** Describes an address in the format of node:os. */
 function infoOf({ index, isLoopback, mac }: LinkAddresses, cidr: string): NetworkInterfaceInfo {

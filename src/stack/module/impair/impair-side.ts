@@ -134,7 +134,7 @@ export class ImpairSide {
   }
 
   /** Moves all packets of FQ-CoDel to the delay queue. */
-  private emptyFair(): void {
+  emptyFair(): void {
     this.fair?.drain(mp => this.transmit(mp))
   }
 

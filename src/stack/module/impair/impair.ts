@@ -61,6 +61,8 @@ import {
 } from './impair-options.ts'
 import { ImpairSide, pass } from './impair-side.ts'
 
+export { ImpairLine } from './impair-line.ts'
+
 /** Ioctl command that takes optional partial options and replies with the current ones. */
 const IOC_IMPAIR = 'impair'
 /** Largest lateness of the timer that counts as the cost of the code, and not as a busy host, in µs. */

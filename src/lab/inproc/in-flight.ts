@@ -1,0 +1,82 @@
+/**
+ * Delayed packets wait in their sender's `impair`. When the sender ends or pauses they move to the receiver's memory,
+ * and wait there for the rest of their time.
+ */
+import { Wires } from '../../node/links/wires.ts'
+import { instant } from '../../stack/base/time.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import type { WireEnd } from '../../stack/driver/wire.ts'
+import { Impair, ImpairLine } from '../../stack/module/impair/impair.ts'
+import {
+  type AnyQueue,
+  bcanput,
+  freemsg,
+  putnext,
+  putq,
+  rmvq,
+  type Stream,
+} from '../../stack/streams/index.ts'
+import type { ImpairInput } from '../file/schema.ts'
+
+class Arrivals {
+  readonly line = new ImpairLine('packets in flight')
+  private readonly timer = new Timer(() => this.deliver())
+  private readonly q: AnyQueue
+
+  /** @param q - the read queue of the receiver's end of the wire */
+  constructor(q: AnyQueue) {
+    this.q = q
+    q.stream.runtime.ends.add(() => this.discard())
+  }
+
+  deliver(all = false): void {
+    const { line, q } = this
+    const { clock, timers } = q.stream.runtime
+    while (line.firstDue !== null && (all || line.firstDue <= clock.now())) {
+      if (!q.stream.isClosed && bcanput(q, line.firstBand)) putq(q, line.shift())
+      else freemsg(line.shift())
+    }
+    if (line.firstDue !== null) timers.arm(this.timer, line.firstDue)
+  }
+
+  discard(): void {
+    this.q.stream.runtime.timers.cancel(this.timer)
+    while (this.line.packets > 0) freemsg(this.line.shift())
+  }
+}
+
+const arrivalsAt = new WeakMap<Stream, Arrivals>()
+
+/** Hands the packets that a link delays to the other end, if the link is a wire. */
+export function keepInFlight(sender: Stream): void {
+  const far = sender.isClosed ? null : (sender.bottom.state as Partial<WireEnd> | null)?.peer?.q
+  const impair: unknown = sender.bottom.next?.state
+  if (!far || !(impair instanceof Impair) || impair.out.waiting.packets === 0) return
+  const arrivals = arrivalsAt.get(far.stream) ?? new Arrivals(far)
+  arrivalsAt.set(far.stream, arrivals)
+  const offsetUs = far.stream.runtime.clock.now() - sender.runtime.clock.now()
+  const { line } = impair.out
+  impair.out.emptyFair()
+  for (let due = line.firstDue; due !== null; due = line.firstDue) {
+    // Going through the wire checks, counts and copies the packet.
+    const before = far.last
+    putnext(impair.q.other, line.shift())
+    const sent = far.last
+    if (sent === null || sent === before) continue
+    rmvq(far, sent)
+    arrivals.line.add(sent, instant(due + offsetUs))
+  }
+  arrivals.deliver()
+}
+
+export class LabWires extends Wires {
+  override closing(stream: Stream): void {
+    keepInFlight(stream)
+  }
+}
+
+/** As with packets that wait in their sender, a cut loses these, and clearing the link delivers them. */
+export function impairInFlight(receiver: Stream, impair: ImpairInput | null): void {
+  if (impair === null) arrivalsAt.get(receiver)?.deliver(true)
+  else if (impair.partition) arrivalsAt.get(receiver)?.discard()
+}
