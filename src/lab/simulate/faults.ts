@@ -1,0 +1,49 @@
+/** Draws faults by the seed, and plays them. */
+import type * as v from 'valibot'
+import { Prng } from '../../stack/base/prng.ts'
+import { type LabEvent, nodeOf } from '../file/topology.ts'
+import { chance, FAULT_KINDS, logarithmic, pick } from '../sim/fault-kinds.ts'
+import { type drawSchema, refuse } from './options.ts'
+import type { SeedRun } from './run.ts'
+
+const FAULTS_MAX = 4_096
+
+type FaultPlan = v.InferOutput<typeof drawSchema>
+
+/** Faults of one link or one host never overlap, nor do partitions, so that each can be left out by itself. */
+function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): LabEvent[] {
+  const { for: ms, every = ms / 10, kinds, hosts = topology.nodes.map(({ name }) => name) } = plan
+  const random = new Prng(world.seed * FAULTS_MAX + drawn.length)
+  const nodes = hosts.map(name => nodeOf(topology, name))
+  const links = topology.links.filter(({ ends }) => ends.some(({ node }) => hosts.includes(node)))
+  if (links.length === 0) refuse('faults: start two hosts or more first')
+  if (ms / every > FAULTS_MAX) refuse(`faults: at most ${FAULTS_MAX} are drawn: make "every" longer`)
+  const times = Array.from({ length: Math.ceil(ms / every) }, () => Math.floor(random.unit() * ms))
+  const busyUntil = new Map<string, number>()
+  times.sort((a, b) => a - b)
+  return times.flatMap(at => {
+    const kind = pick(random, kinds).replace('crash', 'kill')
+    const drawOne = FAULT_KINDS[kind === 'cut' && chance(random, 0.5) ? 'cut one way' : kind]!
+    const fault = drawOne(random, { ...topology, nodes, links })
+    const forMs = Math.min(ms - at, logarithmic(random, every / 20, every * 4))
+    const subject = kind === 'partition' ? '' : fault.targets[0]!
+    if (at <= (busyUntil.get(subject) ?? -1)) return []
+    busyUntil.set(subject, at + forMs)
+    const options = { ...fault.options, ...(kind === 'impair' && { keep: 'yes' }) }
+    return { ...fault, options, atMs: Math.ceil(world.nowMs) + at, forMs }
+  })
+}
+
+/** @param only - numbers of the run's faults that are played, from 1; all by default */
+export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly number[]): Promise<void> {
+  const { world } = run.stage
+  const played = draw(run, plan).map(async fault => {
+    const number = run.drawn.push(fault)
+    if (only?.includes(number) === false) return
+    await world.delay(fault.atMs - world.nowMs)
+    await run.play(fault)
+    await run.undoLater(fault)
+  })
+  await Promise.all([...played, world.delay(plan.for)])
+  await Promise.all([...run.programs.values()].map(({ loaded }) => loaded))
+}

@@ -1,0 +1,27 @@
+/** The lab of a simulated test: each pair of hosts has a link. */
+import { parseLab } from '../file/lab-file.ts'
+import type { Topology } from '../file/topology.ts'
+import { notSimulated } from '../sim/lab.ts'
+import { readAsFile, refuse, type SimulateSettings } from './options.ts'
+
+const HOSTS_MAX = 32
+
+/** @param nodes - as in a lab file. The links of later nodes come later, so a lab keeps its numbers as it grows. */
+export function meshOf({ link, lab, directory }: SimulateSettings, nodes: object, seed = 1): Topology {
+  const names = Object.keys(nodes)
+  if (names.length === 0) return { name: 'test', mode: 'sim', seed, nodes: [], links: [] }
+  if (names.length > HOSTS_MAX) refuse(`a simulation has at most ${HOSTS_MAX} hosts`)
+  if (names.some(name => /^\d/.test(name))) refuse('the name of a host must begin with a letter')
+  const { mtu, modules, ...values } = link
+  const each = { mtu, modules, impair: { delay: '1ms', ...values } }
+  const links = names.flatMap((b, i) => names.slice(0, i).map(a => ({ endpoints: [a, b], ...each })))
+  const file = { ...lab, version: 1, name: 'test', mode: 'sim', seed, nodes, links }
+  const topology = readAsFile('simulate', file, text => parseLab('simulate', text, { directory }))
+  for (const { name, kind, services } of topology.nodes) {
+    const real = kind === 'stack' ? notSimulated().find(service => services[service]) : kind
+    if (real !== undefined) refuse(`${name}: "${real}" cannot be simulated`)
+  }
+  // With no addresses on links, a host sends from the address that its name has.
+  const bare = topology.links.map(one => ({ ...one, ends: one.ends.map(end => ({ ...end, addresses: [] })) }))
+  return { ...topology, links: bare }
+}

@@ -1,0 +1,67 @@
+/** The options of simulated tests. They are checked as lab files are. */
+import * as v from 'valibot'
+import { ConfigError, ConfigFile } from '../../node/config/yaml-reader.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { parseTimeMs } from '../../stack/base/units.ts'
+import { impairSchema } from '../file/impair-schema.ts'
+
+const TIME = "must be a time, as '20min', or milliseconds"
+const toMs = (time: string | number): number => (typeof time === 'string' ? parseTimeMs(time) : time)
+const ms = v.pipe(v.union([v.number(), v.string()], TIME), v.transform(toMs), v.finite(TIME))
+const period = v.pipe(ms, v.minValue(1, 'must be at least 1ms'))
+const seed = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(2 ** 32 - 1))
+const modules = v.optional(v.array(v.union([v.string(), v.record(v.string(), v.unknown())])))
+const asInLab = v.optional(v.record(v.string(), v.unknown()))
+const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
+
+export const simulateSchema = v.strictObject({
+  seeds: v.optional(v.union([v.pipe(seed, v.maxValue(1e6)), v.pipe(v.array(seed), v.nonEmpty())]), 1),
+  link: v.optional(v.strictObject({ ...impairSchema.entries, mtu: v.optional(v.number()), modules }), {}),
+  lab: v.optional(v.strictObject({ nodes: asInLab, autopush: asInLab, modules }), {}),
+  limit: v.optional(period, '24h'),
+  realLimit: v.optional(period, '30s'),
+  directory: v.optional(v.string(), '.'),
+  record: v.optional(v.boolean()),
+})
+
+export const programSchema = v.strictObject({
+  env: v.optional(v.record(v.string(), v.string()), {}),
+  args: v.optional(v.array(v.string()), []),
+  node: asInLab,
+})
+
+export const drawSchema = v.strictObject({
+  for: period,
+  every: v.optional(period),
+  kinds: v.optional(v.pipe(v.array(v.picklist([...USUAL_FAULTS, 'clock'])), v.nonEmpty()), [...USUAL_FAULTS]),
+  hosts: v.optional(v.pipe(v.array(v.string()), v.nonEmpty())),
+})
+
+export type HostOrName = string | { readonly name: string }
+export type SimulateOptions = v.InferInput<typeof simulateSchema> & { signal?: AbortSignal | undefined }
+export type SimulateSettings = v.InferOutput<typeof simulateSchema>
+export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
+
+export function refuse(message: string): never {
+  throw new StackError('ERR_BAD_ARGUMENT', message)
+}
+
+/** Gives a value to a reader of files. Its complaints lose their lines and columns, which only a file has. */
+export function readAsFile<T>(call: string, value: unknown, read: (text: string) => T): T {
+  try {
+    return read(JSON.stringify(value))
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    const lines = error.problems.map(({ where, message }) => `${call}: ${where && `${where}: `}${message}`)
+    return refuse(lines.join('\n').replace(/links\[\d+\](\.impair)?/g, 'link'))
+  }
+}
+
+export const checked = <S extends v.GenericSchema>(
+  call: string,
+  schema: S,
+  value: unknown,
+): v.InferOutput<S> => readAsFile(call, value, text => new ConfigFile(call, text).check(schema))
+
+export const sleepMs = (time: string | number): number =>
+  Number.isFinite(toMs(time)) && toMs(time) >= 0 ? toMs(time) : refuse(`sleep: "${time}" ${TIME}`)

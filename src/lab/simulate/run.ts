@@ -1,0 +1,130 @@
+/** One run of one seed: its lab, its programs and their lives. */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Node } from '../../node/node.ts'
+import { Prng } from '../../stack/base/prng.ts'
+import { readEvent } from '../file/events.ts'
+import { endingEvents } from '../file/plain-events.ts'
+import type { LabEvent } from '../file/topology.ts'
+import type { Simulation } from '../sim/lab.ts'
+import { Driver } from './driver.ts'
+import type { HostProgram } from './host.ts'
+import { Life } from './life.ts'
+import { meshOf } from './mesh.ts'
+import { refuse, type SimulateSettings } from './options.ts'
+import { asError, withMessage } from './report.ts'
+
+export class SeedRun {
+  readonly settings: SimulateSettings
+  readonly stage: Simulation
+  readonly driver: Driver
+  readonly programs = new Map<string, HostProgram>()
+  /** The drawn faults, also those that were left out. */
+  readonly drawn: LabEvent[] = []
+  readonly folder = mkdtempSync(join(tmpdir(), 'putnext-hosts-'))
+  readonly body: Life
+  isOver = false
+  private nodes: object
+  private readonly seeds: Prng
+
+  constructor(settings: SimulateSettings, stage: Simulation) {
+    this.settings = settings
+    this.stage = stage
+    this.nodes = settings.lab.nodes ?? {}
+    this.seeds = new Prng(stage.world.seed)
+    this.driver = new Driver(stage.world, { limitMs: settings.limit, realLimitMs: settings.realLimit })
+    this.body = this.newLife('the test', null)
+  }
+
+  private newLife(name: string, node: Node | null): Life {
+    const random = new Prng(this.seeds.below(2 ** 31))
+    const life = new Life({ name, node, random, machine: this.stage.world.machine(name), owner: this })
+    this.driver.add(life)
+    return life
+  }
+
+  hold<T>(work: Promise<T>, life: Life): Promise<T> {
+    return this.driver.hold(work, life)
+  }
+
+  fail(thrown: unknown, { name, node }: Life): void {
+    const error = asError(thrown)
+    const isNamed = node === null || error.message.startsWith(`${name} `)
+    this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${error.message}`))
+  }
+
+  /** @param keys - those of a node in a lab file */
+  async add(name: string, keys: object, program?: HostProgram): Promise<void> {
+    if (Object.hasOwn(this.nodes, name)) refuse(`there is a host ${name} already`)
+    const nodes = { ...this.nodes, [name]: keys }
+    const topology = meshOf(this.settings, nodes, this.stage.world.seed)
+    this.nodes = nodes
+    await this.driver.exclusive(async () => {
+      mkdirSync(join(this.folder, name))
+      this.stage.grow(topology)
+      if (program !== undefined) this.programs.set(name, program)
+      await this.start(name)
+    })
+    await program?.loaded
+  }
+
+  isRunning(name: string): boolean {
+    return this.stage.lab.names.includes(name) && this.programs.get(name)?.life?.isDead !== true
+  }
+
+  async happen(text: string): Promise<void> {
+    const event = readEvent('at 0s', text, this.stage.topology)
+    await this.play(event)
+    if (event.forMs !== undefined) this.undoLater(event).catch(error => this.body.fail(error))
+    if (event.action.endsWith('start')) await this.programs.get(event.targets[0]!)?.loaded
+  }
+
+  play(event: LabEvent): Promise<void> {
+    if (this.isOver) refuse('the simulation is over: await every call of sim and its hosts')
+    return this.driver.exclusive(
+      () => this.stage.lab.perform(event, plain => this.playPlain(plain)),
+      this.body,
+    )
+  }
+
+  async undoLater(event: LabEvent): Promise<void> {
+    await this.stage.world.delay(event.forMs!)
+    for (const ending of endingEvents(event, this.stage.topology)) await this.play(ending)
+  }
+
+  /** Drawn faults meet those of the test, so a host may already be down, or up. */
+  private async playPlain(event: LabEvent): Promise<unknown> {
+    const { lab, world } = this.stage
+    const { action } = event
+    const name = event.targets[0]!
+    const life = this.programs.get(name)?.life
+    if (life && (action === 'kill' || action === 'restart')) {
+      life.end('crash')
+      world.machine(name).isPaused = false
+      return action === 'restart' && this.start(name)
+    }
+    if (action === 'start') return this.isRunning(name) || this.start(name)
+    if (['kill', 'power-off', 'pause'].includes(action) && !lab.names.includes(name)) return
+    if (life && ['stop', 'disk', 'backup', 'restore', 'rot'].includes(action))
+      refuse(`${action} is for nodes with services, and ${name} runs a program`)
+    if (action === 'power-off') life?.end(action)
+    return this.stage.playPlain(event)
+  }
+
+  private async start(name: string): Promise<void> {
+    const { lab } = this.stage
+    if (!lab.names.includes(name)) await lab.startNode(name)
+    this.programs.get(name)?.start(this.newLife(name, lab.node(name)))
+  }
+
+  async close(): Promise<void> {
+    const { lab } = this.stage
+    this.isOver = true
+    lab.watch.close()
+    this.body.end('power-off')
+    for (const { life } of this.programs.values()) life?.end('power-off')
+    for (const name of lab.names) await lab.killNode(name)
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 })
+  }
+}

@@ -1,0 +1,176 @@
+/** Runs a test for each seed, and repeats a failing one to explain it. */
+import type { TimelineEntry } from '../../node/watch/entries.ts'
+import { eventText } from '../file/events.ts'
+import type { LabEvent, Topology } from '../file/topology.ts'
+import { Turns } from '../file/turns.ts'
+import { Simulation } from '../sim/lab.ts'
+import { shrink } from '../sim/shrink.ts'
+import { currentLife, stopFollowingLives } from './life.ts'
+import { meshOf } from './mesh.ts'
+import { patchChance } from './node/chance.ts'
+import { patchClocks } from './node/clocks.ts'
+import { refuseFakeTimers } from './node/fake-timers.ts'
+import { patchHttpTimes } from './node/http-times.ts'
+import { patchSockets } from './node/sockets.ts'
+import { patchTimers } from './node/timers.ts'
+import { patchWork } from './node/work.ts'
+import { checked, refuse, type SimulateOptions, type SimulateSettings, simulateSchema } from './options.ts'
+import { Patches } from './patches.ts'
+import { patchPrograms } from './program/program.ts'
+import { asError, callingTest, saveRecording, signatureOf, withMessage } from './report.ts'
+import { SeedRun } from './run.ts'
+import { type Sim, simOf } from './sim.ts'
+
+const PATCHES = [
+  patchTimers,
+  patchClocks,
+  patchChance,
+  patchHttpTimes,
+  patchSockets,
+  patchWork,
+  patchPrograms,
+]
+/** Most entries of a recording. Beyond that the older half goes, except for its faults. */
+const ENTRIES_MAX = 200_000
+const SHRINKING_RUNS_MAX = 100
+
+export interface SeedResult<T = unknown> {
+  readonly seed: number
+  /** Hash of all packets with their times. */
+  readonly hash: string
+  readonly packets: number
+  /** Duration in virtual time. */
+  readonly ms: number
+  /** The result of the test's function. */
+  readonly value: T
+}
+
+type TestBody<T = unknown> = (sim: Sim) => T | Promise<T>
+
+export interface Simulate {
+  <T>(options: SimulateOptions, body: TestBody<T>): Promise<SeedResult<T>[]>
+  <T>(body: TestBody<T>): Promise<SeedResult<T>[]>
+}
+
+interface SimulatedTest extends SimulateSettings, ReturnType<typeof callingTest> {
+  readonly body: TestBody
+  /** Numbers of the drawn faults that are played; undefined for all. */
+  readonly faults: readonly number[] | undefined
+  readonly encode: (topology: Topology, entries: readonly TimelineEntry[]) => string
+}
+
+interface RunOutcome {
+  readonly result: SeedResult
+  readonly error: Error | undefined
+  readonly drawn: readonly LabEvent[]
+  readonly lastLines: readonly string[]
+  readonly recording: string
+}
+
+/** Runs of concurrent tests take turns: each must see the event loop come to rest. */
+const turns = new Turns(1)
+const runInTurn = (test: SimulatedTest, seed: number): Promise<RunOutcome> =>
+  turns.take(() => runOnce(test, seed))
+
+async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
+  const { signal, id, record } = test
+  signal?.throwIfAborted()
+  refuseFakeTimers()
+  const stage = await Simulation.start(meshOf(test, test.lab.nodes ?? {}, seed), { say() {}, isSilent: true })
+  const { world, watch } = stage
+  let entries: TimelineEntry[] = []
+  if (record)
+    watch.follow(more => {
+      if (entries.push(...more) > ENTRIES_MAX)
+        entries = entries.filter(({ type }, i) => type === 'fault' || i > ENTRIES_MAX / 2)
+    })
+  const run = new SeedRun(test, stage)
+  const abort = (): void => run.body.fail(new Error('the test was aborted'))
+  const patches = Patches.apply(PATCHES)
+  let value: unknown
+  let error: Error | undefined
+  try {
+    signal?.throwIfAborted()
+    signal?.addEventListener('abort', abort)
+    value = await run.driver.run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
+  } catch (thrown) {
+    error = asError(thrown)
+    watch.find({ text: error.message, isProblem: true })
+  }
+  const result = { seed, hash: world.trace.text, packets: world.trace.packets, ms: world.nowMs, value }
+  signal?.removeEventListener('abort', abort)
+  await run.close().finally(() => patches.undo())
+  stopFollowingLives()
+  signal?.throwIfAborted()
+  const text = record && test.encode({ ...stage.topology, name: id }, entries)
+  const recording = text ? saveRecording(test.directory, seed, id, text) : ''
+  const lastLines = [...run.programs].flatMap(([name, { log }]) =>
+    log.slice(-3).map(line => `${name}| ${line}`),
+  )
+  return { result, error, drawn: run.drawn, lastLines, recording }
+}
+
+async function fewestFaults(test: SimulatedTest, { drawn, error, result }: RunOutcome): Promise<string[]> {
+  let runs = 0
+  const fails = async (faults: readonly number[]): Promise<boolean> => {
+    runs++
+    const outcome = await runInTurn({ ...test, faults, record: false }, result.seed)
+    return signatureOf(outcome.error) === signatureOf(error)
+  }
+  if (await fails([])) return ['It also fails without the drawn faults: add PUTNEXT_FAULTS=0.']
+  const played = drawn.flatMap(({ atMs }, i) => (atMs <= result.ms ? i + 1 : []))
+  const few = await shrink(played, fails, () => runs >= SHRINKING_RUNS_MAX)
+  return [
+    `It still fails with ${few.length} of ${drawn.length} drawn faults: add PUTNEXT_FAULTS=${few}.`,
+    ...few.map(number => `  ${eventText(drawn[number - 1]!)}`),
+  ]
+}
+
+async function explained(test: SimulatedTest, first: RunOutcome): Promise<Error> {
+  const { seed, ms, hash } = first.result
+  const seconds = (ms / 1_000).toLocaleString('en-US')
+  const again = `PUTNEXT_SEED=${seed} ${test.faults ? `PUTNEXT_FAULTS=${test.faults} ` : ''}${test.command}`
+  const lines = [`seed ${seed} failed at ${seconds} s. Again: ${again}`]
+  // After its time-out a runner ignores the test's error.
+  const print = (): void => console.error([first.error!.message, ...lines].join('\n'))
+  test.signal?.addEventListener('abort', print)
+  const second = await runInTurn({ ...test, record: test.record === undefined }, seed)
+  const isSame = signatureOf(second.error) === signatureOf(first.error)
+  const how = isSame ? 'other packets or times' : (second.error?.message.split('\n')[0] ?? 'it passed')
+  lines.push(first.recording || second.recording)
+  if (!isSame || second.result.hash !== hash || second.result.ms !== ms)
+    lines.push(`A second run of this seed differed (${how}). TLS does that, and state that outlasts a run.`)
+  if (isSame && first.drawn.length > 0 && !test.faults) lines.push(...(await fewestFaults(test, first)))
+  test.signal?.removeEventListener('abort', print)
+  const report = [...lines, ...first.lastLines].filter(Boolean).join('\n')
+  return Object.assign(withMessage(first.error!, `${first.error!.message.trimEnd()}\n\n${report}`), { seed })
+}
+
+function numbersIn(variable: string): number[] | undefined {
+  const text = process.env[variable]?.trim()
+  if (text && !/^\d{1,10}(,\d{1,10})*$/.test(text)) refuse(`${variable}=${text}: write numbers, as 17 or 3,5`)
+  return text ? text.split(',').map(Number) : undefined
+}
+
+/** @param encode - makes the text of a recording, whose format belongs to a higher floor */
+export function simulator(encode: SimulatedTest['encode']): Simulate {
+  return async <T>(first: SimulateOptions | TestBody<T>, second?: TestBody<T>) => {
+    const [options, body] = typeof first === 'function' && !second ? [{}, first] : [first, second]
+    if (typeof body !== 'function') refuse('write simulate(options, async sim => { … })')
+    if (currentLife() !== undefined) refuse('simulate() cannot be called inside a simulation')
+    const caller = callingTest(body)
+    const { signal = caller.signal, ...plain } = options as SimulateOptions
+    const settings = checked('simulate', simulateSchema, plain)
+    // Only a lab with a link checks the values of `link`.
+    meshOf(settings, { a: {}, b: {} })
+    const test = { ...settings, ...caller, signal, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
+    const seeds = numbersIn('PUTNEXT_SEED') ?? settings.seeds
+    const results: SeedResult<T>[] = []
+    for (const seed of Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1)) {
+      const outcome = await runInTurn(test, seed)
+      if (outcome.error !== undefined) throw await explained(test, outcome)
+      results.push(outcome.result as SeedResult<T>)
+    }
+    return results
+  }
+}

@@ -1,0 +1,16 @@
+/// <reference types="node" preserve="true" />
+
+import './with-parts.ts'
+import { type Simulate, simulator } from './lab/simulate/index.ts'
+import { entryLines, headerLine } from './tools/timeline/recording.ts'
+import { outlineOf } from './tools/view/outline.ts'
+
+export type { DrawOptions, SeedResult, Sim, SimHost, SimulateOptions } from './lab/simulate/index.ts'
+
+/**
+ * Runs a test of unchanged Node.js programs in virtual time, once for each seed.
+ * @experimental It depends on undocumented parts of Node, and may change in any release.
+ */
+export const simulate: Simulate = simulator(
+  (topology, entries) => headerLine(outlineOf(topology)) + entryLines(entries),
+)
