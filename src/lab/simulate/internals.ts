@@ -64,7 +64,7 @@ const immediatePrototype = probeFields('Immediate', () => setImmediate(() => {})
 
 /** Runs a timer in Node's place. */
 export interface TimerKeeper {
-  arm(ms: number): void
+  arm(): void
   cancel(): void
 }
 
@@ -87,7 +87,7 @@ function watchedField(
 
 /** Node assigns `_idleStart` in the constructor, and then each time it arms the timer. */
 const KEPT_FIELDS = {
-  _idleStart: watchedField(timer => timer[KEEPER].arm(timer._idleTimeout)),
+  _idleStart: watchedField(timer => timer[KEEPER].arm()),
   _destroyed: watchedField((timer, isDestroyed) => isDestroyed && timer[KEEPER].cancel()),
 }
 
@@ -103,6 +103,7 @@ export function takeTimers(patches: Patches, keep: (timer: NodeJS.Timeout) => Ti
 }
 
 export const nodeTimer = {
+  ms: (timer: Untyped): number => Math.trunc(timer._idleTimeout),
   call: (timer: Untyped): void => timer._onTimeout?.(...(timer._timerArgs ?? [])),
   unlink(timer: Untyped): void {
     if (timer._idleNext) timer._idleNext._idlePrev = timer._idlePrev
@@ -120,7 +121,7 @@ export const nodeTimer = {
 
 export function takeImmediates(
   patches: Patches,
-  wrap: (immediate: object, callback: Untyped) => (...args: unknown[]) => void,
+  wrap: (immediate: object, callback: Untyped) => unknown,
 ): void {
   patches.define(immediatePrototype, '_onImmediate', {
     set(callback) {

@@ -7,17 +7,14 @@ import { nodeTimer, type TimerKeeper, takeImmediates, takeTimers } from '../inte
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches } from '../patches.ts'
 
-/** Number of immediates that the process made during simulations. */
-export const immediates = { made: 0 }
-
 const pendingOf = perLife(life => {
   const pending = new Set<NodeJS.Timeout>()
   life.onEnd(() => pending.forEach(clearTimeout))
+  life.waits.push(() =>
+    [...pending].filter(one => one.hasRef()).map(one => `a timer of ${nodeTimer.ms(one)} ms`),
+  )
   return pending
 })
-
-/** True if a timer would keep the program's process running. */
-export const hasRefTimers = (life: Life): boolean => [...pendingOf(life)].some(timer => timer.hasRef())
 
 /** Node links a timer into its own lists after arming it. A microtask takes it out before it can fire there. */
 const linked: VirtualTimer[] = []
@@ -40,7 +37,7 @@ class VirtualTimer implements TimerKeeper {
     this.timer = timer
   }
 
-  arm(ms: number): void {
+  arm(): void {
     const { life, scope } = this
     const { machine } = life
     if (linked.push(this) === 1) void Promise.resolve().then(unlinkAll)
@@ -48,8 +45,9 @@ class VirtualTimer implements TimerKeeper {
     if (this.alarm) machine.cancelAlarm(this.alarm)
     else pendingOf(life).add(this.timer)
     // A turn for each timer lets ticks and promises run between two that are due together.
-    const alarm: Timer = machine.setAlarm(instant(machine.clock.now() + Math.trunc(ms) * 1_000), () =>
-      machine.nextTurn(() => scope.runInAsyncScope(() => life.guard(() => this.fire(alarm))), null),
+    const alarm: Timer = machine.setAlarm(
+      instant(machine.clock.now() + nodeTimer.ms(this.timer) * 1_000),
+      () => machine.nextTurn(() => scope.runInAsyncScope(() => life.guard(() => this.fire(alarm))), null),
     )
     this.alarm = alarm
   }
@@ -77,8 +75,7 @@ export function patchTimers(patches: Patches): void {
   })
   // Immediates take no time, so they stay Node's own.
   takeImmediates(patches, (immediate, callback) => {
-    immediates.made++
     const life = currentLife()
-    return life ? (...args) => life.guard(() => callback.apply(immediate, args)) : callback
+    return life ? (...args: unknown[]) => life.guard(() => callback.apply(immediate, args)) : callback
   })
 }
