@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createSocket } from '../../stack/socket/index.ts'
 import { readEvent } from '../file/events.ts'
 import { parseLab } from '../file/lab-file.ts'
-import { Simulation } from '../sim/lab.ts'
+import { Simulation } from './lab.ts'
 
 const DELAY = 'delay: 100ms'
 
