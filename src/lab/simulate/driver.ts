@@ -8,6 +8,9 @@ import type { World, WorldDriver } from '../sim/world.ts'
 import { isRunnerImporting } from './internals.ts'
 import { currentLife, type Life, outsideLives } from './life.ts'
 
+/** Saved, since the body of a test may switch fake timers on. */
+const { setImmediate, setTimeout, clearTimeout, performance } = globalThis
+
 /** Immediates and jobs take no time, up to this many turns in a row. Then polling must see the clock move. */
 const FREE_TURNS = 10_000
 const TURNS_PER_MS = 100

@@ -9,7 +9,6 @@ export type LifeEnd = 'exit' | 'crash' | 'power-off'
 
 /** The run of one seed, as its lives need it. */
 export interface LifeOwner {
-  hold<T>(work: Promise<T>, life: Life): Promise<T>
   /** Fails the test, with the name of the life's host. */
   fail(error: unknown, life: Life): void
 }
@@ -69,11 +68,6 @@ export class Life {
     } catch (error) {
       if (!this.isDead) this.run(() => this.onUncaught(error))
     }
-  }
-
-  /** Stops the clock until `work` settles. */
-  hold<T>(work: Promise<T>): Promise<T> {
-    return this.owner.hold(work, this)
   }
 
   /** Calls back when the life ends. @returns a function that cancels this */

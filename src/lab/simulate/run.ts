@@ -44,10 +44,6 @@ export class SeedRun {
     return life
   }
 
-  hold<T>(work: Promise<T>, life: Life): Promise<T> {
-    return this.driver.hold(work, life)
-  }
-
   fail(thrown: unknown, { name, node }: Life): void {
     const error = asError(thrown)
     const isNamed = node === null || error.message.startsWith(`${name} `)

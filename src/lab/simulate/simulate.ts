@@ -92,7 +92,9 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   try {
     signal?.throwIfAborted()
     signal?.addEventListener('abort', abort)
-    value = await run.driver.run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
+    value = await run.driver
+      .run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
+      .finally(refuseFakeTimers)
   } catch (thrown) {
     error = asError(thrown)
     watch.find({ text: error.message, isProblem: true })
