@@ -55,7 +55,7 @@ it('all forms of dns answer with the hosts', () =>
         { address: b.address, ttl: 0 },
       ])
       expect(await new Promise(done => dns.resolve('b', (_, found) => done(found)))).toEqual([b.address])
-      expect(await promises.reverse((await promises.resolve6('b'))[0]!)).toEqual(['b'])
+      expect(await promises.reverse((await promises.resolve6('b'))[0]!)).toEqual(['b.test', 'b'])
       await expect(promises.resolveTxt('b')).rejects.toThrow('queryTxt ENODATA b')
       await expect(promises.resolve4('c.invalid')).rejects.toThrow('queryA ENOTFOUND c.invalid')
       await expect(promises.lookup('c.invalid')).rejects.toThrow('getaddrinfo ENOTFOUND c.invalid')
