@@ -14,6 +14,8 @@ interface Linked {
 
 const nodeRequire = createRequire(import.meta.url)
 const isNative = (file: string): boolean => isBuiltin(file) || file.endsWith('.node')
+const hasFixedExports = (file: string) =>
+  !isNative(file) && sourceOf(file).links?.every(({ names }) => names !== 'all')
 const urlOf = (file: string): string => (isBuiltin(file) ? file : pathToFileURL(file).href)
 /** The first binding of a name stays. */
 const bind = (object: object, name: string, get: () => unknown): boolean =>
@@ -58,8 +60,10 @@ export class LifeModules {
   }
 
   async import(file: string): Promise<unknown> {
-    await this.link(file).evaluate()
-    return this.link(file).namespace
+    // An asynchronous generator needs a microtask to finish its first step.
+    const { namespace, evaluate } = await this.link(file)
+    await evaluate()
+    return namespace
   }
 
   private requireModule(file: string): unknown {
@@ -84,6 +88,9 @@ export class LifeModules {
       const exports = this.require(file)
       bind(namespace, 'default', () => exports)
       for (const name in exports) bind(namespace, name, () => exports[name])
+      if (typeof exports === 'object')
+        for (const name of Object.getOwnPropertyNames(exports ?? {}))
+          bind(namespace, name, () => exports[name])
     }
     let outcome: { pending?: Promise<unknown> | undefined; error?: unknown } | undefined
     const evaluate = () => {
@@ -112,7 +119,7 @@ export class LifeModules {
     const find = (name: string) => resolve(name, file, 'import')
     const meta = { url: urlOf(file), filename: file, dirname: dirname(file), main: file === this.main }
     Object.assign(meta, { resolve: (name: string) => urlOf(find(name)) })
-    const self = { meta, namespace, imports: Object.create(null) }
+    const self = { meta, namespace, imports: Object.create(null), plain: (value: unknown) => value }
     const steps = this.make(
       file,
       self,
@@ -131,6 +138,10 @@ export class LifeModules {
       const pending = links.flatMap(({ other }) => other.evaluate() ?? [])
       // The names of CommonJS modules are known only now.
       connect()
+      for (const { names, other, specifier } of links)
+        for (const [, name] of names === 'all' || !hasFixedExports(find(specifier)) ? [] : names)
+          if (name && !(name in other.namespace))
+            throw new SyntaxError(`${file}: ${specifier} has no export ${name}`)
       if (pending.length > 0) return Promise.all(pending).then(() => steps.next())
       const step = steps.next()
       return isAsync ? step : undefined

@@ -4,12 +4,12 @@ import fs from 'node:fs'
 import Module from 'node:module'
 import os from 'node:os'
 import { fileURLToPath } from 'node:url'
-import type { Life } from '../life.ts'
+import { currentLife, type Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { divide, patchGlobals } from './globals.ts'
 import { LifeModules } from './modules.ts'
 import { type LifeProgramOptions, makeProcess } from './process.ts'
-import { resolve, resolved, sourceOf } from './sources.ts'
+import { resolve, sourceOf } from './sources.ts'
 
 const programs = new WeakMap<Life, { readonly process: Untyped; readonly modules: LifeModules }>()
 let globalOf: (life: Life) => Untyped
@@ -27,10 +27,14 @@ export function loadProgram(life: Life, path: string, options: LifeProgramOption
   return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
 }
 
+function uncaught(error: unknown, origin = 'uncaughtException'): void {
+  const life = currentLife()
+  life?.guard(() => Reflect.apply(life.onUncaught, life, [error, origin]))
+}
+
 /** Comes after all other patches. */
 export function patchPrograms(patches: Patches): void {
   globalOf = patchGlobals(patches)
-  patches.onUndo(() => resolved.clear())
   // Node's own code reads these from the real process.
   for (const key of ['env', 'argv']) divide(patches, process, key, life => programs.get(life)?.process)
   patches.swap(os, 'hostname', (life, _, original) => (life.node ? life.name : original()))
@@ -41,14 +45,22 @@ export function patchPrograms(patches: Patches): void {
   patches.swap(process, 'emit', function (life, args, original) {
     const [event, error] = args
     if (event !== 'uncaughtException' && event !== 'unhandledRejection') return original.apply(this, args)
-    life.guard(() => {
-      if (event === 'uncaughtException' || !programs.get(life)?.process.emit(...args))
-        Reflect.apply(life.onUncaught, life, [error, event])
-    })
+    life.guard(
+      () =>
+        (event === 'unhandledRejection' && programs.get(life)?.process.emit(...args)) ||
+        uncaught(error, event),
+    )
     return true
   })
   // An error that leaves a microtask has lost its life.
-  patches.swap(globalThis, 'queueMicrotask', (life, [task], original) => original(() => life.guard(task)))
+  patches.swap(
+    globalThis,
+    'queueMicrotask',
+    (_, [task]) =>
+      void Promise.resolve()
+        .then(() => task())
+        .catch(uncaught),
+  )
   for (const name of ['write', 'writeSync', 'writev', 'writevSync', 'writeFileSync'])
     patches.swap(fs, name, (life, args, original) => {
       const [fd, data, offset, length] = args

@@ -32,6 +32,7 @@ export function rewrite(
   const parts = text.split('')
   const links: ModuleLink[] = []
   const getters: string[] = []
+  const callees: Untyped[] = []
   let prefix = ''
   const offer = (name: string, local = name) => getters.push(`[${JSON.stringify(name)}, () => ${local}]`)
   const replace = (start: number, end: number, by = ';'): void => {
@@ -41,6 +42,7 @@ export function rewrite(
     const { type, start, end, declaration } = node
     const isAtTop = () => !above.slice(0, -1).some(one => /Function|ClassBody/.test(one.type))
     if (type === 'ImportExpression') replace(start, start + 'import'.length, '$$load')
+    else if (type === 'CallExpression' && node.callee.name) callees.push(node.callee)
     else if (node.meta?.name === 'import') replace(start, end, '$$self.meta')
     else if ((type === 'AwaitExpression' || node.await || node.kind === 'await using') && isAtTop())
       prefix = 'async'
@@ -61,7 +63,10 @@ export function rewrite(
     }
   })
   if (sourceType === 'script') return { code: parts.join('') }
-  // Through `with`, each use of an imported name reads its present value.
+  // Through `with`, each use of an imported name reads its present value. A call must not get its object as `this`.
+  const imported = new Set(links.flatMap(({ names }) => (names === 'all' ? [] : names.map(([name]) => name))))
+  for (const { name, start, end } of callees)
+    if (imported.has(name)) parts.fill('', start, end)[start] = `$$self.plain(${name})`
   const head = `with ($$self.imports) return ${prefix} function* ($$offer) { 'use strict'; yield $$offer([${getters}]);`
   return { code: `${head}\n${parts.join('')}\n}`, links }
 }

@@ -15,7 +15,7 @@ import { type ModuleLink, rewrite } from './rewrite.ts'
 type Compiled = { readonly make: Untyped; readonly links?: readonly ModuleLink[] | undefined }
 
 const compiled = new Map<string, Compiled & { readonly changedMs: number }>()
-export const resolved = new Map<string, string>()
+const resolved = new Map<string, string>()
 
 /** TypeScript names its files by the ending of their output. `resolveIn` drops the root from paths. */
 const fileAt = (path: string): string | undefined =>

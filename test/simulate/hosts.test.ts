@@ -1,0 +1,158 @@
+// A host's modules, process and globals. Node itself is the reference for the loader.
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { afterAll, expect, it } from 'vitest'
+import { simulate } from '../../src/simulate.ts'
+
+const directory = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-hosts-')))
+const options = { directory, record: false }
+symlinkSync(resolve('node_modules'), join(directory, 'node_modules'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+function write(files: Record<string, string>): void {
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text)
+}
+
+/** Runs the first file for a minute. */
+async function logOf(files: Record<string, string>): Promise<readonly string[]> {
+  write(files)
+  const [result] = await simulate(options, async sim => {
+    const host = await sim.host('shop', Object.keys(files)[0]!, { env: { COLOUR: 'red' }, args: ['-v'] })
+    await sim.sleep('1min')
+    return host.log
+  })
+  return result!.value
+}
+
+const AS_NODE: Record<string, string>[] = [
+  {
+    'forms.mjs': `\uFEFF#!/usr/bin/env node\r
+      import anonymous, { count, raise, 'a b' as spaced, self } from './counter.mjs'
+      import * as all from '#all'
+      import data from './data.json' with { type: 'json' }
+      import common, { named, hidden } from './common.cjs'
+      import { argv } from 'node:process'
+      import { createRequire } from 'node:module'
+      raise()
+      console.log(anonymous(), count, spaced, data, named, hidden, this, self(), argv[1] === import.meta.filename)
+      console.log(Object.keys(all).sort().join(), all.count, all.inner.count, all.x, all.default)
+      console.log(createRequire(import.meta.url)('./common.cjs') === common, import.meta.resolve('#all'))
+      console.log(new Error().stack.match(/forms.mjs:(\\d+:\\d+)/)[1], await import('#all') === all)
+      console.log(await import('./absent.mjs').catch(error => error.code))
+      console.log(await import('./wrong.mjs').catch(error => error.name))
+      try { undeclared = 1 } catch (error) { console.log(error.name) }`,
+    'counter.mjs': `export let count = 0, { x, y: [z = () => { let no }] } = { x: 1, y: [] }
+      export function raise() { count++ }
+      export function self() { return typeof this }
+      export { count as 'a b' }
+      export default function () { return 'anonymous' }`,
+    'all.mjs': `export * from './counter.mjs'; export * as inner from './counter.mjs'
+      export { named as x } from './common.cjs'; export default (1, 2)`,
+    'wrong.mjs': `import { absent } from './counter.mjs'`,
+    'common.cjs': `const global = 7; exports.named = global; Object.defineProperty(exports, 'hidden', { value: 8 })`,
+    'data.json': '{ "a": 1 }',
+    'package.json': '{ "imports": { "#all": "./all.mjs" } }',
+  },
+  {
+    'order.mjs': `import './slow.mjs'; import './cycle.mjs'; export function hoisted() { return 1 }; console.log('main')`,
+    'slow.mjs': `console.log('begins'); await new Promise(done => setTimeout(done, 1)); console.log('ends')`,
+    'cycle.mjs': `import { hoisted } from './order.mjs'; console.log(hoisted())`,
+  },
+  {
+    'main.cjs': `console.log(require.main === module, require('./part.cjs'), require('./detected.js').default)
+      try { require('./waits.mjs') } catch (error) { console.log(error.code) }
+      import('./waits.mjs').then(({ value }) => console.log(value))
+      return`,
+    'part.cjs': 'module.exports = [require.main === module, module.parent === require.main]',
+    'detected.js': 'export default 3',
+    'waits.mjs': 'export const value = await 4',
+  },
+  {
+    'handlers.cjs': `process.on('uncaughtException', (error, origin) => console.log(error.message, origin))
+      process.on('exit', code => console.log('exit', code))
+      queueMicrotask(() => { throw new Error('microtask') })
+      setTimeout(() => {
+        setTimeout(() => {
+          Promise.reject(new Error('promise'))
+          setTimeout(() => { process.exit(); console.log('never') })
+        })
+        throw new Error('timer')
+      })`,
+  },
+]
+
+for (const files of AS_NODE) {
+  const main = Object.keys(files)[0]!
+  it(`${main} prints the same as under Node`, async () => {
+    const log = await logOf(files)
+    const printed = execFileSync(process.execPath, ['--no-warnings', main], { cwd: directory, env: {} })
+    expect(log).toEqual(String(printed).trimEnd().split('\n'))
+  })
+}
+
+it('reads TypeScript, and gives it its own process and log', async () => {
+  const log = await logOf({
+    'typed.ts': `import { hostname } from 'node:os'
+      import pino from 'pino'
+      import { isMain } from './typed-part.js'
+      const colour: string = process.env.COLOUR!
+      console.error(colour, process.argv[2], hostname(), import.meta.main, isMain)
+      for (const sync of [true, false]) pino({ base: null, timestamp: false }, pino.destination({ sync })).info('é')`,
+    'typed-part.ts': 'export const isMain: boolean = import.meta.main',
+  })
+  expect(log).toEqual(['red -v shop true false', ...Array(2).fill('{"level":30,"msg":"é"}')])
+  expect(process.env['COLOUR']).toBeUndefined()
+})
+
+it.each([
+  ['process.nextTick(() => { throw new Error("broken") })', /shop.*broken/s],
+  ['Promise.reject(new Error("broken"))', /shop.*broken/s],
+  ['process.kill(process.pid)', /shop.*143/s],
+  ['\nlet let', /bad\d+\.js.*2:4/],
+])('fails the test: %j', async (text, message) => {
+  await expect(logOf({ [`bad${text.length}.js`]: text })).rejects.toThrow(message)
+})
+
+it('shares no global, agent or dispatcher, and frees a start that has ended', async () => {
+  write({
+    'server.cjs': `require('http').createServer((q, s) => s.end(q.socket.remoteAddress)).listen(80)`,
+    'marks.cjs': `exports.found = [typeof sloppy, typeof marked, 'marked' in global, global[Symbol.for('mark')]]
+      sloppy = globalThis.marked = global[Symbol.for('mark')] = require('os').hostname()
+      exports.marks = () => [sloppy, marked]
+      process.on('SIGUSR2', () => {})`,
+    'client.mjs': `import http from 'node:http'
+      import { text } from 'node:stream/consumers'
+      import { request } from 'undici'
+      export * from './marks.cjs'
+      export const seen = [
+        await (await fetch('http://server')).text(),
+        await (await request('http://server')).body.text(),
+        await text(await new Promise(done => http.get('http://server', done))),
+      ]`,
+  })
+  const starts: WeakRef<object>[] = []
+  await simulate(options, async sim => {
+    await sim.host('server', 'server.cjs')
+    const [a, b] = [await sim.host('a', 'client.mjs'), await sim.host('b', 'client.mjs')]
+    for (const host of [a, b, a, b, a, b]) {
+      expect(await host.run(({ found, marks, seen }) => [found, marks(), seen])).toEqual([
+        ['undefined', 'undefined', false, undefined],
+        [host.name, host.name],
+        Array(3).fill(expect.stringContaining(host.address)),
+      ])
+      starts.push(await host.run(({ seen }) => new WeakRef(seen)))
+      await host.crash()
+      await host.restart()
+    }
+  })
+  expect(['sloppy', 'marked', Symbol.for('mark')].filter(key => key in globalThis)).toEqual([])
+  expect(process.listenerCount('SIGUSR2')).toBe(0)
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc')()
+  // V8 and Node's pools may keep a few.
+  expect(starts.filter(start => start.deref()).length).toBeLessThan(starts.length)
+})
