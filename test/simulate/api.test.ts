@@ -104,6 +104,14 @@ describe('hosts', () => {
       expect(await attempt((await pair(sim))[1])).toBe('TimeoutError')
     }))
 
+  it('reach an NFS server', () =>
+    simulate({ record }, async sim => {
+      await sim.host('files', { services: { nfs: { exports: { data: { directory: 'data' } } } } })
+      const client = await sim.host('client', file('mount'))
+      expect(await client.run(({ mount }) => mount('files', '/data'))).toBe(0)
+      expect(await client.run(({ mount }) => mount('files', '/none'))).not.toBe(0)
+    }))
+
   it("reach a replicated store through etcd's interface, after its leader's end", () =>
     simulate({ record }, async sim => {
       const services = { store: { directory: 'data', replicated: true }, etcd: true }

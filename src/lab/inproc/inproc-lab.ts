@@ -10,6 +10,7 @@ import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
 import { givenParts } from '../../node/given-parts.ts'
 import { takeOver } from '../../node/live-changes.ts'
+import { nameModules } from '../../node/modules/index.ts'
 import type { Node } from '../../node/node.ts'
 import { counted } from '../../stack/base/counted.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -116,14 +117,16 @@ export class InprocLab implements LiveLab {
   }
 
   /** Not for programs: accepts a topology with fixed routes that has further nodes and links at its end. Starts no node. */
-  grow(topology: Topology): void {
+  async grow(topology: Topology): Promise<void> {
     this.topology = topology
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
     this.faults.grow(topology, this.wires)
     for (const [name, { node }] of this.running) {
       const { links, routes } = inprocConfigOf(topology, nodeOf(topology, name), this.wires, null)
-      takeOver(node, { ...checkNodeConfig({ version: 1, name, links, routes }), hosts: this.hosts }, [])
+      const config = checkNodeConfig({ version: 1, name, links, routes })
+      const source = { registry: node.runtime.registry, directory: '.', load: node.loadModules.bind(node) }
+      takeOver(node, { ...config, ...(await nameModules(config, source)), hosts: this.hosts }, [])
     }
   }
 

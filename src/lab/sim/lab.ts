@@ -311,9 +311,9 @@ export class Simulation implements LiveLab, SimStage {
   }
 
   /** As {@link InprocLab.grow}. */
-  grow(topology: Topology): void {
+  grow(topology: Topology): Promise<void> {
     this.topology = topology
-    this.lab.grow(topology)
+    return this.lab.grow(topology)
   }
 
   /** Adds an event to those of the file. */

@@ -1,9 +1,6 @@
-/** A host as a test sees it, and the starts and ends of its program. */
+/** The program of a host, through all its starts. */
 import { StackError } from '../../stack/base/errors.ts'
-import { eventWords, optionTexts } from '../file/events.ts'
-import type { LabAction } from '../file/topology.ts'
 import type { Life } from './life.ts'
-import { refuse } from './options.ts'
 import type { Untyped } from './patches.ts'
 import { loadProgram } from './program/program.ts'
 
@@ -51,56 +48,5 @@ export class HostProgram {
       this.exports.then(all => life.guard(() => call(all).then(resolve, reject).finally(forget)), reject)
     })
     return result
-  }
-}
-
-interface HostsRun {
-  readonly programs: ReadonlyMap<string, HostProgram>
-  readonly isOver: boolean
-  isRunning(name: string): boolean
-  happen(text: string): Promise<void>
-}
-
-export const eventOf = (action: LabAction, targets: string[], options: object = {}): string =>
-  eventWords({ action, targets, options: optionTexts(JSON.parse(JSON.stringify(options))) })
-
-export interface SimHost<Exports = Untyped> {
-  readonly name: string
-  readonly address: string
-  /** Folder for the program's files, in its `PUTNEXT_DATA`. It outlasts restarts, and is new for each run. */
-  readonly folder: string
-  /** The last lines that the program printed. */
-  readonly log: readonly string[]
-  readonly isRunning: boolean
-  /** Calls `work` as a part of the program. Rejects with `ERR_HANGUP` if the host ends first. */
-  run<T>(work: (exports: Exports) => T | Promise<T>): Promise<T>
-  /** Kills the program. Its stack closes the sockets. */
-  crash(): Promise<void>
-  /** Ends the program and its stack. Peers get nothing. */
-  powerOff(): Promise<void>
-  restart(): Promise<void>
-  pause(): Promise<void>
-  continue(): Promise<void>
-  /** Makes the clock wrong, as `{ wall: '-5s', speed: 1.01 }`, or right again. */
-  clock(error?: { wall?: string; speed?: number }): Promise<void>
-}
-
-export function hostOf(run: HostsRun, name: string, address: string, folder: string): SimHost {
-  const program = run.programs.get(name)
-  return {
-    name,
-    address,
-    folder,
-    log: program?.log ?? [],
-    get isRunning() {
-      return run.isRunning(name)
-    },
-    run: work => program?.run(work, () => run.isOver) ?? refuse(`${name} has services, and no program`),
-    crash: () => run.happen(`kill ${name}`),
-    powerOff: () => run.happen(`power-off ${name}`),
-    restart: () => run.happen(`restart ${name}`),
-    pause: () => run.happen(`pause ${name}`),
-    continue: () => run.happen(`continue ${name}`),
-    clock: error => run.happen(eventOf('clock', [name], error)),
   }
 }

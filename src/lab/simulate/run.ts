@@ -58,7 +58,7 @@ export class SeedRun {
     this.nodes = nodes
     await this.driver.exclusive(async () => {
       mkdirSync(join(this.folder, name))
-      this.stage.grow(topology)
+      await this.stage.grow(topology)
       if (program !== undefined) this.programs.set(name, program)
       await this.start(name)
     })

@@ -4,10 +4,11 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type * as v from 'valibot'
 import { cidrAddress } from '../file/addressing.ts'
+import { eventWords, optionTexts } from '../file/events.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import { type LabAction, nodeOf } from '../file/topology.ts'
 import { playFaults } from './faults.ts'
-import { eventOf, HostProgram, hostOf, type SimHost } from './host.ts'
+import { HostProgram } from './host.ts'
 import {
   checked,
   type DrawOptions,
@@ -23,33 +24,11 @@ import type { SeedRun } from './run.ts'
 type LinkFault = { from?: HostOrName; for?: string }
 type StartOptions = v.InferInput<typeof programSchema>
 
-export interface Sim {
-  readonly seed: number
-  /** Virtual time since the start, in ms. */
-  readonly now: number
-  /** Starts a program, and resolves when its file has loaded. */
-  host<Exports = Untyped>(name: string, file: string | URL, options?: StartOptions): Promise<SimHost<Exports>>
-  /** Starts a node with the keys that it has in a lab file, such as `services`. */
-  host(name: string, node: Record<string, unknown>): Promise<SimHost<never>>
-  node(name: string): SimHost
-  sleep(time: string | number): Promise<void>
-  /** Separates the groups from each other, and from all other hosts. */
-  partition(...groups: (HostOrName | readonly HostOrName[])[]): Promise<void>
-  /** Ends the partition and all cuts. */
-  heal(): Promise<void>
-  cut(a: HostOrName, b: HostOrName, options?: LinkFault): Promise<void>
-  join(a: HostOrName, b: HostOrName): Promise<void>
-  /** Changes these values of a link, and keeps its others. */
-  impair(a: HostOrName, b: HostOrName, values: ImpairInput & LinkFault): Promise<void>
-  /** Returns a link to the option `link`. */
-  reset(a: HostOrName, b: HostOrName): Promise<void>
-  /** Plays an event of lab files, as `pause shop for=2s`. */
-  happen(event: string): Promise<void>
-  /** Plays faults that the seed draws. All are over when it resolves. */
-  faults(options: DrawOptions): Promise<void>
-  /** Runs `work` with Node's real timers and network, while the clock stands. */
-  outside<T>(work: () => T | Promise<T>): Promise<T>
-}
+export type Sim = Readonly<ReturnType<typeof simOf>>
+export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Exports>>>
+
+const eventOf = (action: LabAction, target: string, options: object = {}): string =>
+  eventWords({ action, targets: [target], options: optionTexts(JSON.parse(JSON.stringify(options))) })
 
 const nameOf = (host: HostOrName): string =>
   typeof host === 'string' ? host : (host?.name ?? refuse(`${host} is not a host: use "await sim.host(…)"`))
@@ -69,44 +48,68 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
   return run.add(name, node, program)
 }
 
-export function simOf(run: SeedRun, onlyFaults?: readonly number[]): Sim {
+function hostOf<Exports>(run: SeedRun, name: string) {
+  const program = run.programs.get(name)
+  return {
+    name,
+    address: cidrAddress(nodeOf(run.stage.topology, name).addresses[0]!),
+    /** Folder for the program's files, in its `PUTNEXT_DATA`. It outlasts restarts, and is new for each run. */
+    folder: join(run.folder, name),
+    log: program?.log ?? [],
+    get isRunning(): boolean {
+      return run.isRunning(name)
+    },
+    /** Calls `work` as a part of the program. Rejects with `ERR_HANGUP` if the host ends first. */
+    run: <T>(work: (exports: Exports) => T | Promise<T>): Promise<T> =>
+      program?.run(work, () => run.isOver) ?? refuse(`${name} has services, and no program`),
+    /** Kills the program. Its stack closes the sockets. */
+    crash: () => run.happen(`kill ${name}`),
+    /** Ends the program and its stack. Peers get nothing. */
+    powerOff: () => run.happen(`power-off ${name}`),
+    restart: () => run.happen(`restart ${name}`),
+    pause: () => run.happen(`pause ${name}`),
+    continue: () => run.happen(`continue ${name}`),
+    /** Makes the clock wrong, as `{ wall: '-5s', speed: 1.01 }`, or right again. */
+    clock: (error?: { wall?: string; speed?: number }) => run.happen(eventOf('clock', name, error)),
+  }
+}
+
+export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
   const { world, lab } = run.stage
-  const node = (name: string): SimHost =>
-    hostOf(run, name, cidrAddress(nodeOf(lab.topology, name).addresses[0]!), join(run.folder, name))
-  const onLink =
-    (action: LabAction, fixed = {}) =>
-    (a: HostOrName, b: HostOrName, { from, ...values }: LinkFault = {}) => {
-      const options = { ...values, ...fixed, from: from && nameOf(from) }
-      return run.happen(eventOf(action, [`${nameOf(a)}--${nameOf(b)}`], options))
-    }
+  const onLink = (action: LabAction, a: HostOrName, b: HostOrName, { from, ...values }: Untyped = {}) =>
+    run.happen(eventOf(action, `${nameOf(a)}--${nameOf(b)}`, { ...values, from: from && nameOf(from) }))
   return {
     seed: world.seed,
-    get now() {
+    /** Virtual time since the start, in ms. */
+    get now(): number {
       return world.nowMs
     },
-    async host(name: string, source: string | object, options?: StartOptions): Promise<Untyped> {
-      await addHost(run, name, source, options)
-      return node(name)
-    },
-    node,
-    sleep: time => world.delay(sleepMs(time)),
-    partition: (...groups) =>
+    /** Starts the program in a file, or a node with the keys that it has in a lab file, such as `services`. */
+    host: <Exports = Untyped>(name: string, source: string | object, options?: StartOptions) =>
+      addHost(run, name, source, options).then((): SimHost<Exports> => hostOf(run, name)),
+    node: (name: string): SimHost => hostOf(run, name),
+    sleep: (time: string | number) => world.delay(sleepMs(time)),
+    /** Separates the groups from each other, and from all other hosts. */
+    partition: (...groups: (HostOrName | readonly HostOrName[])[]) =>
       run.happen(`partition ${groups.map(one => [one].flat().map(nameOf)).join(' ')}`),
-    async heal() {
+    /** Ends the partition and all cuts. */
+    async heal(): Promise<void> {
       await run.happen('heal')
       for (const link of lab.linkStatus().down) await run.happen(`join ${link}`)
     },
-    cut: onLink('cut'),
-    join: onLink('join'),
-    impair: onLink('impair', { keep: 'yes' }),
-    reset: onLink('reset'),
-    happen: event => run.happen(event),
-    faults: plan =>
-      playFaults(
-        run,
-        checked('faults', drawSchema, { ...plan, hosts: plan?.hosts?.map(nameOf) }),
-        onlyFaults,
-      ),
-    outside: work => run.driver.exclusive(async () => work()),
+    cut: (a: HostOrName, b: HostOrName, options?: LinkFault) => onLink('cut', a, b, options),
+    join: (a: HostOrName, b: HostOrName) => onLink('join', a, b),
+    impair: (a: HostOrName, b: HostOrName, values: ImpairInput & LinkFault) =>
+      onLink('impair', a, b, { ...values, keep: 'yes' }),
+    reset: (a: HostOrName, b: HostOrName) => onLink('reset', a, b),
+    /** Plays an event of lab files, as `pause shop for=2s`. */
+    happen: (event: string) => run.happen(event),
+    /** Plays faults that the seed draws. All are over when it resolves. */
+    faults(options: DrawOptions): Promise<void> {
+      const plan = checked('faults', drawSchema, { ...options, hosts: options?.hosts?.map(nameOf) })
+      return playFaults(run, plan, onlyFaults)
+    },
+    /** Runs `work` with Node's real timers and network, while the clock stands. */
+    outside: <T>(work: () => T | Promise<T>): Promise<T> => run.driver.exclusive(work),
   }
 }
