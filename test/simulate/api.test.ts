@@ -104,12 +104,15 @@ describe('hosts', () => {
       expect(await attempt((await pair(sim))[1])).toBe('TimeoutError')
     }))
 
-  it('reach an NFS server', () =>
+  it('reach an NFS server, whose real files take no time', () =>
     simulate({ record }, async sim => {
-      await sim.host('files', { services: { nfs: { exports: { data: { directory: 'data' } } } } })
+      await sim.host('files', {
+        services: { nfs: { exports: { data: { directory: `${sim.folder}/files`, squash: 'none' } } } },
+      })
       const client = await sim.host('client', file('mount'))
       expect(await client.run(({ mount }) => mount('files', '/data'))).toBe(0)
-      expect(await client.run(({ mount }) => mount('files', '/none'))).not.toBe(0)
+      for (let i = 0; i < 100; i++) expect(await client.run(({ stat }) => stat('files'))).toBe(0)
+      expect(sim.now).toBe(202)
     }))
 
   it("reach a replicated store through etcd's interface, after its leader's end", () =>

@@ -35,7 +35,7 @@ export class Driver implements WorldDriver {
   /** Turns without work before a jump, for native code whose immediates no hook reports. */
   quietTurns = 0
   /** Work whose result cannot be kept back, with its description. The world takes no step meanwhile. */
-  readonly freezes = new Map<object, string>()
+  readonly freezes = new Map<unknown, string>()
   private readonly world: World
   private readonly limits: typeof LIMITS
   private readonly lives = new Set<Life>()

@@ -223,6 +223,7 @@ export const WORK = {
     /^(Timeout|HTTP(INCOMINGMESSAGE|CLIENTREQUEST|2.*)|(TCP|TCPSERVER|UDP|WRITE|SHUTDOWN|SIGNAL)WRAP|JSSTREAM|DNSCHANNEL|(FILE|DIR)HANDLE.*|BLOBREADER|ELDHISTOGRAM|CustomGC)$/,
   withImmediates: /^(HTTP2SESSION|TLSWRAP|MESSAGEPORT)$/,
   files: /^FSREQ/,
+  fileCalls: /^(FSREQ|FILEHANDLECLOSEREQ)/,
   crypto: /REQUEST$/,
   run: probe(
     'run of a crypto job',
@@ -269,9 +270,10 @@ export const WORK = {
   },
 }
 
+export const vitestState = (): Untyped => (globalThis as Untyped).__vitest_worker__
+
 /** Returns true while vitest asks its main process for a module. */
-export const isRunnerImporting = (): boolean =>
-  (globalThis as Untyped).__vitest_worker__?.resolvingModules?.size > 0
+export const isRunnerImporting = (): boolean => vitestState()?.resolvingModules?.size > 0
 
 // Modules, the process and fetch
 

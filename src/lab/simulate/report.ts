@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { inspect, types } from 'node:util'
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
-import type { Untyped } from './patches.ts'
+import { vitestState } from './internals.ts'
 
 /** The recordings of this process. Tests that a loop makes may have one name. */
 const written = new Set<string>()
@@ -15,7 +15,7 @@ const shown = (path: string): string => quoted(relative('.', path))
 
 /** Describes the test that is calling. Vitest's own record of it is not reliable among concurrent tests. */
 export function callingTest(body: unknown): { id: string; command: string; signal: AbortSignal | undefined } {
-  const vitest = (globalThis as Untyped).__vitest_worker__
+  const vitest = vitestState()
   const test = vitest?.current?.type === 'test' && !vitest.current.concurrent ? vitest.current : undefined
   const file = shown(vitest?.filepath ?? process.argv[1] ?? '.')
   const runner = vitest ? 'npx vitest run' : process.env['NODE_TEST_CONTEXT'] ? 'node --test' : 'node'

@@ -1,4 +1,5 @@
 /** One run of one seed: its lab, its programs and their lives. */
+import { createHook } from 'node:async_hooks'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +11,8 @@ import type { LabEvent } from '../file/topology.ts'
 import type { Simulation } from '../sim/lab.ts'
 import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
-import { Life } from './life.ts'
+import { WORK } from './internals.ts'
+import { currentLife, Life } from './life.ts'
 import { meshOf } from './mesh.ts'
 import { refuse, type SimulateSettings } from './options.ts'
 import { asError, withMessage } from './report.ts'
@@ -27,6 +29,13 @@ export class SeedRun {
   isOver = false
   private nodes: object
   private readonly seeds: Prng
+  /** The file server uses real files, outside any life. The clock must wait for those too. */
+  private readonly fileRequests = createHook({
+    init: (id, type) => {
+      if (WORK.fileCalls.test(type) && !currentLife()) this.driver.freezes.set(id, 'the files of a service')
+    },
+    after: id => this.driver.freezes.delete(id),
+  })
 
   constructor(settings: SimulateSettings, stage: Simulation) {
     this.settings = settings
@@ -56,6 +65,7 @@ export class SeedRun {
     const nodes = { ...this.nodes, [name]: keys }
     const topology = meshOf(this.settings, nodes, this.stage.world.seed)
     this.nodes = nodes
+    if (topology.nodes.some(({ services }) => services['nfs'])) this.fileRequests.enable()
     await this.driver.exclusive(async () => {
       mkdirSync(join(this.folder, name))
       await this.stage.grow(topology)
@@ -117,6 +127,7 @@ export class SeedRun {
   async close(): Promise<void> {
     const { lab } = this.stage
     this.isOver = true
+    this.fileRequests.disable()
     lab.watch.close()
     this.body.end('power-off')
     for (const { life } of this.programs.values()) life?.end('power-off')

@@ -80,6 +80,7 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
     run.happen(eventOf(action, `${nameOf(a)}--${nameOf(b)}`, { ...values, from: from && nameOf(from) }))
   return {
     seed: world.seed,
+    folder: run.folder,
     /** Virtual time since the start, in ms. */
     get now(): number {
       return world.nowMs
