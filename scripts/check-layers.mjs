@@ -95,7 +95,7 @@ const BUILTINS = {
   node: ANY_BUILTIN,
   'node/services': OF_SERVICES,
   lab: ANY_BUILTIN,
-  'lab/sim': /^node:path$/,
+  'lab/sim': /^node:(path|async_hooks)$/,
   'lab/simulate': ANY_BUILTIN,
   'distributed/trust': ANY_BUILTIN,
   'distributed/service': OF_SERVICES,

@@ -17,6 +17,9 @@ const TURNS_PER_MS = 100
 /** Longest run of turns for immediates outside lives: those of sockets end soon, the test runner's need not. */
 const FOREIGN_TURNS = 16
 
+/** Description of the only jobs that may need steps of the world. */
+const OUTSIDE = 'outside work'
+
 const LIMITS = { limitMs: 86_400_000, realLimitMs: 30_000, limitTurns: 1_000_000 }
 
 /** Work that takes real time. Jobs run one at a time, so their effects and results have one order. */
@@ -40,8 +43,6 @@ export class Driver implements WorldDriver {
   private readonly limits: typeof LIMITS
   private readonly lives = new Set<Life>()
   private readonly jobs: RealJob[] = []
-  /** Work that may wait for jobs, and so comes after them. */
-  private readonly holds: RealJob[] = []
   private readonly calls = { still: 0, until: 0 }
   private busy: Life | undefined
   private isForeignBusy = false
@@ -108,31 +109,20 @@ export class Driver implements WorldDriver {
     this.jobs.push({ life, what, begin })
   }
 
-  queuePromise<T>(
-    life: Life | undefined,
-    what: string,
-    work: () => T | Promise<T>,
-    list = this.jobs,
-  ): Promise<T> {
+  queuePromise<T>(life: Life | undefined, what: string, work: () => T | Promise<T>): Promise<T> {
     return new Promise(resolve => {
       const begin: RealJob['begin'] = finish => {
         const result = (async () => work())()
         const settle = (): void => finish(() => resolve(result))
         result.then(settle, settle)
       }
-      list.push({ life, what, begin })
+      this.jobs.push({ life, what, begin })
     })
   }
 
   /** Runs `work` outside lives, once the world is at rest. The clock stands until it is done. */
   exclusive<T>(work: () => T | Promise<T>, life = currentLife()): Promise<T> {
-    return this.queuePromise(life, 'work outside the simulation', work, this.holds)
-  }
-
-  /** Stops the clock until `work` settles. Results arrive in the order of asking. */
-  hold<T>(work: Promise<T>, life = currentLife()): Promise<T> {
-    work.catch(() => {})
-    return this.exclusive(() => work, life)
+    return this.queuePromise(life, OUTSIDE, work)
   }
 
   follow<T>(call: 'still' | 'until', promise: Promise<T>): Promise<T> {
@@ -146,19 +136,17 @@ export class Driver implements WorldDriver {
     const { busy, isForeignBusy, calls } = this
     this.busy = undefined
     this.isForeignBusy = false
-    if (this.jobs[0]?.begin === null) return this.advance(this.jobs, time)
+    // A graceful stop of a node takes virtual time, in which the other jobs go on.
+    const job = calls.until > 0 ? this.jobs.find(each => each.what !== OUTSIDE) : this.jobs[0]
+    if (job?.begin === null && job.what !== OUTSIDE) return this.advance(job, time)
     if (this.step(time)) return null
     if (busy !== undefined) {
       this.quiet = 0
-      if (!this.spin(busy, time)) return null
+      if (job?.begin !== null && !this.spin(busy, time)) return null
     } else if (this.quiet++ < (isForeignBusy ? FOREIGN_TURNS : this.quietTurns)) return null
-    if (this.jobs.length > 0) return this.advance(this.jobs, time)
+    if (job !== undefined) return this.advance(job, time)
     if (calls.still > 0 || time.isHeld) return 'the start or end of a node'
     if (isRunnerImporting()) return 'an import() of the test'
-    if (this.holds.length > 0) {
-      const awaited = this.advance(this.holds, time)
-      if (awaited === null || calls.until === 0) return awaited
-    }
     if (busy !== undefined) return null
     this.spins = 0
     this.jump(time, Number.POSITIVE_INFINITY)
@@ -176,9 +164,8 @@ export class Driver implements WorldDriver {
     return true
   }
 
-  /** Begins the first job of a list, or delivers its result. @returns its description while it runs */
-  private advance(list: RealJob[], time: VirtualTime): string | null {
-    const job = list[0]!
+  /** Begins a job, or delivers its result. @returns its description while it runs */
+  private advance(job: RealJob, time: VirtualTime): string | null {
     const { begin, life } = job
     job.begin = null
     if (begin !== null && life?.isDead) job.deliver = () => {}
@@ -188,7 +175,7 @@ export class Driver implements WorldDriver {
         this.wake?.()
       })
     if (job.deliver === undefined) return life ? `${job.what} of ${life.name}` : job.what
-    list.shift()
+    this.jobs.splice(this.jobs.indexOf(job), 1)
     this.quiet = 0
     if (life === undefined) job.deliver()
     else {
@@ -205,7 +192,7 @@ export class Driver implements WorldDriver {
         `${life.name} spins: it kept the event loop busy for ${this.limits.limitTurns} turns. Let it wait for a timer or an event.`,
       )
     if (this.spins % TURNS_PER_MS !== 0) return false
-    const isHeld = this.holds.length + this.calls.still > 0 || time.isHeld || isRunnerImporting()
+    const isHeld = this.calls.still > 0 || time.isHeld || isRunnerImporting()
     if (this.spins > FREE_TURNS && !isHeld) this.jump(time, time.now() + 1_000)
     return true
   }
