@@ -117,7 +117,7 @@ it.each([
   await expect(logOf({ [`bad${text.length}.js`]: text })).rejects.toThrow(message)
 })
 
-it('shares no global, agent or dispatcher, and frees a start that has ended', async () => {
+it('shares no global, agent or dispatcher', async () => {
   write({
     'server.cjs': `require('http').createServer((q, s) => s.end(q.socket.remoteAddress)).listen(80)`,
     'marks.cjs': `exports.found = [typeof sloppy, typeof marked, 'marked' in global, global[Symbol.for('mark')]]
@@ -134,25 +134,40 @@ it('shares no global, agent or dispatcher, and frees a start that has ended', as
         await text(await new Promise(done => http.get('http://server', done))),
       ]`,
   })
-  const starts: WeakRef<object>[] = []
   await simulate(options, async sim => {
     await sim.host('server', 'server.cjs')
     const [a, b] = [await sim.host('a', 'client.mjs'), await sim.host('b', 'client.mjs')]
-    for (const host of [a, b, a, b, a, b]) {
+    for (const host of [a, b, a]) {
       expect(await host.run(({ found, marks, seen }) => [found, marks(), seen])).toEqual([
         ['undefined', 'undefined', false, undefined],
         [host.name, host.name],
         Array(3).fill(expect.stringContaining(host.address)),
       ])
-      starts.push(await host.run(({ seen }) => new WeakRef(seen)))
       await host.crash()
       await host.restart()
     }
   })
   expect(['sloppy', 'marked', Symbol.for('mark')].filter(key => key in globalThis)).toEqual([])
   expect(process.listenerCount('SIGUSR2')).toBe(0)
+})
+
+it('frees a start that ended with an open connection', async () => {
+  write({
+    'open.mjs': `import http from 'node:http'
+      export const server = http.createServer().listen(80)
+      http.get('http://localhost')`,
+  })
+  const starts: WeakRef<object>[] = []
+  await simulate(options, async sim => {
+    const host = await sim.host('a', 'open.mjs')
+    while (starts.length < 20) {
+      await sim.sleep('1s')
+      starts.push(await host.run(({ server }) => new WeakRef(server)))
+      await host.restart()
+    }
+  })
   setFlagsFromString('--expose-gc')
   runInNewContext('gc')()
   // V8 and Node's pools may keep a few.
-  expect(starts.filter(start => start.deref()).length).toBeLessThan(starts.length)
+  expect(starts.filter(start => start.deref()).length).toBeLessThan(starts.length / 2)
 })

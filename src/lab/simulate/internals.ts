@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream'
 import { compileFunction } from 'node:vm'
 import { deflateSync } from 'node:zlib'
 import { StackError } from '../../stack/base/errors.ts'
-import type { Life } from './life.ts'
+import { type Life, outsideLives } from './life.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
 import type { Patches, Untyped } from './patches.ts'
 
@@ -293,6 +293,25 @@ export const acorn = builtInLibrary('acorn/acorn/dist/acorn')()
 export const acornWalk = builtInLibrary('acorn/acorn-walk/dist/walk')()
 export const loadUndici = builtInLibrary('undici/undici')
 export const ADD_REQUEST = probe('Agent.addRequest', () => 'addRequest' in http.globalAgent && 'addRequest')
+
+const freeParser = probe('freeParser', () => (process as Untyped).getBuiltinModule('_http_common').freeParser)
+
+/** A parser in use is never collected, and a dead life's sockets never emit the `close` that frees it. */
+export function freeParsersAtEnd(patches: Patches): void {
+  const cancels = new WeakMap<object, () => void>()
+  patches.swap(RequestParser.prototype, 'initialize', function (life, args, original) {
+    const free = (socket: object): void => socket && this.socket === socket && freeParser(this, null, socket)
+    // Later, since a program may exit while its parser runs.
+    const ending = () => outsideLives(() => setImmediate(free, this.socket))
+    cancels.set(this, life.onEnd(ending))
+    return original.apply(this, args)
+  })
+  // Node calls this whenever it frees a parser.
+  patches.swap(RequestParser.prototype, 'remove', function (_, args, original) {
+    cancels.get(this)?.()
+    return original.apply(this, args)
+  })
+}
 
 // Sockets
 

@@ -4,6 +4,8 @@ import fs from 'node:fs'
 import Module from 'node:module'
 import os from 'node:os'
 import { fileURLToPath } from 'node:url'
+import { getHeapStatistics } from 'node:v8'
+import { freeParsersAtEnd } from '../internals.ts'
 import { currentLife, type Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { divide, patchGlobals } from './globals.ts'
@@ -17,6 +19,10 @@ let globalOf: (life: Life) => Untyped
 /** Resolves to the file's exports, after its top-level `await`. Never settles if the life ends before that. */
 export function loadProgram(life: Life, path: string, options: LifeProgramOptions): Promise<Untyped> {
   const loading = life.run(async () => {
+    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
+    if (used > limit * 0.75) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
+    const shared = ['TZ', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'].find(name => options.env?.[name])
+    if (shared) throw new Error(`all hosts share ${shared}: set it for the test runner`)
     const file = resolve(path, life.name, 'import')
     const process = makeProcess(life, file, options)
     const console = Object.assign(new Console(process.stdout, process.stderr), { Console })
@@ -35,6 +41,7 @@ function uncaught(error: unknown, origin = 'uncaughtException'): void {
 /** Comes after all other patches. */
 export function patchPrograms(patches: Patches): void {
   globalOf = patchGlobals(patches)
+  freeParsersAtEnd(patches)
   // Node's own code reads these from the real process.
   for (const key of ['env', 'argv']) divide(patches, process, key, life => programs.get(life)?.process)
   patches.swap(os, 'hostname', (life, _, original) => (life.node ? life.name : original()))
