@@ -1,6 +1,6 @@
-// Checks two things on every version of Node that Putnext supports: the tests of the sockets pass, since Node's own
-// sockets differ, and a simulated lab gives one trace. scripts/install-peers brings the versions; one that is not there
-// is skipped by name.
+// Checks two things on every version of Node that Putnext supports: the tests of the sockets and of putnext/simulate
+// pass, since Node's inner parts differ, and a simulated lab gives one trace. scripts/install-peers brings the versions;
+// one that is not there is skipped by name.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -16,6 +16,12 @@ const TESTS = [
   'src/stack/kernel',
   ...(WITH_TESTS === VERSIONS ? ['src/distributed/trust/tls'] : []),
 ]
+/** Tests for every version. The long ones that depend least on Node wait for a release check. */
+const SIMULATE = ['src/lab/simulate', 'test/simulate']
+const LEFT_OUT =
+  WITH_TESTS === VERSIONS
+    ? []
+    : ['guide', 'known-bugs', 'repeat'].map(name => `test/simulate/${name}.test.ts`)
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
 const LAB = ['dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
 
@@ -39,17 +45,17 @@ function compareTrace(node, expected) {
   return { ...NONE, failures: [{ name, again: `${node} ${LAB.join(' ')}` }] }
 }
 
-/** @param {string} node @param {string} path of the counts @returns {Counts} */
-function runTests(node, path) {
+/** @param {string} node @param {string[]} tests @param {string} path of the counts @returns {Counts} */
+function runTests(node, tests, path) {
   rmSync(path, { force: true })
-  const env = { ...process.env, PUTNEXT_TEST_COUNTS: path, PUTNEXT_TEST_DONE: '[]' }
-  const { status } = spawnSync(node, [...VITEST, ...COUNTED, ...TESTS], { stdio: 'inherit', env })
+  const env = { ...process.env, PUTNEXT_TEST_COUNTS: path, PUTNEXT_TEST_DONE: JSON.stringify(LEFT_OUT) }
+  const { status } = spawnSync(node, [...VITEST, ...COUNTED, ...tests], { stdio: 'inherit', env })
   /** @type {Counts} */
   const counts = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : sumOf([])
   if (status !== 0 && counts.failures.length === 0)
     counts.failures.push({
       name: `vitest ended with ${status}`,
-      again: [node, ...VITEST, ...TESTS].join(' '),
+      again: [node, ...VITEST, ...tests].join(' '),
     })
   return counts
 }
@@ -57,12 +63,10 @@ function runTests(node, path) {
 const expected = simulate(process.execPath)
 const all = VERSIONS.flatMap(version => {
   const node = `build/peers/node_modules/node-${version}/bin/node`
+  const tests = WITH_TESTS.includes(version) ? [...SIMULATE, ...TESTS] : SIMULATE
   if (existsSync(node))
-    return [
-      compareTrace(node, expected),
-      ...(WITH_TESTS.includes(version) ? [runTests(node, resolve(`build/test/node-${version}.json`))] : []),
-    ]
-  const name = `the tests of the sockets and a simulated lab on Node ${version}`
+    return [compareTrace(node, expected), runTests(node, tests, resolve(`build/test/node-${version}.json`))]
+  const name = `the tests of the sockets and the simulations on Node ${version}`
   return [{ ...NONE, skipped: [{ name, reason: 'scripts/install-peers brings it' }] }]
 })
 // The files are timed and counted where they run on this Node.
