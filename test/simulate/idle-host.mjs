@@ -1,0 +1,2 @@
+// A host without a program of its own: tests run their code on it.
+export {}

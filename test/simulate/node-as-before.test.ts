@@ -1,0 +1,28 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+
+const node = (...args: string[]) => promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })
+
+test('Node is as it was after the import, and after a simulation that passed or failed', async () => {
+  expect((await node('node-as-before.mjs')).stdout).toBe('as before\n')
+})
+
+test.for([
+  [
+    'a Node that lacks an undocumented part',
+    'delete http.OutgoingMessage.prototype._storeHeader',
+    `needs ServerResponse._storeHeader and _header, which Node ${process.version} lacks`,
+  ],
+  [
+    'the fake timers of node:test',
+    'require("node:test").mock.timers.enable({ apis: ["setTimeout"] })',
+    'fake timers are on',
+  ],
+])('the import refuses %s by name', async ([, change, message]) => {
+  const { stdout } = await node(
+    '-e',
+    `${change}; import('putnext/simulate').catch(error => console.log(error.message))`,
+  )
+  expect(stdout).toContain(message)
+})
