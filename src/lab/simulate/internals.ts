@@ -224,12 +224,12 @@ export const WORK = {
   withImmediates: /^(HTTP2SESSION|TLSWRAP|MESSAGEPORT)$/,
   files: /^FSREQ/,
   fileCalls: /^(FSREQ|FILEHANDLECLOSEREQ)/,
-  crypto: /REQUEST$/,
+  jobs: /REQUEST$|^FSREQ/,
   run: probe(
     'run of a crypto job',
     () => resourceOf(() => pbkdf2Sync('a', 'b', 1, 1, 'sha256')).run && 'run',
   ),
-  onCryptoDone: 'ondone',
+  onJobDone: 'ondone',
   onFileDone: probe(
     'oncomplete of a request',
     () => resourceOf(() => access('.', () => {})).oncomplete && 'oncomplete',

@@ -49,9 +49,9 @@ function onResource(_id: number, type: string, _trigger: number, resource: Untyp
   if (type === 'Immediate') activeDriver.noteBusy(life)
   else if (WORK.withImmediates.test(type)) activeDriver.quietTurns = 2
   else if (life === undefined || resource instanceof AsyncResource || WORK.harmless.test(type)) return
+  else if (WORK.jobs.test(type) && WORK.run in resource) queueJob(life, type, resource)
   else if (WORK.files.test(type)) queueMicrotask(() => followRequest(life, resource))
   else if (type === 'ZLIB') queueZlib(life, resource)
-  else if (WORK.crypto.test(type) && WORK.run in resource) queueCrypto(life, resource)
   else {
     refuse(life, type)
     WORK.disarm(resource)
@@ -67,7 +67,7 @@ function promised(what: string): Replacement {
 }
 
 /** Queues work that ends by calling `request[key]`. */
-function queueRequest(life: Life, what: string, request: Untyped, key: string, start: () => void): void {
+function queueRequest(life: Life, what: string, request: Untyped, key: string, start: () => unknown): void {
   const callback = AsyncResource.bind(request[key], what, request)
   queuedRequests.add(request)
   activeDriver?.queue(life, what, finish => {
@@ -79,7 +79,8 @@ function queueRequest(life: Life, what: string, request: Untyped, key: string, s
       finish(() => callback(...own))
     }
     try {
-      start()
+      const refusal = start()
+      if (refusal instanceof Error) throw refusal
     } catch (error) {
       request[key](error)
     }
@@ -112,12 +113,13 @@ function followRequest(life: Life, request: Untyped): void {
   else if (!request[WORK.onFileDone]) refuse(life, 'file stream')
 }
 
-function queueCrypto(life: Life, job: Untyped): void {
+/** Queues a job of crypto or, from Node 26 on, for a whole file. */
+function queueJob(life: Life, type: string, job: Untyped): void {
   const run = job[WORK.run].bind(job)
   job[WORK.run] = () => {
-    if (job[WORK.onCryptoDone]) return queueRequest(life, 'crypto', job, WORK.onCryptoDone, run)
+    if (job[WORK.onJobDone]) return queueRequest(life, type, job, WORK.onJobDone, run)
     const result = run()
-    return result instanceof Promise ? promised('crypto')(life, [], () => result) : result
+    return result instanceof Promise ? promised(type)(life, [], () => result) : result
   }
 }
 

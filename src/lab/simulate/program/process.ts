@@ -1,7 +1,7 @@
 /** The `process` of one life. It inherits from the real one all that hosts may share. */
 import { EventEmitter } from 'node:events'
 import { constants } from 'node:os'
-import { Readable, Writable } from 'node:stream'
+import { Writable } from 'node:stream'
 import { type Life, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 
@@ -46,7 +46,6 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
     env: new Proxy(env, { set: (_, name, value) => Reflect.set(env, name, String(value)) }),
     argv: [real.execPath, file, ...(options.args ?? [])],
     pid: 2 + life.random.below(32_766),
-    stdin: Readable.from([]),
     stdout: output(life, 1, line => options.log('stdout', line)),
     stderr: output(life, 2, line => options.log('stderr', line)),
     emitWarning: (warning: unknown) => own.stderr.write(`Warning: ${warning}\n`),
