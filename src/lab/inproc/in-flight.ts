@@ -7,15 +7,8 @@ import { instant } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import type { WireEnd } from '../../stack/driver/wire.ts'
 import { Impair, ImpairLine } from '../../stack/module/impair/impair.ts'
-import {
-  type AnyQueue,
-  bcanput,
-  freemsg,
-  putnext,
-  putq,
-  rmvq,
-  type Stream,
-} from '../../stack/streams/index.ts'
+import { type AnyQueue, bcanput, freemsg, putnext, putq, rmvq } from '../../stack/streams/index.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import type { ImpairInput } from '../file/schema.ts'
 
 class Arrivals {

@@ -257,10 +257,6 @@ export class UdpHandle extends ClosedHandle {
     this.program?.handles.delete(this)
   }
 
-  abandon(): void {
-    this.close()
-  }
-
   waitsFor(): string | null {
     return this.holdsRef ? `a datagram on port ${this.names.local?.port}` : null
   }

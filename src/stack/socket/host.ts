@@ -11,7 +11,7 @@ export interface ProgramHandle {
   /** Describes why the handle keeps its program running; null if it does not. */
   waitsFor(): string | null
   /** Closes as the kernel does for a dead process: no callback runs. */
-  abandon(): void
+  close(): void
 }
 
 /** A program that can pause and die apart from this process. */

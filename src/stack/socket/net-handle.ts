@@ -366,26 +366,23 @@ export class TcpHandle extends AsyncResource {
 
   /**
    * @param reset - abort instead of closing gracefully
-   * @param closed - called in its own turn, after any write in progress was cancelled
+   * @param closed - called in its own turn, after any write in progress was cancelled. Without it no callback runs
    */
-  close(reset: boolean, closed: () => void): void {
+  close(reset = false, closed?: () => void): void {
     if (this.owner === null) return
-    const { writeDone, shutdownDone } = this
-    this.abandon(reset)
+    this.owner = null
+    const { connection, writeDone, shutdownDone } = this
+    this.shutdownDone = null
+    this.outbox.clear()
+    if (reset) connection.abort()
+    else connection.close()
+    this.letGo()
+    this.program?.handles.delete(this)
+    if (closed === undefined) return
     if (writeDone !== null) setImmediate(() => this.runInAsyncScope(writeDone, undefined, 'ECANCELED'))
     if (shutdownDone !== null) setImmediate(() => this.runInAsyncScope(shutdownDone))
     // Run after the immediates that are already queued, like libuv's close callbacks.
     setImmediate(() => setImmediate(() => this.runInAsyncScope(closed)))
-  }
-
-  abandon(reset = false): void {
-    this.owner = null
-    this.shutdownDone = null
-    this.outbox.clear()
-    if (reset) this.connection.abort()
-    else this.connection.close()
-    this.letGo()
-    this.program?.handles.delete(this)
   }
 
   // ---- keeping the program running

@@ -88,10 +88,6 @@ class ListenerHandle extends ClosedHandle {
     this.host.program?.handles.delete(this)
   }
 
-  abandon(): void {
-    this.close()
-  }
-
   waitsFor(): string | null {
     return this.holdsRef ? `a connection to port ${this.listener.local.port}` : null
   }

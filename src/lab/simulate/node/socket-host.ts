@@ -32,7 +32,7 @@ export const socketHostOf = perLife((life): SocketHost => {
 function programOf(life: Life, { scheduler, ends }: Runtime): SocketProgram {
   const open = new Set<ProgramHandle>()
   const closeAll = (): void => {
-    for (const handle of open) handle.abandon()
+    for (const handle of open) handle.close()
   }
   life.waits.push(() => [...open].flatMap(handle => handle.waitsFor() ?? []))
   // At the node's end its links are gone, so closing only frees buffers.
@@ -47,7 +47,7 @@ function programOf(life: Life, { scheduler, ends }: Runtime): SocketProgram {
   return {
     handles: {
       // Ticks that were queued before the end still run, and may open sockets.
-      add: handle => (life.isDead ? queueMicrotask(() => handle.abandon()) : open.add(handle)),
+      add: handle => (life.isDead ? queueMicrotask(() => handle.close()) : open.add(handle)),
       delete: handle => open.delete(handle),
     },
     run: work => life.run(work),

@@ -13,15 +13,7 @@ import type { Patches } from '../patches.ts'
 import { patchNames } from './names.ts'
 import { refuseNetwork, socketHostOf } from './socket-host.ts'
 
-const DGRAM_CALLS = [
-  'bind',
-  'bindSync',
-  'connect',
-  'connectSync',
-  'send',
-  'addMembership',
-  'addSourceSpecificMembership',
-]
+const UDP_CALLS = ['bind', 'bindSync', 'connectSync', 'send', 'addMembership', 'addSourceSpecificMembership']
 
 function hostOf(options: Readonly<Record<string, unknown>>): SocketHost | undefined {
   const life = currentLife()
@@ -44,7 +36,7 @@ export function patchSockets(patches: Patches): void {
   }
   const { Socket } = dgram
   patches.define(dgram, 'Socket', { get: () => (currentLife()?.node ? dgramOn(hostOf({})!).Socket : Socket) })
-  for (const call of DGRAM_CALLS)
+  for (const call of UDP_CALLS)
     patches.swap(Socket.prototype, call, function (_life, args, original) {
       return this instanceof DatagramSocket ? original.apply(this, args) : refuse('call dgram.createSocket')
     })
