@@ -8,21 +8,19 @@ import os from 'node:os'
 import { join } from 'node:path'
 import tls from 'node:tls'
 import { afterAll, expect, it } from 'vitest'
-import { simulate } from '../../src/simulate.ts'
+import { type Sim, type SimHost, simulate } from '../../src/simulate.ts'
 
 const directory = mkdtempSync(join(os.tmpdir(), 'putnext-sockets-'))
 writeFileSync(join(directory, 'empty.cjs'), '')
 afterAll(() => rmSync(directory, { recursive: true }))
 
-type Sim = Parameters<Parameters<typeof simulate>[1]>[0]
-type Host = Awaited<ReturnType<Sim['host']>>
-
-const withPair = (body: (a: Host, b: Host, sim: Sim) => Promise<unknown>): Promise<unknown> =>
-  simulate({ directory, record: false, link: { delay: '10ms' } }, async sim =>
+async function withPair(body: (a: SimHost, b: SimHost, sim: Sim) => Promise<unknown>): Promise<void> {
+  await simulate({ directory, record: false, link: { delay: '10ms' } }, async sim =>
     body(await sim.host('a', './empty.cjs'), await sim.host('b', './empty.cjs'), sim),
   )
+}
 
-const listen = (host: Host, serve: (socket: net.Socket) => void, options = {}): Promise<unknown> =>
+const listen = (host: SimHost, serve: (socket: net.Socket) => void, options = {}): Promise<unknown> =>
   host.run(() => once(net.createServer(options, serve).listen(80), 'listening'))
 
 /** Connects to b, and notes what happens. */
