@@ -56,7 +56,7 @@ export const asError = (thrown: unknown): Error =>
 /** Two failures count as the same if they have one kind, and one place in the user's code. */
 export function signatureOf(error: Error | undefined): string | undefined {
   const place = error?.stack?.split('\n').find(line => /^\s+at (?!.*(node_modules|node:)).*:\d/.test(line))
-  return error && `${error.name} ${place ?? error.message.replace(/\d+/g, '')}`
+  return error && `${error.name} ${place ?? error.message.replace(/\d+|\n.*/gs, '')}`
 }
 
 /** Keeps the error itself, since runners make their diff from its fields. */
