@@ -150,7 +150,8 @@ export class Driver implements WorldDriver {
     if (busy !== undefined) return null
     this.spins = 0
     this.jump(time, Number.POSITIVE_INFINITY)
-    this.step(time)
+    // Alarms mostly just queue a task, which needs no turn in between.
+    if (this.step(time)) this.step(time)
     return null
   }
 

@@ -1,0 +1,35 @@
+#!/usr/bin/env node
+// Times putnext/simulate: HTTP requests one after the other, and an idle hour of socket.io.
+import { fileURLToPath } from 'node:url'
+
+if (process.argv.length > 2) {
+  console.log(`usage: scripts/time-simulate.mjs
+
+Simulates 3,000 HTTP requests, and an idle hour of socket.io, on a link with 10 ms of delay. Prints the median real
+time and processor time of five runs, with the start and end of the hosts. Needs a build.`)
+  process.exit(['--help', '-h'].includes(process.argv[2] ?? '') ? 0 : 2)
+}
+
+/** @type {typeof import('../src/simulate.ts')} */
+const { simulate } = await import(import.meta.resolve('putnext/simulate'))
+const PROGRAM = fileURLToPath(new URL('project/timed-host.cjs', import.meta.url))
+/** @param {number[]} all */
+const median = all => Math.round(all.sort((a, b) => a - b)[2] ?? 0)
+
+for (const [name, idleMs] of Object.entries({ requests: 0, idle: 3_600_000 })) {
+  const real = []
+  const processor = []
+  for (let run = 0; run < 5; run++) {
+    const began = performance.now()
+    const before = process.cpuUsage()
+    await simulate({ link: { delay: '10ms' } }, async sim => {
+      for (const role of ['server', 'client'])
+        await (await sim.host(role, PROGRAM)).run(program => program[name][role]())
+      await sim.sleep(idleMs)
+    })
+    const { user, system } = process.cpuUsage(before)
+    real.push(performance.now() - began)
+    processor.push((user + system) / 1_000)
+  }
+  console.log(`${name}: ${median(real)} ms, processor ${median(processor)} ms`)
+}
