@@ -11,7 +11,7 @@ import { boundClass } from './bound-class.ts'
 import { UdpHandle } from './dgram-handle.ts'
 import type { AddressInfo, RemoteInfo, SendCallback, SocketOptions, SocketType } from './dgram-types.ts'
 import { argumentTypeError, badPortError, errnoNameOf, systemError, usageError } from './errors.ts'
-import type { SocketHost, SocketProgram } from './host.ts'
+import type { HostedProgram, SocketHost } from './host.ts'
 import { checkPortRange } from './net-arguments.ts'
 import { argumentValueError } from './net-errors.ts'
 import { checkBlockList } from './net-types.ts'
@@ -72,7 +72,7 @@ export class DatagramSocket extends NodeSocket {
     // This is still libuv's handle, which has no descriptor yet.
     state.handle.close()
     state.handle = null
-    const bind: SocketProgram['bind'] = host.program?.bind ?? (callback => callback)
+    const bind: HostedProgram['bind'] = host.program?.bind ?? (callback => callback)
     state.handle = new UdpHandle(host, options, {
       onData: bind((data, remote) => this.closed || this.emit('message', data, remote)),
       onError: bind(error => this.closed || this.emit('error', error)),

@@ -15,7 +15,7 @@ export interface ProgramHandle {
 }
 
 /** A program that can pause and die apart from this process. */
-export interface SocketProgram {
+export interface HostedProgram {
   readonly handles: { add(handle: ProgramHandle): void; delete(handle: ProgramHandle): void }
   run<T>(work: () => T): T
   /** Replaces `setImmediate` for one of the scheduler's `programEvents`. */
@@ -46,7 +46,7 @@ export interface SocketHost {
   /** Resolves names like `dns.lookup`, for sockets without their own lookup. Default: `lookup.ts`. */
   readonly lookup?: LookupFunction
   /** Only for `putnext/simulate`. */
-  readonly program?: SocketProgram
+  readonly program?: HostedProgram
 }
 
 /** The keepalive that keeps the program running while a socket of this stack waits for something. */

@@ -7,7 +7,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../base/errors.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { type Keepalive, keepaliveOf, type SocketHost, type SocketProgram } from './host.ts'
+import { type HostedProgram, type Keepalive, keepaliveOf, type SocketHost } from './host.ts'
 import { takeChunk } from './net-inbox.ts'
 import { Outbox, type WriteChunk } from './net-outbox.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
@@ -47,7 +47,7 @@ const finishShutdown = (handle: TcpHandle): void => handle.finishShutdown()
 export class TcpHandle extends AsyncResource {
   readonly connection: TcpConnection
   private readonly keepalive: Keepalive | null
-  private readonly program: SocketProgram | undefined
+  private readonly program: HostedProgram | undefined
   private readonly runtime: Runtime
   private readonly outbox: Outbox
   private owner: HandleOwner | null

@@ -1,7 +1,7 @@
 /** A life's stack, as sockets see it. Their events run in the life, and they close when it ends. */
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { ProgramHandle, SocketHost, SocketProgram } from '../../../stack/socket/host.ts'
+import type { HostedProgram, ProgramHandle, SocketHost } from '../../../stack/socket/host.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type Life, outsideLives, perLife } from '../life.ts'
 
@@ -29,7 +29,7 @@ export const socketHostOf = perLife((life): SocketHost => {
   }
 })
 
-function programOf(life: Life, { scheduler, ends }: Runtime): SocketProgram {
+function programOf(life: Life, { scheduler, ends }: Runtime): HostedProgram {
   const open = new Set<ProgramHandle>()
   const closeAll = (): void => {
     for (const handle of open) handle.close()
