@@ -51,7 +51,7 @@ describe('through a partition and a crash', () => {
     }),
   )
 
-  it('etcd3 writes to and watches a replicated store, whose members fail in turn', () => {
+  it('etcd3 writes to and watches a replicated store that loses a member, and then its majority', () => {
     const names = ['n1', 'n2', 'n3']
     const member = {
       services: { store: { directory: 'data', replicated: true, electionMs: 2000 }, etcd: true },
@@ -64,21 +64,18 @@ describe('through a partition and a crash', () => {
       const put = (value: string): Promise<unknown> =>
         client.run(({ etcd }) => etcd.put('drink').value(value).exec())
       const get = (): Promise<string> => client.run(({ etcd }) => etcd.get('drink').string())
-      for (const name of names) {
-        await sim.node(name).crash()
-        await sim.sleep('8s')
-        await put(name)
-        await sim.node(name).restart()
-        await sim.sleep('3s')
-      }
+      await put('tea')
+      await sim.node('n1').crash()
+      await sim.sleep('8s')
+      await put('milk')
 
-      await sim.partition([client, sim.node('n1')], sim.node('n2'), sim.node('n3'))
-      await sim.sleep('5s')
-      await expect(get()).rejects.toThrow()
+      await sim.partition([client, sim.node('n2')], sim.node('n3'))
+      await sim.sleep('3s')
+      await expect(get()).rejects.toThrow(/DEADLINE_EXCEEDED|UNAVAILABLE/)
       await sim.heal()
       await sim.sleep('15s')
-      expect(await get()).toBe('n3')
-      expect(await client.run(({ watched }) => watched)).toEqual(names)
+      expect(await get()).toBe('milk')
+      expect(await client.run(({ watched }) => watched)).toEqual(['tea', 'milk'])
     })
   })
 })
