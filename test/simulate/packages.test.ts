@@ -26,8 +26,8 @@ describe('through a partition and a crash', () => {
     ['grpc', 'grpc', /DEADLINE_EXCEEDED/],
     ['socket.io', 'socket.io', /operation has timed out/],
     ['mqtt', 'mqtt', /aborted/],
-  ])('%s calls %s', (caller, callee, timeout) =>
-    simulate(OPTIONS, async sim => {
+  ])('%s calls %s', async (caller, callee, timeout) => {
+    await simulate(OPTIONS, async sim => {
       const server = await sim.host('server', './echo-server.mjs', { args: [callee], env })
       const client = await sim.host('client', './echo-client.mjs', { args: [caller], env })
       const echo = (text: string): Promise<string> => client.run(program => program.echo(text))
@@ -48,8 +48,8 @@ describe('through a partition and a crash', () => {
       await server.restart()
       await sim.sleep('1min')
       expect(await echo(LONG)).toBe(LONG)
-    }),
-  )
+    })
+  })
 
   it('etcd3 writes to and watches a replicated store that loses a member, and then its majority', () => {
     const names = ['n1', 'n2', 'n3']
