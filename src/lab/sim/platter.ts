@@ -5,6 +5,7 @@
 import { posix } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Random } from '../../stack/base/prng.ts'
+import { SparseBytes } from './sparse-bytes.ts'
 
 /** Sector size in bytes: the unit in which a disk loses or keeps data, and in which a write is torn. */
 const SECTOR_BYTES = 512
@@ -14,35 +15,35 @@ const ROOTS: readonly string[] = ['/', '.']
 export interface SyncRequest {
   readonly size: number
   /** Runs of adjacent sectors, by position. A new journal segment is one run of 32,768 sectors. */
-  readonly runs: ReadonlyMap<number, Uint8Array>
+  readonly runs: ReadonlyMap<number, SparseBytes>
 }
 
 export class Inode {
   /** The content that reads show. */
-  private bytes = new Uint8Array(0)
+  private bytes = new SparseBytes()
   size = 0
   /** The durable content; zeros beyond its end. */
-  private stable = new Uint8Array(0)
+  private readonly stable = new SparseBytes()
   private stableSize = 0
   /** Sectors that the disk may not have yet. */
   private readonly dirty = new Set<number>()
 
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.length, this.size - position))
-    into.set(this.bytes.subarray(position, position + count))
+    this.bytes.read(into.subarray(0, count), position)
     return count
   }
 
   write(data: Uint8Array, position: number): void {
     const end = position + data.length
     if (end > this.size) this.resize(end)
-    this.bytes.set(data, position)
+    this.bytes.write(data, position)
     this.soil(position, end)
   }
 
   resize(size: number): void {
-    this.bytes = withRoom(this.bytes, size)
-    this.bytes.fill(0, Math.min(size, this.size), Math.max(size, this.size))
+    makeRoom(this.bytes, size)
+    this.bytes.clear(Math.min(size, this.size), Math.max(size, this.size))
     this.soil(Math.min(size, this.size), Math.max(size, this.size))
     this.size = size
   }
@@ -67,20 +68,16 @@ export class Inode {
   }
 
   keep({ size, runs }: SyncRequest): void {
-    this.stable = withRoom(this.stable, size)
+    makeRoom(this.stable, size)
     for (const [from, run] of runs) {
-      this.stable.set(run.subarray(0, Math.max(0, this.stable.length - from)), from)
+      this.stable.set(run, from)
       // A sector that was written again during the sync stays dirty.
-      const isUnchanged = this.shows(run, from)
+      const isUnchanged = this.bytes.has(run, from)
       for (let at = 0; at < run.length; at += SECTOR_BYTES)
-        if (isUnchanged || this.shows(run.subarray(at, at + SECTOR_BYTES), from + at))
+        if (isUnchanged || this.bytes.has(run.slice(at, at + SECTOR_BYTES), from + at))
           this.dirty.delete(from + at)
     }
     this.stableSize = size
-  }
-
-  private shows(data: Uint8Array, position: number): boolean {
-    return Buffer.compare(data, this.bytes.subarray(position, position + data.length)) === 0
   }
 
   /** Simulates a failed sync: the host marks the pages clean, so reads return data that is not on the disk. */
@@ -90,17 +87,17 @@ export class Inode {
 
   losePower(random: Random): void {
     const size = random.below(2) === 0 ? this.stableSize : this.size
-    this.stable = withRoom(this.stable, size)
+    makeRoom(this.stable, size)
     for (const at of this.dirty) {
-      const data = this.bytes.subarray(at, Math.min(size, at + SECTOR_BYTES))
+      const data = this.bytes.slice(at, Math.min(size, at + SECTOR_BYTES))
       const fate = random.below(4)
       if (at >= size || fate === 0) continue
       // A third of the surviving sectors are written whole. The rest are torn at a random byte, keeping either part.
       const tear = random.below(data.length + 1)
       const [from, to] = fate === 1 ? [0, tear] : fate === 2 ? [tear, data.length] : [0, data.length]
-      this.stable.set(data.subarray(from, to), at + from)
+      this.stable.set(data.slice(from, to), at + from)
     }
-    this.stable.fill(0, size)
+    this.stable.clear(size)
     this.stableSize = this.size = size
     this.bytes = this.stable.slice()
     this.dirty.clear()
@@ -108,7 +105,8 @@ export class Inode {
 
   copy(): Inode {
     const copy = new Inode()
-    copy.write(this.bytes.subarray(0, this.size), 0)
+    copy.resize(this.size)
+    copy.bytes.set(this.bytes.slice(0, this.size), 0)
     copy.keep(copy.begin())
     return copy
   }
@@ -118,16 +116,13 @@ export class Inode {
     if (start === end) return
     const at = start + random.below(end - start)
     const bit = 1 << random.below(8)
-    this.bytes[at]! ^= bit
-    if (at < this.stable.length) this.stable[at]! ^= bit
+    this.bytes.flip(at, bit)
+    this.stable.flip(at, bit)
   }
 }
 
-function withRoom(bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<ArrayBuffer> {
-  if (bytes.length >= size) return bytes
-  const larger = new Uint8Array(Math.max(size, bytes.length * 2, SECTOR_BYTES))
-  larger.set(bytes)
-  return larger
+function makeRoom(bytes: SparseBytes, size: number): void {
+  if (bytes.length < size) bytes.length = Math.max(size, bytes.length * 2, SECTOR_BYTES)
 }
 
 type Entry = Inode | 'folder'
