@@ -56,6 +56,7 @@ class Numbers<T> {
   of(thing: T): number {
     const key = JSON.stringify(thing)
     const number = this.known.get(key) ?? this.all.push(thing) - 1
+    if (number >= NUMBERS_MAX) throw new Error('the model has too many states or messages')
     this.known.set(key, number)
     return number
   }
@@ -75,7 +76,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
   private readonly envelopes = new Numbers<Sent>()
   private readonly limits: ElectionLimits
   /** What a member does is worked out once. */
-  private readonly done = new Map<string, Numbered>()
+  private readonly done: Map<number | string, Numbered>[] = []
   private readonly void = new Map<number, boolean>()
 
   constructor(count: number, limits: ElectionLimits) {
@@ -91,7 +92,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
   }
 
   keyOf({ members, sent }: ElectionWorld): string {
-    return `${members.join()} ${sent.join()}`
+    return String.fromCharCode(...members, ...sent)
   }
 
   problemOf(now: ElectionWorld, before: ElectionWorld): string | null {
@@ -104,7 +105,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
     for (const number of world.sent) {
       const { from, to, message } = this.envelopes.all[number]!
       const { receive = core.receive } = this.limits.mistake ?? {}
-      const next = this.step(world.members[to]!, `${number}`, member => {
+      const next = this.step(world.members[to]!, number, member => {
         const { site, sendAfterKept } = receive(member, { from, to, message })
         const isSameRound = site.kept.round === member.kept.round
         return { site: { ...site, reaches: isSameRound ? member.reaches : 0 }, sendAfterKept }
@@ -157,11 +158,11 @@ export class ElectionRuns implements Model<ElectionWorld> {
 
   private step(
     number: number,
-    action: string,
+    action: number | string,
     act: (member: core.ElectionMember) => SiteStep<core.ElectionMember, core.ElectionMessage>,
   ): Numbered {
-    const key = `${number} ${action}`
-    const known = this.done.get(key)
+    const done = (this.done[number] ??= new Map<number | string, Numbered>())
+    const known = done.get(action)
     if (known !== undefined) return known
     const before = { ...this.members.all[number]!, rule: (nominee: number) => nominee }
     const { site, sendAfterKept } = act(before)
@@ -171,13 +172,14 @@ export class ElectionRuns implements Model<ElectionWorld> {
       message.kind === 'elected' ? [] : [this.envelopes.of({ ...more, message: ofMessage(message) })],
     )
     const next = { member: this.members.of(simple(ofMember(site))), sent }
-    this.done.set(key, next)
+    done.set(action, next)
     return next
   }
 
   private after({ members, sent }: ElectionWorld, at: number, next: Numbered): ElectionWorld {
     const now = members.with(at, next.member)
-    const all = next.sent.length === 0 ? sent : [...new Set([...sent, ...next.sent])].sort((a, b) => a - b)
+    const isKnown = next.sent.every(number => sent.includes(number))
+    const all = isKnown ? sent : [...new Set([...sent, ...next.sent])].sort((a, b) => a - b)
     if (this.limits.keepsAll === true) return { members: now, sent: all }
     return { members: now, sent: all.filter(number => !this.isVoid(now, number)) }
   }
@@ -185,7 +187,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
   private isVoid(members: readonly number[], number: number): boolean {
     const envelope = this.envelopes.all[number]!
     const member = members[envelope.to]!
-    const key = member * MESSAGES_MAX + number
+    const key = member * NUMBERS_MAX + number
     const known = this.void.get(key)
     if (known !== undefined) return known
     const isVoid = isVoidFor(this.members.all[member]!, envelope)
@@ -194,7 +196,8 @@ export class ElectionRuns implements Model<ElectionWorld> {
   }
 }
 
-const MESSAGES_MAX = 65_536
+/** A number is one character of a key. */
+const NUMBERS_MAX = 65_536
 
 /** Nobody has to say whom it hears. What is left of a round that a member does not need any more goes. */
 function simple(member: core.ElectionMember): core.ElectionMember {

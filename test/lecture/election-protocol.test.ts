@@ -9,10 +9,15 @@ import { type ElectionLimits, ElectionRuns, type Mistake, undecided } from './el
 function runs(count: number, limits: ElectionLimits): Exploration {
   const model = new ElectionRuns(count, limits)
   const known = new Set<string>()
+  const looked = new Set<string>()
   const majorities = Array.from({ length: 2 ** count }, (_, set): SiteSet => set).filter(
     set => 2 * siteCount(set) > count,
   )
   return explore(model, world => {
+    // Most states differ only in their messages, which play no part here.
+    const numbers = world.members.join()
+    if (looked.has(numbers)) return null
+    looked.add(numbers)
     const members = model.at(world)
     for (const set of majorities) {
       const key = `${set} ${JSON.stringify([...sitesOf(set)].map(at => members[at]!.kept))}`

@@ -43,10 +43,15 @@ describe('store/commit: E3PC', () => {
   function runs(votes: readonly boolean[], limits: E3pcLimits): Exploration {
     const model = new E3pcRuns(votes, limits)
     const known = new Set<string>()
+    const looked = new Set<string>()
     const majorities = Array.from({ length: 2 ** votes.length }, (_, set): SiteSet => set).filter(
       set => 2 * siteCount(set) > votes.length,
     )
     return explore(model, world => {
+      // Most states differ only in their messages, which play no part here.
+      const numbers = world.sites.join()
+      if (looked.has(numbers)) return null
+      looked.add(numbers)
       const sites = model.at(world)
       for (const set of majorities) {
         // What the others are makes no difference.

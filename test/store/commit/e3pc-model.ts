@@ -83,7 +83,7 @@ export class E3pcRuns implements Model<E3pcWorld> {
   }
 
   keyOf({ sites, sent }: E3pcWorld): string {
-    return `${sites.join()} ${sent.toString(36)}`
+    return `${sites.join()} ${sent.toString(32)}`
   }
 
   problemOf(now: E3pcWorld, before: E3pcWorld): string | null {
@@ -169,8 +169,13 @@ interface Numbered {
 const ACTIONS_MAX = 4_096
 const [ELECT, CRASH, COMMITTED, ABORTED, LATE] = [4_000, 4_001, 4_002, 4_003, 4_004]
 
-function* bitsOf(set: bigint): Generator<number> {
-  for (let number = 0, left = set; left !== 0n; number++, left >>= 1n) if ((left & 1n) === 1n) yield number
+/** Lowest first. It takes a word at a time, since each operation on a bigint allocates. */
+function bitsOf(set: bigint): number[] {
+  const bits: number[] = []
+  for (let first = 0, left = set; left !== 0n; first += 32, left >>= 32n)
+    for (let word = Number(BigInt.asIntN(32, left)); word !== 0; word &= word - 1)
+      bits.push(first + 31 - Math.clz32(word & -word))
+  return bits
 }
 
 /** Whether nothing will ever come of a message, but an answer that changes nothing. */
