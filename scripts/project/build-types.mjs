@@ -6,6 +6,9 @@ import { posix } from 'node:path'
 import { promisify } from 'node:util'
 import { buildInputs } from './build-inputs.mjs'
 
+/** The compiler is written in Go. With rarer collections and one checker, it needs a third less processor time. */
+export const COMPILER_ENVIRONMENT = { GOGC: '300' }
+
 const IMPORTED = /(?:\bfrom|\bimport|\bimport\()\s*['"](\.[^'"]+)\.[jt]s['"]/g
 const NAMED = /^((?:import|export)(?: type)?) \{ ([^}]+) \} from '(\.[^']+)\.ts';$/gm
 const PASSED_ON = /^export (?:\*|(?:type )?\{ ([^}]+) \}) from '(\.[^']+)\.ts';$/gm
@@ -100,8 +103,9 @@ function declareInputs(root) {
 
 /** @param {string} root of the package, ending in a slash */
 export async function buildTypes(root) {
-  const args = [`${root}node_modules/typescript/bin/tsc`, '-p', 'tsconfig.build.json']
-  await promisify(execFile)(process.execPath, args, { cwd: root }).catch(({ stdout, stderr }) => {
+  const args = [`${root}node_modules/typescript/bin/tsc`, '-p', 'tsconfig.build.json', '--checkers', '1']
+  const env = { ...COMPILER_ENVIRONMENT, ...process.env }
+  await promisify(execFile)(process.execPath, args, { cwd: root, env }).catch(({ stdout, stderr }) => {
     throw new Error(`TypeScript cannot write the declarations:\n${stdout}${stderr}`)
   })
   declareInputs(root)

@@ -1,5 +1,6 @@
 // The stages of scripts/test. Several run at once, and start in this order: the longest first, then what fails often.
 
+import { COMPILER_ENVIRONMENT } from './build-types.mjs'
 import { CORE } from './test-files.mjs'
 
 /**
@@ -68,7 +69,12 @@ export const stagesAt = size => [
     counts: true,
   },
   { name: 'lint', title: 'format and lint', command: ['npm', 'run', '--silent', 'lint'], from: 'short' },
-  { name: 'types', title: 'type check', command: ['npm', 'run', '--silent', 'check'], from: 'short' },
+  {
+    name: 'types',
+    title: 'type check',
+    command: ['env', `GOGC=${COMPILER_ENVIRONMENT.GOGC}`, 'npm', 'run', '--silent', 'check'],
+    from: 'short',
+  },
   { name: 'demo', title: 'one real lab: scripts/demo', command: ['scripts/demo'], from: 'short' },
   check('layers', 'folders import what their floor allows, files never in a circle'),
   check('purity', 'cores touch no clock, timer or chance'),

@@ -4,6 +4,7 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, wri
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { COMPILER_ENVIRONMENT } from '../../scripts/project/build-types.mjs'
 import { CORE } from '../../scripts/project/test-files.mjs'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
@@ -40,7 +41,7 @@ let folder = ''
 const at = (path: string): string => join(folder, path)
 
 function node(...args: string[]): { status: number | null; text: string } {
-  const env = { ...process.env, PUTNEXT_STATE_DIR: at('state') }
+  const env = { ...process.env, ...COMPILER_ENVIRONMENT, PUTNEXT_STATE_DIR: at('state') }
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, env, encoding: 'utf8' })
   return { status, text: stdout + stderr }
 }
@@ -72,7 +73,7 @@ it('the core and its tests pass the type check', () => {
   const exclude = ['src/sim.ts', 'src/tools/page']
   writeFileSync(at('core.json'), JSON.stringify({ extends: './tsconfig.json', include, exclude }))
   for (const project of ['core.json', 'src/tools/page'])
-    expect(node(TSC, '-p', project)).toEqual({ status: 0, text: '' })
+    expect(node(TSC, '-p', project, '--checkers', '1')).toEqual({ status: 0, text: '' })
 })
 
 it('a service of the layer is unknown', () => {

@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { COMPILER_ENVIRONMENT } from '../../scripts/project/build-types.mjs'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -70,8 +71,8 @@ for (const version of [20, 22, 24, 25, 26]) {
     it('imports every entry point, and passes tsc --strict without skipLibCheck', () => {
       const { status, stdout } = spawnSync(
         join(ROOT, 'node_modules/.bin/tsc'),
-        [...OPTIONS, '--listFiles', 'program.mts'],
-        { cwd: makeProject(types), encoding: 'utf8' },
+        [...OPTIONS, '--checkers', '1', '--listFiles', 'program.mts'],
+        { cwd: makeProject(types), env: { ...process.env, ...COMPILER_ENVIRONMENT }, encoding: 'utf8' },
       )
       const lines = stdout.trimEnd().split('\n')
       expect(lines.filter(line => !line.startsWith('/'))).toEqual([])
