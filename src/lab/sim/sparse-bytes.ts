@@ -1,14 +1,5 @@
 /** Bytes whose trailing zeros take no memory. A journal fills each new segment with 16 MiB of zeros, and uses few of them. */
-
-const ZEROS = new Uint8Array(65_536)
-
-function isZero(data: Uint8Array): boolean {
-  for (let at = 0; at < data.length; at += ZEROS.length) {
-    const piece = data.subarray(at, at + ZEROS.length)
-    if (Buffer.compare(piece, ZEROS.subarray(0, piece.length)) !== 0) return false
-  }
-  return true
-}
+import { isAllZeros } from '../../stack/base/zeros.ts'
 
 export class SparseBytes {
   /** May be raised, which appends zeros. */
@@ -24,7 +15,8 @@ export class SparseBytes {
 
   /** Leaves out what lies beyond the length. */
   write(data: Uint8Array, position: number): void {
-    if (!isZero(data.subarray(Math.max(0, this.head.length - position)))) this.store(position + data.length)
+    if (!isAllZeros(data.subarray(Math.max(0, this.head.length - position))))
+      this.store(position + data.length)
     if (position < this.head.length) this.head.set(data.subarray(0, this.head.length - position), position)
   }
 
@@ -58,7 +50,7 @@ export class SparseBytes {
     return (
       position + other.length <= this.length &&
       Buffer.compare(short, long.subarray(0, short.length)) === 0 &&
-      isZero(long.subarray(short.length))
+      isAllZeros(long.subarray(short.length))
     )
   }
 

@@ -1,4 +1,5 @@
 /** Reads a segment's chain of records, and classifies any break in it. */
+import { isAllZeros } from '../../../stack/base/zeros.ts'
 import { type JournalRecord, RECORD_ALIGNMENT, readRecord } from './record.ts'
 
 /** The last record read, which the next record must refer to. */
@@ -45,14 +46,13 @@ export function scanRecords(
  * a later flush proves that the missing record was durable.
  */
 function whatIsBehind(bytes: Uint8Array, end: number, last: ChainEnd, salt: number): Scan['behind'] {
-  let isTorn = false
+  if (isAllZeros(bytes.subarray(end))) return 'nothing'
   for (let at = end; at < bytes.length; at += RECORD_ALIGNMENT) {
     if (isZero(bytes, at)) continue
-    isTorn = true
     const record = readRecord(bytes, at, salt)
     if (record !== null && record.flush > last.sequence + 1) return 'damage'
   }
-  return isTorn ? 'torn' : 'nothing'
+  return 'torn'
 }
 
 function isZero(bytes: Uint8Array, at: number): boolean {
