@@ -12,7 +12,7 @@ afterAll(() => rmSync(directory, { recursive: true }))
 afterEach(() => vi.unstubAllEnvs())
 
 const record = false
-const file = (name: string): string => join(import.meta.dirname, 'api', `${name}.mjs`)
+const file = (name: string): string => join(import.meta.dirname, 'programs/api', `${name}.mjs`)
 const pair = (sim: Sim, env = {}): Promise<[SimHost, SimHost]> =>
   Promise.all([sim.host('shop', file('shop'), { env }), sim.host('till', file('till'))])
 const attempt = (till: SimHost): Promise<string> =>

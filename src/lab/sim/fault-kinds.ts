@@ -14,8 +14,15 @@ export const chance = (random: Random, probability: number): boolean => random.u
 export const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
 const percent = (random: Random, most: number): string => `${1 + random.below(most)}%`
 /** Draws a log-uniform value, so that small and large values are equally likely. */
-export const logarithmic = (random: Random, least: number, most: number): number =>
-  Math.round(least * (most / least) ** random.unit())
+export function logarithmic(random: Random, least: number, most: number): number {
+  let [value, root] = [least, most / least]
+  // One square root for each bit of the exponent: Node's versions round those alike, and powers differently.
+  for (let bits = random.unit(); bits > 0; bits = (2 * bits) % 1) {
+    root = Math.sqrt(root)
+    if (bits >= 0.5) value *= root
+  }
+  return Math.round(value)
+}
 
 function drawImpairment(random: Random): LabEvent['options'] {
   const some = (text: string): string | null => (chance(random, 0.5) ? text : null)

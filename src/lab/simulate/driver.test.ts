@@ -81,15 +81,15 @@ const WORK: Record<string, () => Promise<unknown>> = {
 }
 
 describe('work of other threads', () => {
-  test.each(Object.entries(WORK))('takes no time: %s', (_, work) =>
-    simulate(OPTIONS, async sim => {
+  test.each(Object.entries(WORK))('takes no time: %s', async (_, work) => {
+    await simulate(OPTIONS, async sim => {
       const shop = await sim.host('shop', TICKING)
       const before = sim.now
       await shop.run(work)
       await work()
       expect(sim.now).toBe(before)
-    }),
-  )
+    })
+  })
 
   test('an import() of the test takes no time', () =>
     simulate(OPTIONS, async sim => {
