@@ -1,12 +1,14 @@
 // A host's modules, process and globals. Node itself is the reference for the loader.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import http from 'node:http'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { afterAll, expect, it } from 'vitest'
 import { simulate } from '../../src/simulate.ts'
+import { CERTIFICATE, KEY } from '../net/certificate.ts'
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-hosts-')))
 const options = { directory, record: false }
@@ -72,6 +74,28 @@ const AS_NODE: Record<string, string>[] = [
     'waits.mjs': 'export const value = await 4',
   },
   {
+    'bindings.mjs': `import os, { arch } from 'node:os'
+      import * as all from './unsorted.mjs'
+      import three, { tag } from './unsorted.mjs'
+      import { count, raise } from './raised.cjs'
+      os.arch = () => arch() + '!'
+      raise()
+      console.log(os.arch(), count, Object.keys(all), three, tag\`\`, import.meta.resolve('./public/'))`,
+    'unsorted.mjs': 'export function tag() { return typeof this }; export const a = 1; export\ndefault 3',
+    'raised.cjs': 'exports.count = 0; exports.raise = () => exports.count++',
+  },
+  {
+    'process.cjs': `process.env.KEPT = 'own'
+      process.loadEnvFile(__dirname + '/settings.env')
+      require('./child.cjs')
+      console.log(process.env.KEPT, process.env.ADDED, module.id, module.children.length, module.paths[0])
+      const alive = setInterval(() => {}, 1000)
+      process.on('SIGTERM', (...args) => console.log(args, clearInterval(alive)))
+      require('stream').Readable.from(['piped\\n']).on('end', () => process.kill(process.pid, 15)).pipe(process.stdout)`,
+    'child.cjs': '',
+    'settings.env': 'KEPT=file\nADDED=file',
+  },
+  {
     'handlers.cjs': `process.on('uncaughtException', (error, origin) => console.log(error.message, origin))
       process.on('exit', code => console.log('exit', code))
       queueMicrotask(() => { throw new Error('microtask') })
@@ -98,11 +122,11 @@ it('reads TypeScript, and gives it its own process and log', async () => {
   const log = await logOf({
     'typed.ts': `import { hostname } from 'node:os'
       import pino from 'pino'
-      import { isMain } from './typed-part.js'
-      const colour: string = process.env.COLOUR!
+      import { Colour, isMain } from './typed-part.js'
+      const colour: Colour = process.env.COLOUR!
       console.error(colour, process.argv[2], hostname(), import.meta.main, isMain)
       for (const sync of [true, false]) pino({ base: null, timestamp: false }, pino.destination({ sync })).info('é')`,
-    'typed-part.ts': 'export const isMain: boolean = import.meta.main',
+    'typed-part.ts': 'export type Colour = string; export const isMain: boolean = import.meta.main',
   })
   expect(log).toEqual(['red -v shop true false', ...Array(2).fill('{"level":30,"msg":"é"}')])
   expect(process.env['COLOUR']).toBeUndefined()
@@ -115,6 +139,10 @@ it.each([
   ['\nlet let', /bad\d+\.js.*2:4/],
 ])('fails the test: %j', async (text, message) => {
   await expect(logOf({ [`bad${text.length}.js`]: text })).rejects.toThrow(message)
+})
+
+it('names a file whose types cannot be stripped', async () => {
+  await expect(logOf({ 'wrong.ts': 'let a: = 1' })).rejects.toThrow('wrong.ts: ')
 })
 
 it('shares no global, agent or dispatcher', async () => {
@@ -170,4 +198,58 @@ it('frees a start that ended with an open connection', async () => {
   runInNewContext('gc')()
   // V8 and Node's pools may keep a few.
   expect(starts.filter(start => start.deref()).length).toBeLessThan(starts.length / 2)
+})
+
+it("undoes a host's changes to built-in modules and prototypes", async () => {
+  const parts = () => [
+    http.get,
+    http.Server.prototype.emit,
+    JSON.parse,
+    Math.random,
+    'toJSON' in BigInt.prototype,
+  ]
+  const before = parts()
+  const log = await logOf({
+    'patching.cjs': `const http = require('http')
+      for (const [object, key] of [[http, 'get'], [http.Server.prototype, 'emit'], [JSON, 'parse'], [Math, 'random']])
+        object[key] = new Proxy(object[key], {})
+      BigInt.prototype.toJSON = function () { return Number(this) }
+      console.log(JSON.stringify(7n))`,
+  })
+  expect(log).toEqual(['7'])
+  expect(parts()).toEqual(before)
+})
+
+it('each host has its own HTTPS agent, and WebSocket', async () => {
+  write({
+    'secure.cjs': `require('https')
+        .createServer(${JSON.stringify({ cert: CERTIFICATE, key: KEY })}, (q, s) => s.end(q.socket.remoteAddress))
+        .listen(443)
+      new (require('ws').Server)({ port: 80 }).on('connection', (ws, q) => ws.send(q.socket.remoteAddress))`,
+    'secure-client.mjs': `import https from 'node:https'
+      import { text } from 'node:stream/consumers'
+      https.globalAgent.options.ca = ${JSON.stringify(CERTIFICATE)}
+      const Client = globalThis.WebSocket ?? (await import('undici')).WebSocket
+      export const seen = [
+        await text(await new Promise(done => https.get('https://stack.test', done))),
+        (await new Promise(done => { new Client('ws://stack').onmessage = done })).data,
+      ]`,
+  })
+  await simulate(options, async sim => {
+    await sim.host('stack', 'secure.cjs')
+    for (const name of ['a', 'b']) {
+      const host = await sim.host(name, 'secure-client.mjs')
+      expect(await host.run(({ seen }) => seen)).toEqual(Array(2).fill(expect.stringContaining(host.address)))
+    }
+  })
+})
+
+it('starts that are never freed end with an error, before the heap is full', () => {
+  write({ 'kept.cjs': '(Math.kept ??= []).push(new Array(500_000).fill(0.5))' })
+  const script = `import('putnext/simulate').then(({ simulate }) => simulate(${JSON.stringify(options)}, async sim => {
+      const host = await sim.host('a', 'kept.cjs')
+      for (let i = 0; i < 100; i++) await host.restart()
+    })).catch(error => console.log(error.message))`
+  const flags = ['--max-old-space-size=100', '--max-semi-space-size=1']
+  expect(String(execFileSync(process.execPath, [...flags, '-e', script]))).toContain('the heap is 75% full')
 })

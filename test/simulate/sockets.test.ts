@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import tls from 'node:tls'
 import { afterAll, expect, it } from 'vitest'
 import { type Sim, type SimHost, simulate } from '../../src/simulate.ts'
+import { CERTIFICATE, KEY } from '../net/certificate.ts'
 
 const directory = mkdtempSync(join(os.tmpdir(), 'putnext-sockets-'))
 writeFileSync(join(directory, 'empty.cjs'), '')
@@ -142,7 +143,35 @@ it('a test that waits for ever lists the sockets, but for those with unref()', a
   expect(failure).not.toMatch('port 81')
 })
 
+it('subclasses of net.Socket connect', () =>
+  withPair(async (a, b) => {
+    await listen(b, socket => socket.pipe(socket))
+    await a.run(async () => {
+      class Client extends net.Socket {
+        ask(text: string): Promise<unknown> {
+          return this.connect(80, 'b').end(text).toArray()
+        }
+      }
+      for (const Class of [class extends Client {}, Client])
+        expect(String(await new Class().ask('echo'))).toBe('echo')
+    })
+  }))
+
+it.each([net, tls] as (typeof tls)[])('a host cannot write to a real connection (%#)', async module => {
+  const server = module.createServer({ cert: CERTIFICATE, key: KEY }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as net.AddressInfo
+  const kept = module.connect({ port, host: '127.0.0.1', ca: CERTIFICATE })
+  const [peer] = await once(server, module === tls ? 'secureConnection' : 'connection')
+  const failure = await withPair(a => a.run(() => kept.write('leak'))).catch(String)
+  kept.destroy()
+  server.close()
+  expect(await peer.toArray()).toEqual([])
+  expect(failure).toMatch('the real network')
+})
+
 const { createSocket } = dgram
+const [lookup, promisedLookup] = [dns.lookup, dns.promises.lookup]
 const path = join(directory, 'socket')
 
 it.each<[string, () => unknown]>([
@@ -152,6 +181,9 @@ it.each<[string, () => unknown]>([
   ['a descriptor', () => dgram.createSocket('udp4').bind({ fd: 9_999 })],
   ['the real network', () => new tls.TLSSocket(undefined as never).connect(0, '127.0.0.1')],
   ['the real network', () => createSocket('udp4').bind(0, '127.0.0.1')],
+  ['the real network', () => lookup('localhost', () => {})],
+  ['the real network', () => promisedLookup('localhost')],
+  ['the real network', () => dns.promises.lookupService('127.0.0.1', 80)],
   ['dns.setServers', () => dns.setServers([])],
 ])('%s fails the test, though the error is caught (%#)', async (text, open) => {
   await expect(withPair(a => a.run(() => Promise.resolve().then(open).catch(String)))).rejects.toThrow(text)

@@ -327,3 +327,15 @@ export const dnsChannel = probe('the channel of a dns.Resolver', () => {
   }
   return prototype.queryA && prototype.getHostByAddr && { prototype, queries, complete }
 })
+
+const lookups = ['GetAddrInfoReqWrap', 'GetNameInfoReqWrap'].map(name =>
+  probe(name, () => (process as Untyped).binding('cares_wrap')[name].prototype),
+)
+
+/** Calls back before each query to the system's resolver, also of a function saved before the patches. */
+export function beforeRealLookup(patches: Patches, check: () => void): void {
+  for (const prototype of lookups) patches.define(prototype, 'hostname', watchedField(check))
+}
+
+/** Returns true for a socket or TLS socket of the kernel, except for the standard streams. */
+export const isRealSocket = ({ _handle }: Untyped): boolean => (_handle?._parent ?? _handle)?.fd > 2

@@ -3,8 +3,8 @@ import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
 import { lookupOf } from '../../../stack/socket/net-classes.ts'
-import { dnsChannel } from '../internals.ts'
-import type { Life } from '../life.ts'
+import { beforeRealLookup, dnsChannel } from '../internals.ts'
+import { currentLife, type Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { refuseNetwork, socketHostOf } from './socket-host.ts'
 
@@ -47,14 +47,11 @@ export function patchNames(patches: Patches): void {
       return 0
     })
   patches.swap(dnsChannel.prototype, 'setServers', life =>
-    refuseNetwork(
-      life,
-      'dns.setServers cannot be simulated',
-      'Give a host the name that the program asks for.',
-    ),
+    refuseNetwork(life, 'dns.setServers cannot be simulated', 'Give a host the name that is asked for.'),
   )
-  for (const module of [dns, dns.promises])
-    patches.swap(module, 'lookupService', life =>
-      refuseNetwork(life, 'dns.lookupService cannot be simulated', 'Use dns.reverse.'),
-    )
+  beforeRealLookup(patches, () => {
+    const life = currentLife()
+    const hint = "Use dns.reverse for dns.lookupService, and import dns.lookup in a host's files."
+    if (life) refuseNetwork(life, 'this lookup would reach the real network', hint)
+  })
 }

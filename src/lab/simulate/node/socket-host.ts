@@ -31,9 +31,7 @@ export const socketHostOf = perLife((life): SocketHost => {
 
 function programOf(life: Life, { scheduler, ends }: Runtime): HostedProgram {
   const open = new Set<ProgramHandle>()
-  const closeAll = (): void => {
-    for (const handle of open) handle.close()
-  }
+  const closeAll = (): void => open.forEach(handle => void handle.close())
   life.waits.push(() => [...open].flatMap(handle => handle.waitsFor() ?? []))
   // At the node's end its links are gone, so closing only frees buffers.
   life.onEnd(how => (how === 'power-off' ? ends.add(closeAll) : outsideLives(closeAll)))

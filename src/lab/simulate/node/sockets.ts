@@ -8,8 +8,9 @@ import { DatagramSocket, dgramOn } from '../../../stack/socket/index.ts'
 import { isForKernel, routeSockets } from '../../../stack/socket/net-classes.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { LinkAddresses } from '../../../stack/transport/link-addresses.ts'
+import { isRealSocket } from '../internals.ts'
 import { currentLife } from '../life.ts'
-import type { Patches } from '../patches.ts'
+import type { Patches, Untyped } from '../patches.ts'
 import { patchNames } from './names.ts'
 import { refuseNetwork, socketHostOf } from './socket-host.ts'
 
@@ -27,13 +28,28 @@ function hostOf(options: Readonly<Record<string, unknown>>): SocketHost | undefi
 const refuse = (ways: string): never =>
   refuseNetwork(currentLife()!, 'this socket would reach the real network', `In a host's files, ${ways}.`)
 
+/** Makes a socket. A program's subclass of `net.Socket` becomes a subclass of the stack's socket. */
+function construct(base: typeof net.Socket, [options]: Untyped[], target: Untyped): object {
+  if (target.prototype === base.prototype) return new base(options)
+  const host = !options?.handle && hostOf({ ...options })
+  if (!host) return Reflect.construct(base, [options], target)
+  const ours = Object.getPrototypeOf(new base())
+  let first = target.prototype
+  while (Object.getPrototypeOf(first) instanceof base) first = Object.getPrototypeOf(first)
+  if (first !== ours) Object.setPrototypeOf(first, ours)
+  return Reflect.construct(ours.constructor, [host, options], target)
+}
+
 export function patchSockets(patches: Patches): void {
   routeSockets({ hostOf, refuse, set: patches.set.bind(patches) })
+  patches.set(net, 'Socket', new Proxy(net.Socket, { construct }))
   patches.set(net, 'Stream', net.Socket)
-  if ('BoundSocket' in net) {
-    const { BoundSocket } = net
-    patches.define(net, 'BoundSocket', { get: () => (currentLife() ? undefined : BoundSocket) })
-  }
+  for (const call of ['_write', '_writev', '_final'])
+    patches.swap(net.Socket.prototype, call, function (life, args, original) {
+      return life.node && isRealSocket(this) ? refuse('open a new connection') : original.apply(this, args)
+    })
+  const Bound: unknown = Reflect.get(net, 'BoundSocket')
+  if (Bound) patches.define(net, 'BoundSocket', { get: () => (currentLife() ? undefined : Bound) })
   const { Socket } = dgram
   patches.define(dgram, 'Socket', { get: () => (currentLife()?.node ? dgramOn(hostOf({})!).Socket : Socket) })
   for (const call of UDP_CALLS)

@@ -5,24 +5,43 @@ import { ADD_REQUEST, loadUndici } from '../internals.ts'
 import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
-const FROM_UNDICI = 'fetch Request Response Headers FormData WebSocket EventSource MessageEvent CloseEvent'
-  .split(' ')
-  .filter(name => name in globalThis)
+type OfLife = (life: Life) => Untyped
+
+const FROM_UNDICI = /^(fetch|Request|Response|Headers|FormData|WebSocket|EventSource|(Message|Close)Event)$/
 
 /** Moves a property to the object that `ownerIn` returns, for the code of lives. */
-export function divide(
-  patches: Patches,
-  object: Untyped,
-  key: string,
-  ownerIn: (life: Life) => Untyped,
-): void {
+export function divide(patches: Patches, object: Untyped, key: string, ownerIn: OfLife): void {
   const shared = { [key]: outsideLives(() => object[key]) }
   const owner = (life = currentLife()) => (life && ownerIn(life)) ?? shared
   patches.define(object, key, { get: () => owner()[key], set: value => Reflect.set(owner(), key, value) })
 }
 
+/** Shared objects of this run, with their properties from before a program could change them. */
+const saved = new Map<object, PropertyDescriptorMap>()
+const IS_SHARED = /^(?:[A-Z][a-z]|JSON|TLS|URL|prototype$|promises$)/
+
+/** Undoes, after the run, all changes to a built-in object, its classes and their prototypes. */
+export function restoreLater<T extends object>(object: T): T {
+  if (Object(object) !== object || saved.has(object)) return object
+  saved.set(object, Object.getOwnPropertyDescriptors(object))
+  for (const [key, { value }] of Object.entries(saved.get(object)!))
+    if (IS_SHARED.test(key)) restoreLater(value)
+  return object
+}
+
+function restore(): void {
+  for (const [object, before] of saved) {
+    for (const key of Reflect.ownKeys(object))
+      if (!Object.hasOwn(before, key)) Reflect.deleteProperty(object, key)
+    // Even an equal definition would switch some of V8's fast paths off.
+    for (const key of Reflect.ownKeys(before))
+      if (Object.getOwnPropertyDescriptor(object, key)?.value !== before[key]!.value)
+        Reflect.defineProperty(object, key, before[key]!)
+  }
+}
+
 /** @returns a function that returns the `globalThis` of a life's modules */
-export function patchGlobals(patches: Patches): (life: Life) => Untyped {
+export function patchGlobals(patches: Patches): OfLife {
   const names = Object.getOwnPropertyNames(globalThis)
   const divided = new Set(['globalThis', 'global'])
   const divideOnce = (key: string | symbol): void => {
@@ -44,12 +63,12 @@ export function patchGlobals(patches: Patches): (life: Life) => Untyped {
       Object.defineProperty(own, key, {
         configurable: true,
         get: () =>
-          FROM_UNDICI.includes(key) ? undiciOf(life)[key] : outsideLives(() => Reflect.get(globalThis, key)),
+          FROM_UNDICI.test(key) ? undiciOf(life)[key] : outsideLives(() => Reflect.get(globalThis, key)),
         set: value => Object.defineProperty(global, key, { value, writable: true }),
       })
     return Object.assign(global, { global, globalThis: global })
   })
-  FROM_UNDICI.forEach(divideOnce)
+  names.filter(key => FROM_UNDICI.test(key)).forEach(divideOnce)
 
   // An assignment to an undeclared variable bypasses the life's object, but reaches the prototype of the real one.
   const prototype = Object.getPrototypeOf(globalThis)
@@ -67,5 +86,9 @@ export function patchGlobals(patches: Patches): (life: Life) => Untyped {
     const ownerIn = perLife(() => ({ globalAgent: new module.Agent({ keepAlive: true, timeout: 5000 }) }))
     divide(patches, module, 'globalAgent', ownerIn)
   }
+  saved.clear()
+  for (const key of names)
+    if (IS_SHARED.test(key)) restoreLater(Object.getOwnPropertyDescriptor(globalThis, key)!.value)
+  patches.onUndo(restore)
   return globalOf
 }

@@ -2,8 +2,11 @@
 import { createRequire, isBuiltin, Module } from 'node:module'
 import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { isTypeScript } from '../../../node/modules/module-path.ts'
+import { coded } from '../../../stack/socket/index.ts'
 import { outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
+import { restoreLater } from './globals.ts'
 import { resolve, sourceOf } from './sources.ts'
 
 interface Linked {
@@ -20,6 +23,7 @@ const urlOf = (file: string): string => (isBuiltin(file) ? file : pathToFileURL(
 /** The first binding of a name stays. */
 const bind = (object: object, name: string, get: () => unknown): boolean =>
   Reflect.defineProperty(object, name, { get, enumerable: true })
+const sortedKeys = (object: object) => [...Object.getOwnPropertyNames(object).sort(), Symbol.toStringTag]
 const namedFirst = (a: Untyped, b: Untyped): number => Number(a.names === 'all') - Number(b.names === 'all')
 
 export class LifeModules {
@@ -35,21 +39,20 @@ export class LifeModules {
 
   requireFrom(from: string): Untyped {
     const require = (name: string) => this.require(resolve(name, from, 'require'), this.cache[from])
-    return Object.assign(
-      require,
-      outsideLives(() => createRequire(from)),
-      { cache: this.cache, main: this.cache[this.main] },
-    )
+    const nodes = outsideLives(() => createRequire(from))
+    return Object.assign(require, nodes, { cache: this.cache, main: this.cache[this.main] })
   }
 
-  require(file: string, parent: unknown = null): Untyped {
+  require(file: string, parent: Module | null = null): Untyped {
     if (file === 'node:process' || file === 'node:console') return this.global[file.slice('node:'.length)]
-    if (isNative(file)) return nodeRequire(file)
+    if (isNative(file)) return isBuiltin(file) ? restoreLater(nodeRequire(file)) : nodeRequire(file)
     if (file in this.cache) return this.cache[file].exports
     if (sourceOf(file).links) return this.requireModule(file)
     const module = Object.defineProperty(new Module(file), 'parent', { value: parent, writable: true })
-    this.cache[file] = Object.assign(module, { filename: file, paths: [] })
-    module.require = this.requireFrom(file)
+    this.cache[file] = Object.assign(module, { filename: file, id: file === this.main ? '.' : file })
+    const require = this.requireFrom(file)
+    Object.assign(module, { require, paths: require.resolve.paths('any-package') })
+    parent?.children.push(module)
     try {
       this.make(file).call(module.exports, module.exports, module.require, module, file, dirname(file))
       module.loaded = true
@@ -69,9 +72,7 @@ export class LifeModules {
   private requireModule(file: string): unknown {
     const { namespace, evaluate } = this.link(file)
     if (evaluate())
-      throw Object.assign(new Error(`${file} has a top-level await: use import()`), {
-        code: 'ERR_REQUIRE_ASYNC_MODULE',
-      })
+      throw coded(Error, 'ERR_REQUIRE_ASYNC_MODULE', `${file} has a top-level await: use import()`)
     if ('default' in namespace) Reflect.defineProperty(namespace, '__esModule', { value: true })
     return namespace['module.exports'] ?? namespace
   }
@@ -83,23 +84,23 @@ export class LifeModules {
 
   private link(file: string): Linked {
     if (this.linked.has(file)) return this.linked.get(file)!
-    const namespace = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } })
+    const bindings = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } })
+    const namespace: Untyped = new Proxy(bindings, { ownKeys: sortedKeys })
     let run: Linked['evaluate'] = (): undefined => {
       const exports = this.require(file)
       bind(namespace, 'default', () => exports)
+      // As in Node, a name keeps its first value, so a wrapper can call the function that it replaces.
+      for (const [name, own] of Object.entries(Object.getOwnPropertyDescriptors(exports ?? {})))
+        if (own.enumerable || typeof exports === 'object')
+          bind(namespace, name, () => (own.get ? exports[name] : own.value))
       for (const name in exports) bind(namespace, name, () => exports[name])
-      if (typeof exports === 'object')
-        for (const name of Object.getOwnPropertyNames(exports ?? {}))
-          bind(namespace, name, () => exports[name])
     }
-    let outcome: { pending?: Promise<unknown> | undefined; error?: unknown } | undefined
+    let outcome: { pending?: Promise<unknown> | undefined; error?: unknown } = {}
+    let calls = 0
     const evaluate = () => {
       try {
-        if (!outcome) {
-          // A cycle that comes back here goes on without waiting.
-          outcome = {}
-          outcome = { pending: run() }
-        }
+        // A cycle that comes back here goes on without waiting.
+        if (calls++ === 0 && !('error' in outcome)) outcome = { pending: run() }
       } catch (error) {
         outcome = { error }
       }
@@ -117,13 +118,12 @@ export class LifeModules {
 
   private linkModule(file: string, namespace: object): Linked['evaluate'] {
     const find = (name: string) => resolve(name, file, 'import')
-    const meta = { url: urlOf(file), filename: file, dirname: dirname(file), main: file === this.main }
-    Object.assign(meta, { resolve: (name: string) => urlOf(find(name)) })
+    const url = urlOf(file)
+    const locate = (name: string) => (/^[./]/.test(name) ? new URL(name, url).href : urlOf(find(name)))
+    const meta = { url, filename: file, dirname: dirname(file), main: file === this.main, resolve: locate }
     const self = { meta, namespace, imports: Object.create(null), plain: (value: unknown) => value }
-    const steps = this.make(
-      file,
-      self,
-    )((all: [string, () => unknown][]) => all.map(one => bind(namespace, ...one)))
+    const offer = (all: [string, () => unknown][]) => all.map(one => bind(namespace, ...one))
+    const steps = this.make(file, self)(offer)
     const isAsync = 'then' in steps.next()
     const links = sourceOf(file).links!.map(link => ({ ...link, other: this.link(find(link.specifier)) }))
     const connect = (): void => {
@@ -138,7 +138,8 @@ export class LifeModules {
       const pending = links.flatMap(({ other }) => other.evaluate() ?? [])
       // The names of CommonJS modules are known only now.
       connect()
-      for (const { names, other, specifier } of links)
+      // TypeScript may import a type without saying so.
+      for (const { names, other, specifier } of isTypeScript(file) ? [] : links)
         for (const [, name] of names === 'all' || !hasFixedExports(find(specifier)) ? [] : names)
           if (name && !(name in other.namespace))
             throw new SyntaxError(`${file}: ${specifier} has no export ${name}`)

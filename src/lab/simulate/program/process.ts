@@ -1,7 +1,9 @@
 /** The `process` of one life. It inherits from the real one all that hosts may share. */
 import { EventEmitter } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { Writable } from 'node:stream'
+import { parseEnv } from 'node:util'
 import { type Life, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 
@@ -25,7 +27,9 @@ function output(life: Life, fd: number, log: (line: string) => void): Writable {
     if (!life.isDead) outsideLives(() => lines.forEach(log))
     done()
   }
-  return Object.assign(new Writable({ write }), { fd })
+  const stream = new Writable({ write, emitClose: false })
+  // A pipe ends every destination but the real process's streams.
+  return Object.assign(stream, { fd, end: (last = '') => stream.write(last, () => stream.emit('finish')) })
 }
 
 export function makeProcess(life: Life, file: string, options: LifeProgramOptions): Untyped {
@@ -38,7 +42,7 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
     life.end('exit')
     throw new Error(`${life.name} has exited`)
   }
-  let isExiting = false
+  let exitCalls = 0
   const members = {
     ...EventEmitter.prototype,
     ...new EventEmitter(),
@@ -49,19 +53,21 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
     stdout: output(life, 1, line => options.log('stdout', line)),
     stderr: output(life, 2, line => options.log('stderr', line)),
     emitWarning: (warning: unknown) => own.stderr.write(`Warning: ${warning}\n`),
+    loadEnvFile: (path = '.env') =>
+      void Object.assign(env, { ...parseEnv(readFileSync(path, 'utf8')), ...env }),
     chdir: () => life.fail(new Error('process.chdir() would move all hosts: use absolute paths')),
     abort: () => end(128 + constants.signals.SIGABRT),
     exit(code = own.exitCode ?? 0): void {
       own.exitCode = code
-      if (isExiting) end(Number(code))
-      isExiting = true
-      own.emit('exit', code)
+      if (exitCalls++ === 0) own.emit('exit', code)
       end(Number(own.exitCode))
     },
     kill(pid: number, signal: NodeJS.Signals | number = 'SIGTERM'): boolean {
       if (pid !== own.pid) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
-      if (own.listenerCount(signal) > 0) setImmediate(() => own.emit(signal, signal))
-      else if (signal !== 0) end(128 + (typeof signal === 'number' ? signal : constants.signals[signal]))
+      const [name, number] = Object.entries(constants.signals).find(pair => pair.includes(signal)) ?? []
+      if (own.listenerCount(name) > 0) setImmediate(() => own.emit(name, name, number))
+      else if (number) end(128 + number)
+      else if (signal !== 0) throw new TypeError(`Unknown signal: ${signal}`)
       return true
     },
   }

@@ -6,7 +6,7 @@ import os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
 import { freeParsersAtEnd } from '../internals.ts'
-import { currentLife, type Life } from '../life.ts'
+import type { Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { divide, patchGlobals } from './globals.ts'
 import { LifeModules } from './modules.ts'
@@ -33,14 +33,8 @@ export function loadProgram(life: Life, path: string, options: LifeProgramOption
   return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
 }
 
-function uncaught(error: unknown, origin = 'uncaughtException'): void {
-  const life = currentLife()
-  life?.guard(() => Reflect.apply(life.onUncaught, life, [error, origin]))
-}
-
 /** Comes after all other patches. */
 export function patchPrograms(patches: Patches): void {
-  globalOf = patchGlobals(patches)
   freeParsersAtEnd(patches)
   // Node's own code reads these from the real process.
   for (const key of ['env', 'argv']) divide(patches, process, key, life => programs.get(life)?.process)
@@ -52,22 +46,15 @@ export function patchPrograms(patches: Patches): void {
   patches.swap(process, 'emit', function (life, args, original) {
     const [event, error] = args
     if (event !== 'uncaughtException' && event !== 'unhandledRejection') return original.apply(this, args)
-    life.guard(
-      () =>
-        (event === 'unhandledRejection' && programs.get(life)?.process.emit(...args)) ||
-        uncaught(error, event),
-    )
+    const isHandled = () => event === 'unhandledRejection' && programs.get(life)?.process.emit(...args)
+    life.guard(() => isHandled() || Reflect.apply(life.onUncaught, life, [error, event]))
     return true
   })
   // An error that leaves a microtask has lost its life.
-  patches.swap(
-    globalThis,
-    'queueMicrotask',
-    (_, [task]) =>
-      void Promise.resolve()
-        .then(() => task())
-        .catch(uncaught),
-  )
+  patches.swap(globalThis, 'queueMicrotask', (life, [task]) => {
+    const report = (error: unknown): void => life.guard(() => life.onUncaught(error))
+    void Promise.resolve().then(task).catch(report)
+  })
   for (const name of ['write', 'writeSync', 'writev', 'writevSync', 'writeFileSync'])
     patches.swap(fs, name, (life, args, original) => {
       const [fd, data, offset, length] = args
@@ -79,4 +66,5 @@ export function patchPrograms(patches: Patches): void {
       stream.write(bytes)
       return name.endsWith('Sync') ? bytes.length : process.nextTick(args.at(-1), null, bytes.length, data)
     })
+  globalOf = patchGlobals(patches)
 }

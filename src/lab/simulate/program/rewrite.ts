@@ -25,10 +25,8 @@ function linkOf({ source, specifiers, exported, type }: Untyped): ModuleLink {
 }
 
 /** An ES module becomes a generator: its first step declares the exports, which cycles need, and its second runs it. */
-export function rewrite(
-  text: string,
-  sourceType: 'module' | 'script',
-): { code: string; links?: ModuleLink[] } {
+export function rewrite(text: string, isModule: boolean): { code: string; links?: ModuleLink[] } {
+  const sourceType = isModule ? 'module' : 'script'
   const parts = text.split('')
   const links: ModuleLink[] = []
   const getters: string[] = []
@@ -36,13 +34,15 @@ export function rewrite(
   let prefix = ''
   const offer = (name: string, local = name) => getters.push(`[${JSON.stringify(name)}, () => ${local}]`)
   const replace = (start: number, end: number, by = ';'): void => {
-    for (let at = start; at < end; at++) parts[at] = (by[at - start] ?? ' ') + (text[at] === '\n' ? '\n' : '')
+    for (let at = start; at < end; at++)
+      parts[at] = text[at] === '\n' ? '\n' : at < start + by.length ? '' : ' '
+    parts[start] = by
   }
   acornWalk.fullAncestor(acorn.parse(text, { ...OPTIONS, sourceType }), (node: Untyped, above: Untyped[]) => {
     const { type, start, end, declaration } = node
     const isAtTop = () => !above.slice(0, -1).some(one => /Function|ClassBody/.test(one.type))
     if (type === 'ImportExpression') replace(start, start + 'import'.length, '$$load')
-    else if (type === 'CallExpression' && node.callee.name) callees.push(node.callee)
+    else if (type === 'CallExpression' || node.tag) callees.push(node.callee ?? node.tag)
     else if (node.meta?.name === 'import') replace(start, end, '$$self.meta')
     else if ((type === 'AwaitExpression' || node.await || node.kind === 'await using') && isAtTop())
       prefix = 'async'
@@ -62,7 +62,7 @@ export function rewrite(
       else acornWalk.recursive(declaration, null, visitors)
     }
   })
-  if (sourceType === 'script') return { code: parts.join('') }
+  if (!isModule) return { code: parts.join('') }
   // Through `with`, each use of an imported name reads its present value. A call must not get its object as `this`.
   const imported = new Set(links.flatMap(({ names }) => (names === 'all' ? [] : names.map(([name]) => name))))
   for (const { name, start, end } of callees)

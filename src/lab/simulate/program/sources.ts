@@ -7,6 +7,7 @@ import { compileFunction } from 'node:vm'
 import { manifestIn, resolveIn } from '../../../node/modules/memory-resolve.ts'
 import { isTypeScript } from '../../../node/modules/module-path.ts'
 import { stripTypes } from '../../../node/modules/typescript.ts'
+import { coded } from '../../../stack/socket/index.ts'
 import { outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 import { type ModuleLink, rewrite } from './rewrite.ts'
@@ -31,8 +32,7 @@ function find(name: string, from: string, how: 'import' | 'require'): string {
   const found = isAbsolute(name) ? name : resolveIn(disk, name, from.replaceAll(sep, '/'), how)
   if (found?.startsWith('node:')) return found
   if (found && has(found)) return realpathSync(fileAt(found)!)
-  const message = `Cannot find module '${name}' imported from ${from}`
-  throw Object.assign(new Error(message), { code: 'ERR_MODULE_NOT_FOUND' })
+  throw coded(Error, 'ERR_MODULE_NOT_FOUND', `Cannot find module '${name}' imported from ${from}`)
 }
 
 export function resolve(name: string, from: string, how: 'import' | 'require'): string {
@@ -46,18 +46,17 @@ const typeIn = (folder: string): unknown =>
   (manifestIn(disk, folder) ?? { type: folder !== dirname(folder) && typeIn(dirname(folder)) })['type']
 
 /** @param isModule - if false, the text is an ES module only if it is no valid CommonJS, as in Node */
-function compile(text: string, filename: string, isModule = false): Compiled {
+function compile(source: string, filename: string, isModule = false): Compiled {
   try {
+    const text = isTypeScript(filename) ? outsideLives(() => stripTypes(source, filename)) : source
     const mayImport = isModule || /\bimport\s*\(/.test(text)
-    const { code, links } = mayImport ? rewrite(text, isModule ? 'module' : 'script') : { code: text }
-    const body = links
-      ? code
-      : `return function (exports, require, module, __filename, __dirname) {\n${code}\n}`
+    const { code, links } = mayImport ? rewrite(text, isModule) : { code: text }
+    const common = `return function (exports, require, module, __filename, __dirname) {\n${code}\n}`
     const names = ['globalThis', 'global', '$$load', '$$self']
-    return { make: compileFunction(body, names, { filename, lineOffset: -1 }), links }
+    return { make: compileFunction(links ? code : common, names, { filename, lineOffset: -1 }), links }
   } catch (error) {
-    if (isModule) throw new SyntaxError(`${filename}: ${(error as Error).message}`)
-    return compile(text, filename, true)
+    if (isModule) throw Object.assign(error as Error, { message: `${filename}: ${(error as Error).message}` })
+    return compile(source, filename, true)
   }
 }
 
@@ -65,7 +64,6 @@ export function sourceOf(file: string): Compiled {
   const changedMs = statSync(file).ctimeMs
   if (compiled.get(file)?.changedMs === changedMs) return compiled.get(file)!
   let text = new TextDecoder().decode(readFileSync(file)).replace(/^#!/, '//')
-  if (isTypeScript(file)) text = outsideLives(() => stripTypes(text, file))
   if (file.endsWith('.json')) text = `module.exports = JSON.parse(${JSON.stringify(text)})`
   const isModule = /\.m[jt]s$/.test(file) || (/\.[jt]s$/.test(file) && typeIn(dirname(file)) === 'module')
   return compiled.set(file, { ...compile(text, file, isModule), changedMs }).get(file)!
