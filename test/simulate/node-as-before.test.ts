@@ -8,6 +8,17 @@ test('Node is as it was after the import, and after a simulation that passed or 
   expect((await node('node-as-before.mjs')).stdout).toBe('as before\n')
 })
 
+test('import() in a body under node:test takes no virtual time', async () => {
+  const code = `import { test } from 'node:test'
+    import { simulate } from 'putnext/simulate'
+    test('import', () => simulate({ record: false }, async sim => {
+      setInterval(() => {}, 10)
+      await import('./idle-host.mjs')
+      console.log('imported at', sim.now, 'ms')
+    }))`
+  expect((await node('--input-type=module', '-e', code)).stdout).toContain('imported at 0 ms')
+})
+
 test.for([
   [
     'a Node that lacks an undocumented part',

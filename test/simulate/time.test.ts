@@ -1,5 +1,6 @@
 import { getRandomValues, randomBytes, randomFill, randomFillSync, randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import fs from 'node:fs'
 import http from 'node:http'
 import http2 from 'node:http2'
 import net from 'node:net'
@@ -54,6 +55,51 @@ test('real timers ignore virtual time, and virtual timers ignore real time', asy
   clearTimeout(real)
   await sleep(5)
   expect(fired).not.toHaveBeenCalled()
+})
+
+test('an immediate that a pause has deferred can be cleared', () =>
+  simulate(QUIET, async sim => {
+    const host = await sim.host('a', IDLE)
+    const fired = vi.fn()
+    const spin = (): void => {
+      setImmediate(() => {
+        clearImmediate(second)
+        spin()
+      })
+      const second = setImmediate(fired)
+    }
+    await host.run(spin)
+    await host.pause()
+    await host.continue()
+    await host.crash()
+    expect(fired).not.toHaveBeenCalled()
+  }))
+
+test("a crash closes the host's descriptors, but none that has gone to another file", () =>
+  simulate(QUIET, async sim => {
+    const host = await sim.host('a', IDLE)
+    const open = (): number => fs.openSync(IDLE, 'r')
+    const [closed, ...left] = await host.run(async () => [
+      open(),
+      open(),
+      await promisify(fs.open)(IDLE, 'r'),
+    ])
+    await sim.outside(() => fs.closeSync(closed!))
+    const reused = open()
+    await host.crash()
+    for (const fd of left) expect(() => fs.fstatSync(fd)).toThrow(/EBADF/)
+    expect(() => fs.closeSync(reused)).not.toThrow()
+  }))
+
+test('marks and measures end with their run', async () => {
+  const names = (): string[] => performance.getEntries().map(entry => entry.name)
+  performance.mark('earlier')
+  const before = names()
+  await simulate({ ...QUIET, seeds: 2 }, async () => {
+    expect(names()).toEqual(before)
+    performance.measure('span', performance.mark('start').name)
+  })
+  expect(names()).toEqual(before)
 })
 
 test('a paused host gets its timers and immediates later, and a dead one never', () =>

@@ -1,9 +1,9 @@
 /** Every undocumented part of Node that simulations use. Each has a probe, which runs when this file is loaded. */
 import { createHook } from 'node:async_hooks'
 import { ChildProcess } from 'node:child_process'
-import { pbkdf2Sync } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import dns from 'node:dns'
-import { access, opendirSync } from 'node:fs'
+import { access, opendir, opendirSync } from 'node:fs'
 import http from 'node:http'
 import { PassThrough } from 'node:stream'
 import { compileFunction } from 'node:vm'
@@ -37,30 +37,20 @@ function probe<T>(name: string, find: () => T | false | null | undefined): T {
 // Fake timers would fail the probes under a misleading name.
 refuseFakeTimers()
 
-/** Returns the prototype of a sample, whose constructor must assign each field in a way that a setter can catch. */
-function probeFields(name: string, make: () => object, fields: string): object {
-  const prototype = probe(`the class ${name}`, () => Object.getPrototypeOf(make()))
-  for (const field of fields.split(' '))
-    probe(`${name}.${field}`, () => {
-      let isAssigned = false
-      Object.defineProperty(prototype, field, {
-        configurable: true,
-        set(value) {
-          isAssigned = setOwn(this, field, value)
-        },
-      })
-      make()
-      return delete prototype[field] && isAssigned
-    })
-  return prototype
-}
-
-const setOwn = (object: object, key: string, value: unknown): boolean =>
-  Reflect.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })
-
-const TIMER_FIELDS = '_idleStart _idleTimeout _idlePrev _idleNext _onTimeout _timerArgs _repeat _destroyed'
-const timeoutPrototype = probeFields('Timeout', () => setTimeout(() => {}).close(), TIMER_FIELDS)
-const immediatePrototype = probeFields('Immediate', () => setImmediate(() => {}), '_onImmediate')
+const sampleTimer = setTimeout(() => {}).close()
+const timeoutPrototype = Object.getPrototypeOf(sampleTimer)
+for (const field of '_idleTimeout _idlePrev _idleNext _onTimeout _timerArgs _repeat _destroyed'.split(' '))
+  probe(`Timeout.${field}`, () => field in sampleTimer)
+probe('an assignment to Timeout._idleStart', () => {
+  let isAssigned = false
+  Object.defineProperty(timeoutPrototype, '_idleStart', {
+    configurable: true,
+    set: () => (isAssigned = true),
+  })
+  setTimeout(() => {}).close()
+  return delete timeoutPrototype._idleStart && isAssigned
+})
+export const ON_IMMEDIATE = probeMember('an Immediate', '_onImmediate', () => setImmediate(() => {}))
 
 /** Runs a timer in Node's place. */
 export interface TimerKeeper {
@@ -97,7 +87,7 @@ export function takeTimers(patches: Patches, keep: (timer: NodeJS.Timeout) => Ti
     set(value) {
       const keeper = keep(this)
       if (keeper) Object.defineProperties(this, KEPT_FIELDS)[KEEPER] = keeper
-      else setOwn(this, '_idleStart', value)
+      else Object.defineProperties(this, Object.getOwnPropertyDescriptors({ _idleStart: value }))
     },
   })
 }
@@ -119,25 +109,14 @@ export const nodeTimer = {
   },
 }
 
-export function takeImmediates(
-  patches: Patches,
-  wrap: (immediate: object, callback: Untyped) => unknown,
-): void {
-  patches.define(immediatePrototype, '_onImmediate', {
-    set(callback) {
-      setOwn(this, '_onImmediate', wrap(this, callback))
-    },
-  })
-}
-
 probe('ServerResponse._storeHeader and _header', () => {
   const response: Untyped = new http.ServerResponse({} as Untyped)
   return response._storeHeader && '_header' in response
 })
 
 /** Node caches the real date for the whole process, and a life must not own the timer that clears it. */
-export function takeDateHeader(patches: Patches, date: () => string): void {
-  patches.swap(http.ServerResponse.prototype, '_storeHeader', function (_, args, original) {
+export function takeDateHeader(patches: Patches, date: (life: Life) => string): void {
+  patches.swap(http.ServerResponse.prototype, '_storeHeader', function (life, args, original) {
     const { sendDate } = this
     this.sendDate = false
     try {
@@ -145,8 +124,10 @@ export function takeDateHeader(patches: Patches, date: () => string): void {
     } finally {
       this.sendDate = sendDate
     }
-    if (sendDate && !/\r\ndate:/i.test(this._header))
-      this._header = this._header.replace(/\r\n(Connection:|\r\n)/, `\r\nDate: ${date()}$&`)
+    const head: string = this._header
+    if (!sendDate || /\r\ndate:/i.test(head)) return
+    const at = head.search(/\r\n(?:Connection:|\r\n)/)
+    this._header = `${head.slice(0, at)}\r\nDate: ${date(life)}${head.slice(at)}`
   })
 }
 
@@ -201,6 +182,11 @@ function resourceOf(make: () => void): Untyped {
   return made[0]
 }
 
+/** Returns `key`, which the resource that `make` creates must have. */
+function probeMember(owner: string, key: string, make: () => void): string {
+  return probe(`${key} of ${owner}`, () => resourceOf(make)[key] && key)
+}
+
 export const fsBinding = probe("process.binding('fs')", () => {
   const calls = (process as Untyped).binding('fs')
   const { FSReqCallback: Request, kUsePromises: usePromises, FileHandle } = calls
@@ -214,7 +200,13 @@ export const fsOwners: object[] = [
 ]
 
 export const spawnMethod = probe('ChildProcess.spawn', () => 'spawn' in ChildProcess.prototype && 'spawn')
-probe('writeSync of a zlib handle', () => resourceOf(() => deflateSync('')).writeSync)
+for (const key of ['init', 'write', 'writeSync']) probeMember('a zlib handle', key, () => deflateSync(''))
+const OPENDIR_CALLBACK = probe(
+  'the callback of opendir',
+  () => resourceOf(() => opendir('', () => {})).oncomplete.name,
+)
+const LOADER_THREAD = 'InternalWorker'
+probe(LOADER_THREAD, () => (process as Untyped).binding('natives')['internal/worker'].includes(LOADER_THREAD))
 
 /** Types of asynchronous resources, and their members. */
 export const WORK = {
@@ -225,16 +217,10 @@ export const WORK = {
   files: /^FSREQ/,
   fileCalls: /^(FSREQ|FILEHANDLECLOSEREQ)/,
   jobs: /REQUEST$|^FSREQ/,
-  run: probe(
-    'run of a crypto job',
-    () => resourceOf(() => pbkdf2Sync('a', 'b', 1, 1, 'sha256')).run && 'run',
-  ),
-  onJobDone: 'ondone',
-  onFileDone: probe(
-    'oncomplete of a request',
-    () => resourceOf(() => access('.', () => {})).oncomplete && 'oncomplete',
-  ),
-  isLoaderThread: (worker: object): boolean => worker.constructor.name === 'InternalWorker',
+  run: probeMember('a crypto job', 'run', () => randomBytes(1, () => {})),
+  onJobDone: probeMember('a crypto job', 'ondone', () => randomBytes(1, () => {})),
+  onFileDone: probeMember('a request', 'oncomplete', () => access('.', () => {})),
+  isLoaderThread: (worker: object): boolean => worker.constructor.name === LOADER_THREAD,
   /** Keeps a refused worker or watcher from starting. */
   disarm(handle: Untyped): void {
     for (const name of ['start', 'startThread']) if (name in handle) handle[name] = () => 0
@@ -243,7 +229,7 @@ export const WORK = {
   afterOpendir(request: Untyped, callback: () => void): boolean {
     const { promise, oncomplete } = request
     if (promise) promise.then(callback, callback)
-    else if (oncomplete?.name !== 'opendirCallback') return false
+    else if (oncomplete?.name !== OPENDIR_CALLBACK) return false
     request.oncomplete = (...results: unknown[]) => {
       callback()
       oncomplete(...results)

@@ -1,4 +1,4 @@
-/** Random numbers of a life come from the seed. Node's own functions run first, to check the arguments. */
+/** Random numbers of a life come from the seed. Node's own functions check sizes and ranges. */
 import crypto from 'node:crypto'
 import type { Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'

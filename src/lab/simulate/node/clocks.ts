@@ -58,6 +58,13 @@ const marksOf = perLife(() => new Map<unknown, number>())
 
 function patchPerformance(patches: Patches): void {
   const prototype = Object.getPrototypeOf(performance)
+  const before = new Set(performance.getEntries().map(entry => entry.name))
+  patches.onUndo(() => {
+    for (const name of new Set(performance.getEntries().map(entry => entry.name)))
+      if (!before.has(name))
+        for (const clear of ['clearMarks', 'clearMeasures', 'clearResourceTimings'] as const)
+          performance[clear](name)
+  })
   patches.swap(prototype, 'now', uptimeMs)
   mapGetter(patches, prototype, 'timeOrigin', real => currentLife()?.startWallMs ?? real)
   patches.swap(prototype, 'mark', function (life, [name, options], original) {

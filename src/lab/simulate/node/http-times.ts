@@ -1,14 +1,21 @@
 /** The places where Node's HTTP reads the real clock by itself: `Date` headers, deadlines of requests, and pings. */
 import http2 from 'node:http2'
 import { takeDateHeader, takeRequestDeadlines } from '../internals.ts'
+import type { Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 
-const httpDate = (): string => new Date().toUTCString()
+let cached = { second: Number.NaN, text: '' }
+
+function httpDate(life: Life): string {
+  const second = Math.floor(life.machine.wallMs() / 1_000)
+  if (second !== cached.second) cached = { second, text: new Date().toUTCString() }
+  return cached.text
+}
 
 /** @param at - position of the headers among the arguments; the options follow them */
 const withDate = (at: number): Replacement =>
-  function (_, args, original) {
+  function (life, args, original) {
     const [headers = {}, options] = args.slice(at)
     const isRaw = Array.isArray(headers)
     const names = isRaw
@@ -16,8 +23,8 @@ const withDate = (at: number): Replacement =>
       : Object.keys(headers).filter(name => headers[name])
     if ((options?.sendDate ?? true) && !names.some(name => /^date$/i.test(name)))
       args[at] = isRaw
-        ? Object.assign([...headers, 'date', httpDate()], headers)
-        : { ...headers, date: httpDate() }
+        ? Object.assign([...headers, 'date', httpDate(life)], headers)
+        : { ...headers, date: httpDate(life) }
     args[at + 1] = { ...options, sendDate: false }
     return original.apply(this, args)
   }

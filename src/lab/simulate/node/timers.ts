@@ -1,11 +1,11 @@
 /** Timers of lives are alarms of their machines. They are taken at their class, which includes those inside Node. */
 import { AsyncResource } from 'node:async_hooks'
-import { clearTimeout } from 'node:timers'
+import timers, { clearTimeout } from 'node:timers'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
-import { nodeTimer, type TimerKeeper, takeImmediates, takeTimers } from '../internals.ts'
+import { nodeTimer, ON_IMMEDIATE, type TimerKeeper, takeTimers } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
-import type { Patches } from '../patches.ts'
+import type { Patches, Untyped } from '../patches.ts'
 
 const pendingOf = perLife(life => {
   const pending = new Set<NodeJS.Timeout>()
@@ -68,14 +68,24 @@ class VirtualTimer implements TimerKeeper {
   }
 }
 
+/** Node cannot clear an immediate that a pause has deferred. */
+const cleared = new WeakSet<object>()
+
+/** Immediates take no time, so they stay Node's own. */
+export function guardImmediate(life: Life, immediate: Untyped): void {
+  const callback = immediate[ON_IMMEDIATE]
+  immediate[ON_IMMEDIATE] = (...args: unknown[]) =>
+    life.guard(() => cleared.has(immediate) || callback.apply(immediate, args))
+}
+
 export function patchTimers(patches: Patches): void {
   takeTimers(patches, timer => {
     const life = currentLife()
     return life && new VirtualTimer(life, timer)
   })
-  // Immediates take no time, so they stay Node's own.
-  takeImmediates(patches, (immediate, callback) => {
-    const life = currentLife()
-    return life ? (...args: unknown[]) => life.guard(() => callback.apply(immediate, args)) : callback
-  })
+  for (const place of [globalThis, timers])
+    patches.swap(place, 'clearImmediate', (_, [immediate], original) => {
+      cleared.add(Object(immediate))
+      original(immediate)
+    })
 }

@@ -7,11 +7,13 @@ import { fsBinding, fsOwners, WORK } from '../internals.ts'
 import { currentLife, type Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { patchGuards, refuse } from './guards.ts'
+import { guardImmediate } from './timers.ts'
 
 const queuedRequests = new WeakSet<object>()
 
 export function patchWork(patches: Patches): void {
   patchGuards(patches)
+  closeFilesAtEnd(patches)
   for (const owner of fsOwners)
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(owner)))
       if (value && /^(?!constructor)[a-z]/.test(name)) patches.swap(owner, name, fileCall(`fs.${name}`))
@@ -43,9 +45,32 @@ export function patchWork(patches: Patches): void {
   patches.onUndo(() => hook.disable())
 }
 
+/** Any code may close a host's descriptor, whose number then goes to the next file. */
+function closeFilesAtEnd(patches: Patches): void {
+  const cancels = new Map<number, () => void>()
+  const { close } = fsBinding.calls
+  patches.set(fsBinding.calls, 'close', (fd: number, ...rest: unknown[]) => {
+    cancels.get(fd)?.()
+    return close(fd, ...rest)
+  })
+  const own = (life: Life, fd: number): number => {
+    const ending = (): void => fs.closeSync(fd)
+    if (life.node) cancels.set(fd, life.onEnd(ending))
+    return fd
+  }
+  patches.swap(fs, 'openSync', (life, args, original) => own(life, original(...args)))
+  patches.swap(fs, 'open', (life, args, original) => {
+    const done = args.pop()
+    const opened = (error: unknown, fd: number): void => (error ? done(error) : done(null, own(life, fd)))
+    original(...args, typeof done === 'function' ? opened : done)
+  })
+}
+
 function onResource(_id: number, type: string, _trigger: number, resource: Untyped): void {
-  if (type === 'PROMISE' || type === 'TickObject' || activeDriver === undefined) return
+  if (type === 'PROMISE' || type === 'TickObject') return
   const life = currentLife()
+  if (type === 'Immediate' && life) guardImmediate(life, resource)
+  if (activeDriver === undefined) return
   if (type === 'Immediate') activeDriver.noteBusy(life)
   else if (WORK.withImmediates.test(type)) activeDriver.quietTurns = 2
   else if (life === undefined || resource instanceof AsyncResource || WORK.harmless.test(type)) return
