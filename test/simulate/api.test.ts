@@ -201,6 +201,15 @@ describe('a failure', () => {
     ['lower-case', {}, sim => sim.host('Shop', {})],
     ['there is a host a already', { lab: { nodes: { a: {} } } }, sim => sim.host('a', {})],
     ['"files" cannot be simulated', {}, sim => sim.host('a', { services: { files: { directory: '.' } } })],
+    ['did not await sim.host()', {}, sim => void sim.host('a', {})],
+    ['did not await sim.sleep()', {}, sim => void sim.sleep('1s')],
+    ['did not await sim.faults()', {}, sim => pair(sim).then(() => void sim.faults({ for: '1s' }))],
+    [
+      'did not await till.run()',
+      {},
+      sim => pair(sim).then(([, till]) => void till.run(({ list }) => list())),
+    ],
+    ['Call this in host.run()', {}, () => fetch('http://shop/')],
     ['inside a simulation', {}, () => simulate(() => {})],
   ])('refuses bad input: %s', async ([text, options, body = () => {}]) => {
     expect((await failure({ record, ...options }, body)).message).toContain(text)

@@ -122,7 +122,7 @@ it('reads TypeScript, and gives it its own process and log', async () => {
   const log = await logOf({
     'typed.ts': `import { hostname } from 'node:os'
       import pino from 'pino'
-      import { Colour, isMain } from './typed-part.js'
+      import { type Colour, isMain } from './typed-part.js'
       const colour: Colour = process.env.COLOUR!
       console.error(colour, process.argv[2], hostname(), import.meta.main, isMain)
       for (const sync of [true, false]) pino({ base: null, timestamp: false }, pino.destination({ sync })).info('é')`,
@@ -139,6 +139,27 @@ it.each([
   ['\nlet let', /bad\d+\.js.*2:4/],
 ])('fails the test: %j', async (text, message) => {
   await expect(logOf({ [`bad${text.length}.js`]: text })).rejects.toThrow(message)
+})
+
+it('refuses a name that a TypeScript file does not export', async () => {
+  const files = {
+    'typo.ts': "import { prot } from './port.ts'; console.log(prot)",
+    'port.ts': 'export const port = 80',
+  }
+  await expect(logOf(files)).rejects.toThrow('has no export prot')
+})
+
+it('fails for an exit code that was only set', async () => {
+  await expect(logOf({ 'code.cjs': 'process.exitCode = 3' })).rejects.toThrow(
+    'host shop: the program set exit code 3',
+  )
+})
+
+it('restores a getter that a host replaced', async () => {
+  await logOf({
+    'getter.cjs': "Object.defineProperty(Symbol.prototype, 'description', { get: () => 'changed' })",
+  })
+  expect(Symbol('own').description).toBe('own')
 })
 
 it('names a file whose types cannot be stripped', async () => {

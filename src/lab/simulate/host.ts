@@ -38,15 +38,12 @@ export class HostProgram {
   run<T>(work: (exports: Untyped) => T | Promise<T>, isOver: () => boolean): Promise<T> {
     const life = this.life!
     if (life.isDead) return Promise.reject(new StackError('ERR_HANGUP', `${life.name} is down: restart() it`))
-    const result = new Promise<T>((resolve, reject) => {
+    return new Promise<T>((resolve, reject) => {
       const forget = life.onEnd(how => {
-        // The test may await the result only after the fault that it causes.
-        result.catch(() => {})
         if (!isOver()) reject(new StackError('ERR_HANGUP', `${life.name} ended during run(): ${how}`))
       })
       const call = async (exports: unknown): Promise<T> => work(exports)
       this.exports.then(all => life.guard(() => call(all).then(resolve, reject).finally(forget)), reject)
     })
-    return result
   }
 }

@@ -24,11 +24,8 @@ function probe<T>(name: string, find: () => T | false | null | undefined): T {
   }
   throw new StackError(
     'ERR_NOT_SUPPORTED',
-    `putnext/simulate needs ${name}, which Node ${process.version} lacks`,
-    {
-      hint: 'Use Node 20, 22, 24 or 26.',
-      cause,
-    },
+    `putnext/simulate needs ${name}, which Node ${process.version} lacks. Use Node 20, 22, 24 or 26.`,
+    { cause },
   )
 }
 

@@ -34,7 +34,7 @@ export function saveRecording(directory: string, seed: number, id: string, text:
       mkdirSync(join(path, '..'), { recursive: true })
       writeFileSync(path, bytes, { flag: !written.has(path) && headOf(path).includes(id) ? 'w' : 'wx' })
       written.add(path)
-      return `See it: putnext view ${shown(path)}`
+      return `See it: npx putnext view ${shown(path)}`
     } catch (error) {
       const { code, syscall, message } = error as NodeJS.ErrnoException
       if (code !== 'EEXIST' || syscall !== 'open') return `No recording: ${message}`

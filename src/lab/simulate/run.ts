@@ -9,12 +9,14 @@ import { readEvent } from '../file/events.ts'
 import { endingEvents } from '../file/plain-events.ts'
 import type { LabEvent } from '../file/topology.ts'
 import type { Simulation } from '../sim/lab.ts'
+import { TestCalls } from './calls.ts'
 import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
 import { currentLife, Life } from './life.ts'
 import { meshOf } from './mesh.ts'
 import { refuse, type SimulateSettings } from './options.ts'
+import { exitCodeOf } from './program/program.ts'
 import { asError, withMessage } from './report.ts'
 
 export class SeedRun {
@@ -26,6 +28,7 @@ export class SeedRun {
   readonly drawn: LabEvent[] = []
   readonly folder = mkdtempSync(join(tmpdir(), 'putnext-hosts-'))
   readonly body: Life
+  readonly calls = new TestCalls()
   isOver = false
   private nodes: object
   private readonly seeds: Prng
@@ -122,6 +125,14 @@ export class SeedRun {
     const { lab } = this.stage
     if (!lab.names.includes(name)) await lab.startNode(name)
     this.programs.get(name)?.start(this.newLife(name, lab.node(name)))
+  }
+
+  /** Throws for the failures that show only when the test's function has returned. */
+  checkEnd(): void {
+    this.calls.check()
+    for (const [name, { life }] of this.programs)
+      if (life && exitCodeOf(life))
+        throw new Error(`host ${name}: the program set exit code ${exitCodeOf(life)}`)
   }
 
   async close(): Promise<void> {

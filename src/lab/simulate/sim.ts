@@ -61,7 +61,12 @@ function hostOf<Exports>(run: SeedRun, name: string) {
     },
     /** Calls `work` as a part of the program. Rejects with `ERR_HANGUP` if the host ends first. */
     run: <T>(work: (exports: Exports) => T | Promise<T>): Promise<T> =>
-      program?.run(work, () => run.isOver) ?? refuse(`${name} has services, and no program`),
+      program
+        ? run.calls.watch(
+            `${name}.run()`,
+            program.run(work, () => run.isOver),
+          )
+        : refuse(`${name} has services, and no program`),
     /** Kills the program. Its stack closes the sockets. */
     crash: () => run.happen(`kill ${name}`),
     /** Ends the program and its stack. Peers get nothing. */
@@ -86,10 +91,16 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
       return world.nowMs
     },
     /** Starts the program in a file, or a node with the keys that it has in a lab file, such as `services`. */
-    host: <Exports = Untyped>(name: string, source: string | object, options?: StartOptions) =>
-      addHost(run, name, source, options).then((): SimHost<Exports> => hostOf(run, name)),
+    host<Exports = Untyped>(
+      name: string,
+      source: string | object,
+      options?: StartOptions,
+    ): Promise<SimHost<Exports>> {
+      const host = addHost(run, name, source, options).then(() => hostOf<Exports>(run, name))
+      return run.calls.watch('sim.host()', host)
+    },
     node: (name: string): SimHost => hostOf(run, name),
-    sleep: (time: string | number) => world.delay(sleepMs(time)),
+    sleep: (time: string | number) => run.calls.watch('sim.sleep()', world.delay(sleepMs(time))),
     /** Separates the groups from each other, and from all other hosts. */
     partition: (...groups: (HostOrName | readonly HostOrName[])[]) =>
       run.happen(`partition ${groups.map(one => [one].flat().map(nameOf)).join(' ')}`),
@@ -108,7 +119,7 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
     /** Plays faults that the seed draws. All are over when it resolves. */
     faults(options: DrawOptions): Promise<void> {
       const plan = checked('faults', drawSchema, { ...options, hosts: options?.hosts?.map(nameOf) })
-      return playFaults(run, plan, onlyFaults)
+      return run.calls.watch('sim.faults()', playFaults(run, plan, onlyFaults))
     },
     /** Runs `work` with Node's real timers and network, while the clock stands. */
     outside: <T>(work: () => T | Promise<T>): Promise<T> => run.driver.exclusive(work),

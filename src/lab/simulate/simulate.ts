@@ -95,6 +95,7 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
     value = await run.driver
       .run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
       .finally(refuseFakeTimers)
+    run.checkEnd()
   } catch (thrown) {
     error = asError(thrown)
     watch.find({ text: error.message, isProblem: true })

@@ -5,9 +5,9 @@ import type { HostedProgram, ProgramHandle, SocketHost } from '../../../stack/so
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type Life, outsideLives, perLife } from '../life.ts'
 
-/** Fails the test, even if the program catches the error. */
+/** Fails the test, even if the program catches the error. Test runners print only its message. */
 export function refuseNetwork(life: Life, message: string, hint: string): never {
-  const error = new StackError('ERR_NOT_SUPPORTED', message, { hint })
+  const error = new StackError('ERR_NOT_SUPPORTED', `${message}. ${hint}`)
   life.fail(error)
   throw error
 }

@@ -6,6 +6,7 @@ import { activeDriver } from '../driver.ts'
 import { fsBinding, fsOwners, WORK } from '../internals.ts'
 import { currentLife, type Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
+import { closeFilesAtEnd } from './descriptors.ts'
 import { patchGuards, refuse } from './guards.ts'
 import { guardImmediate } from './timers.ts'
 
@@ -43,27 +44,6 @@ export function patchWork(patches: Patches): void {
   const options = { init: onResource, trackPromises: false }
   const hook = createHook(options).enable()
   patches.onUndo(() => hook.disable())
-}
-
-/** Any code may close a host's descriptor, whose number then goes to the next file. */
-function closeFilesAtEnd(patches: Patches): void {
-  const cancels = new Map<number, () => void>()
-  const { close } = fsBinding.calls
-  patches.set(fsBinding.calls, 'close', (fd: number, ...rest: unknown[]) => {
-    cancels.get(fd)?.()
-    return close(fd, ...rest)
-  })
-  const own = (life: Life, fd: number): number => {
-    const ending = (): void => fs.closeSync(fd)
-    if (life.node) cancels.set(fd, life.onEnd(ending))
-    return fd
-  }
-  patches.swap(fs, 'openSync', (life, args, original) => own(life, original(...args)))
-  patches.swap(fs, 'open', (life, args, original) => {
-    const done = args.pop()
-    const opened = (error: unknown, fd: number): void => (error ? done(error) : done(null, own(life, fd)))
-    original(...args, typeof done === 'function' ? opened : done)
-  })
 }
 
 function onResource(_id: number, type: string, _trigger: number, resource: Untyped): void {

@@ -16,30 +16,6 @@ export function divide(patches: Patches, object: Untyped, key: string, ownerIn: 
   patches.define(object, key, { get: () => owner()[key], set: value => Reflect.set(owner(), key, value) })
 }
 
-/** Shared objects of this run, with their properties from before a program could change them. */
-const saved = new Map<object, PropertyDescriptorMap>()
-const IS_SHARED = /^(?:[A-Z][a-z]|JSON|TLS|URL|prototype$|promises$)/
-
-/** Undoes, after the run, all changes to a built-in object, its classes and their prototypes. */
-export function restoreLater<T extends object>(object: T): T {
-  if (Object(object) !== object || saved.has(object)) return object
-  saved.set(object, Object.getOwnPropertyDescriptors(object))
-  for (const [key, { value }] of Object.entries(saved.get(object)!))
-    if (IS_SHARED.test(key)) restoreLater(value)
-  return object
-}
-
-function restore(): void {
-  for (const [object, before] of saved) {
-    for (const key of Reflect.ownKeys(object))
-      if (!Object.hasOwn(before, key)) Reflect.deleteProperty(object, key)
-    // Even an equal definition would switch some of V8's fast paths off.
-    for (const key of Reflect.ownKeys(before))
-      if (Object.getOwnPropertyDescriptor(object, key)?.value !== before[key]!.value)
-        Reflect.defineProperty(object, key, before[key]!)
-  }
-}
-
 /** @returns a function that returns the `globalThis` of a life's modules */
 export function patchGlobals(patches: Patches): OfLife {
   const names = Object.getOwnPropertyNames(globalThis)
@@ -86,9 +62,5 @@ export function patchGlobals(patches: Patches): OfLife {
     const ownerIn = perLife(() => ({ globalAgent: new module.Agent({ keepAlive: true, timeout: 5000 }) }))
     divide(patches, module, 'globalAgent', ownerIn)
   }
-  saved.clear()
-  for (const key of names)
-    if (IS_SHARED.test(key)) restoreLater(Object.getOwnPropertyDescriptor(globalThis, key)!.value)
-  patches.onUndo(restore)
   return globalOf
 }

@@ -6,7 +6,7 @@ import { isTypeScript } from '../../../node/modules/module-path.ts'
 import { coded } from '../../../stack/socket/index.ts'
 import { outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
-import { restoreLater } from './globals.ts'
+import { restoreLater } from './built-ins.ts'
 import { resolve, sourceOf } from './sources.ts'
 
 interface Linked {
@@ -138,11 +138,11 @@ export class LifeModules {
       const pending = links.flatMap(({ other }) => other.evaluate() ?? [])
       // The names of CommonJS modules are known only now.
       connect()
-      // TypeScript may import a type without saying so.
-      for (const { names, other, specifier } of isTypeScript(file) ? [] : links)
+      const hint = isTypeScript(file) ? '. For a type, write "import type"' : ''
+      for (const { names, other, specifier } of links)
         for (const [, name] of names === 'all' || !hasFixedExports(find(specifier)) ? [] : names)
           if (name && !(name in other.namespace))
-            throw new SyntaxError(`${file}: ${specifier} has no export ${name}`)
+            throw new SyntaxError(`${file}: ${specifier} has no export ${name}${hint}`)
       if (pending.length > 0) return Promise.all(pending).then(() => steps.next())
       const step = steps.next()
       return isAsync ? step : undefined

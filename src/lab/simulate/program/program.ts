@@ -8,6 +8,7 @@ import { getHeapStatistics } from 'node:v8'
 import { freeParsersAtEnd } from '../internals.ts'
 import type { Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
+import { keepBuiltIns } from './built-ins.ts'
 import { divide, patchGlobals } from './globals.ts'
 import { LifeModules } from './modules.ts'
 import { type LifeProgramOptions, makeProcess } from './process.ts'
@@ -32,6 +33,8 @@ export function loadProgram(life: Life, path: string, options: LifeProgramOption
   })
   return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
 }
+
+export const exitCodeOf = (life: Life): number => Number(programs.get(life)?.process.exitCode ?? 0)
 
 /** Comes after all other patches. */
 export function patchPrograms(patches: Patches): void {
@@ -67,4 +70,5 @@ export function patchPrograms(patches: Patches): void {
       return name.endsWith('Sync') ? bytes.length : process.nextTick(args.at(-1), null, bytes.length, data)
     })
   globalOf = patchGlobals(patches)
+  keepBuiltIns(patches)
 }
