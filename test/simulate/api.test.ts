@@ -1,4 +1,5 @@
 /** `simulate()`, its hosts and faults, and the report of a failure. */
+import dgram from 'node:dgram'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -87,6 +88,22 @@ describe('hosts', () => {
       expect(await attempt(late)).toBe('TimeoutError')
       await sim.heal()
       expect(await attempt(late)).toBe('ok')
+    }))
+
+  it('stay cut when the other direction is cut, and when an impairment ends', () =>
+    simulate({ record }, async sim => {
+      const [shop, till] = await pair(sim)
+      let received = 0
+      await shop.run(() => dgram.createSocket('udp4', () => received++).bind(9))
+      await sim.cut(shop, till, { from: till })
+      await sim.cut(shop, till, { from: shop })
+      await sim.impair(shop, till, { delay: '5ms', for: '1s' })
+      await till.run(() => setInterval(() => dgram.createSocket('udp4').send('x', 9, 'shop'), 700))
+      await sim.sleep('2s')
+      expect(received).toBe(0)
+      await sim.heal()
+      await sim.sleep(700)
+      expect(received).toBe(1)
     }))
 
   it('reject run() when they die', () =>
@@ -210,6 +227,21 @@ describe('a failure', () => {
       sim => pair(sim).then(([, till]) => void till.run(({ list }) => list())),
     ],
     ['Call this in host.run()', {}, () => fetch('http://shop/')],
+    [
+      'host till: last',
+      {},
+      sim => pair(sim).then(([, till]) => till.run(() => void Promise.reject(new Error('last')))),
+    ],
+    [
+      'the test waits for till.run()',
+      { limit: '1s' },
+      sim => pair(sim).then(([, till]) => till.run(() => new Promise(() => {}))),
+    ],
+    [
+      'a broken module',
+      { link: { modules: [file('broken')] } },
+      sim => pair(sim).then(([, till]) => attempt(till)),
+    ],
     ['inside a simulation', {}, () => simulate(() => {})],
   ])('refuses bad input: %s', async ([text, options, body = () => {}]) => {
     expect((await failure({ record, ...options }, body)).message).toContain(text)

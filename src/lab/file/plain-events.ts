@@ -38,9 +38,13 @@ function keeping({ targets, options }: LabEvent, { mode }: Topology, state: Faul
   const link = state.links.find(({ name }) => name === targets[0])!
   const steps = from === undefined ? impairSteps(link) : [[impairOf(link, from), from] as const]
   const events = steps.map(([impair, sender]) => impairEvent(link.name, keptValues(impair, values), sender))
-  // In one process, a new impairment also joins its link.
-  const cut = mode !== 'netns' && state.cuts.find(one => one.link === link.name)
-  return cut ? [...events, { action: 'cut', targets, options: cut.from ? { from: cut.from } : {} }] : events
+  return mode === 'netns' ? events : [...events, ...repeatCut(link.name, state)]
+}
+
+/** The event that cuts a link as it is cut now, if any. In one process, a new impairment also joins its link. */
+export function repeatCut(link: string, { cuts }: FaultState): UntimedEvent[] {
+  const cut = cuts.find(one => one.link === link)
+  return cut ? [{ action: 'cut', targets: [link], options: cut.from ? { from: cut.from } : {} }] : []
 }
 
 /** The events that undo an event once its `for=` is over. Links return to the settings in the file. */

@@ -13,18 +13,22 @@ class WatchedPromise<T> extends Promise<T> {
 }
 
 export class TestCalls {
+  readonly running = new Map<Promise<unknown>, string>()
   /** Errors are made at the call, so that they show its line. */
   private readonly unawaited = new Set<Error>()
 
   watch<T>(call: string, promise: Promise<T>): Promise<T> {
     const forgotten = new Error(`the test did not await ${call}. For work in the background, add .catch(…)`)
     const watched = new WatchedPromise<T>((resolve, reject) => promise.then(resolve, reject))
+    this.running.set(promise, call)
     this.unawaited.add(forgotten)
     watched.onAwait = () => this.unawaited.delete(forgotten)
-    promise.then(watched.onAwait, error => {
-      // The test may await the result only after the fault that it causes.
-      if (error?.code === 'ERR_HANGUP') Promise.prototype.then.call(watched, undefined, () => {})
-    })
+    promise
+      .then(watched.onAwait, error => {
+        // The test may await the result only after the fault that it causes.
+        if (error?.code === 'ERR_HANGUP') Promise.prototype.then.call(watched, undefined, () => {})
+      })
+      .then(() => this.running.delete(promise))
     return watched
   }
 

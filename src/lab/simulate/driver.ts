@@ -52,7 +52,8 @@ export class Driver implements WorldDriver {
   private steps = 0
   private waitingSinceMs: number | null = null
   private wake: (() => void) | null = null
-  private outcome: (() => Promise<unknown>) | null = null
+  private success: { value: unknown } | undefined
+  private failure: { error: unknown } | undefined
 
   constructor(world: World, limits: Partial<typeof LIMITS> = {}) {
     this.world = world
@@ -70,7 +71,7 @@ export class Driver implements WorldDriver {
     activeDriver = this
     await new Promise<void>(resolve => {
       const turn = (): void => {
-        if (this.outcome !== null) return void resolve()
+        if (this.success || this.failure) return void resolve()
         try {
           const awaited = this.turn(time)
           if (awaited !== null) return void this.wait(awaited, turn)
@@ -84,19 +85,22 @@ export class Driver implements WorldDriver {
       }
       time.push(() => {
         const result = (async () => body())()
-        const settle = (): unknown => (this.outcome ??= () => result)
-        result.then(settle, settle)
+        result.then(
+          value => (this.success = { value }),
+          error => this.fail(error),
+        )
       })
       outsideLives(() => setImmediate(turn))
     })
     activeDriver = undefined
     this.world.driveBy(null)
-    return this.outcome!() as Promise<T>
+    if (this.failure) throw this.failure.error
+    return this.success!.value as T
   }
 
-  /** Ends the run. The first failure counts. */
+  /** Ends the run. The first failure counts, also in the turn in which the body returns. */
   fail(error: unknown): void {
-    this.outcome ??= () => Promise.reject(error)
+    this.failure ??= { error }
   }
 
   /** Notes that the next turn of the event loop has work. */

@@ -29,6 +29,9 @@ function probe<T>(name: string, find: () => T | false | null | undefined): T {
   )
 }
 
+/** Assigns past a setter of the prototype. */
+const setOwn = (object: object, key: string, value: unknown): boolean => Reflect.set({}, key, value, object)
+
 // Timers and clocks
 
 // Fake timers would fail the probes under a misleading name.
@@ -56,35 +59,35 @@ export interface TimerKeeper {
 }
 
 const KEEPER = Symbol('keeper')
-
-function watchedField(
-  onSet: (timer: Untyped, value: unknown) => void,
-): PropertyDescriptor & ThisType<Untyped> {
-  const slot = Symbol('value')
-  return {
-    get() {
-      return this[slot]
-    },
-    set(value) {
-      this[slot] = value
-      onSet(this, value)
-    },
-  }
-}
+const START = Symbol('start')
+const DESTROYED = Symbol('destroyed')
 
 /** Node assigns `_idleStart` in the constructor, and then each time it arms the timer. */
-const KEPT_FIELDS = {
-  _idleStart: watchedField(timer => timer[KEEPER].arm()),
-  _destroyed: watchedField((timer, isDestroyed) => isDestroyed && timer[KEEPER].cancel()),
+const keptPrototype: Untyped = {
+  __proto__: timeoutPrototype,
+  get _idleStart() {
+    return this[START]
+  },
+  set _idleStart(value) {
+    this[START] = value
+    this[KEEPER].arm()
+  },
+  get _destroyed() {
+    return this[DESTROYED]
+  },
+  set _destroyed(value) {
+    this[DESTROYED] = value
+    if (value) this[KEEPER].cancel()
+  },
 }
 
-/** Offers each new timer to `keep`. Each gets fields of its own, which outlast the patch. */
+/** Offers each new timer to `keep`. A kept one gets another prototype, which outlasts the patch. */
 export function takeTimers(patches: Patches, keep: (timer: NodeJS.Timeout) => TimerKeeper | undefined): void {
   patches.define(timeoutPrototype, '_idleStart', {
     set(value) {
       const keeper = keep(this)
-      if (keeper) Object.defineProperties(this, KEPT_FIELDS)[KEEPER] = keeper
-      else Object.defineProperties(this, Object.getOwnPropertyDescriptors({ _idleStart: value }))
+      if (keeper) Object.setPrototypeOf(this, keptPrototype)[KEEPER] = keeper
+      else setOwn(this, '_idleStart', value)
     },
   })
 }
@@ -317,7 +320,13 @@ const lookups = ['GetAddrInfoReqWrap', 'GetNameInfoReqWrap'].map(name =>
 
 /** Calls back before each query to the system's resolver, also of a function saved before the patches. */
 export function beforeRealLookup(patches: Patches, check: () => void): void {
-  for (const prototype of lookups) patches.define(prototype, 'hostname', watchedField(check))
+  for (const prototype of lookups)
+    patches.define(prototype, 'hostname', {
+      set(value) {
+        check()
+        setOwn(this, 'hostname', value)
+      },
+    })
 }
 
 /** Returns true for a socket or TLS socket of the kernel, except for the standard streams. */

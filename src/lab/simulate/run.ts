@@ -6,9 +6,10 @@ import { join } from 'node:path'
 import type { Node } from '../../node/node.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import { readEvent } from '../file/events.ts'
-import { endingEvents } from '../file/plain-events.ts'
+import { endingEvents, repeatCut } from '../file/plain-events.ts'
 import type { LabEvent } from '../file/topology.ts'
-import type { Simulation } from '../sim/lab.ts'
+import { Simulation } from '../sim/lab.ts'
+import { World } from '../sim/world.ts'
 import { TestCalls } from './calls.ts'
 import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
@@ -40,13 +41,30 @@ export class SeedRun {
     after: id => this.driver.freezes.delete(id),
   })
 
-  constructor(settings: SimulateSettings, stage: Simulation) {
+  static async start(settings: SimulateSettings, seed: number): Promise<SeedRun> {
+    const world = new World({
+      seed,
+      onEvent(host, { name, text }) {
+        if (name === 'stream.module-fault') driver.fail(new Error(`host ${host}: ${text}`))
+      },
+    })
+    const driver = new Driver(world, { limitMs: settings.limit, realLimitMs: settings.realLimit })
+    const topology = meshOf(settings, settings.lab.nodes ?? {}, seed)
+    return new SeedRun(
+      settings,
+      await Simulation.start(topology, { world, say() {}, isSilent: true }),
+      driver,
+    )
+  }
+
+  private constructor(settings: SimulateSettings, stage: Simulation, driver: Driver) {
     this.settings = settings
     this.stage = stage
     this.nodes = settings.lab.nodes ?? {}
     this.seeds = new Prng(stage.world.seed)
-    this.driver = new Driver(stage.world, { limitMs: settings.limit, realLimitMs: settings.realLimit })
+    this.driver = driver
     this.body = this.newLife('the test', null)
+    this.body.waits.push(() => [...this.calls.running.values()])
   }
 
   private newLife(name: string, node: Node | null): Life {
@@ -89,17 +107,17 @@ export class SeedRun {
     if (event.action.endsWith('start')) await this.programs.get(event.targets[0]!)?.loaded
   }
 
-  play(event: LabEvent): Promise<void> {
+  play(...events: LabEvent[]): Promise<void> {
     if (this.isOver) refuse('the simulation is over: await every call of sim and its hosts')
-    return this.driver.exclusive(
-      () => this.stage.lab.perform(event, plain => this.playPlain(plain)),
-      this.body,
-    )
+    return this.driver.exclusive(async () => {
+      for (const event of events) await this.stage.lab.perform(event, plain => this.playPlain(plain))
+    }, this.body)
   }
 
   async undoLater(event: LabEvent): Promise<void> {
     await this.stage.world.delay(event.forMs!)
-    for (const ending of endingEvents(event, this.stage.topology)) await this.play(ending)
+    const cut = event.action === 'impair' ? repeatCut(event.targets[0]!, this.stage.faultState()) : []
+    await this.play(...endingEvents(event, this.stage.topology), ...cut.map(one => ({ ...one, atMs: 0 })))
   }
 
   /** Drawn faults meet those of the test, so a host may already be down, or up. */
@@ -107,6 +125,7 @@ export class SeedRun {
     const { lab, world } = this.stage
     const { action } = event
     const name = event.targets[0]!
+    if (action === 'cut') return this.addCut(event)
     const life = this.programs.get(name)?.life
     if (life && (action === 'kill' || action === 'restart')) {
       life.end('crash')
@@ -119,6 +138,13 @@ export class SeedRun {
       refuse(`${action} is for nodes with services, and ${name} runs a program`)
     if (action === 'power-off') life?.end(action)
     return this.stage.playPlain(event)
+  }
+
+  /** In a lab, a cut replaces its link's last one. Here the two directions add up. */
+  private addCut({ targets: [link], options: { from } }: LabEvent): void {
+    const { lab } = this.stage
+    const isBothWays = lab.faultState().cuts.some(cut => cut.link === link && cut.from !== from)
+    lab.setLink(link!, 'down', isBothWays ? undefined : from)
   }
 
   private async start(name: string): Promise<void> {

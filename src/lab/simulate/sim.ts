@@ -30,8 +30,10 @@ export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Expor
 const eventOf = (action: LabAction, target: string, options: object = {}): string =>
   eventWords({ action, targets: [target], options: optionTexts(JSON.parse(JSON.stringify(options))) })
 
+const NO_HOST = 'use "await sim.host(…)", and sim.cut(a, b, { from }) for one direction'
+
 const nameOf = (host: HostOrName): string =>
-  typeof host === 'string' ? host : (host?.name ?? refuse(`${host} is not a host: use "await sim.host(…)"`))
+  typeof host === 'string' ? host : (host?.name ?? refuse(`${host} is not a host: ${NO_HOST}`))
 
 function addHost(run: SeedRun, name: string, source: string | object, options?: StartOptions): Promise<void> {
   if (source?.constructor?.name === 'Object' && options === undefined) return run.add(name, source as object)

@@ -3,7 +3,6 @@ import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { eventText } from '../file/events.ts'
 import type { LabEvent, Topology } from '../file/topology.ts'
 import { Turns } from '../file/turns.ts'
-import { Simulation } from '../sim/lab.ts'
 import { shrink } from '../sim/shrink.ts'
 import { currentLife, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
@@ -76,7 +75,8 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   const { signal, id, record } = test
   signal?.throwIfAborted()
   refuseFakeTimers()
-  const stage = await Simulation.start(meshOf(test, test.lab.nodes ?? {}, seed), { say() {}, isSilent: true })
+  const run = await SeedRun.start(test, seed)
+  const { stage } = run
   const { world, watch } = stage
   let entries: TimelineEntry[] = []
   if (record)
@@ -84,7 +84,6 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
       if (entries.push(...more) > ENTRIES_MAX)
         entries = entries.filter(({ type }, i) => type === 'fault' || i > ENTRIES_MAX / 2)
     })
-  const run = new SeedRun(test, stage)
   const abort = (): void => run.body.fail(new Error('the test was aborted'))
   const patches = Patches.apply(PATCHES)
   let value: unknown
