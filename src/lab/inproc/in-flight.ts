@@ -12,7 +12,7 @@ import type { Stream } from '../../stack/streams/stream.ts'
 import type { ImpairInput } from '../file/schema.ts'
 
 class Arrivals {
-  readonly line = new ImpairLine('packets in flight')
+  private readonly line = new ImpairLine('packets in flight')
   private readonly timer = new Timer(() => this.deliver())
   private readonly q: AnyQueue
 
@@ -20,6 +20,28 @@ class Arrivals {
   constructor(q: AnyQueue) {
     this.q = q
     q.stream.runtime.ends.add(() => this.discard())
+  }
+
+  /**
+   * Takes the packets of the sender's lowest `count` impairments. Each passes those below it, whose delays add up.
+   * @param startUs - when the remaining delays begin, on the receiver's clock
+   */
+  take(lowestFirst: readonly Impair[], count: number, startUs: number): void {
+    for (let level = 0; level < count; level++) {
+      const { out, q, runtime } = lowestFirst[level]!
+      const offsetUs = startUs - runtime.clock.now()
+      out.emptyFair()
+      for (let due = out.line.firstDue; due !== null; due = out.line.firstDue) {
+        // Going through the wire checks, counts and copies the packet.
+        const before = this.q.last
+        putnext(q.other, out.line.shift())
+        for (let sent = this.q.last; sent !== null && sent !== before; sent = this.q.last) {
+          rmvq(this.q, sent)
+          this.line.add(sent, instant(due + offsetUs))
+        }
+        this.take(lowestFirst, level, due + offsetUs)
+      }
+    }
   }
 
   deliver(all = false): void {
@@ -43,22 +65,14 @@ const arrivalsAt = new WeakMap<Stream, Arrivals>()
 /** Hands the packets that a link delays to the other end, if the link is a wire. */
 export function keepInFlight(sender: Stream): void {
   const far = sender.isClosed ? null : (sender.bottom.state as Partial<WireEnd> | null)?.peer?.q
-  const impair: unknown = sender.bottom.next?.state
-  if (!far || !(impair instanceof Impair) || impair.out.waiting.packets === 0) return
+  if (!far) return
+  const lowestFirst: Impair[] = []
+  for (let q = sender.bottom.next; q !== null; q = q.next)
+    if (q.state instanceof Impair) lowestFirst.push(q.state)
+  if (lowestFirst.every(({ out }) => out.waiting.packets === 0)) return
   const arrivals = arrivalsAt.get(far.stream) ?? new Arrivals(far)
   arrivalsAt.set(far.stream, arrivals)
-  const offsetUs = far.stream.runtime.clock.now() - sender.runtime.clock.now()
-  const { line } = impair.out
-  impair.out.emptyFair()
-  for (let due = line.firstDue; due !== null; due = line.firstDue) {
-    // Going through the wire checks, counts and copies the packet.
-    const before = far.last
-    putnext(impair.q.other, line.shift())
-    const sent = far.last
-    if (sent === null || sent === before) continue
-    rmvq(far, sent)
-    arrivals.line.add(sent, instant(due + offsetUs))
-  }
+  arrivals.take(lowestFirst, lowestFirst.length, far.stream.runtime.clock.now())
   arrivals.deliver()
 }
 
