@@ -109,7 +109,8 @@ export class EventTap {
   private admits(budget: FairBudget, flow: number): boolean {
     if (budget.admits(flow)) return true
     if (this.options.promptSink !== null) {
-      budget.refill(this.runtime.recent[0]!)
+      // A simulated program may log while its stack sleeps, whose recent time is then old.
+      budget.refill(budget === this.markBudget ? this.runtime.clock.now() : this.runtime.recent[0]!)
       if (budget.admits(flow)) return true
     }
     this.leftOut++
