@@ -43,6 +43,7 @@ describe('one seed', () => {
       servers: ['express', 'grpc', 'socket.io', 'mqtt'],
       callers: ['fetch', 'grpc', 'socket.io', 'mqtt'],
     },
+    { runs: 2, servers: ['fastify', 'http2'], callers: ['undici', 'http2'] },
   ])('gives equal packets and logs $runs times with $callers', async ({ runs, servers, callers }) => {
     const first = await run(7, servers, callers)
     for (const log of first.value) expect(log.join()).toContain('answered')
@@ -53,6 +54,22 @@ describe('one seed', () => {
     } finally {
       clearInterval(disturbance)
     }
+  })
+
+  it('gives equal packets with etcd3 and a store that crashes', async () => {
+    const [first, second] = await simulate({ ...OPTIONS, seeds: [7, 7] }, async sim => {
+      const db = await sim.host('db', { services: { store: { directory: 'data' }, etcd: true } })
+      const client = await sim.host('client', './etcd-client.mjs', { args: ['db'] })
+      const put = (value: string): Promise<unknown> =>
+        client.run(({ etcd }) => etcd.put('drink').value(value).exec())
+      await put(crypto.randomUUID())
+      await db.restart()
+      await put('milk')
+      await sim.sleep('10s')
+      return client.run(({ watched }) => watched)
+    })
+    expect(first!.value).toEqual([expect.any(String), 'milk'])
+    expect(second).toEqual(first)
   })
 
   it('has a hash that shows one changed byte', async () => {
