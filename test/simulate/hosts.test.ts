@@ -149,6 +149,20 @@ it('refuses a name that a TypeScript file does not export', async () => {
   await expect(logOf(files)).rejects.toThrow('has no export prot')
 })
 
+it("closes a host's message ports", async () => {
+  const ports = () => process.getActiveResourcesInfo().filter(kind => kind === 'MessagePort').length
+  const before = ports()
+  await logOf({ 'port.cjs': "new MessageChannel().port1.on('message', () => {})" })
+  await expect.poll(ports).toBe(before)
+})
+
+it("reads a file's web stream, or refuses it on Node 20, where it is native", async () => {
+  const text = `import { open } from 'node:fs/promises'
+    for await (const part of (await open(import.meta.filename)).readableWebStream()) console.log('read')`
+  const result = await logOf({ 'web.mjs': text }).then(String, String)
+  expect(result).toMatch(process.version.startsWith('v20.') ? 'a native stream of a file' : /^read$/)
+})
+
 it('fails for an exit code that was only set', async () => {
   await expect(logOf({ 'code.cjs': 'process.exitCode = 3' })).rejects.toThrow(
     'host shop: the program set exit code 3',

@@ -221,6 +221,11 @@ export const WORK = {
   onJobDone: probeMember('a crypto job', 'ondone', () => randomBytes(1, () => {})),
   onFileDone: probeMember('a request', 'oncomplete', () => access('.', () => {})),
   isLoaderThread: (worker: object): boolean => worker.constructor.name === LOADER_THREAD,
+  /** Node aborts if a handle is closed while it feeds a stream. */
+  closeFile(handle: Untyped): void {
+    handle.readStop?.()
+    handle.close().catch(() => {})
+  },
   /** Keeps a refused worker or watcher from starting. */
   disarm(handle: Untyped): void {
     for (const name of ['start', 'startThread']) if (name in handle) handle[name] = () => 0

@@ -50,6 +50,8 @@ function onResource(_id: number, type: string, _trigger: number, resource: Untyp
   if (type === 'PROMISE' || type === 'TickObject') return
   const life = currentLife()
   if (type === 'Immediate' && life) guardImmediate(life, resource)
+  // An open port would keep the test runner's process alive.
+  if (type === 'MESSAGEPORT' && life?.node) life.onEnd(() => resource.close())
   if (activeDriver === undefined) return
   if (type === 'Immediate') activeDriver.noteBusy(life)
   else if (WORK.withImmediates.test(type)) activeDriver.quietTurns = 2
@@ -103,7 +105,7 @@ function fileCall(what: string): Replacement {
       const result = await start()
       // Node warns or throws when it collects an open handle.
       if (life.node && result instanceof fsBinding.fileHandle.constructor)
-        life.onEnd(() => result.close().catch(() => {}))
+        life.onEnd(() => WORK.closeFile(result))
       return result
     })
   }
