@@ -1,5 +1,5 @@
 /** Exports for the scripts that take and compare figures: scripts/figures and scripts/check-speed. */
-export { figureInfo, figureName } from './harness/figures.ts'
+export { figureInfo, figureName, roundsOf } from './harness/figures.ts'
 export { describeMachine } from './harness/machine.ts'
 export { requireCubic } from './harness/network.ts'
 export { timeText } from './harness/progress.ts'
@@ -9,4 +9,4 @@ export { copiesFigures } from './report/copies-figures.ts'
 export { digits } from './report/numbers.ts'
 export { runOf } from './report/run.ts'
 export { isCopies, reportIn } from './report/saved.ts'
-export { exact, markdownTable, roundsOf, scenarioTable, textTable } from './report/tables.ts'
+export { exact, markdownTable, scenarioTable, textTable } from './report/tables.ts'

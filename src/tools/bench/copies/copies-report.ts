@@ -1,6 +1,6 @@
 /** Builds the report from per-round results: medians, steps, the crossover, the requirements and why any failed. */
 
-import { type BenchFigure, FIGURES } from '../harness/figures.ts'
+import { type BenchFigure, FIGURES, roundsOf } from '../harness/figures.ts'
 import { warningsOf } from '../harness/machine.ts'
 import { once, overRounds } from '../harness/requirements.ts'
 import {
@@ -15,7 +15,6 @@ import {
 import type { ModulesReport } from '../modules/modules.ts'
 import { digits } from '../report/numbers.ts'
 import { armLabel } from '../report/run.ts'
-import { roundsOf } from '../report/tables.ts'
 import {
   type ArmOrder,
   COPIES_VERSION,

@@ -1,6 +1,6 @@
 /** The result type common to all benchmarks, and how its quantities are named and interpreted. */
 
-/** One quantity of one arm, a value for each round. */
+/** One quantity of one arm, a value for each round. A missing value is NaN. */
 export interface BenchFigure {
   readonly scenario: string
   readonly arm: string
@@ -8,6 +8,18 @@ export interface BenchFigure {
   readonly figure: string
   readonly rounds: readonly number[]
 }
+
+export const roundsOf = (
+  figures: readonly BenchFigure[],
+  scenario: string,
+  arm: string,
+  figure: string,
+): readonly number[] | undefined =>
+  figures.find(one => one.scenario === scenario && one.arm === arm && one.figure === figure)?.rounds
+
+/** A load that got nothing through has starved. That says nothing about its speed. */
+export const isStarved = (figure: string, value: number): boolean =>
+  value === 0 && /\/s\b|PerSecond/.test(figure)
 
 /** Which way a figure should go; null if neither is better. */
 export type Better = 'more' | 'less' | null

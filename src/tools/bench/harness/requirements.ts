@@ -1,5 +1,14 @@
 /** Requirements of a measurement, and whether they were met. */
-import { judge, type Limit, median, ROUNDS_MIN, type Verdict } from './statistics.ts'
+import {
+  type ConfidenceInterval,
+  intervalOf,
+  judge,
+  type Limit,
+  median,
+  ROUNDS_MIN,
+  summarizeSamples,
+  type Verdict,
+} from './statistics.ts'
 
 export interface BenchRequirement {
   readonly name: string
@@ -9,6 +18,8 @@ export interface BenchRequirement {
   readonly measured: number
   /** Minimum and maximum over the rounds. Null if there is only one measurement. */
   readonly range: readonly [number, number] | null
+  /** Of the median, if that decides. */
+  readonly interval?: ConfidenceInterval | null
   readonly verdict: Verdict
 }
 
@@ -20,8 +31,15 @@ export function overRounds(
   samples: readonly number[],
   measured: number,
 ): BenchRequirement {
-  const range = [Math.min(...samples), Math.max(...samples)] as const
-  return { name, limit, unit, measured, range, verdict: judge(samples, limit, ROUNDS_MIN) }
+  const { min, max } = summarizeSamples(samples)
+  const interval = intervalOf(samples)
+  return { name, limit, unit, measured, range: [min, max], interval, verdict: judge(samples, limit) }
+}
+
+/** A requirement on a count, which the worst round decides. */
+export function inEveryRound(name: string, limit: Limit, samples: readonly number[]): BenchRequirement {
+  const { min, max } = summarizeSamples(samples)
+  return { ...once(name, limit, '', 'atLeast' in limit ? min : max), range: [min, max] }
 }
 
 /** A requirement decided by a single measurement. */

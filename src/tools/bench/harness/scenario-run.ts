@@ -1,5 +1,6 @@
 /** Runs a benchmark that consists of scenarios, and makes its report. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { type Demand, judgeDemand } from './demands.ts'
 import type { BenchFigure } from './figures.ts'
 import { type Arm, measure, type ScenarioTiming } from './harness.ts'
 import {
@@ -11,18 +12,11 @@ import {
 } from './machine.ts'
 import { describePlacement } from './placement.ts'
 import type { OnProgress } from './progress.ts'
-import { type BenchRequirement, overRounds } from './requirements.ts'
+import type { BenchRequirement } from './requirements.ts'
 import { BenchSite, requirePrivileges } from './site.ts'
-import { compare, type Limit, median, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
+import { intervalOf, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
-/** A limit on an arm's figure, either absolute or relative to another arm in the same round. */
-export interface Demand {
-  readonly figure: string
-  readonly arm: string
-  /** The arm to compare with. If unset, the limit is absolute. */
-  readonly against?: string
-  readonly limit: Limit
-}
+export type { Demand }
 
 export interface BenchScenario extends ScenarioTiming {
   readonly name: string
@@ -39,6 +33,8 @@ export interface BenchScenario extends ScenarioTiming {
 export interface ScenarioOptions {
   /** Number of rounds. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
+  /** Most time for the further rounds of a scenario with an undecided limit, in seconds. Default: 0. */
+  readonly decideSeconds?: number
   /** Duration of each load. */
   readonly seconds?: number
   /** Unmeasured warm-up before each load, in seconds. */
@@ -128,9 +124,9 @@ export async function reportScenarios(
   stepSeconds: number,
   given: ScenarioOptions & Required<Pick<ScenarioOptions, 'rounds' | 'seconds' | 'warmupSeconds'>>,
 ): Promise<SuiteReport> {
-  const { rounds, seconds, warmupSeconds, signal, onProgress } = given
+  const { rounds, seconds, signal, onProgress } = given
   const machine = describeMachine()
-  const times = { rounds, seconds, warmupSeconds, stepSeconds, signal, onProgress }
+  const times = { ...given, stepSeconds, signal, onProgress }
   const before = readProcessorTimes()
   const figures = await measure(scenarios, times)
   const reports = scenarios.map(scenario => reportOf(scenario, figures))
@@ -146,12 +142,23 @@ export async function reportScenarios(
       ...warningsOf(
         machine,
         rounds,
-        figures.map(one => [`${one.scenario}, ${one.arm}, ${one.figure}`, summarizeSamples(one.rounds)]),
+        figures.map(one => [
+          `${one.scenario}, ${one.arm}, ${one.figure}`,
+          summarizeSamples(intervalOf(one.rounds) ?? one.rounds),
+        ]),
       ),
       ...stolenTimeWarnings(before, readProcessorTimes()),
-      ...reports.flatMap(({ missing }) => missing),
+      ...new Set(reports.flatMap(({ missing }) => missing)),
+      ...figures.flatMap(starvedWarning),
     ],
   }
+}
+
+function starvedWarning({ scenario, arm, figure, rounds }: BenchFigure): string[] {
+  const { length } = rounds.filter(Number.isNaN)
+  return length === 0
+    ? []
+    : [`${scenario}, ${arm}, ${figure}: missing in ${length} of ${rounds.length} rounds`]
 }
 
 export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }
@@ -161,16 +168,10 @@ function reportOf(
   all: readonly BenchFigure[],
 ): { report: ScenarioReport; requirements: readonly BenchRequirement[]; missing: readonly string[] } {
   const figures = all.filter(({ scenario }) => scenario === name)
-  const rounds = (arm: string, figure: string): readonly number[] =>
-    figures.find(one => one.arm === arm && one.figure === figure)?.rounds ?? []
   // Skip a demand, with a warning, if it compares with an arm that this machine cannot run.
   const isThere = ({ against }: Demand): boolean =>
     against === undefined || arms.some(arm => arm.name === against)
-  const met = demands.filter(isThere).map(demand => {
-    const { figure, arm, against } = demand
-    const ratio = against === undefined ? null : compare(rounds(arm, figure), rounds(against, figure))
-    return { ...demand, ratio }
-  })
+  const met = demands.filter(isThere).map(demand => ({ ...demand, ...judgeDemand(name, demand, figures) }))
   return {
     report: {
       name,
@@ -183,21 +184,10 @@ function reportOf(
         ),
       })),
       ratios: met.flatMap(({ figure, arm, against, ratio }) =>
-        ratio === null ? [] : [{ figure, arm, against: against!, ratio }],
+        ratio === undefined ? [] : [{ figure, arm, against: against!, ratio }],
       ),
     },
-    requirements: met.map(({ figure, arm, against, limit, ratio }) => {
-      const own = rounds(arm, figure)
-      return ratio === null
-        ? overRounds(`${name}: ${arm}, ${figure}`, limit, '', own, median(own))
-        : overRounds(
-            `${name}: ${arm}, ${figure}, against ${against}`,
-            limit,
-            'times',
-            ratio.samples,
-            ratio.medianOfRatios,
-          )
-    }),
+    requirements: met.map(({ requirement }) => requirement),
     missing: demands
       .filter(demand => !isThere(demand))
       .map(({ against }) => `${name}: not compared with ${against}, which is not installed`),

@@ -1,5 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { compare, fitLine, judge, median, quantile, rotated, summarizeSamples } from './statistics.ts'
+import { judgeDemand } from './demands.ts'
+import {
+  compare,
+  fitLine,
+  intervalOf,
+  judge,
+  median,
+  quantile,
+  rotated,
+  summarizeSamples,
+} from './statistics.ts'
 
 describe('bench/statistics', () => {
   it('the median of an even number of samples lies between the middle two; the samples stay in order', () => {
@@ -41,6 +51,37 @@ describe('bench/statistics', () => {
     expect(judge([1.3, 1.2, 1.1, 1, 1], { atMost: 1.3 })).toBe('held')
     expect(judge([0], { atMost: 0 }, 1)).toBe('held')
     expect(judge([1], { atMost: 0 }, 1)).toBe('missed')
+  })
+
+  it.for([
+    [5, 1],
+    [8, 1],
+    [9, 2],
+    [12, 3],
+    [20, 6],
+    [50, 18],
+    [100, 40],
+    [1_000, 469],
+  ] as const)(
+    "the interval of %i samples begins at rank %i, as in the sign test's tables",
+    ([length, rank]) => {
+      expect(intervalOf(Array.from({ length }, (_, i) => length - i))).toEqual([rank, length + 1 - rank])
+    },
+  )
+
+  it('a missing round leaves the other pairs as they are', () => {
+    expect(compare([2, Number.NaN, 20], [1, 5, 10])).toMatchObject({
+      medianOfRatios: 2,
+      min: 2,
+      max: 2,
+      interval: null,
+    })
+  })
+
+  it('one failure in many rounds misses a limit of 0', () => {
+    const failed = { scenario: 's', arm: 'a', figure: 'failed', rounds: [1, ...Array(30).fill(0)] }
+    const { requirement } = judgeDemand('s', { ...failed, limit: { atMost: 0 } }, [failed])
+    expect(requirement).toMatchObject({ verdict: 'missed', measured: 1 })
   })
 
   it('least squares finds the slope of a line, and of points around one', () => {

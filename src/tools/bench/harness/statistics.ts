@@ -16,10 +16,14 @@ export interface Summary {
   readonly samples: readonly number[]
 }
 
+/** Sorts a copy, without the missing samples. Those are NaN, or null in a saved run. */
+const sortedPresent = (samples: readonly number[]): number[] =>
+  samples.filter(Number.isFinite).sort((a, b) => a - b)
+
 /** @param samples - at least one; not modified */
 export function median(samples: readonly number[]): number {
   assert(samples.length > 0, 'median of nothing')
-  const sorted = [...samples].sort((a, b) => a - b)
+  const sorted = sortedPresent(samples)
   const middle = sorted.length >> 1
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2
 }
@@ -27,8 +31,9 @@ export function median(samples: readonly number[]): number {
 /** @param samples - at least one */
 export function summarizeSamples(samples: readonly number[]): Summary {
   const middle = median(samples)
-  const min = Math.min(...samples)
-  const max = Math.max(...samples)
+  const sorted = sortedPresent(samples)
+  const min = sorted[0] ?? Number.NaN
+  const max = sorted.at(-1) ?? Number.NaN
   return { median: middle, min, max, spread: max === min ? 0 : (max - min) / Math.abs(middle), samples }
 }
 
@@ -42,6 +47,25 @@ export function quantile(sorted: ArrayLike<number>, part: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))]!
 }
 
+export type ConfidenceInterval = readonly [low: number, high: number]
+
+/**
+ * Returns the sign test's 95 % confidence interval of the median, which assumes no distribution. Five samples give
+ * their range, with 94 %; fewer give null.
+ */
+export function intervalOf(samples: readonly number[]): ConfidenceInterval | null {
+  const sorted = sortedPresent(samples)
+  const { length } = sorted
+  if (length < ROUNDS_MIN) return null
+  let logChance = -length * Math.LN2
+  let tail = Math.exp(logChance)
+  for (let outside = 0; ; outside++) {
+    logChance += Math.log((length - outside) / (outside + 1))
+    tail += Math.exp(logChance)
+    if (tail > 0.025) return [sorted[outside]!, sorted[length - 1 - outside]!]
+  }
+}
+
 /** One candidate's values divided by another's from the same rounds. */
 export interface Ratio {
   readonly ratioOfMedians: number
@@ -49,6 +73,8 @@ export interface Ratio {
   readonly medianOfRatios: number
   readonly min: number
   readonly max: number
+  /** Of `medianOfRatios`. Saved runs of earlier releases have none. */
+  readonly interval?: ConfidenceInterval | null
   /** The ratio in each round. */
   readonly samples: readonly number[]
 }
@@ -58,7 +84,14 @@ export function compare(over: readonly number[], under: readonly number[]): Rati
   assert(over.length === under.length && over.length > 0, 'ratios need the same rounds')
   const samples = over.map((value, round) => value / under[round]!)
   const { min, max } = summarizeSamples(samples)
-  return { ratioOfMedians: median(over) / median(under), medianOfRatios: median(samples), min, max, samples }
+  return {
+    ratioOfMedians: median(over) / median(under),
+    medianOfRatios: median(samples),
+    min,
+    max,
+    interval: intervalOf(samples),
+    samples,
+  }
 }
 
 /** Like `compare`, but ignores trailing rounds that only one candidate has. @param over - non-empty, as is `under` */
@@ -74,16 +107,16 @@ export type Verdict = 'held' | 'missed' | 'unclear'
 export type Limit = { readonly atLeast: number } | { readonly atMost: number }
 
 /**
- * Decides only if all rounds agree: a limit inside their spread gives `unclear`.
+ * Judges the median: a limit inside its confidence interval gives `unclear`.
  * @param samples - by round
  */
 export function judge(samples: readonly number[], limit: Limit, roundsMin = ROUNDS_MIN): Verdict {
-  const { length } = samples
-  if (length < roundsMin || samples.some(Number.isNaN)) return 'unclear'
+  const present = sortedPresent(samples)
+  if (present.length < roundsMin) return 'unclear'
+  const ends: readonly number[] = intervalOf(present) ?? present
   const holds = (value: number): boolean =>
     'atLeast' in limit ? value >= limit.atLeast : value <= limit.atMost
-  const held = samples.filter(holds).length
-  return held === length ? 'held' : held === 0 ? 'missed' : 'unclear'
+  return ends.every(holds) ? 'held' : ends.some(holds) ? 'unclear' : 'missed'
 }
 
 /** A straight line through points. */

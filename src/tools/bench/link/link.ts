@@ -79,7 +79,8 @@ function scenarios(labOf: () => RunningLab): Measured[] {
       if (parseTime(delay, 1) <= 1_000) await pingMs(lab, 'server', warmupSeconds, signal, 1_000)
       const plain = await pingMs(lab, 'plain', seconds / 10, signal)
       const us = 500 * ((await pingMs(lab, 'server', seconds / 3, signal)) - plain)
-      return { 'delay µs': us, 'error µs': Math.abs(us - parseTime(delay, 1)) }
+      const error = Math.abs(us - parseTime(delay, 1))
+      return { 'delay µs': us, 'error µs': error, 'error %': (100 * error) / parseTime(delay, 1) }
     })
   // The queue holds TCP's whole window: after a loss, data would wait in the receiver.
   const rateArm = (rate: string): Arm =>
@@ -97,11 +98,7 @@ function scenarios(labOf: () => RunningLab): Measured[] {
     {
       name: 'delay',
       title: 'half of the median round trip that the link adds to a veth pair',
-      demands: DELAYS.map(arm => ({
-        figure: 'error µs',
-        arm,
-        limit: { atMost: Math.max(50, parseTime(arm, 1) / 20) },
-      })),
+      demands: DELAYS.map(arm => ({ figure: 'error %', arm, limit: { atMost: arm === '200µs' ? 25 : 5 } })),
       arms: DELAYS.map(delayArm),
     },
     {
@@ -113,7 +110,7 @@ function scenarios(labOf: () => RunningLab): Measured[] {
     {
       name: 'queue',
       title: 'the delay that a download adds to a ping, at 20 Mbit/s and 10 ms',
-      demands: [{ figure: 'added ms', arm: 'fq_codel', limit: { atMost: 10 } }],
+      demands: [{ figure: 'added ms', arm: 'fq_codel', against: 'droptail', limit: { atMost: 0.02 } }],
       arms: ['fq_codel', 'droptail'].map(queueArm),
     },
   ]

@@ -100,7 +100,11 @@ export function compareRuns(
 }
 
 const byName = ({ figures }: BenchRun): Map<string, BenchFigure> =>
-  new Map(figures.map(one => [`${one.scenario}: ${one.arm}, ${figureName(one.figure)}`, one]))
+  new Map(
+    figures
+      .filter(({ rounds }) => rounds.some(Number.isFinite))
+      .map(one => [`${one.scenario}: ${one.arm}, ${figureName(one.figure)}`, one]),
+  )
 
 /** Verdicts of the requirements and of the comparisons within the run, by name. */
 const conclusionsOf = ({ requirements, ratios }: BenchRun): Map<string, string> =>
@@ -140,7 +144,7 @@ export function changeOf(a: Summary, b: Summary, better: Better, tolerance: numb
   if (near(b.min, a.max) && near(b.max, a.min)) return 'same'
   const isMore = b.min > a.max
   const isApart = isMore || b.max < a.min
-  const rounds = Math.min(a.samples.length, b.samples.length)
+  const rounds = Math.min(...[a, b].map(({ samples }) => samples.filter(Number.isFinite).length))
   if (!isApart || (rounds < ROUNDS_MIN && !isCount)) return 'unclear'
   if (near(b.median, a.median)) return 'same'
   if (better === null) return 'changed'

@@ -2,13 +2,13 @@
  * The plots of `bench copies`, each with the table it was drawn from. Quantities that were not measured are omitted.
  */
 import type { CopiesFigure, CopiesResult, CopiesSeries } from '../copies/copies-result.ts'
-import { figureName } from '../harness/figures.ts'
+import { figureName, roundsOf } from '../harness/figures.ts'
 import { summarizeSamples } from '../harness/statistics.ts'
 import { bytesText } from './axis.ts'
 import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
 import { armLabel, type BenchRun, runOf } from './run.ts'
-import { cellOf, type ResultTable, ratioCell, roundsOf, scenarioTable, verdictText } from './tables.ts'
+import { cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
 
 export interface ReportFigure {
   /** Unique in the page. Prefixes all ids in the figure's drawings. */

@@ -54,10 +54,11 @@ type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios'>
 export function runOf(report: BenchReport): BenchRun {
   const { kind, machine, rounds, seconds, requirements } = report
   const summary = summaryOf(report)
-  const figures = summary.figures
-    // Drop unmeasured values: JSON cannot represent NaN or infinity.
-    .map(figure => ({ ...figure, rounds: figure.rounds.filter(Number.isFinite) }))
-    .filter(figure => figure.rounds.length > 0)
+  // JSON has null for a missing value. It keeps its place, since ratios pair the values of one round.
+  const figures = summary.figures.map(one => ({
+    ...one,
+    rounds: one.rounds.map(value => value ?? Number.NaN),
+  }))
   return { kind, machine, rounds, seconds, requirements, ...summary, figures }
 }
 

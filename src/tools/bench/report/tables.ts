@@ -1,7 +1,7 @@
 /** Tables of figures: made once, written as plain text, as Markdown, or by `report/page.ts` as HTML. */
-import { type BenchFigure, figureName } from '../harness/figures.ts'
+import { figureName, roundsOf } from '../harness/figures.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
-import { median, type Ratio, type Summary } from '../harness/statistics.ts'
+import { type Ratio, ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { digits, narrowRange } from './numbers.ts'
 import type { BenchRun, ScenarioTable } from './run.ts'
 
@@ -15,31 +15,22 @@ export interface ResultTable {
   readonly rows: readonly (readonly Cell[])[]
 }
 
-export const cellOf = ({ median: value, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell => ({
-  value: digits(value),
-  range: narrowRange(min, max),
-})
+function valueCell(value: number, unit: string, range: readonly [number, number] | null): Cell {
+  if (!Number.isFinite(value)) return 'missing'
+  return { value: `${digits(value)} ${unit}`.trim(), range: range === null ? '' : narrowRange(...range) }
+}
+
+export const cellOf = ({ median, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell =>
+  valueCell(median, '', [min, max])
 
 const roundsCell = (rounds: readonly number[] | undefined): Cell =>
-  rounds === undefined
-    ? ''
-    : cellOf({ median: median(rounds), min: Math.min(...rounds), max: Math.max(...rounds) })
+  rounds === undefined ? '' : cellOf(summarizeSamples(rounds))
 
-export const ratioCell = ({ medianOfRatios, min, max }: Ratio): Cell => ({
-  value: `${digits(medianOfRatios)} ×`,
-  range: narrowRange(min, max),
-})
+export const ratioCell = ({ medianOfRatios, min, max, interval }: Ratio): Cell =>
+  valueCell(medianOfRatios, '×', interval ?? [min, max])
 
 /** Shows an inconclusive verdict as `cannot tell`. */
 export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
-
-export const roundsOf = (
-  figures: readonly BenchFigure[],
-  scenario: string,
-  arm: string,
-  figure: string,
-): readonly number[] | undefined =>
-  figures.find(one => one.scenario === scenario && one.arm === arm && one.figure === figure)?.rounds
 
 /**
  * A table with a row per arm and a column per figure. @param only - figures to show; by default all of the scenario's
@@ -85,9 +76,9 @@ const limitText = ({ limit }: Pick<BenchRequirement, 'limit'>): string =>
 export const requirementsTable = (requirements: readonly BenchRequirement[]): ResultTable => ({
   caption: 'What the run had to show',
   head: ['required', 'measured', 'limit', 'verdict'],
-  rows: requirements.map(({ name, unit, measured, range, limit, verdict }) => [
+  rows: requirements.map(({ name, unit, measured, range, interval, limit, verdict }) => [
     name,
-    { value: `${digits(measured)} ${unit}`.trim(), range: range === null ? '' : narrowRange(...range) },
+    valueCell(measured, unit, interval ?? range),
     limitText({ limit }),
     verdict === 'missed' ? 'MISSED' : verdictText(verdict),
   ]),
@@ -115,9 +106,11 @@ export function markdownTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>
 export function runText(run: BenchRun): string {
   const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
   const { processor, processors, kernel, node, putnext, load } = machine
+  const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))
   const head =
     `${processor}, ${processors} processors, Linux ${kernel}, Node ${node}, putnext ${putnext}, load ${load.toFixed(1)}\n` +
-    `${rounds} rounds, loads of ${seconds} s; medians and ranges; ${setting}`
+    `${rounds}${most > rounds ? ` to ${most}` : ''} rounds, loads of ${seconds} s; medians and ranges; ${setting}` +
+    (most < ROUNDS_MIN ? '' : '\nRatios and limits have the 95 % confidence interval of their median.')
   const tables = [
     ...scenarios.map(scenario => scenarioTable(run, scenario)),
     ...(ratios.length === 0 ? [] : [ratiosTable(run)]),

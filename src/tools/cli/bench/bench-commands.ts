@@ -1,6 +1,6 @@
 /** The benchmarks of the core; see {@link CommandSpec}. */
 import type { CommandSpec } from '../command.ts'
-import { CHECK, measuring, ROUNDS, SCENARIOS, seconds } from './bench-options.ts'
+import { CHECK, DECIDE, measuring, ROUNDS, SCENARIOS, seconds } from './bench-options.ts'
 
 const benchUdp: CommandSpec = {
   name: 'bench udp',
@@ -37,6 +37,7 @@ const benchUdp: CommandSpec = {
     },
     ipv6: { type: 'flag', short: '6', summary: 'over IPv6' },
     inproc: { type: 'flag', summary: 'without devices and kernel' },
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [
@@ -56,6 +57,7 @@ const benchTcp: CommandSpec = {
   options: {
     rounds: ROUNDS,
     seconds: seconds('2'),
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [
@@ -71,7 +73,7 @@ const benchWireguard: CommandSpec = {
   description:
     "One TCP connection through a tunnel, sending and receiving: a node against the kernel's TCP over wireguard-go, on the same processor, in turn each round. " +
     'The other end is wireguard-go for both. Needs root, wireguard-go and wg.',
-  options: { rounds: ROUNDS, seconds: seconds('2'), check: CHECK },
+  options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench wireguard', text: 'about a minute, as root' }],
   load: measuring(() => import('../../bench/wireguard/wireguard.ts')),
 }
@@ -81,7 +83,7 @@ const benchWatch: CommandSpec = {
   summary: 'the packets per second that a node loses while "putnext view" watches it',
   description:
     'Small datagrams to the echo service of two nodes that share a processor, of which one is watched: with its plumbing closed, and open. Needs root.',
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('2'), check: CHECK },
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench watch', text: 'about a minute, as root' }],
   load: measuring(() => import('../../bench/watch/watch.ts')),
 }
@@ -92,7 +94,7 @@ const benchLink: CommandSpec = {
   description:
     'Two kernel hosts in a lab. Scenarios: delay (200 µs to 300 ms), rate (1 Mbit/s to 2 Gbit/s), queue (a ping beside a download, with fq_codel and droptail). Needs root, bash, and ping of iputils.',
   arguments: [SCENARIOS],
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), check: CHECK },
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench link', text: 'about 80 seconds, as root' }],
   load: measuring(() => import('../../bench/link/link.ts')),
 }
@@ -104,7 +106,7 @@ const benchExec: CommandSpec = {
     'A program and its servers in a closed namespace, candidates in turn each round. A peer that is not installed is left out. ' +
     'Scenarios: bulk, turns (round trips and connections), unread (an echo beside 100 unread downloads), start. Needs root and bash.',
   arguments: [SCENARIOS],
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('0.5'), check: CHECK },
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('0.5'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench exec', text: 'about two minutes, as root' }],
   load: measuring(() => import('../../bench/exec/exec.ts')),
 }
@@ -119,6 +121,7 @@ const benchHttp: CommandSpec = {
   options: {
     rounds: ROUNDS,
     seconds: seconds('2'),
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [
@@ -135,7 +138,7 @@ const benchProcessors: CommandSpec = {
     "The same program as services.app of a node, and on the kernel's sockets, in turn each round; the requests come from another namespace over veth. " +
     'Scenarios: compute (a handler that computes for 50 µs), http (the same in node:http, called by wrk), express (where it is installed). Needs root.',
   arguments: [SCENARIOS],
-  options: { rounds: ROUNDS, seconds: seconds('1'), check: CHECK },
+  options: { rounds: ROUNDS, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench processors', text: 'about 90 seconds, as root' }],
   load: measuring(() => import('../../bench/processors/processors.ts')),
 }
@@ -155,6 +158,7 @@ const benchModules: CommandSpec = {
       summary: 'duration of each point in a round',
       fallback: '0.2',
     },
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [{ command: 'bench modules', text: 'anywhere, in less than a minute' }],
@@ -176,6 +180,7 @@ const benchFilter: CommandSpec = {
       summary: 'duration of each load in a round',
       fallback: '0.3',
     },
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [{ command: 'bench filter', text: 'anywhere, in less than a minute' }],
@@ -203,6 +208,7 @@ const benchCopies: CommandSpec = {
       summary: 'one more arm, with your module on the link (with --inproc on both ends)',
     },
     output: { type: 'string', short: 'o', value: 'FILE', summary: 'also write the report, one HTML file' },
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [

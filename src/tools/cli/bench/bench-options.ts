@@ -18,6 +18,15 @@ export const ROUNDS: OptionSpec = {
   fallback: '5',
 }
 
+export const DECIDE: OptionSpec = {
+  type: 'number',
+  value: 'SECONDS',
+  min: 0,
+  max: 3_600,
+  summary: 'add rounds for this long at most to a scenario with an undecided limit',
+  fallback: '60; with --rounds or --quick 0',
+}
+
 /** @param fallback - the default duration, as shown in help */
 export function seconds(fallback: string): OptionSpec {
   return { type: 'number', value: 'N', min: 0.1, max: 3_600, summary: 'length of each load', fallback }

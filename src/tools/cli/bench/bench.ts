@@ -6,6 +6,7 @@ import { type BenchReport, isCopies, moduleCost, runOf, runText } from '../../be
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
+const DECIDE_SECONDS = 60
 const NUMBERS = ['rounds', 'seconds', 'bytes', 'window', 'pings'] as const
 
 /** Options of all measurements; each uses those that its command declares. */
@@ -13,6 +14,7 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
   readonly family: 4 | 6
   readonly inproc: boolean
   readonly quick: boolean
+  readonly decideSeconds: number
   readonly only?: readonly string[]
   /** For `bench copies` only. */
   readonly module?: string
@@ -59,6 +61,8 @@ export const bench =
       family: args.flag('ipv6') ? 6 : 4,
       inproc: args.flag('inproc'),
       quick: args.flag('quick'),
+      decideSeconds:
+        args.number('decide') ?? (args.flag('quick') || args.number('rounds') ? 0 : DECIDE_SECONDS),
       ...(only.length === 0 ? {} : { only }),
       ...(module === null ? {} : { module }),
       ...(moduleOptions === undefined ? {} : { moduleOptions }),

@@ -80,7 +80,7 @@ function scenarios(hasGrpcPackage: boolean): readonly BenchScenario[] {
       keep: true,
       title: '32 null calls in flight on one connection; of libtirpc, one on each of 32',
       demands: [
-        { figure: RATE, arm: 'stack', limit: { atLeast: 400_000 } },
+        { figure: RATE, arm: 'stack', against: 'frames', limit: { atLeast: 1.45 } },
         { figure: RATE, arm: 'stack', against: 'libtirpc', limit: { atLeast: 1 } },
         { figure: RATE, arm: 'stack', against: 'grpc', limit: { atLeast: 40 } },
       ],

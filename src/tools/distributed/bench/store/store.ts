@@ -37,7 +37,7 @@ import {
   tunMembersArm,
 } from '../members/members-lan.ts'
 import { returnArm, SHARE } from '../members/return-arm.ts'
-import { callsArm } from '../rpc/rpc-arms.ts'
+import { callsArm, RATE } from '../rpc/rpc-arms.ts'
 import {
   commitsArm,
   EARLY,
@@ -94,7 +94,9 @@ const SCENARIOS: readonly BenchScenario[] = [
     name: 'renewals',
     keep: true,
     title: 'from one node to the store of another, 32 in flight',
-    demands: [{ figure: RENEWALS, arm: 'store', limit: { atLeast: 200_000 } }],
+    demands: [
+      { figure: RENEWALS, arm: 'store', against: 'stack', theirFigure: RATE, limit: { atLeast: 0.5 } },
+    ],
     arms: site => [warmed(renewalsArm(site)), warmed(callsArm(site, 'flight', 'stack', 'null calls'))],
   },
   {
@@ -151,8 +153,8 @@ const SCENARIOS: readonly BenchScenario[] = [
     asked: true,
     title: 'the leader of three nodes is killed: until the next commit',
     demands: [
-      { figure: MEAN, arm: 'quick', limit: { atMost: 35 } },
-      { figure: WORST, arm: 'quick', limit: { atMost: 150 } },
+      { figure: MEAN, arm: 'quick', against: 'etcd', limit: { atMost: 0.025 } },
+      { figure: WORST, arm: 'quick', against: 'etcd', limit: { atMost: 0.085 } },
       { figure: MEAN, arm: 'store', against: 'etcd', limit: { atMost: 0.2 } },
     ],
     arms: site => [
@@ -204,7 +206,7 @@ const SCENARIOS: readonly BenchScenario[] = [
     title: '1,000,000 leases with a key each: held, then left to end',
     asked: true,
     demands: [
-      { figure: HELD, arm: 'store', limit: { atLeast: LEASES } },
+      { figure: HELD, arm: 'store', limit: { atLeast: LEASES }, isCount: true },
       { figure: EARLY, arm: 'store', limit: { atMost: 0 } },
       { figure: MISSED, arm: 'store', limit: { atMost: 0 } },
     ],

@@ -1,6 +1,6 @@
 /** The benchmarks of the distributed layer; see {@link CommandSpec}. */
 
-import { CHECK, measuring, ROUNDS, SCENARIOS, seconds } from '../../../cli/bench/bench-options.ts'
+import { CHECK, DECIDE, measuring, ROUNDS, SCENARIOS, seconds } from '../../../cli/bench/bench-options.ts'
 import type { CommandSpec } from '../../../cli/command.ts'
 
 const benchRpc: CommandSpec = {
@@ -14,6 +14,7 @@ const benchRpc: CommandSpec = {
     rounds: ROUNDS,
     seconds: seconds('1.5'),
     quick: { type: 'flag', summary: 'two rounds of shorter loads: within two minutes, and decides nothing' },
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [
@@ -30,7 +31,7 @@ const benchTls: CommandSpec = {
     "From namespace to namespace, with certificates at both ends: the module tls on a stack, and Node's tls on the kernel's sockets, in turn each round. " +
     'Scenarios: bulk, handshakes, turns (RPC null calls one at a time), flight (32 in flight). Needs root.',
   arguments: [SCENARIOS],
-  options: { rounds: ROUNDS, seconds: seconds('1.5'), check: CHECK },
+  options: { rounds: ROUNDS, seconds: seconds('1.5'), decide: DECIDE, check: CHECK },
   examples: [
     { command: 'bench tls', text: 'about three minutes, as root' },
     { command: 'bench tls bulk --rounds 7', text: 'one scenario' },
@@ -48,6 +49,7 @@ const benchStore: CommandSpec = {
   options: {
     rounds: ROUNDS,
     seconds: seconds('2'),
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [
@@ -64,7 +66,7 @@ const benchNames: CommandSpec = {
     'A node that keeps names and answers DNS, over a pair of Ethernet devices. ' +
     'Scenarios: queries (of dnsperf, in turn each round with dnsmasq, where that is installed), watchers (an entry changes, and 100 clients watch it). Needs root.',
   arguments: [SCENARIOS],
-  options: { rounds: ROUNDS, seconds: seconds('2'), check: CHECK },
+  options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench names', text: 'about two minutes, as root' }],
   load: measuring(() => import('../../bench/names/names.ts')),
 }
@@ -76,7 +78,7 @@ const benchFarm: CommandSpec = {
     'In one process, without a device. Scenarios: packets (small segments of 4,096 connections to 100 backends, with direct return and with translation, in turn each round with packets that are merely forwarded), ' +
     'capacity (requests that 1 to 100 servers answer in virtual time, where each has its own processor, and what holds them back; once, whatever the rounds).',
   arguments: [SCENARIOS],
-  options: { rounds: ROUNDS, seconds: seconds('1'), check: CHECK },
+  options: { rounds: ROUNDS, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [
     { command: 'bench farm', text: 'anywhere, in a minute' },
     { command: 'bench farm capacity', text: 'one scenario' },
@@ -107,7 +109,7 @@ const benchMapreduce: CommandSpec = {
   summary: 'words of 64 MiB counted by three nodes, compared with sort and mawk',
   description:
     'A job on the nodes of a lab, against "tr | sort | uniq -c" and "tr | mawk" on the same processors, candidates in turn each round. Each is timed as a whole command, and all counts must be the same. Needs root, and no lab called wordcount.',
-  options: { rounds: ROUNDS, check: CHECK },
+  options: { rounds: ROUNDS, decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench mapreduce', text: 'about two minutes, as root' }],
   load: measuring(() => import('../../bench/mapreduce/mapreduce.ts')),
 }
@@ -127,6 +129,7 @@ const benchNfs: CommandSpec = {
       summary: 'size of the file',
       fallback: '1000000000',
     },
+    decide: DECIDE,
     check: CHECK,
   },
   examples: [{ command: 'bench nfs', text: 'in a minute or two, as root' }],

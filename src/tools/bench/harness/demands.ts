@@ -1,0 +1,53 @@
+/** The limits of a scenario, and their verdicts on the rounds so far. */
+import { type BenchFigure, roundsOf } from './figures.ts'
+import { type BenchRequirement, inEveryRound, overRounds } from './requirements.ts'
+import { compareCommon, type Limit, median, type Ratio } from './statistics.ts'
+
+/** A limit on an arm's figure. Times and rates are compared with another arm in the same round. */
+export interface Demand {
+  readonly figure: string
+  readonly arm: string
+  /** The arm to compare with. If unset, the limit is absolute. */
+  readonly against?: string
+  /** That arm's figure, if it has another name. */
+  readonly theirFigure?: string
+  readonly limit: Limit
+  /** The figure is a count that must hold in every round. So is any figure with a limit of at most 0. */
+  readonly isCount?: boolean
+}
+
+export function judgeDemand(
+  scenario: string,
+  { figure, arm, against, theirFigure, limit, isCount = 'atMost' in limit && limit.atMost === 0 }: Demand,
+  figures: readonly BenchFigure[],
+): { requirement: BenchRequirement; ratio?: Ratio } {
+  const rounds = (of: string, what = figure): readonly number[] =>
+    roundsOf(figures, scenario, of, what) ?? [Number.NaN]
+  const name = `${scenario}: ${arm}, ${figure}`
+  const own = rounds(arm)
+  if (against === undefined)
+    return {
+      requirement: isCount ? inEveryRound(name, limit, own) : overRounds(name, limit, '', own, median(own)),
+    }
+  const ratio = compareCommon(own, rounds(against, theirFigure))
+  const requirement = overRounds(
+    `${name}, against ${against}`,
+    limit,
+    'times',
+    ratio.samples,
+    ratio.medianOfRatios,
+  )
+  return { requirement, ratio }
+}
+
+/** Names the arms that need more rounds. A figure that is missing in all rounds would stay so. */
+export function undecidedArms(
+  scenario: string,
+  demands: readonly Demand[],
+  figures: readonly BenchFigure[],
+): string[] {
+  return demands.flatMap(demand => {
+    const { verdict, measured } = judgeDemand(scenario, demand, figures).requirement
+    return verdict === 'unclear' && !Number.isNaN(measured) ? [demand.arm, demand.against ?? demand.arm] : []
+  })
+}
