@@ -37,7 +37,13 @@ export class HostProgram {
 
   run<T>(work: (exports: Untyped) => T | Promise<T>, isOver: () => boolean): Promise<T> {
     const life = this.life!
-    if (life.isDead) return Promise.reject(new StackError('ERR_HANGUP', `${life.name} is down: restart() it`))
+    if (life.isDead)
+      return Promise.reject(
+        new StackError(
+          'ERR_HANGUP',
+          `${life.name} is down: restart() it. Drawn faults take hosts down too, unless "hosts" or "kinds" exclude that`,
+        ),
+      )
     return new Promise<T>((resolve, reject) => {
       const forget = life.onEnd(how => {
         if (!isOver()) reject(new StackError('ERR_HANGUP', `${life.name} ended during run(): ${how}`))
