@@ -153,15 +153,19 @@ function runsList(saved) {
   return lines.join('\n')
 }
 
-/** How many limits were held, and a table of the missed ones. @param {Bench} bench @param {readonly Told[]} saved */
+/** How many limits were held, and tables of the others. @param {Bench} bench @param {readonly Told[]} saved */
 function limitsText(bench, saved) {
   const all = saved.flatMap(told => requirementsOf(told).map(requirement => ({ told, requirement })))
   const judged = (/** @type {Requirement['verdict']} */ verdict) =>
     all.filter(({ requirement }) => requirement.verdict === verdict)
-  const rows = judged('missed').map(({ told, requirement }) => limitRow(bench, told, requirement))
+  const table = (/** @type {Requirement['verdict']} */ verdict) =>
+    bench.markdownTable({
+      head: ['what', 'limit', 'measured'],
+      rows: judged(verdict).map(({ told, requirement }) => limitRow(bench, told, requirement)),
+    })
   const counts = `${judged('held').length} limits are held, ${judged('unclear').length} are undecided`
-  const table = bench.markdownTable({ head: ['what', 'limit', 'ratio'], rows })
-  return `${counts}, and these ${rows.length} are missed:\n\n${table}`
+  const undecided = judged('unclear').length === 0 ? '' : `\n\nThese are undecided:\n\n${table('unclear')}`
+  return `${counts}, and these ${judged('missed').length} are missed:\n\n${table('missed')}${undecided}`
 }
 
 /** Those of a whole run count with its first scenario. @param {Told} told @returns {Requirement[]} */
@@ -174,24 +178,20 @@ function requirementsOf({ run, scenario }) {
 }
 
 /**
- * An absolute figure is left out, since the table of its scenario has it.
  * @param {Bench} bench @param {Told} told @param {Requirement} requirement @returns {string[]}
  */
-function limitRow(bench, { run, scenario }, { name, measured, unit, limit }) {
+function limitRow(bench, { run, scenario }, { name, measured, interval, unit, limit }) {
+  const value = `${bench.digits(measured)}${interval ? ` (${interval.map(end => bench.digits(end)).join('–')})` : ''}`
   const title = TITLES[run.kind]
   const bound = 'atLeast' in limit ? `≥ ${bench.exact(limit.atLeast)}` : `≤ ${bench.exact(limit.atMost)}`
   const ratio = run.ratios.find(one => one.name === name)
   if (ratio === undefined) {
     const [, arm, figure] = /^\w+: (\w+), (.+)$/.exec(name) ?? []
     return arm === undefined
-      ? [`${title}: ${name}`, `${bound} ${unit}`, '']
-      : [`${title} ${scenario.name}, ${arm}: ${figure}`, bound, '']
+      ? [`${title}: ${name}`, `${bound} ${unit}`, value]
+      : [`${title} ${scenario.name}, ${arm}: ${figure}`, bound, value]
   }
   const peer = scenario.arms.find(one => one.name === ratio.against)?.title
   const where = scenario.name === run.kind ? title : `${title} ${scenario.name},`
-  return [
-    `${where} ${ratio.arm}: ${bench.figureName(ratio.figure)}`,
-    `${bound} × ${peer}`,
-    bench.digits(measured),
-  ]
+  return [`${where} ${ratio.arm}: ${bench.figureName(ratio.figure)}`, `${bound} × ${peer}`, value]
 }

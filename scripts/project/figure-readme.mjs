@@ -112,7 +112,7 @@ function resultsOf(bench, runs, { path }) {
 /** With two digits, since rounds differ too much for more. @param {readonly number[]} values */
 function rangeOf(values) {
   const options = { minimumSignificantDigits: 2, maximumSignificantDigits: 2 }
-  return spanOf(values, end => end.toLocaleString('en', options))
+  return spanOf(values.filter(Number.isFinite), end => end.toLocaleString('en', options))
 }
 
 /** @param {readonly number[]} values @param {(end: number) => string} textOf */

@@ -21,45 +21,69 @@ export const PLAN = [
     minutes: 3.3,
     needs: ['express', 'wrk', 'grpc'],
   },
-  { save: 'processors', command: 'processors --rounds 5', minutes: 1.3, needs: ['wrk', 'express'] },
+  {
+    save: 'processors',
+    command: 'processors --rounds 10 --seconds 0.3 --decide 25',
+    minutes: 1.3,
+    needs: ['wrk', 'express'],
+  },
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 2, unguarded: true },
-  { save: 'members-store', command: 'store members --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
-  { save: 'failover-store', command: 'store failover --rounds 5', minutes: 3, needs: ['disk', 'etcd'] },
-  { save: 'modules', command: 'modules --rounds 7 --seconds 0.1', minutes: 0.3 },
+  {
+    save: 'members-store',
+    command: 'store members --rounds 5 --seconds 0.5 --decide 60',
+    minutes: 3,
+    needs: ['disk', 'etcd'],
+  },
+  {
+    save: 'failover-store',
+    command: 'store failover --rounds 5 --decide 60',
+    minutes: 3,
+    needs: ['disk', 'etcd'],
+  },
+  { save: 'modules', command: 'modules --rounds 20 --seconds 0.02 --decide 10', minutes: 0.3 },
   { save: 'copies', command: 'copies --rounds 5', minutes: 2.7, needs: ['chromium'], unguarded: true },
   {
     save: 'rpc',
-    command: 'rpc turns flight blobs --rounds 5 --seconds 0.5',
+    command: 'rpc turns flight blobs --rounds 10 --seconds 0.2 --decide 25',
     minutes: 2.9,
     needs: ['libtirpc', 'grpc'],
   },
   { save: 'mapreduce', command: 'mapreduce --rounds 5', minutes: 1.2, needs: ['mawk'] },
   {
     save: 'store',
-    command: 'store commits renewals together --rounds 5 --seconds 0.5',
+    command: 'store commits renewals together --rounds 5 --seconds 0.3 --decide 30',
     minutes: 1.7,
     needs: ['disk', 'sqlite'],
   },
-  { save: 'tls', command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.5', minutes: 1.9 },
+  {
+    save: 'tls',
+    command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.3 --decide 25',
+    minutes: 1.9,
+  },
   { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 1.5', minutes: 1.4 },
-  { save: 'nfs', command: 'nfs --rounds 5', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
+  { save: 'nfs', command: 'nfs --rounds 5 --decide 40', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
-    command: 'names queries watchers --rounds 5 --seconds 0.5',
+    command: 'names queries watchers --rounds 10 --seconds 0.2 --decide 20',
     minutes: 0.5,
     needs: ['dnsperf', 'dnsmasq'],
   },
   {
     save: 'wireguard',
-    command: 'wireguard --rounds 5 --seconds 0.5',
+    command: 'wireguard --rounds 5 --seconds 0.5 --decide 40',
     minutes: 0.6,
     needs: ['wireguard-go', 'wg'],
   },
-  { save: 'filter', command: 'filter --rounds 7 --seconds 0.1', minutes: 0.2 },
-  { save: 'link', command: 'link --rounds 5', minutes: 1.4 },
-  { save: 'exec', command: 'exec --rounds 5', minutes: 2.2, needs: ['slirp4netns', 'pasta'] },
-  { save: 'watch', command: 'watch --rounds 9', minutes: 0.9 },
-  { save: 'farm', command: 'farm packets --rounds 5 --seconds 0.3', minutes: 0.2 },
+  { save: 'filter', command: 'filter --rounds 20 --seconds 0.02 --decide 10', minutes: 0.2 },
+  { save: 'link', command: 'link --rounds 5 --decide 20', minutes: 1.4 },
+  {
+    save: 'exec',
+    command: 'exec --rounds 10 --seconds 0.2 --decide 25',
+    minutes: 2.2,
+    needs: ['slirp4netns', 'pasta'],
+  },
+  { save: 'watch', command: 'watch --rounds 10 --seconds 1 --decide 40', minutes: 0.9 },
+  { save: 'farm', command: 'farm packets --rounds 5 --seconds 0.3 --decide 20', minutes: 0.2 },
   { save: 'capacity-farm', command: 'farm capacity --rounds 5', minutes: 0.6, unguarded: true },
   ...[
     { save: 'lan-store', command: 'store lan --rounds 5 --seconds 1', minutes: 1.2, needs: ['disk'] },
@@ -86,7 +110,8 @@ export const REPEAT_PLAN = [
 ]
 
 /** @param {string} command @returns {string} the same with one round */
-export const inOneRound = command => command.replace(/--rounds \d+/, '--rounds 1')
+export const inOneRound = command =>
+  command.replace(/--rounds \d+/, '--rounds 1').replace(/ --decide \d+/, '')
 
 /** @param {string} command @returns {string[]} a command for each scenario that it names; itself if it names none */
 export function byScenario(command) {
@@ -94,3 +119,7 @@ export function byScenario(command) {
   const [kind, ...scenarios] = command.slice(0, at).split(' ')
   return scenarios.length === 0 ? [command] : scenarios.map(name => `${kind} ${name}${command.slice(at)}`)
 }
+
+/** @param {string} command @returns {number} its longest time for further rounds, in minutes, with up to four scenarios unnamed */
+export const decidingMinutes = command =>
+  (Number(/--decide (\d+)/.exec(command)?.[1] ?? 0) * Math.max(4, byScenario(command).length)) / 60

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path'
 import { DOCUMENTS, filled, runsBefore, SAVED, savedRuns, savedScenarios } from './figure-marks.mjs'
 import { allRuns, README, REPEATS, secondMachineRatios, withSpeeds } from './figure-readme.mjs'
 import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './figures-machine.mjs'
-import { inOneRound, PLAN, REPEAT_PLAN } from './figures-plan.mjs'
+import { decidingMinutes, inOneRound, PLAN, REPEAT_PLAN } from './figures-plan.mjs'
 import { FIGURES_SINCE, LAST_RELEASE } from './releases.mjs'
 
 /** @typedef {import('./figures-plan.mjs').Measurement} Measurement */
@@ -125,7 +125,10 @@ async function measure(chosen) {
 
 /** @param {Measurement} one @param {string} command @param {AbortSignal} signal @returns {Promise<string | null>} the fault */
 async function take({ save, minutes }, command, signal) {
-  const { json, fault } = await runBench('.', command, { limitMs: (2 * minutes + 1) * 60_000, signal })
+  const { json, fault } = await runBench('.', command, {
+    limitMs: (2 * minutes + 1 + decidingMinutes(command)) * 60_000,
+    signal,
+  })
   if (fault !== null) return `failed, ${fault}`
   try {
     const { machine } = bench.reportIn(JSON.parse(json), save)

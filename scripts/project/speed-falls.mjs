@@ -38,8 +38,9 @@ function guardedFigures(bench, { kind, figures, ratios, requirements }) {
 function changesOf(bench, pairs) {
   return [...guardedFigures(bench, /** @type {RunPair} */ (pairs[0]).now)].flatMap(
     ([name, { scenario, arm, figure }]) => {
+      // A checkout that starves has fallen.
       const valuesOf = (/** @type {keyof RunPair} */ side) =>
-        pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [0]))
+        pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [0]) || 0)
       const [before, now] = [valuesOf('before'), valuesOf('now')]
       const { better } = bench.figureInfo(figure)
       const isRate = better === 'more'

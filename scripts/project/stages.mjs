@@ -125,6 +125,12 @@ export const stagesAt = size => [
     from: 'release',
   },
   {
+    name: 'count',
+    title: 'no count of instructions or system calls has grown by 3 % since the last release',
+    command: ['scripts/count'],
+    from: 'release',
+  },
+  {
     name: 'speed',
     title: 'no figure has fallen by a tenth since the last release',
     command: ['scripts/check-speed'],

@@ -41,6 +41,7 @@ it('fails a rate that falls by a tenth, and no smaller fall', async () => {
   expect(await send(0.91)).toEqual([15])
   expect(await send(1)).toEqual([5])
   expect(await send(2)).toEqual([5])
+  expect(await send(Number.NaN)).toEqual([`${SEND} fell`, 15])
   expect(await send(0)).toEqual([`${SEND} fell`, 15])
 })
 
@@ -72,7 +73,7 @@ it('leaves out a figure that the release lacks', async () => {
 })
 
 it('takes one round of one scenario at a time', () => {
-  expect(byScenario(inOneRound('tcp bulk pair --rounds 5 --seconds 1'))).toEqual([
+  expect(byScenario(inOneRound('tcp bulk pair --rounds 5 --seconds 1 --decide 9'))).toEqual([
     'tcp bulk --rounds 1 --seconds 1',
     'tcp pair --rounds 1 --seconds 1',
   ])

@@ -25,7 +25,7 @@ describe.skipIf(reason !== '')(titled('bench names in namespaces', reason), () =
     const report = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 0 })
     expect(report.scenarios.map(({ arms }) => arms.map(({ name }) => name))).toEqual([
       ['node', 'dnsmasq'],
-      ['node'],
+      ['node', 'one'],
     ])
     for (const { arms } of report.scenarios)
       for (const { figures } of arms)

@@ -1,7 +1,7 @@
 /** `putnext bench filter`: the time that the packet filter takes for one packet, in process and without a device. */
 import { Lockstep } from '../../../stack/streams/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import { measure } from '../harness/harness.ts'
+import { type Arm, measure } from '../harness/harness.ts'
 import { priced } from '../harness/priced.ts'
 import {
   type Measured,
@@ -11,8 +11,9 @@ import {
 } from '../harness/scenario-run.ts'
 import { BENCH_RULES, benchRules, FilterLoad } from './filter-load.ts'
 
-const KNOWN_NANOSECONDS_MAX = 30
-const NEW_NANOSECONDS_MAX = 2_000
+/** Limits, in lookups of a `Map`. */
+const KNOWN_MAX = 2.4
+const NEW_MAX = 160
 const ARENA_BYTES = 8 * 1024 * 1024
 /** Name, title, whether the first rule accepts known connections, family and transport. */
 const ARMS = [
@@ -22,6 +23,16 @@ const ARMS = [
   ['udp4', 'UDP, IPv4', true, 4, 'udp'],
   ['udp6', 'UDP, IPv6', true, 6, 'udp'],
 ] as const
+
+/** The least that finding a connection could cost. Each result is the next key, so V8 can omit no lookup. */
+function lookupArm(): Arm {
+  const table = new Map(Array.from({ length: 256 }, (_, key) => [key, (key + 1) % 256]))
+  let key = 0
+  const lookUp = (count: number): void => {
+    for (let i = 0; i < count; i++) key = table.get(key)!
+  }
+  return { ...priced('map', lookUp), title: 'a lookup in a Map of 256 numbers' }
+}
 
 /** @throws the signal's abort reason */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
@@ -35,12 +46,20 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const scenario = (name: string, what: string, send: 'sendKnown' | 'sendNew', atMost: number): Measured => ({
     name,
     title: `${what}, ${BENCH_RULES} rules`,
-    arms: loads.map(({ name, title, load }) => ({ ...priced(name, count => load[send](count)), title })),
-    demands: loads.map(({ name: arm }) => ({ arm, figure: 'nanoseconds', limit: { atMost } })),
+    arms: [
+      ...loads.map(({ name, title, load }) => ({ ...priced(name, count => load[send](count)), title })),
+      lookupArm(),
+    ],
+    demands: loads.map(({ name: arm }) => ({
+      arm,
+      figure: 'nanoseconds',
+      against: 'map',
+      limit: { atMost },
+    })),
   })
   const scenarios = [
-    scenario('known', 'a packet of one of 256 known connections', 'sendKnown', KNOWN_NANOSECONDS_MAX),
-    scenario('new', 'a packet of a new connection, with a full table', 'sendNew', NEW_NANOSECONDS_MAX),
+    scenario('known', 'a packet of one of 256 known connections', 'sendKnown', KNOWN_MAX),
+    scenario('new', 'a packet of a new connection, with a full table', 'sendNew', NEW_MAX),
   ]
   try {
     const times = { seconds, warmupSeconds: 0, stepSeconds: seconds }

@@ -14,7 +14,7 @@ import { describePlacement } from './placement.ts'
 import type { OnProgress } from './progress.ts'
 import type { BenchRequirement } from './requirements.ts'
 import { BenchSite, requirePrivileges } from './site.ts'
-import { intervalOf, type Ratio, type Summary, summarizeSamples } from './statistics.ts'
+import { type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
 export type { Demand }
 
@@ -139,14 +139,7 @@ export async function reportScenarios(
     scenarios: reports.map(({ report }) => report),
     requirements: reports.flatMap(({ requirements }) => requirements),
     warnings: [
-      ...warningsOf(
-        machine,
-        rounds,
-        figures.map(one => [
-          `${one.scenario}, ${one.arm}, ${one.figure}`,
-          summarizeSamples(intervalOf(one.rounds) ?? one.rounds),
-        ]),
-      ),
+      ...warningsOf(machine, rounds, []),
       ...stolenTimeWarnings(before, readProcessorTimes()),
       ...new Set(reports.flatMap(({ missing }) => missing)),
       ...figures.flatMap(starvedWarning),

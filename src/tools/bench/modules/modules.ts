@@ -11,12 +11,13 @@ import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { allocb, HEADROOM_BYTES } from '../../../stack/streams/mblk/index.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
+import { type Demand, judgeDemand } from '../harness/demands.ts'
 import { type Arm, measure } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
 import { describeMachine, type MachineInfo, warningsOf } from '../harness/machine.ts'
 import { priced, type Repeated } from '../harness/priced.ts'
 import type { OnProgress } from '../harness/progress.ts'
-import { type BenchRequirement, byMedian, overRounds } from '../harness/requirements.ts'
+import { type BenchRequirement, byMedian } from '../harness/requirements.ts'
 import { fitLine, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { NULL_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
@@ -24,6 +25,8 @@ import { makeOperations } from './operations.ts'
 export interface ModulesBenchOptions {
   /** Number of rounds. Default: 7. Fewer than 5 are inconclusive. */
   readonly rounds?: number
+  /** Most time for further rounds while the limit is undecided. */
+  readonly decideSeconds?: number
   /** Duration of each point in a round; 0.2 by default. */
   readonly seconds?: number
   /** Messages sent between the two heap samples of each round. Default: 1,000,000. */
@@ -57,7 +60,12 @@ const SECONDS = 0.2
 const MODULE_COUNTS = [0, 1, 2, 4, 8, 16] as const
 const PAYLOAD_BYTES = 64
 const ARENA_BYTES = 8 * 1024 * 1024
-const MODULE_NANOSECONDS_MAX = 5
+const DEMAND: Demand = {
+  figure: 'nanoseconds',
+  arm: 'through 16 modules',
+  against: 'through 0 modules',
+  limit: { atMost: 3.8 },
+}
 /** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15
 const HEAP_MESSAGES = 1_000_000
@@ -90,7 +98,11 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
     await measure([{ name: 'warm-up', arms }], warmUp)
     longest(heapMessages)
     arms.push(heapArm(watch, longest, heapMessages, heap))
-    const figures = await measure([{ name: 'modules', arms }], { ...times, rounds })
+    const figures = await measure([{ name: 'modules', arms, demands: [DEMAND] }], {
+      ...options,
+      ...times,
+      rounds,
+    })
     const roundsOf = (name: string): readonly number[] => figures.find(({ arm }) => arm === name)!.rounds
     const through = MODULE_COUNTS.map(count => roundsOf(`through ${count} modules`))
     const inRound = (round: number): number[] => through.map(one => one[round]!)
@@ -112,7 +124,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       memory: shim === null ? 'portable' : 'shim',
       heap,
       requirements: [
-        overRounds('a null module', { atMost: MODULE_NANOSECONDS_MAX }, 'ns a message', slopes, slope.median),
+        judgeDemand('modules', DEMAND, figures).requirement,
         byMedian('heap allocated by message', { atMost: HEAP_BYTES_MAX }, 'bytes', allocated),
       ],
       warnings: warningsOf(machine, rounds, [['the slope', slope]]),

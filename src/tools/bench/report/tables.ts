@@ -61,7 +61,7 @@ export function scenarioTable(
 }
 
 /** Table of the comparisons within the run. */
-const ratiosTable = ({ ratios }: BenchRun): ResultTable => ({
+const ratiosTable = (ratios: BenchRun['ratios']): ResultTable => ({
   caption: 'One over the other, by round',
   head: ['', 'ratio', 'verdict'],
   rows: ratios.map(({ name, ratio, verdict }) => [name, ratioCell(ratio), verdictText(verdict)]),
@@ -104,7 +104,8 @@ export function markdownTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>
 
 /** The human-readable report that a command prints. */
 export function runText(run: BenchRun): string {
-  const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
+  const { machine, rounds, seconds, setting, scenarios, requirements } = run
+  const ratios = run.ratios.filter(({ name }) => !requirements.some(one => one.name === name))
   const { processor, processors, kernel, node, putnext, load } = machine
   const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))
   const head =
@@ -113,7 +114,7 @@ export function runText(run: BenchRun): string {
     (most < ROUNDS_MIN ? '' : '\nRatios and limits have the 95 % confidence interval of their median.')
   const tables = [
     ...scenarios.map(scenario => scenarioTable(run, scenario)),
-    ...(ratios.length === 0 ? [] : [ratiosTable(run)]),
+    ...(ratios.length === 0 ? [] : [ratiosTable(ratios)]),
     requirementsTable(requirements),
   ]
   return [head, ...tables.map(table => `${table.caption}\n${textTable(table)}`)].join('\n\n')

@@ -29,7 +29,6 @@ export const QUERIES = 'queries/s'
 export const REPORTED = 'ms to the last watcher'
 const SLOWEST = 'slowest ms'
 
-const WATCHERS = 100
 /** Number of warm-up changes. Real stores run for weeks, and V8 is still compiling during the first changes. */
 const WARM_CHANGES = 200
 /** Extra timeout in ms for the warm-up changes, which are much slower on a busy machine. */
@@ -145,20 +144,20 @@ export function dnsmasqArm(site: BenchSite): Arm {
   return queriesArm(site, 'dnsmasq', 'dnsmasq', ends, new Dnsmasq(ends.server))
 }
 
-export function watchersArm(site: BenchSite): Arm {
-  const { client, server } = endsOf(site, 'watch')
+export function watchersArm(site: BenchSite, name: string, watchers: number): Arm {
+  const { client, server } = endsOf(site, `watch${name}`)
   const { namespace } = client
   const stack = { namespace, device: DEVICE, isEthernet: true, address: CLIENT }
-  const options: NamesEndOptions = { stack, address: SERVER, watchers: WATCHERS }
+  const options: NamesEndOptions = { stack, address: SERVER, watchers }
   const watching = new MeasuringProcess<NamesQuestion>(client, 'bench/names-end.js', options)
   const changesFor = (seconds: number, changes = 1): Promise<NotifyTimes> =>
     watching.ask({ seconds, changes }, seconds * 1_000 + WARM_MS)
   return {
-    name: 'node',
-    title: `${WATCHERS} clients of a Putnext node`,
-    parts: [nodeOf(site, server, 'watched-node'), watching],
-    run: async ({ seconds, warmupSeconds }) => {
-      if (warmupSeconds > 0) await changesFor(warmupSeconds, WARM_CHANGES)
+    name,
+    title: `${watchers} client${watchers > 1 ? 's' : ''} of a Putnext node`,
+    parts: [nodeOf(site, server, `watched-${name}`), watching],
+    run: async ({ seconds, warmupSeconds }, round) => {
+      if (warmupSeconds > 0) await changesFor(warmupSeconds, round === 0 ? WARM_CHANGES : 1)
       const reported = await changesFor(seconds)
       return { [REPORTED]: median(reported), [SLOWEST]: Math.max(...reported) }
     },

@@ -11,7 +11,6 @@ import { requireDnsperf } from './dnsperf.ts'
 import { dnsmasqArm, hasDnsmasq, nodeQueriesArm, QUERIES, REPORTED, watchersArm } from './names-arms.ts'
 
 const TIMES = { rounds: 5, seconds: 2, warmupSeconds: 2 }
-const REPORTED_MS = 50
 
 /** @throws StackError `ERR_NOT_FOUND` without dnsperf; see {@link runScenarios} */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
@@ -32,7 +31,7 @@ const SCENARIOS: readonly BenchScenario[] = [
     name: 'watchers',
     keep: true,
     title: 'an entry changes, and 100 clients on another node watch it: until the last one knows',
-    demands: [{ figure: REPORTED, arm: 'node', limit: { atMost: REPORTED_MS } }],
-    arms: site => [watchersArm(site)],
+    demands: [{ figure: REPORTED, arm: 'node', against: 'one', limit: { atMost: 20 } }],
+    arms: site => [watchersArm(site, 'node', 100), watchersArm(site, 'one', 1)],
   },
 ]
