@@ -18,7 +18,7 @@ export interface BenchRequirement {
   readonly measured: number
   /** Minimum and maximum over the rounds. Null if there is only one measurement. */
   readonly range: readonly [number, number] | null
-  /** Of the median, if that decides. */
+  /** The interval of the median, if that decides. */
   readonly interval?: ConfidenceInterval | null
   readonly verdict: Verdict
 }

@@ -73,7 +73,7 @@ export interface Ratio {
   readonly medianOfRatios: number
   readonly min: number
   readonly max: number
-  /** Of `medianOfRatios`. Saved runs of earlier releases have none. */
+  /** The interval of `medianOfRatios`. Saved runs of earlier releases have none. */
   readonly interval?: ConfidenceInterval | null
   /** The ratio in each round. */
   readonly samples: readonly number[]
