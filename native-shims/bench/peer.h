@@ -1,5 +1,6 @@
 // Shared by the measuring peers: time, arguments, and a guaranteed exit. They are programs of their own, not part of
 // the shim; scripts/build-peers compiles them. Each writes one line of JSON on stdout and ends within a bounded time.
+// A load that gets nothing through in that time, and is not refused, has starved: its figures are null.
 #ifndef PUTNEXT_BENCH_PEER_H
 #define PUTNEXT_BENCH_PEER_H
 

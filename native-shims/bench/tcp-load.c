@@ -110,6 +110,11 @@ static int bulk(const struct options *o) {
     // On a busy machine the time may be over before the peer has taken a byte.
     if (start > 0 && t - start >= o->seconds && (!sending || bytes + before > unsent(fd))) break;
   }
+  if (stopped && (sending ? bytes + before - unsent(fd) : bytes) <= 0) {
+    printf("{\"mode\":\"%s\",\"bytes\":null,\"seconds\":null,\"gbitPerSecond\":null,\"cpu\":null,\"calls\":null}\n", o->mode);
+    hard_close(fd);
+    return 0;
+  }
   if (start == 0) {
     printf("{\"error\":\"the connection ended before the measurement began\"}\n");
     return 1;
@@ -150,6 +155,10 @@ static int pingpong(const struct options *o) {
     }
   }
   hard_close(fd);
+  if (count == 0 && stopped) {
+    printf("{\"mode\":\"pingpong\",\"count\":0,\"perSecond\":null,\"p50Us\":null,\"p99Us\":null,\"p999Us\":null,\"cpu\":null}\n");
+    return 0;
+  }
   if (count == 0) {
     printf("{\"error\":\"nothing came back\"}\n");
     return 1;

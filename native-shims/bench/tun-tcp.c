@@ -1,6 +1,6 @@
 // The least that a userspace TCP endpoint on a TUN device can do: discard on port 9, character generator on port 19, echo on port 7, one IPv4
 // connection at a time, the last one that was opened. A ceiling, not a stack: no options but MSS and window scale, go-back-N after a
-// stall, nothing out of order, no congestion control.
+// stall, nothing out of order, no congestion control. An earlier connection gets an answer only to its FIN.
 //
 //   tun-tcp NAME ADDRESS [--seconds S] [--linger US] [--no-offload] [--connect ADDRESS]
 //
@@ -8,19 +8,17 @@
 // of that address (of another such program) and sends for as long as it lives; then prints how much was acknowledged.
 #include "tun-device.h"
 
-#include <arpa/inet.h>
-#include <poll.h>
-
 #define MSS 1460
 #define IP_BYTES 20
 #define TCP_BYTES 20
 #define SYN_OPTION_BYTES 8
 #define WINDOW_SCALE 10
 #define STALL_SECONDS 0.05
-#define BURST 8
-#define PORT_ECHO 7
-#define PORT_DISCARD 9
-#define PORT_CHARGEN 19
+// Data is acknowledged once so much has come, or after such a pause.
+#define ACK_BYTES (256u << 10)
+#define ACK_PAUSE_SECONDS 20e-6
+// Bytes that are sent between two looks for acknowledgments.
+#define BURST_BYTES (128u << 10)
 #define FIN 1
 #define SYN 2
 #define RST 4
@@ -32,7 +30,7 @@ struct end {
   bool offload, open, ended;
   uint32_t own, peer;
   uint16_t own_port, peer_port;
-  uint32_t snd_una, snd_nxt, snd_max, rcv_nxt, window, own_window;
+  uint32_t snd_una, snd_nxt, snd_max, rcv_nxt, rcv_acked, window, own_window;
   unsigned peer_scale, duplicates;
   size_t payload_max;
   uint16_t ip_id;
@@ -44,31 +42,6 @@ static uint8_t sending[VNET_HEADER_BYTES + IP_BYTES + TCP_BYTES + SYN_OPTION_BYT
 static uint8_t *const payload = sending + VNET_HEADER_BYTES + IP_BYTES + TCP_BYTES + SYN_OPTION_BYTES;
 static uint8_t receiving[VNET_HEADER_BYTES + PACKET_BYTES_MAX];
 static uint64_t payload_sum;
-
-static uint32_t get32(const uint8_t *p) { return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3]; }
-static uint16_t get16(const uint8_t *p) { return (uint16_t)(p[0] << 8 | p[1]); }
-static void put16(uint8_t *p, uint32_t v) { p[0] = (uint8_t)(v >> 8), p[1] = (uint8_t)v; }
-static void put32(uint8_t *p, uint32_t v) { put16(p, v >> 16), put16(p + 2, v); }
-
-// Sum of big-endian words, not folded; only the last run may be of odd length.
-static uint64_t sum_of(const uint8_t *p, size_t bytes) {
-  uint64_t sum = 0;
-  for (; bytes >= 8; bytes -= 8, p += 8) {
-    uint64_t word;
-    memcpy(&word, p, 8);
-    sum += (word & 0xffffffff) + (word >> 32);
-  }
-  uint64_t rest = 0;
-  memcpy(&rest, p, bytes);
-  sum += (rest & 0xffffffff) + (rest >> 32);
-  while (sum >> 16) sum = (sum & 0xffff) + (sum >> 16);
-  return ntohs((uint16_t)sum);
-}
-
-static uint16_t fold(uint64_t sum) {
-  while (sum >> 16) sum = (sum & 0xffff) + (sum >> 16);
-  return (uint16_t)sum;
-}
 
 static void emit(struct end *e, uint32_t sequence, uint8_t control, size_t bytes) {
   bool syn = control & SYN;
@@ -90,6 +63,7 @@ static void emit(struct end *e, uint32_t sequence, uint8_t control, size_t bytes
   put16(tcp + 2, e->peer_port);
   put32(tcp + 4, sequence);
   put32(tcp + 8, e->rcv_nxt);
+  e->rcv_acked = e->rcv_nxt;
   tcp[12] = (uint8_t)(header << 2);
   tcp[13] = control;
   put16(tcp + 14, syn ? 65535 : e->own_window >> WINDOW_SCALE);
@@ -108,7 +82,7 @@ static void emit(struct end *e, uint32_t sequence, uint8_t control, size_t bytes
     uint64_t data = bytes == e->payload_max ? payload_sum : sum_of(payload, bytes);
     put16(tcp + 16, (uint16_t)~fold(pseudo + sum_of(tcp, header) + data));
   }
-  while (write(e->fd, from, (size_t)(payload - from) + bytes) < 0 && errno == EINTR && !stopped) continue;
+  write_device(e->fd, from, (size_t)(payload - from) + bytes);
 }
 
 static void begin(struct end *e, const uint8_t *tcp, size_t header) {
@@ -137,6 +111,14 @@ static void take_ack(struct end *e, const uint8_t *tcp, bool pure) {
   }
 }
 
+// Works on a copy of the state: the segment itself has all that the answer needs.
+static void close_earlier(struct end e, const uint8_t *tcp, size_t length) {
+  e.peer_port = get16(tcp);
+  e.own_port = get16(tcp + 2);
+  e.rcv_nxt = get32(tcp + 4) + (uint32_t)length + 1;
+  emit(&e, get32(tcp + 8), FIN | ACK, 0);
+}
+
 // One packet as it was read; the virtio header is off.
 static void input(struct end *e, const uint8_t *ip, size_t bytes) {
   if (bytes < IP_BYTES + TCP_BYTES || ip[0] != 0x45 || ip[9] != IPPROTO_TCP || get32(ip + 16) != e->own) return;
@@ -153,7 +135,10 @@ static void input(struct end *e, const uint8_t *ip, size_t bytes) {
     emit(e, 1000, SYN | ACK, 0);
     return;
   }
-  if (get16(tcp) != e->peer_port || get16(tcp + 2) != e->own_port) return;
+  if (get16(tcp) != e->peer_port || get16(tcp + 2) != e->own_port) {
+    if ((tcp[13] & FIN) != 0) close_earlier(*e, tcp, length);
+    return;
+  }
   if ((tcp[13] & SYN) != 0 && !e->open) {
     begin(e, tcp, header);
     e->snd_una = e->snd_nxt = e->snd_max = 1001;
@@ -175,7 +160,7 @@ static void input(struct end *e, const uint8_t *ip, size_t bytes) {
       memcpy(payload, tcp + header, length);
       emit(e, e->snd_nxt, PSH | ACK, length);
       e->snd_nxt = e->snd_max = e->snd_nxt + (uint32_t)length;
-    } else emit(e, e->snd_nxt, ACK, 0);
+    } else if (e->rcv_nxt - e->rcv_acked >= ACK_BYTES) emit(e, e->snd_nxt, ACK, 0);
   } else if (length > 0) emit(e, e->snd_nxt, ACK, 0);
   if ((tcp[13] & FIN) != 0 && sequence + length == e->rcv_nxt) {
     e->rcv_nxt++;
@@ -187,7 +172,7 @@ static void input(struct end *e, const uint8_t *ip, size_t bytes) {
 static bool read_all(struct end *e) {
   bool any = false;
   size_t vnet = e->offload ? VNET_HEADER_BYTES : 0;
-  for (ssize_t n; (n = read(e->fd, receiving, sizeof receiving)) > (ssize_t)vnet; any = true) input(e, receiving + vnet, (size_t)n - vnet);
+  for (ssize_t n; (n = read_device(e->fd, receiving, sizeof receiving)) > (ssize_t)vnet; any = true) input(e, receiving + vnet, (size_t)n - vnet);
   return any;
 }
 
@@ -195,7 +180,7 @@ static bool send_some(struct end *e) {
   if (!e->open || (e->own_port != PORT_CHARGEN && e->peer_port != PORT_DISCARD)) return false;
   uint32_t limit = e->window < e->own_window ? e->window : e->own_window;
   bool any = false;
-  for (int i = 0; i < BURST; i++, any = true) {
+  for (size_t i = 0; i < BURST_BYTES / e->payload_max; i++, any = true) {
     uint32_t flight = e->snd_nxt - e->snd_una;
     size_t bytes = e->payload_max;
     if (flight + bytes > limit) {
@@ -217,14 +202,13 @@ static void run(struct end *e) {
     bool any = read_all(e);
     if (e->ended && e->own_port >= 40000) return;
     any |= send_some(e);
-    if (any && e->linger == 0 && e->snd_nxt == e->snd_una) continue;
     double now = now_seconds();
     if (any) busy = now;
+    if (e->open && e->rcv_acked != e->rcv_nxt && (now - busy >= ACK_PAUSE_SECONDS || now - busy >= e->linger)) emit(e, e->snd_nxt, ACK, 0);
     if (e->snd_una != una || e->snd_nxt == e->snd_una) una = e->snd_una, moved = now;
     else if (now - moved > STALL_SECONDS) e->snd_nxt = e->snd_una, moved = now;
     if (any || now - busy < e->linger) continue;
-    struct pollfd readable = {.fd = e->fd, .events = POLLIN};
-    poll(&readable, 1, 20);
+    sleep_on_device(e->fd);
   }
 }
 
@@ -268,7 +252,6 @@ int main(int argc, char **argv) {
   bound_life(seconds);
   unsigned offloads;
   e.fd = open_tun(argv[optind], e.offload, &offloads);
-  if (fcntl(e.fd, F_SETFL, O_NONBLOCK)) fail("O_NONBLOCK");
   printf("{\"ready\":true,\"offloads\":%u}\n", offloads);
   fflush(stdout);
   if (to != NULL) open_to(&e, to);

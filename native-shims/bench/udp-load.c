@@ -79,6 +79,16 @@ static uint8_t *memory_for(size_t bytes) {
   return memory;
 }
 
+static bool was_refused;
+
+static int report_silence(const struct options *options, const struct tally *tally) {
+  errno = ECONNREFUSED;
+  if (was_refused) fail("nothing came back");
+  printf("{\"mode\":\"%s\",\"received\":0,\"perSecond\":null,\"p50Us\":null,\"p99Us\":null,\"p999Us\":null,\"lost\":%llu,\"late\":%llu,\"wrong\":%llu,\"seconds\":null,\"cpu\":null}\n",
+         options->mode, (unsigned long long)tally->lost, (unsigned long long)tally->late, (unsigned long long)tally->wrong);
+  return 0;
+}
+
 // ---- window
 
 struct load {
@@ -102,6 +112,7 @@ static void fill_window(struct load *load, double now) {
       memcpy(load->out_vectors[i].iov_base, &slot->stamp, sizeof slot->stamp);
     }
     int sent = sendmmsg(load->fd, load->out, count, MSG_DONTWAIT);
+    was_refused |= sent < 0 && errno == ECONNREFUSED;
     if (sent <= 0) return;
     for (int i = 0; i < sent; i++) {
       struct slot *slot = &load->slots[load->idle[--load->idle_count]];
@@ -166,6 +177,7 @@ static int run_window(int fd, const struct options *options) {
     fill_window(&load, now);
     int got = recvmmsg(fd, load.in, BATCH, MSG_DONTWAIT, NULL);
     if (got <= 0) {
+      was_refused |= errno == ECONNREFUSED;
       struct pollfd readable = {.fd = fd, .events = POLLIN};
       poll(&readable, 1, 20);
     }
@@ -183,13 +195,13 @@ static int run_window(int fd, const struct options *options) {
     load.tally = (struct tally){0};
   }
   double spent = now - start;
-  if (!warm || spent <= 0) spent = 1;
+  if (!warm || load.tally.received == 0) return report_silence(options, &load.tally);
   printf("{\"mode\":\"window\",\"received\":%llu,\"perSecond\":%.0f,\"lost\":%llu,\"late\":%llu,\"wrong\":%llu,\"seconds\":%.3f,\"cpu\":%.3f}\n",
          (unsigned long long)load.tally.received, (double)load.tally.received / spent, (unsigned long long)load.tally.lost,
          (unsigned long long)load.tally.late, (unsigned long long)load.tally.wrong, spent, (cpu_seconds() - cpu) / spent);
   free(load.sending);
   free(load.receiving);
-  return load.tally.received > 0 ? 0 : 1;
+  return 0;
 }
 
 // ---- pingpong
@@ -233,7 +245,10 @@ static int run_pingpong(int fd, const struct options *options) {
     double sent = now_seconds();
     bool answered = one_trip(fd, bytes, answer, options->bytes, (struct stamp){.turn = turn}, &tally);
     // Nothing listens there yet: no need to ask a hundred thousand times a second.
-    if (!answered && errno == ECONNREFUSED) usleep(1000);
+    if (!answered && errno == ECONNREFUSED) {
+      was_refused = true;
+      usleep(1000);
+    }
     now = now_seconds();
     if (!warm && now >= start) {
       warm = true;
@@ -248,11 +263,7 @@ static int run_pingpong(int fd, const struct options *options) {
     else if (count < SAMPLES_MAX) samples[count++] = (float)((now - sent) * 1e6);
   }
   double spent = now - start;
-  if (count == 0 || spent <= 0) {
-    printf("{\"mode\":\"pingpong\",\"received\":0,\"perSecond\":0,\"p50Us\":null,\"p99Us\":null,\"p999Us\":null,\"lost\":%llu,\"late\":%llu,\"wrong\":%llu,\"seconds\":%.3f,\"cpu\":0}\n",
-           (unsigned long long)tally.lost, (unsigned long long)tally.late, (unsigned long long)tally.wrong, spent);
-    return 1;
-  }
+  if (count == 0) return report_silence(options, &tally);
   cpu = (cpu_seconds() - cpu) / spent;
   qsort(samples, count, sizeof *samples, by_size);
   printf("{\"mode\":\"pingpong\",\"received\":%zu,\"perSecond\":%.0f,\"p50Us\":%.2f,\"p99Us\":%.2f,\"p999Us\":%.2f,\"lost\":%llu,\"late\":%llu,\"wrong\":%llu,\"seconds\":%.3f,\"cpu\":%.3f}\n",

@@ -6,6 +6,7 @@ import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { run } from '../../src/tools/bench/tcp/tcp.ts'
+import { installedRivals as installed } from './installed-rivals.ts'
 
 const COMPILED = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const lacking = [
@@ -21,7 +22,7 @@ function leftovers(): string[] {
   const children = readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8').trim().split(' ')
   const running = children.filter(pid => {
     const file = `/proc/${pid}/cmdline`
-    return existsSync(file) && /bench\/end|cli\/main|tcp-load|tun-tcp/.test(readFileSync(file, 'utf8'))
+    return existsSync(file) && /bench\/end|cli\/main|tcp-load|tun-/.test(readFileSync(file, 'utf8'))
   })
   return [...listNamespaces().filter(mine), ...readdirSync(tmpdir()).filter(mine), ...running]
 }
@@ -29,13 +30,26 @@ function leftovers(): string[] {
 describe.skipIf(reason !== '')(titled('bench tcp in namespaces', reason), () => {
   afterEach(() => expect(leftovers()).toEqual([]))
 
-  it('measures a node, a stack, pairs of stacks and C; nothing is copied, and no connection fails', async () => {
-    const report = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 0.1, only: ['bulk', 'pair', 'churn'] })
+  it('measures a node, a stack, pairs of stacks, C and the rivals; nothing is copied, and no connection fails', async () => {
+    const report = await run({
+      rounds: 1,
+      seconds: 0.1,
+      warmupSeconds: 0.02,
+      only: ['bulk', 'plain', 'pair', 'churn'],
+    })
     const arms = Object.fromEntries(report.scenarios.map(({ name, arms: told }) => [name, told]))
     const names = (scenario: string): string[] => arms[scenario]!.map(({ name }) => name)
-    expect(names('bulk')).toEqual(['ceiling', 'node', 'stack', 'kernel'])
+    expect(names('bulk')).toEqual([
+      'ceiling',
+      'node',
+      'stack',
+      'kernel',
+      ...installed.filter(name => name !== 'lwip'),
+    ])
+    expect(names('plain')).toEqual(['ceiling', 'node', ...installed])
+    for (const { title } of arms['plain']!.slice(2)) expect(title).toMatch(/ \d+\.\d/)
     expect(names('pair').slice(0, 5)).toEqual(['ceiling', 'messages', 'duplex', 'nodenet', 'kernel'])
-    expect(names('churn')).toEqual(['node', 'kernel'])
+    expect(names('churn')).toEqual(['node', 'kernel', 'ceiling'])
     const none = ['copied bytes', 'failed']
     for (const { name, figures } of Object.values(arms).flat())
       for (const [figure, { median }] of Object.entries(figures))

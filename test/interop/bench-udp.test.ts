@@ -10,6 +10,7 @@ import { shim as loaded, missing, titled } from '../../src/stack/host/testing/re
 import { pruneSites } from '../../src/tools/bench/harness/site.ts'
 import { runOf } from '../../src/tools/bench/report/run.ts'
 import { run } from '../../src/tools/bench/udp/udp.ts'
+import { installedRivals } from './installed-rivals.ts'
 
 const COMPILED = fileURLToPath(new URL('../../dist/bench/node-probe.js', import.meta.url))
 const lacking = [
@@ -24,7 +25,7 @@ const reason = lacking.filter(text => text !== '').join(', ')
 function leftovers(): string[] {
   const namespaces = listNamespaces().filter(name => name.startsWith(`putnext-bench-${process.pid}-`))
   const children = readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8').trim().split(' ')
-  const peers = children.filter(pid => /udp-load|tun-echo|cli\/main/.test(commandLine(pid)))
+  const peers = children.filter(pid => /udp-load|tun-|cli\/main/.test(commandLine(pid)))
   const directories = readdirSync(tmpdir()).filter(name => name.startsWith(`putnext-bench-${process.pid}-`))
   return [...namespaces, ...directories, ...peers]
 }
@@ -44,7 +45,13 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
     const said: string[] = []
     const report = await run({ rounds: 1, seconds: 0.2, pings: 100, onProgress: text => said.push(text) })
     if (report.mode !== 'namespaces') throw new Error('not in namespaces')
-    expect(report.candidates.map(({ name }) => name)).toEqual(['ceiling', 'lingering', 'node', 'kernel'])
+    expect(report.candidates.map(({ name }) => name)).toEqual([
+      'ceiling',
+      'lingering',
+      'node',
+      'kernel',
+      ...installedRivals,
+    ])
     for (const { windowPerSecond, pingpongP50Us, wrong } of report.candidates) {
       expect(windowPerSecond.median).toBeGreaterThan(0)
       expect(pingpongP50Us.median).toBeGreaterThan(1)
@@ -71,7 +78,9 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
     ])
     expect(report.warnings).toContain('1 round decides nothing: take at least 5')
     // In a fresh clone, a line about compiling comes first.
-    expect(said.find(line => line.startsWith('['))).toMatch(/^\[0\/4\] udp, round 1 of 1: /)
+    expect(said.find(line => line.startsWith('['))).toMatch(
+      `[0/${report.candidates.length}] udp, round 1 of 1: `,
+    )
   })
 
   it('leaves nothing when it is interrupted in the middle of a load', async () => {

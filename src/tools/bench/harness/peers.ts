@@ -17,14 +17,15 @@ import type { OnProgress } from './progress.ts'
 export const TUN = 'tun0'
 export const NEAR = '10.77.1.1'
 export const FAR = '10.77.1.2'
+export const FAR_V6 = 'fd77:1::2'
 
-const BUILD_SCRIPT = 'scripts/build-peers'
+export const BUILD_SCRIPT = 'scripts/build-peers'
 /** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
 export const LINGER_US = 1.5 * SPIN_US
 
 const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood'] as const
-/** `rpc-load` is built only with libtirpc and `sqlite-load` only with SQLite, so callers check that they exist. */
-export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load'
+/** Those beyond `PEERS` are built only where their libraries are, so callers check that they exist. */
+export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load' | 'tun-gvisor' | 'tun-lwip'
 
 export const peerPath = (name: PeerProgram): string => `${PACKAGE_ROOT}build/peers-bin/${name}`
 
@@ -127,7 +128,7 @@ export async function outputIn(
 
 /**
  * Runs a load for the given time.
- * @returns the numbers of its last line of JSON
+ * @returns the numbers of its last line of JSON, which are NaN if the load starved
  * @throws StackError `ERR_HOST` if it failed
  */
 export async function runPeer(
@@ -140,7 +141,9 @@ export async function runPeer(
   const timeoutMs = limitMsOf({ seconds, warmupSeconds })
   const { code, stdout, stderr } = await runIn(place, peerPath(name), all, timeoutMs, signal)
   const last = stdout.trim().split('\n').at(-1) ?? ''
-  const reported = last.startsWith('{') ? (JSON.parse(last) as Record<string, number>) : {}
+  const reported: Record<string, number> = last.startsWith('{')
+    ? JSON.parse(last, (_, value) => value ?? Number.NaN)
+    : {}
   if (code === 0 && reported['error'] === undefined) return reported
   throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(reported['error'] ?? stderr.trim())}`)
 }

@@ -147,7 +147,7 @@ export async function reportScenarios(
   }
 }
 
-function starvedWarning({ scenario, arm, figure, rounds }: BenchFigure): string[] {
+export function starvedWarning({ scenario, arm, figure, rounds }: BenchFigure): string[] {
   const { length } = rounds.filter(Number.isNaN)
   return length === 0
     ? []

@@ -184,7 +184,10 @@ function ofUdp(report: UdpReport): RunSummary {
         })),
       ]),
     ],
-    ratios: [...udpRatios('ceiling', ratios), ...udpRatios('lingering', lingeringRatios)],
+    ratios: report.comparisons?.map(one => ({ ...one, scenario: UDP, verdict: '' })) ?? [
+      ...udpRatios('ceiling', ratios),
+      ...udpRatios('lingering', lingeringRatios),
+    ],
   }
 }
 

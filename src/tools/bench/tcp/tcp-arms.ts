@@ -14,6 +14,7 @@ import {
 } from '../harness/network.ts'
 import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
 import { EndProcess, NodeProcess, PeerProcess } from '../harness/processes.ts'
+import { RIVAL_ARGUMENTS, type RivalStack } from '../harness/rivals.ts'
 import type { BenchSite } from '../harness/site.ts'
 
 export const HOUR = '--seconds=3600'
@@ -73,6 +74,13 @@ export function ceilingArm(site: BenchSite, offload: boolean): Arm {
   }
 }
 
+export function rivalArm(site: BenchSite, { name, title }: RivalStack, offload: boolean): Arm {
+  const place = atEnd(devicePlace(site, offload ? name : `plain${name}`), 'far')
+  const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...RIVAL_ARGUMENTS]
+  const peer = new PeerProcess(place, `tun-${name}`, args, () => site.bringUp(place, `${NEAR}/24`))
+  return { name, title, parts: [peer], run: times => bulkLoads(place, FAR, times) }
+}
+
 /** Our node with its small services, as `putnext node run` starts it. */
 export function makeNode(
   site: BenchSite,
@@ -95,7 +103,7 @@ export function makeNode(
     chargen: { port: PORT_CHARGEN },
   }
   const config = { version: 1 as const, name: label, links: [link], services, tcp }
-  return { place, node: new NodeProcess({ directory: site.directory, config, end: 'far' }) }
+  return { place, node: new NodeProcess({ directory: site.directoryOf(label), config, end: 'far' }) }
 }
 
 export const NODE = { name: 'node', title: 'Putnext node' } as const
@@ -103,6 +111,28 @@ export const NODE = { name: 'node', title: 'Putnext node' } as const
 export function nodeArm(site: BenchSite, offload: boolean): Arm {
   const { place, node } = makeNode(site, offload ? 'node' : 'plainnode', offload)
   return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times) }
+}
+
+/** One stream in each direction. A `fresh` node is started anew for each, and measured from its first byte. */
+export function agedArm(site: BenchSite, name: 'fresh' | 'warm'): Arm {
+  const { place, node } = makeNode(site, name)
+  const rate = async (mode: string, port: number, times: LoadTimes): Promise<number> => {
+    const load = runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
+    return (await load)['gbitPerSecond']!
+  }
+  const restart = async (): Promise<void> => {
+    if (name === 'warm') return
+    await node.stop()
+    await node.start()
+  }
+  const run: Arm['run'] = async (given, round) => {
+    const times = name === 'fresh' ? { ...given, warmupSeconds: 0 } : given
+    if (round > 0) await restart()
+    const into = await rate('send', PORT_DISCARD, times)
+    await restart()
+    return { 'receive Gbit/s': into, 'send Gbit/s': await rate('receive', PORT_CHARGEN, times) }
+  }
+  return { name, title: `Putnext node, ${name}`, parts: [node], run }
 }
 
 /** The arm with a stack on a device, in a process that reports its copy counts. */
@@ -218,7 +248,7 @@ export function iperf3Arm(site: BenchSite): Arm {
     title: 'iperf3 over veth',
     parts: [new PeerProcess(right, 'iperf3', ['-s', '--forceflush'])],
     run: async ({ seconds, warmupSeconds, signal }) => {
-      const times = ['-t', String(Math.ceil(seconds)), '-O', String(Math.ceil(warmupSeconds))]
+      const times = ['-t', String(Math.ceil(seconds)), '-O', String(Math.round(warmupSeconds))]
       const limitMs = limitMsOf({ seconds, warmupSeconds })
       const reported = await outputIn(left, 'iperf3', ['-c', RIGHT_KERNEL, ...times, '-J'], limitMs, signal)
       const { end } = JSON.parse(reported) as { end: { sum_received: { bits_per_second: number } } }

@@ -8,7 +8,7 @@ import { residentBytes } from '../harness/heap.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, type PeerSite, runPeer } from '../harness/peers.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { makeNode, NODE, service } from './tcp-arms.ts'
+import { devicePlace, makeNode, NODE, service, tunTcp } from './tcp-arms.ts'
 
 /** Number of concurrent connections. */
 const AT_ONCE = 64
@@ -23,8 +23,8 @@ export function manyPorts({ shim, namespace }: PeerSite): void {
   setSysctl(shim, namespace, 'net.ipv4.ip_local_port_range', '1024 65000')
 }
 
-/** Opens and closes connections to the discard service of the node or the kernel. */
-export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
+/** Opens and closes connections to the discard service of C, the node or the kernel. */
+export function churnArm(site: BenchSite, name: 'ceiling' | 'node' | 'kernel'): Arm {
   const churn = (place: PeerSite, address: string): Arm['run'] => {
     manyPorts(place)
     const args = ['churn', address, String(PORT_DISCARD), `--connections=${AT_ONCE}`]
@@ -32,6 +32,10 @@ export function churnArm(site: BenchSite, name: 'node' | 'kernel'): Arm {
       const reported = await runPeer(atEnd(place, 'near'), 'tcp-load', args, times)
       return { 'connections/s': reported['perSecond']!, failed: reported['failed']! }
     }
+  }
+  if (name === 'ceiling') {
+    const place = devicePlace(site, 'churnceiling')
+    return { name, title: 'C on a TUN device', parts: [tunTcp(site, place)], run: churn(place, FAR) }
   }
   if (name === 'node') {
     const { node, place } = makeNode(site, 'churn')
@@ -70,6 +74,7 @@ export function floodArm(site: BenchSite): Arm {
         'SYNs taken/s': counted('syn-in') / floodSeconds,
         'cookies/s': counted('syn-cookies-sent') / floodSeconds,
         'honest connections/s': honest['perSecond']!,
+        'honest connections': honest['connections']!,
         failed: honest['failed']!,
         'grown MB': (after.rss - before.rss) * 1e-6,
       }

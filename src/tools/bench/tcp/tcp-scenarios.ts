@@ -1,8 +1,11 @@
 /** The scenarios of `bench tcp`, and what each must show. */
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { warmed } from '../harness/harness.ts'
+import { type Arm, warmed } from '../harness/harness.ts'
+import type { RivalStack } from '../harness/rivals.ts'
 import type { BenchScenario, Demand } from '../harness/scenario-run.ts'
+import type { BenchSite } from '../harness/site.ts'
 import {
+  agedArm,
   ceilingArm,
   ceilingPairArm,
   iperf3Arm,
@@ -10,6 +13,7 @@ import {
   kernelPairArm,
   nodeArm,
   pairArm,
+  rivalArm,
   stackArm,
 } from './tcp-arms.ts'
 import { HELD, holdArm } from './tcp-hold.ts'
@@ -30,12 +34,30 @@ const P50 = 'ping-pong p50 µs'
 const P99 = 'ping-pong p99 µs'
 const PAIR = 'Gbit/s'
 
+/** A ceiling that the node beats by more than the noise is none. */
+const TRUE_CEILING: readonly Demand[] = [
+  against(RECEIVE, 'ceiling', 'node', { atLeast: 0.95 }),
+  against(SEND, 'ceiling', 'node', { atLeast: 0.95 }),
+  against(P50, 'ceiling', 'node', { atMost: 1.05 }),
+]
+
+/** The node leads in every figure, and in throughput by these factors. */
+const aheadOf = (rival: RivalStack['name'], receive: number, send: number): Demand[] => [
+  against(RECEIVE, 'node', rival, { atLeast: receive }),
+  against(SEND, 'node', rival, { atLeast: send }),
+  against(P50, 'node', rival, { atMost: 1 }),
+  against(P99, 'node', rival, { atMost: 1 }),
+]
+
+const FLOOD_SECONDS = 2
+
 /** A link with 20 ms round-trip time, 500 Mbit/s, and a queue of about one round trip. */
 const WIDE: Impairment = { rate: '500mbit', limit: 1_000 }
 
 const goodput = (name: string, title: string, impairment: Impairment): BenchScenario => ({
   name,
   title: `one stream over 20 ms and 500 Mbit/s ${title}, to the kernel`,
+  // Not kept: our sender would go on with its connection, while the kernel opens a new one.
   seconds: 8,
   needsCubic: true,
   // With loss a stream carries a few percent of what the link could.
@@ -45,23 +67,31 @@ const goodput = (name: string, title: string, impairment: Impairment): BenchScen
     (['stack', 'kernel'] as const).map(by => goodputArm(site, name, by, { ...WIDE, ...impairment })),
 })
 
-export const SCENARIOS: readonly BenchScenario[] = [
+interface TcpScenario extends Omit<BenchScenario, 'arms'> {
+  arms(site: BenchSite, rivals: readonly RivalStack[]): readonly Arm[]
+}
+
+export const SCENARIOS: readonly TcpScenario[] = [
   {
     name: 'bulk',
     keep: true,
     title: 'one stream between the kernel and a stack on a TUN device, offload on, MTU 1500',
     demands: [
-      against(RECEIVE, 'node', 'ceiling', { atLeast: 1 }),
-      against(SEND, 'node', 'ceiling', { atLeast: 1 }),
-      against(P50, 'node', 'ceiling', { atMost: 1 }),
+      against(RECEIVE, 'node', 'ceiling', { atLeast: 0.95 }),
+      against(SEND, 'node', 'ceiling', { atLeast: 0.95 }),
+      against(P50, 'node', 'ceiling', { atMost: 1.15 }),
       against(P99, 'node', 'ceiling', { atMost: 1.5 }),
+      ...TRUE_CEILING,
+      ...aheadOf('gvisor', 2.3, 2.3),
       { figure: 'copied bytes', arm: 'stack', limit: { atMost: 0 } },
     ],
-    arms: site => [
+    arms: (site, rivals) => [
       ceilingArm(site, true),
       warmed(nodeArm(site, true)),
       warmed(stackArm(site)),
       kernelArm(site, 'bulk'),
+      // lwIP has no offload.
+      ...rivals.filter(({ name }) => name !== 'lwip').map(rival => rivalArm(site, rival, true)),
     ],
   },
   {
@@ -69,10 +99,24 @@ export const SCENARIOS: readonly BenchScenario[] = [
     keep: true,
     title: 'the same without offload: every packet of 1500 bytes by itself',
     demands: [
-      against(RECEIVE, 'node', 'ceiling', { atLeast: 1.5 }),
       against(SEND, 'node', 'ceiling', { atLeast: 0.9 }),
+      ...TRUE_CEILING,
+      ...aheadOf('gvisor', 1, 1),
+      ...aheadOf('lwip', 1.6, 1.2),
     ],
-    arms: site => [ceilingArm(site, false), warmed(nodeArm(site, false))],
+    arms: (site, rivals) => [
+      ceilingArm(site, false),
+      warmed(nodeArm(site, false)),
+      ...rivals.map(rival => rivalArm(site, rival, false)),
+    ],
+  },
+  {
+    name: 'first',
+    keep: true,
+    title: "one stream in a node's first second, and later",
+    seconds: 1,
+    demands: [RECEIVE, SEND].map(figure => against(figure, 'fresh', 'warm', { atLeast: 0.85 })),
+    arms: site => [agedArm(site, 'fresh'), warmed(agedArm(site, 'warm'))],
   },
   {
     name: 'pair',
@@ -80,6 +124,7 @@ export const SCENARIOS: readonly BenchScenario[] = [
     title: 'one stream from namespace to namespace, over two TUN devices and a veth pair',
     demands: [
       against(PAIR, 'messages', 'ceiling', { atLeast: 0.9 }),
+      against(PAIR, 'ceiling', 'messages', { atLeast: 0.95 }),
       against(PAIR, 'messages', 'kernel', { atLeast: 1 }),
       against(PAIR, 'messages', 'iperf3', { atLeast: 1 }),
       against(PAIR, 'duplex', 'messages', { atLeast: 0.8 }),
@@ -113,15 +158,16 @@ export const SCENARIOS: readonly BenchScenario[] = [
     name: 'churn',
     keep: true,
     title: 'connections opened and closed, one after the other on each of 64',
-    demands: [{ figure: 'connections/s', arm: 'node', limit: { atLeast: 60_000 } }],
-    arms: site => [warmed(churnArm(site, 'node')), churnArm(site, 'kernel')],
+    demands: [against('connections/s', 'node', 'ceiling', { atLeast: 0.9 })],
+    arms: site => [warmed(churnArm(site, 'node')), churnArm(site, 'kernel'), churnArm(site, 'ceiling')],
   },
   {
     name: 'flood',
     title:
       'SYNs from invented addresses as fast as the device takes them, and 16 honest clients that open and close',
+    seconds: FLOOD_SECONDS,
     demands: [
-      { figure: 'honest connections/s', arm: 'node', limit: { atLeast: 1 } },
+      { figure: 'honest connections', arm: 'node', limit: { atLeast: FLOOD_SECONDS }, isCount: true },
       { figure: 'failed', arm: 'node', limit: { atMost: 0 } },
       { figure: 'grown MB', arm: 'node', limit: { atMost: 8 } },
     ],
@@ -153,8 +199,8 @@ export const SCENARIOS: readonly BenchScenario[] = [
     title: '1,000,000 connections at once, each of which then echoes one byte',
     asked: true,
     demands: [
-      { figure: 'held', arm: 'node', limit: { atLeast: HELD } },
-      { figure: 'bytes a connection', arm: 'node', limit: { atMost: 1_000 } },
+      { figure: 'held', arm: 'node', limit: { atLeast: HELD }, isCount: true },
+      { figure: 'bytes a connection', arm: 'node', limit: { atMost: 1_000 }, isCount: true },
       { figure: 'unanswered', arm: 'node', limit: { atMost: 0 } },
     ],
     arms: site => [holdArm(site)],

@@ -1,17 +1,18 @@
 /**
  * `putnext bench tcp`: measures streams, round trips and connections through one TUN device and between two. Compares
- * with a minimal C program and with the kernel. Needs root and a TUN device.
+ * with a minimal C program, gVisor, lwIP and the kernel. Needs root and a TUN device.
  */
 
 import { requireCubic } from '../harness/network.ts'
 import { buildPeers } from '../harness/peers.ts'
+import { findRivals } from '../harness/rivals.ts'
 import {
   chooseScenarios,
   runScenarios,
   type ScenarioOptions,
   type SuiteReport,
 } from '../harness/scenario-run.ts'
-import { requirePrivileges } from '../harness/site.ts'
+import { type BenchSite, requirePrivileges } from '../harness/site.ts'
 import { SCENARIOS } from './tcp-scenarios.ts'
 
 /**
@@ -23,5 +24,10 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   requirePrivileges()
   if (chosen.some(({ needsCubic }) => needsCubic === true)) requireCubic()
   await buildPeers(options.onProgress)
-  return runScenarios('tcp', chosen, 3, { rounds: 5, seconds: 2, warmupSeconds: 0.7, ...options })
+  const hasRivals = chosen.some(({ demands }) => demands.some(({ against }) => against === 'gvisor'))
+  const { rivals, absent } = hasRivals ? await findRivals(options) : { rivals: [], absent: [] }
+  const times = { rounds: 5, seconds: 0.25, warmupSeconds: 0.1, ...options }
+  const scenarios = chosen.map(one => ({ ...one, arms: (site: BenchSite) => one.arms(site, rivals) }))
+  const report = await runScenarios('tcp', scenarios, 3, times)
+  return { ...report, warnings: [...report.warnings, ...absent] }
 }

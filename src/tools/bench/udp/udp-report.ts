@@ -1,15 +1,23 @@
 /** The report of `putnext bench udp`: medians, ratios, requirements and warnings. */
 import type { CopiesPerDatagram } from '../harness/copy-counts.ts'
+import { type Demand, judgeDemand } from '../harness/demands.ts'
 import type { BenchFigure } from '../harness/figures.ts'
 import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth } from '../harness/heap.ts'
 import { type MachineInfo, warningsOf } from '../harness/machine.ts'
 import type { PingResult } from '../harness/peers.ts'
 import type { OnProgress } from '../harness/progress.ts'
-import { type BenchRequirement, byMedian, once, overRounds } from '../harness/requirements.ts'
-import { compare, type Ratio, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import { type BenchRequirement, byMedian, once } from '../harness/requirements.ts'
+import { starvedWarning } from '../harness/scenario-run.ts'
+import {
+  compareCommon,
+  intervalOf,
+  type Ratio,
+  type Summary,
+  summarizeSamples,
+} from '../harness/statistics.ts'
 
-const CANDIDATES = ['ceiling', 'lingering', 'node', 'kernel'] as const
+const CANDIDATES = ['ceiling', 'lingering', 'node', 'kernel', 'gvisor', 'lwip'] as const
 type CandidateName = (typeof CANDIDATES)[number]
 
 /** The options with their defaults. */
@@ -62,8 +70,10 @@ export interface UdpNamespaceReport {
   readonly candidates: readonly CandidateReport[]
   /** The node's values divided by those of the minimal C program, which is the upper bound. */
   readonly ratios: Ratios
-  /** The node's values divided by those of the busy-polling C program. */
+  /** The node's values divided by those of the C program without batches. */
   readonly lingeringRatios: Ratios
+  /** The ratio behind each limit, under the limit's name. Saved runs of earlier releases have none. */
+  readonly comparisons?: readonly (UdpDemand & { readonly ratio: Ratio })[]
   /** The node's own counters, per round. */
   readonly counted: { readonly window: readonly NodeCount[]; readonly pingpong: readonly NodeCount[] }
   /** Counters from consecutive loads on one node, to show long-term heap behaviour. */
@@ -75,8 +85,41 @@ export interface UdpNamespaceReport {
   readonly warnings: readonly string[]
 }
 
-const WINDOW_RATIO_MIN = 0.6
-const PINGPONG_RATIO_MAX = 1
+type UdpDemand = Demand & { readonly name: string; readonly against: string }
+
+const LOADS = {
+  windowPerSecond: 'echo in a window',
+  pingpongP50Us: 'ping-pong p50',
+  pingpongP99Us: 'ping-pong p99',
+}
+const SIDES = {
+  ceiling: 'the ceiling',
+  lingering: 'C that lingers',
+  node: 'the node',
+  gvisor: 'gVisor',
+  lwip: 'lwIP',
+}
+
+/** A limit on the node; or, against the node, on the ceiling. */
+function demand(figure: keyof typeof LOADS, against: keyof typeof SIDES, limit: Demand['limit']): UdpDemand {
+  const [arm, whose] = against === 'node' ? ['ceiling', ' of the ceiling'] : ['node', '']
+  return { name: `UDP ${LOADS[figure]}${whose}, against ${SIDES[against]}`, figure, arm, against, limit }
+}
+
+export const UDP_DEMANDS: readonly UdpDemand[] = [
+  demand('windowPerSecond', 'ceiling', { atLeast: 0.9 }),
+  demand('pingpongP50Us', 'lingering', { atMost: 1 }),
+  demand('windowPerSecond', 'node', { atLeast: 0.95 }),
+  demand('pingpongP50Us', 'node', { atMost: 1.05 }),
+  ...(['gvisor', 'lwip'] as const).flatMap(rival => [
+    demand('windowPerSecond', rival, { atLeast: rival === 'lwip' ? 1.25 : 1 }),
+    demand('pingpongP50Us', rival, { atMost: 1 }),
+    demand('pingpongP99Us', rival, { atMost: 1 }),
+  ]),
+]
+
+/** Narrows a summary to its median's interval: many rounds always have outliers. */
+const likely = ({ samples }: Summary): Summary => summarizeSamples(intervalOf(samples) ?? samples)
 
 /** Counts that accompany the figures. */
 interface Counted extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings'> {}
@@ -87,10 +130,12 @@ export function reportOf(
   arms: readonly Pick<Arm, 'name' | 'title'>[],
   figures: readonly BenchFigure[],
   { pings, steady, counted }: Counted,
+  absent: readonly string[],
 ): UdpNamespaceReport {
   const of = (arm: string, name: string): readonly number[] =>
     figures.find(one => one.arm === arm && one.figure === name)!.rounds
-  const candidates = CANDIDATES.map(name => {
+  const isThere = (name: string): boolean => arms.some(arm => arm.name === name)
+  const candidates = CANDIDATES.filter(isThere).map(name => {
     const sum = (key: string): number => of(name, key).reduce((total, one) => total + one, 0)
     return {
       name,
@@ -106,20 +151,18 @@ export function reportOf(
     }
   })
   const against = (name: CandidateName): Ratios => ({
-    window: compare(of('node', 'windowPerSecond'), of(name, 'windowPerSecond')),
-    pingpongP50: compare(of('node', 'pingpongP50Us'), of(name, 'pingpongP50Us')),
+    window: compareCommon(of('node', 'windowPerSecond'), of(name, 'windowPerSecond')),
+    pingpongP50: compareCommon(of('node', 'pingpongP50Us'), of(name, 'pingpongP50Us')),
   })
-  const ratios = against('ceiling')
-  const lingeringRatios = against('lingering')
-  // C that blocks would lose every round trip to a node that polls, however slow the node's own work is.
-  const limited = { window: ratios.window, pingpongP50: lingeringRatios.pingpongP50 }
-  const spreads = candidates.flatMap(
-    one =>
-      [
-        [`${one.title}, window`, one.windowPerSecond],
-        [`${one.title}, ping-pong`, one.pingpongP50Us],
-      ] as const,
-  )
+  const judged = UDP_DEMANDS.filter(one => isThere(one.against)).map(one => {
+    const { requirement, ratio } = judgeDemand('udp', one, figures)
+    const unit = 'atLeast' in one.limit ? 'times its rate' : 'times its time'
+    return { comparison: { ...one, ratio: ratio! }, requirement: { ...requirement, name: one.name, unit } }
+  })
+  const spreads = candidates.flatMap((one): [string, Summary][] => [
+    [`${one.title}, window`, likely(one.windowPerSecond)],
+    [`${one.title}, ping-pong`, likely(one.pingpongP50Us)],
+  ])
   return {
     kind: 'udp',
     mode: 'namespaces',
@@ -130,14 +173,20 @@ export function reportOf(
     window,
     family,
     candidates,
-    ratios,
-    lingeringRatios,
+    ratios: against('ceiling'),
+    lingeringRatios: against('lingering'),
+    comparisons: judged.map(({ comparison }) => comparison),
     counted,
     steady,
     pings,
-    requirements: requirementsOf(limited, [...counted.window, ...counted.pingpong, ...steady], steady, pings),
+    requirements: [
+      ...judged.map(({ requirement }) => requirement),
+      ...requirementsOf([...counted.window, ...counted.pingpong, ...steady], steady, pings),
+    ],
     warnings: [
       ...warningsOf(machine, rounds, spreads),
+      ...figures.flatMap(starvedWarning),
+      ...absent,
       ...candidates
         .filter(({ wrong }) => wrong > 0)
         .map(({ title, wrong }) => `${title}: ${wrong} answers were not what was sent`),
@@ -147,29 +196,13 @@ export function reportOf(
 }
 
 function requirementsOf(
-  ratios: Ratios,
   counts: readonly NodeCount[],
   steady: readonly NodeCount[],
   pings: readonly PingResult[],
 ): BenchRequirement[] {
-  const { window, pingpongP50 } = ratios
   const copies = counts.reduce((sum, { copies }) => sum + copies.userSpaceCalls, 0)
   const kept = steady.map(({ heap }) => heap.keptPerPacket)
   return [
-    overRounds(
-      'UDP echo in a window, against the ceiling',
-      { atLeast: WINDOW_RATIO_MIN },
-      'times its rate',
-      window.samples,
-      window.medianOfRatios,
-    ),
-    overRounds(
-      'UDP ping-pong p50, against C that lingers',
-      { atMost: PINGPONG_RATIO_MAX },
-      'times its time',
-      pingpongP50.samples,
-      pingpongP50.medianOfRatios,
-    ),
     once('user-space copies, all rounds', { atMost: 0 }, 'copies', copies),
     byMedian('heap growth by datagram, one node', { atMost: HEAP_BYTES_MAX }, 'bytes', kept),
     ...pings.map(({ address, lost, sent }) =>

@@ -1,6 +1,6 @@
 /**
  * `putnext bench udp`: measures a datagram's round trip from a TUN device to an echo service, against a minimal C
- * program. Needs root and a TUN device, except for `inproc`, which measures two stacks in one process.
+ * program, gVisor and lwIP. Needs root and a TUN device, except for `inproc`: two stacks in one process.
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import { copiesPerDatagram } from '../harness/copy-counts.ts'
@@ -8,11 +8,14 @@ import { type Arm, type ArmProcess, type MeasureOptions, measure } from '../harn
 import { heapGrowth } from '../harness/heap.ts'
 import { describeMachine } from '../harness/machine.ts'
 import {
+  atEnd,
   buildPeers,
   FAR,
+  FAR_V6,
   floodPing,
   LINGER_US,
   NEAR,
+  type PeerProgram,
   type PeerSite,
   type PingResult,
   runPeer,
@@ -20,16 +23,20 @@ import {
 } from '../harness/peers.ts'
 import { NodeProcess, PeerProcess } from '../harness/processes.ts'
 import type { OnProgress } from '../harness/progress.ts'
+import { findRivals, RIVAL_ARGUMENTS } from '../harness/rivals.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
+import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { runInproc, type UdpInprocReport } from './udp-inproc.ts'
-import { type NodeCount, reportOf, type UdpNamespaceReport, type UdpPlan } from './udp-report.ts'
+import { type NodeCount, reportOf, UDP_DEMANDS, type UdpNamespaceReport, type UdpPlan } from './udp-report.ts'
 
 export type UdpReport = UdpNamespaceReport | UdpInprocReport
 
 export interface UdpBenchOptions {
   /** Number of rounds. Default: 5. Fewer are inconclusive. */
   readonly rounds?: number
-  /** Duration of each load; 3 by default. */
+  /** Most time for further rounds while a limit is undecided, in seconds. Default: 0. */
+  readonly decideSeconds?: number
+  /** Duration of each load. Default: 0.25, and 3 with `inproc`. */
   readonly seconds?: number
   /** Measure two stacks in this process, without a device, the kernel or the C baseline. */
   readonly inproc?: boolean
@@ -48,19 +55,18 @@ export interface UdpBenchOptions {
 }
 
 const PORT = 7
-const FAR_V6 = 'fd77:1::2'
 const NEAR_PREFIXES = [`${NEAR}/24`, 'fd77:1::1/64'] as const
 const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
-const WARMUP_SECONDS = 0.5
+const WARMUP_SECONDS = 0.1
 
 /** Duration of each of the node's two loads before its first round. V8 compiles in the first seconds. */
 const startSeconds = ({ seconds }: UdpPlan): number => Math.min(3, 6 * seconds)
 
 /**
  * Duration of a load that shows the heap's growth. Compiled code comes and goes, and only a million datagrams make that
- * small beside them. So short loads are stretched, up to 3 seconds.
+ * small beside them. So short loads are stretched to 3 seconds, if the rounds are enough for a verdict.
  */
-const steadySeconds = (plan: UdpPlan): number => Math.max(plan.seconds, startSeconds(plan))
+const steadySeconds = ({ rounds, seconds }: UdpPlan): number => Math.max(seconds, rounds < ROUNDS_MIN ? 0 : 3)
 
 /**
  * Cleans up on failure.
@@ -72,6 +78,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   if (options.inproc === true) return runInproc(plan)
   const shim = requirePrivileges()
   await buildPeers(options.onProgress)
+  const { rivals, absent } = await findRivals(options)
   const machine = describeMachine()
   const site = new BenchSite(shim)
   try {
@@ -80,21 +87,27 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
     const arms = [
       ...othersOf(site, plan),
       echoArm('node', 'Putnext node', place, [node], plan, { node, counted }),
+      ...rivals.map(rival => deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS)),
     ]
     const { rounds, seconds, signal, onProgress } = plan
     const times: MeasureOptions = {
       rounds,
       seconds,
       warmupSeconds: WARMUP_SECONDS,
-      stepSeconds: 4 + 2 * seconds,
+      stepSeconds: 2 * (seconds + WARMUP_SECONDS),
+      decideSeconds: options.decideSeconds,
       signal,
       onProgress,
     }
-    const figures = await measure([{ name: 'udp', arms, keep: true }], times)
+    const figures = await measure([{ name: 'udp', arms, keep: true, demands: UDP_DEMANDS }], times)
     const last = lastNode(place, node, plan)
     const steady = { name: 'one node', arms: [last.arm], keep: true }
-    await measure([steady], { ...times, stepSeconds: steadySeconds(plan) })
-    return reportOf(plan, machine, arms, figures, { counted, ...last })
+    await measure([steady], {
+      ...times,
+      rounds: Math.min(rounds, ROUNDS_MIN),
+      stepSeconds: steadySeconds(plan),
+    })
+    return reportOf(plan, machine, arms, figures, { counted, ...last }, absent)
   } finally {
     site.close()
   }
@@ -102,7 +115,8 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
 function planOf(options: UdpBenchOptions): UdpPlan {
-  const { rounds = 5, seconds = 3, bytes = 64, window = 64, family = 4, pings = 10_000 } = options
+  const { rounds = 5, bytes = 64, window = 64, family = 4, pings = 10_000 } = options
+  const seconds = options.seconds ?? (options.inproc === true ? 3 : 0.25)
   within('rounds', rounds, 1, 1_000)
   within('seconds', seconds, 0.1, 3_600)
   within('bytes', bytes, 8, 1_400)
@@ -133,22 +147,28 @@ function makeNode(site: BenchSite, program: string | undefined): { place: PeerSi
   const { directory } = site
   return {
     place,
-    node: new NodeProcess({ directory, config, ...(program === undefined ? {} : { program }) }),
+    node: new NodeProcess({ directory, config, end: 'far', ...(program === undefined ? {} : { program }) }),
   }
 }
 
-/**
- * The reference arms: C on its own device, blocking or busy-polling, and the kernel's stack on both ends of a veth
- * pair.
- */
+/** A program that answers on a device of its own. */
+function deviceArm(
+  site: BenchSite,
+  plan: UdpPlan,
+  { name, title }: Pick<Arm, 'name' | 'title'>,
+  program: PeerProgram,
+  args: readonly string[],
+): Arm {
+  const place = atEnd(site.namespace(name), 'far')
+  const peer = new PeerProcess(place, program, args, () => site.bringUp(place, ...NEAR_PREFIXES))
+  return echoArm(name, title, place, [peer], plan)
+}
+
+/** The reference arms: C with and without batches, and the kernel's stack on both ends of a veth pair. */
 function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
-  const onDevice = (name: string, title: string, lingerUs: number): Arm => {
-    const place = site.namespace(name)
-    const args = [TUN, `--linger=${lingerUs}`]
-    const peer = new PeerProcess(place, 'tun-echo', args, () => site.bringUp(place, ...NEAR_PREFIXES))
-    return echoArm(name, title, place, [peer], plan)
-  }
-  const [near, far] = [site.namespace('near'), site.namespace('far')]
+  const inC = (name: string, title: string, ...args: string[]): Arm =>
+    deviceArm(site, plan, { name, title }, 'tun-echo', [TUN, `--linger=${LINGER_US}`, ...args])
+  const [near, far] = [site.namespace('near'), atEnd(site.namespace('far'), 'far')]
   site.control(near.namespace, control => {
     control.createVeth('veth0', { name: 'veth0', namespace: far.namespace, up: true }, { up: true })
     for (const prefix of NEAR_PREFIXES) control.addAddress('veth0', prefix)
@@ -159,8 +179,8 @@ function othersOf(site: BenchSite, plan: UdpPlan): Arm[] {
   const address = plan.family === 4 ? FAR : FAR_V6
   const echo = new PeerProcess(far, 'udp-load', ['echo', address, String(PORT), '--seconds=3600'])
   return [
-    onDevice('ceiling', 'C on a TUN device', 0),
-    onDevice('lingering', 'C that lingers as the node does', LINGER_US),
+    inC('ceiling', 'C on a TUN device', '--merge'),
+    inC('lingering', 'C that polls, without batches'),
     echoArm('kernel', 'kernel sockets over veth', near, [echo], plan),
   ]
 }
@@ -172,7 +192,7 @@ const loadOf =
   (place: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
   (mode: Mode, seconds: number, warmupSeconds: number): Promise<Record<string, number>> => {
     const args = [mode, family === 4 ? FAR : FAR_V6, String(PORT), `--bytes=${bytes}`, `--window=${window}`]
-    return runPeer(place, 'udp-load', args, { seconds, warmupSeconds, signal })
+    return runPeer(atEnd(place, 'near'), 'udp-load', args, { seconds, warmupSeconds, signal })
   }
 
 interface Inside {
@@ -253,7 +273,7 @@ function lastNode(
         const result = await floodPing(place, address, plan.pings, plan.signal)
         if (result !== null) pings.push(result)
       }
-      await counting(node, () => load('window', plan.seconds, 0), [])
+      await counting(node, () => load('window', steadySeconds(plan), 0), [])
     },
     run: async () => {
       await counting(node, () => load('window', steadySeconds(plan), 0), steady)

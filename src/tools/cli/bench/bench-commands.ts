@@ -5,13 +5,13 @@ import { CHECK, DECIDE, measuring, ROUNDS, SCENARIOS, seconds } from './bench-op
 const benchUdp: CommandSpec = {
   name: 'bench udp',
   groupSummary: 'Measurements.',
-  summary: 'UDP, compared with a minimal C program and the kernel',
+  summary: 'UDP, compared with C, gVisor, lwIP and the kernel',
   description:
-    'UDP echo through a TUN device, in a window and in turns, against a C program on the same device and against the kernel, candidates in turn each round. ' +
+    'UDP echo through a TUN device, in a window and in turns, against a C program on the same device, gVisor and lwIP where installed, and the kernel, candidates in turn each round. ' +
     'Needs root; --inproc measures two stacks in one process instead.',
   options: {
     rounds: ROUNDS,
-    seconds: seconds('3'),
+    seconds: seconds('0.25; with --inproc 3'),
     bytes: {
       type: 'integer',
       value: 'N',
@@ -41,7 +41,7 @@ const benchUdp: CommandSpec = {
     check: CHECK,
   },
   examples: [
-    { command: 'bench udp', text: 'about four minutes, as root' },
+    { command: 'bench udp', text: 'about two minutes, as root' },
     { command: 'bench udp --inproc --rounds 3 --json', text: 'anywhere' },
   ],
   load: measuring(() => import('../../bench/udp/udp.ts')),
@@ -49,14 +49,14 @@ const benchUdp: CommandSpec = {
 
 const benchTcp: CommandSpec = {
   name: 'bench tcp',
-  summary: 'TCP, compared with a minimal C program and the kernel',
+  summary: 'TCP, compared with C, gVisor, lwIP and the kernel',
   description:
-    'TCP through a TUN device and between two, against a C program on the same devices, the kernel and node:net, candidates in turn each round. ' +
-    'Scenarios: bulk, plain (without offload), pair (namespace to namespace), churn, lossnone, lossrare, losssome, lossmuch, reorder, fairness, flood (of SYNs); hold (1,000,000 connections, 5 GB of memory) when it is named. Needs root.',
+    'TCP through a TUN device and between two, against a C program on the same devices, gVisor and lwIP where installed, the kernel and node:net, candidates in turn each round. ' +
+    "Scenarios: bulk, plain (without offload), first (a node's first second), pair (namespace to namespace), wire, churn, lossnone, lossrare, losssome, lossmuch, reorder, fairness, flood (of SYNs); hold (1,000,000 connections, 5 GB of memory) when it is named. Needs root.",
   arguments: [SCENARIOS],
   options: {
     rounds: ROUNDS,
-    seconds: seconds('2'),
+    seconds: seconds('0.25'),
     decide: DECIDE,
     check: CHECK,
   },
