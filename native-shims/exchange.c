@@ -72,32 +72,46 @@ static int32_t send_all(struct exchange *x, int32_t tx_count, struct written *wr
   return done;
 }
 
-/* Returns 0 or the errno. */
-static int write_whole(int fd, const struct iovec *iov, int count, struct written *written) {
-  ssize_t bytes = write_packet(fd, iov, count);
-  if (bytes < 0) return errno;
-  written->bytes += bytes;
-  written->packets++;
-  return 0;
+/* Returns how many of the packets were written; fewer than `count` with an `*error`. */
+static int write_batch(struct exchange *x, const struct packet *packets, int count, struct written *written, int32_t *error) {
+  const int32_t mode = x->desc[DESC_SPLIT];
+  const int splits = mode == SPLIT_READ_ONLY || mode == SPLIT_IN_PLACE;
+  int done = 0;
+  /* The packets from `done` to `at` wait, to be written together as they are. */
+  for (int at = 0, run; done < count; at += run) {
+    const struct packet *p = packets + at;
+    const int is_split = splits && at < count && is_super_segment(p->iov);
+    run = mode == JOIN_DATAGRAMS ? datagram_run(p, count - at) : 1;
+    if (at < count && run == 1 && !is_split) continue;
+    const int32_t before = written->packets;
+    *error = write_several(x->ring, x->fd, packets + done, at - done, written);
+    done += written->packets - before;
+    if (*error == 0 && is_split) *error = write_split(x->ring, x->fd, p->iov, p->count, mode == SPLIT_IN_PLACE, written);
+    if (*error != 0) break;
+    /* A run that the device refuses stays among the packets that wait. */
+    if (is_split || (run > 1 && write_run(x->fd, p, run, written))) done += run;
+  }
+  return done;
 }
 
-/* As send_all, for a device, which takes one packet with a call. */
+/* As send_all, for a device. */
 static int32_t write_each(struct exchange *x, int32_t tx_count, struct written *written, int32_t *error, int *valid) {
-  struct iovec iov[FRAGMENT_MAX];
+  struct packet packets[RING_PACKETS];
+  struct iovec iov[BATCH_FRAGMENTS];
   size_t at = (size_t)x->desc[DESC_TX_BASE];
-  const int32_t split = x->desc[DESC_SPLIT];
-  for (int32_t done = 0; done < tx_count; done++) {
-    int count = 0;
-    at = gather(x, at, iov, &count);
-    if (at == 0) {
-      *valid = 0;
-      return done;
+  int32_t done = 0;
+  while (done < tx_count && *valid && *error == 0) {
+    int count = 0, used = 0;
+    while (count < RING_PACKETS && done + count < tx_count && used <= BATCH_FRAGMENTS - FRAGMENT_MAX) {
+      packets[count].iov = iov + used;
+      at = gather(x, at, iov + used, &packets[count].count);
+      *valid = at != 0;
+      if (at == 0) break;
+      used += packets[count++].count;
     }
-    *error = split != SPLIT_NONE && is_super_segment(iov) ? write_split(x->fd, iov, count, split == SPLIT_IN_PLACE, written)
-                                                          : write_whole(x->fd, iov, count, written);
-    if (*error != 0) return done;
+    done += write_batch(x, packets, count, written, error);
   }
-  return tx_count;
+  return done;
 }
 
 static int32_t write_all(struct exchange *x, int32_t tx_count) {
@@ -201,6 +215,38 @@ static int32_t receive_all(struct exchange *x, int32_t rx_max) {
   return valid ? count : -EINVAL;
 }
 
+enum { READ_AHEAD_MAX = 32 };
+
+struct burst {
+  int32_t end; /* the number after that of the last packet */
+  int64_t bytes;
+  int has_long, is_last;
+};
+
+/* Reads into `count` head blocks from number `first` on, with one call. A packet may come after a read that found none. */
+static struct burst read_ahead(struct exchange *x, int32_t *rx, int32_t first, int count, const int32_t *spill, int32_t spills) {
+  struct iovec iov[READ_AHEAD_MAX][2];
+  struct packet packets[READ_AHEAD_MAX];
+  int32_t sizes[READ_AHEAD_MAX];
+  struct burst burst = {.end = first};
+  if (count < 1) return burst;
+  for (int i = 0; i < count; i++) {
+    const int32_t spill_at = spills > 0 ? spill[(first + i) % spills] : 0;
+    packets[i] = (struct packet){iov[i], scatter(x, rx[first + i], spill_at, iov[i], spills > 0)};
+    if (packets[i].count == 0) return burst;
+  }
+  ring_move(x->ring, x->fd, 0, packets, count, sizes);
+  for (int i = 0; i < count; i++) {
+    burst.is_last |= sizes[i] == -EAGAIN;
+    if (sizes[i] < 0) continue;
+    while (burst.end < first + i) rx[burst.end++] = NO_PACKET;
+    rx[burst.end++] = sizes[i];
+    burst.bytes += sizes[i];
+    burst.has_long |= (size_t)sizes[i] >= iov[i][0].iov_len;
+  }
+  return burst;
+}
+
 static int32_t read_all(struct exchange *x, int32_t rx_max) {
   if (x->desc[DESC_SOCKET] != 0) return receive_all(x, rx_max);
   int32_t *d = x->desc, *rx = d + d[DESC_RX_BASE];
@@ -210,6 +256,22 @@ static int32_t read_all(struct exchange *x, int32_t rx_max) {
   int64_t bytes = 0;
   int valid = 1;
   while (count < rx_max) {
+    /* Only short packets gain from the ring. A burst is expected to be as long as the last one, or to double. */
+    int ahead = x->last_burst > 2 * count ? x->last_burst - count : count;
+    if (ahead > rx_max - count) ahead = rx_max - count;
+    if (ahead > READ_AHEAD_MAX) ahead = READ_AHEAD_MAX;
+    if (spills > 0 && ahead > spills) ahead = spills;
+    if (count > 0 && used == 0 && ring_takes(x->ring, ahead)) {
+      const struct burst burst = read_ahead(x, rx, count, ahead, spill, spills);
+      const int has_moved = burst.end > count;
+      count = burst.end;
+      bytes += burst.bytes;
+      if (burst.is_last) error = EAGAIN;
+      if (burst.has_long) used = SPILL_PAIRED;
+      if (burst.is_last || burst.has_long) break;
+      /* After any other failure, a plain read finds the cause. */
+      if (has_moved) continue;
+    }
     struct iovec iov[2];
     int blocks = scatter(x, rx[count], spill[used], iov, spills > 0);
     if (blocks == 0) {
@@ -227,6 +289,7 @@ static int32_t read_all(struct exchange *x, int32_t rx_max) {
     /* The packet may have been cut: let the caller offer spill blocks for the next. */
     if (spills == 0 && (size_t)got == iov[0].iov_len) break;
   }
+  if (count > 0 && rx_max > 1) x->last_burst = used == 0 ? count : 0;
   d[DESC_SPILL_USED] = used;
   d[DESC_RX_ERRNO] = error;
   d[DESC_RX_BYTES] = clamp_bytes(bytes);

@@ -148,7 +148,7 @@ static napi_value call_attach(napi_env env, napi_callback_info info) {
   if (owned(a.shim, fd)) return result_int(&a, -EEXIST);
   struct port *port = calloc(1, sizeof *port);
   if (port == NULL) return result_int(&a, -ENOMEM);
-  port->x = (struct exchange){.fd = fd, .desc = words, .desc_words = desc_words, .clock = time};
+  port->x = (struct exchange){.fd = fd, .ring = &a.shim->ring, .desc = words, .desc_words = desc_words, .clock = time};
   port->x.regions[0] = arena->bytes;
   port->shim = a.shim;
   port->arena = arena;

@@ -29,6 +29,7 @@ struct table {
 struct shim {
   napi_env env;
   struct table arenas, ports;
+  struct ring ring;
 };
 
 int32_t table_add(struct table *t, void *item);

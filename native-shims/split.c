@@ -3,14 +3,13 @@
  * segment; the payload stays where it is. src/stack/streams/mblk/segmentation.ts does so for other links.
  */
 #include "exchange.h"
+#include "headers.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
 
-/* The virtio header (linux/virtio_net.h), whose numbers are little-endian. */
-enum { VIRTIO_BYTES = 10, GSO_TYPE = 1, GSO_SIZE = 4, CSUM_START = 6, GSO_TCPV4 = 1, GSO_TCPV6 = 4 };
-enum { IPV4_BYTES = 20, IPV6_BYTES = 40, TCP_BYTES = 20, HEADER_MAX = 60, HEADERS_MAX = VIRTIO_BYTES + 2 * HEADER_MAX };
+enum { TCP_BYTES = 20, HEADER_MAX = 60, HEADERS_MAX = VIRTIO_BYTES + 2 * HEADER_MAX };
 enum { FIN = 0x01, PSH = 0x08, CWR = 0x80 };
 
 /* The part of a packet that was not taken yet. */
@@ -40,19 +39,10 @@ static int take_header(struct cursor *c, uint8_t *to, size_t length) {
   return 1;
 }
 
-static uint32_t get16(const uint8_t *p) { return (uint32_t)p[0] << 8 | p[1]; }
-static size_t get16le(const uint8_t *p) { return (size_t)p[1] << 8 | p[0]; }
-static void put16(uint8_t *p, size_t v) { p[0] = (uint8_t)(v >> 8), p[1] = (uint8_t)v; }
-
 static void add32(uint8_t *p, size_t more) {
   size_t v = (get16(p) << 16 | get16(p + 2)) + more;
   put16(p, v >> 16);
   put16(p + 2, v);
-}
-
-static void put_checksum(uint8_t *field, const uint8_t *bytes, size_t length, uint32_t initial) {
-  put16(field, 0);
-  put16(field, (uint16_t)~checksum_sum(bytes, length, initial));
 }
 
 /* Takes a segment's payload into `iov` and adds it to `sum`. Returns the number of pieces. */
@@ -71,14 +61,30 @@ static int take_payload(struct cursor *c, size_t length, struct iovec *iov, uint
  * Writes a header and its payload as one piece, which the kernel takes faster than two. For the time of the call, the
  * header takes the place of the bytes in front of the payload.
  */
-static ssize_t write_joined(int fd, const struct iovec *header, const struct iovec *payload) {
+static int write_joined(int fd, const struct iovec *header, const struct iovec *payload, struct written *written) {
   uint8_t saved[HEADERS_MAX];
   const struct iovec whole = {(uint8_t *)payload->iov_base - header->iov_len, header->iov_len + payload->iov_len};
   memcpy(saved, whole.iov_base, header->iov_len);
   memcpy(whole.iov_base, header->iov_base, header->iov_len);
-  const ssize_t bytes = write_packet(fd, &whole, 1);
+  const int error = write_several(NULL, fd, &(struct packet){&whole, 1}, 1, written);
   memcpy(whole.iov_base, saved, header->iov_len);
-  return bytes;
+  return error;
+}
+
+/* Segments that wait for the ring. Each has a header and a piece, and one more piece for each fragment that begins in it. */
+struct segments {
+  int count, used;
+  struct packet packets[RING_PACKETS];
+  struct iovec iov[2 * RING_PACKETS + FRAGMENT_MAX];
+  uint8_t headers[RING_PACKETS][HEADERS_MAX];
+};
+
+static void add_segment(struct segments *s, const struct iovec *iov, int count) {
+  struct iovec *own = s->iov + s->used;
+  for (int i = 0; i < count; i++) own[i] = iov[i];
+  own->iov_base = memcpy(s->headers[s->count], iov->iov_base, HEADERS_MAX);
+  s->packets[s->count++] = (struct packet){own, count};
+  s->used += count;
 }
 
 int is_super_segment(const struct iovec *iov) {
@@ -87,9 +93,11 @@ int is_super_segment(const struct iovec *iov) {
   return type == GSO_TCPV4 || type == GSO_TCPV6;
 }
 
-int write_split(int fd, const struct iovec *packet, int count, int in_place, struct written *written) {
+int write_split(struct ring *r, int fd, const struct iovec *packet, int count, int in_place, struct written *written) {
   uint8_t header[HEADERS_MAX], *const ip = header + VIRTIO_BYTES;
   struct iovec iov[1 + FRAGMENT_MAX];
+  struct segments waiting;
+  waiting.count = waiting.used = 0;
   struct cursor c = {.iov = packet};
   for (int i = 0; i < count; i++) c.left += packet[i].iov_len;
   if (!take_header(&c, header, VIRTIO_BYTES)) return EINVAL;
@@ -105,7 +113,9 @@ int write_split(int fd, const struct iovec *packet, int count, int in_place, str
   iov[0] = (struct iovec){header, VIRTIO_BYTES + ip_bytes + tcp_bytes};
   const uint32_t pseudo = is_v4 ? checksum_sum(ip + 12, 8, IPPROTO_TCP) : checksum_sum(ip + 8, 32, IPPROTO_TCP);
   uint8_t flags = tcp[13];
-  for (int is_first = 1; c.left > 0; is_first = 0) {
+  const int32_t before = written->packets;
+  const int uses_ring = ring_takes(r, (int)((c.left + mss - 1) / mss));
+  while (c.left > 0) {
     const size_t length = c.left < mss ? c.left : mss, total = ip_bytes + tcp_bytes + length;
     uint32_t sum = pseudo + (uint32_t)(tcp_bytes + length);
     const int pieces = take_payload(&c, length, iov + 1, &sum);
@@ -116,12 +126,17 @@ int write_split(int fd, const struct iovec *packet, int count, int in_place, str
       put16(ip + 2, total);
       put_checksum(ip + 10, ip, ip_bytes, 0);
     } else put16(ip + 4, total - IPV6_BYTES);
-    const int joins = in_place && c.offset >= iov[0].iov_len + length;
-    const ssize_t bytes = joins ? write_joined(fd, iov, iov + 1) : write_packet(fd, iov, 1 + pieces);
+    int error = 0;
+    if (!uses_ring && in_place && c.offset >= iov[0].iov_len + length) error = write_joined(fd, iov, iov + 1, written);
+    else {
+      add_segment(&waiting, iov, 1 + pieces);
+      if (!uses_ring || c.left == 0 || waiting.count == RING_PACKETS) {
+        error = write_several(r, fd, waiting.packets, waiting.count, written);
+        waiting.count = waiting.used = 0;
+      }
+    }
     /* A packet that was begun cannot be tried again, or its first segments would be repeated. */
-    if (bytes < 0) return !is_first && (errno == EAGAIN || errno == EINTR) ? ENOBUFS : errno;
-    written->bytes += bytes;
-    written->packets++;
+    if (error != 0) return written->packets > before && (error == EAGAIN || error == EINTR) ? ENOBUFS : error;
     flags &= (uint8_t)~CWR;
     add32(tcp + 4, length);
     if (is_v4) put16(ip + 4, get16(ip + 4) + 1);

@@ -19,6 +19,7 @@ extern int check_count;
 void check_checksum(void);
 void check_exchange(void);
 void check_hostile(void);
+void check_ring(void);
 void check_split(void);
 void check_stream(void);
 

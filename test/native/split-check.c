@@ -10,6 +10,7 @@
 enum { VIRTIO = 10, TCP = 32, MSS = 1001, PAYLOAD = 3 * MSS + 7, PACKET_BYTES = VIRTIO + 40 + TCP + PAYLOAD };
 
 static int pair[2];
+static struct ring ring;
 static uint8_t packet[PACKET_BYTES];
 static unsigned long long state = 7;
 
@@ -34,7 +35,7 @@ static int write_in_pieces(size_t size, struct written *written) {
   struct iovec iov[] = {{packet, a}, {packet + a, b - a}, {packet + b, size - b}};
   uint8_t before[PACKET_BYTES];
   memcpy(before, packet, sizeof packet);
-  int error = write_split(pair[0], iov, 3, (int)(next_random(&state) % 2), written);
+  int error = write_split(&ring, pair[0], iov, 3, (int)(next_random(&state) % 2), written);
   CHECK("the packet is as it was", memcmp(before, packet, sizeof packet) == 0);
   return error;
 }
@@ -88,7 +89,8 @@ static void gives_up_a_packet_that_was_begun(void) {
   CHECK("full from the start", write_in_pieces(size, &written) == EAGAIN);
 }
 
-void check_split(void) {
+static void check_with(struct ring given) {
+  ring = given;
   int room = 65536;
   if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0) abort();
   (void)setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
@@ -97,4 +99,10 @@ void check_split(void) {
   gives_up_a_packet_that_was_begun();
   close(pair[0]);
   close(pair[1]);
+  ring_close(&ring);
+}
+
+void check_split(void) {
+  check_with((struct ring){.state = RING_OFF});
+  check_with((struct ring){.batches = RING_AFTER_BATCHES});
 }

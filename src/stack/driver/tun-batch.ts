@@ -22,6 +22,7 @@ import {
   DESC_TX_PACKETS,
   DESC_WORDS,
   FRAGMENT_MAX,
+  JOIN_DATAGRAMS,
   REGION_COUNT,
   type Shim,
   SPILL_PAIRED,
@@ -145,6 +146,11 @@ export class TunBatch {
     this.txWords = TX_BASE
     this.pins = 0
     this.desc[DESC_SPLIT] = this.splitting ? SPLIT_IN_PLACE : 0
+  }
+
+  /** Lets this exchange write equal UDP datagrams of one flow as one super-packet. */
+  joinDatagrams(): void {
+    this.desc[DESC_SPLIT] = JOIN_DATAGRAMS
   }
 
   /** Whether there is room for one more packet: in the batch, in the descriptor array, among the pinned regions. */
@@ -338,7 +344,7 @@ export class TunBatch {
       return mp
     }
     mp.wptr = mp.rptr + HEAD_CAPACITY
-    if (this.desc[DESC_SPILL_USED] === SPILL_PAIRED) this.spillNext = index
+    if (this.desc[DESC_SPILL_USED] === SPILL_PAIRED) this.spillNext = index % this.desc[DESC_SPILL_COUNT]!
     const spill = blocks.spills[this.spillNext]!
     blocks.spills[this.spillNext++] = null
     if (this.spillNext > blocks.spillsUsed) blocks.spillsUsed = this.spillNext

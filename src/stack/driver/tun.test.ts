@@ -1,8 +1,20 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { FakeTun } from '../../../test/support/driver/fake-tun.ts'
 import { milliseconds } from '../base/time.ts'
 import { ERRNO } from '../host/host-error.ts'
-import { DESC_SPLIT, POLL_READABLE, POLL_WRITABLE, SPLIT_IN_PLACE, SPLIT_READ_ONLY } from '../host/shim.ts'
+import {
+  DESC_RX_BASE,
+  DESC_SPILL_BASE,
+  DESC_SPILL_USED,
+  DESC_SPLIT,
+  JOIN_DATAGRAMS,
+  NO_PACKET,
+  POLL_READABLE,
+  POLL_WRITABLE,
+  SPILL_PAIRED,
+  SPLIT_IN_PLACE,
+  SPLIT_READ_ONLY,
+} from '../host/shim.ts'
 import {
   allocb,
   CTL_LINK_INFO,
@@ -120,6 +132,39 @@ describe('driver/tun on a device that does what kernels do rarely', () => {
     arrive(...Array.from({ length: 20 }, () => packet(40)))
     expect(received()).toHaveLength(20)
     expect(tun.counters.exchanges).toBe(2)
+  })
+
+  it('datagrams are joined only under load, and only where the device has USO', () => {
+    const joins = (batches: number, pauseMs: number): boolean => {
+      for (let i = 0; i < batches; i++) {
+        test.advance(milliseconds(pauseMs))
+        send(...Array(50).keys())
+      }
+      return tun.batch.desc[DESC_SPLIT] === JOIN_DATAGRAMS
+    }
+    expect([joins(80, 5), joins(40, 1), joins(1, 200), joins(80, 1)]).toEqual([false, true, false, true])
+    tun.setCapabilities(LINK_CSUM)
+    expect(joins(1, 1)).toBe(false)
+  })
+
+  it('after a read ahead, empty blocks are skipped and used again, and a long packet finds its tail', () => {
+    const { desc } = tun.batch
+    const { bytes } = test.arena
+    vi.spyOn(device.host.shim, 'exchange').mockImplementationOnce(() => {
+      const at = desc[DESC_RX_BASE]! + 35
+      bytes.set(packet(40), desc[at])
+      bytes[desc[desc[DESC_SPILL_BASE]! + 3]!] = 99
+      desc.fill(NO_PACKET, desc[DESC_RX_BASE], at)
+      desc[at] = 3_000
+      desc[DESC_SPILL_USED] = SPILL_PAIRED
+      return 36
+    })
+    arrive(packet(40), packet(41))
+    const long = stream.getmsg()!
+    expect(bytes[long.cont!.rptr]).toBe(99)
+    freemsg(long)
+    expect(received()).toEqual([40, 41])
+    expect(tun.counters).toMatchObject({ 'rx-packets': 3, 'virtio-short': 0 })
   })
 
   it('all input is read before a timer fires', () => {

@@ -13,12 +13,19 @@ import { ETHERNET_HEADER_SIZE } from '../base/wire.ts'
 import { type CaptureWatch, watchCaptures } from '../host/capture-watch.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
 import { openPacketSocket } from '../host/packet.ts'
-import { POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim.ts'
+import { NO_PACKET, POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim.ts'
 import { openTun, type TunDevice } from '../host/tun.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
-import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, LINK_SPLITS, makeLinkInfo } from '../streams/link-info.ts'
+import {
+  CTL_LINK_QUERY,
+  controlCode,
+  LINK_FRAMES,
+  LINK_SPLITS,
+  LINK_USO,
+  makeLinkInfo,
+} from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
@@ -40,6 +47,11 @@ const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 
 /** Packets up to this size in bytes are assumed to be a whole request or reply, or the last part of one. */
 const SHORT_BYTES = 1_400
+/** A device is under load while it writes so many packets, in batches, within so many µs. */
+const LOAD_PACKETS = 2_000
+const LOAD_US = 100_000
+/** Packets read at a time under load. The peer then works on some answers while the node makes the next. */
+const LOAD_READS = 32
 
 /** Services that the driver needs from its process. */
 export interface TunHost {
@@ -100,6 +112,8 @@ export class Tun {
    * alone.
    */
   sparse = true
+  /** Packets written in batches since a time in µs, and the time until which the device counts as under load. */
+  readonly load = { packets: 0, since: Number.NEGATIVE_INFINITY, until: Number.NEGATIVE_INFINITY }
 
   constructor(q: Queue<Tun>, host: TunHost, kind: DeviceKind, options: TunOpenOptions) {
     this.host = host
@@ -278,7 +292,7 @@ function service(q: Queue<Tun>): void {
   const room = batch.fill()
   if (room === 0) waitForBuffers(q, tun)
   const readsOne = expectsOne(q, tun)
-  const rxMax = readsOne ? Math.min(room, 1) : room
+  const rxMax = Math.min(room, readsOne ? 1 : isUnderLoad(q, tun) ? LOAD_READS : room)
   const got = tun.host.shim.exchange(tun.port, batch.txCount, rxMax, 0)
   counters.exchanges++
   if (got < 0) return tun.fail(q, -got)
@@ -319,6 +333,21 @@ function gather(q: Queue<Tun>, tun: Tun): void {
       counters['tx-no-buffers']++
     }
   }
+  if (batch.txCount > 1 && (tun.capabilities & (LINK_USO | LINK_FRAMES)) === LINK_USO) joinUnderLoad(q, tun)
+}
+
+const isUnderLoad = (q: Queue<Tun>, { load }: Tun): boolean => q.stream.runtime.recent[0]! < load.until
+
+/** The kernel's captures and filters see joined datagrams as one packet, so light traffic is never joined. */
+function joinUnderLoad(q: Queue<Tun>, { batch, load }: Tun): void {
+  const now = q.stream.runtime.recent[0]!
+  load.packets += batch.txCount
+  if (load.packets >= LOAD_PACKETS) {
+    if (now - load.since < LOAD_US) load.until = now + LOAD_US
+    load.packets = 0
+    load.since = now
+  }
+  if (now < load.until) batch.joinDatagrams()
 }
 
 /** Whether a packet can be sent without a virtio header. */
@@ -369,14 +398,15 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
 
 function deliver(q: Queue<Tun>, tun: Tun, got: number): void {
   const { batch, counters } = tun
-  counters['rx-packets'] += got
   const copies = q.stream.runtime.arena.copies.kernel
   const { rxBytes } = batch
   copies.bytes += rxBytes
-  copies.calls += got
   counters['rx-bytes'] += rxBytes
   for (let i = 0; i < got; i++) {
     const size = batch.sizeOf(i)
+    if (size === NO_PACKET) continue
+    counters['rx-packets']++
+    copies.calls++
     const mp = batch.take(i, size)
     if (mp.cont !== null) counters['rx-super']++
     const drop = faultOf(tun, mp, size)

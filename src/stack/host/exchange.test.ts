@@ -11,10 +11,13 @@ import {
   DESC_SPILL_CAPACITY,
   DESC_SPILL_COUNT,
   DESC_SPILL_USED,
+  DESC_SPLIT,
   DESC_TX_BASE,
   DESC_TX_BYTES,
   DESC_TX_DONE,
   DESC_TX_ERRNO,
+  DESC_TX_PACKETS,
+  JOIN_DATAGRAMS,
   POLL_READABLE,
   type PortId,
   type ReadyCallback,
@@ -22,7 +25,7 @@ import {
 } from './shim.ts'
 import { setSysctl } from './sysctl.ts'
 import { shim as loaded, missing, titled } from './testing/requirements.ts'
-import { openTun, VNET_HEADER_SIZE } from './tun.ts'
+import { OFFLOAD_USO4, openTun, probeOffload, VNET_HEADER_SIZE } from './tun.ts'
 
 const EBADF = 9
 const EAGAIN = 11
@@ -121,6 +124,24 @@ function datagram(text: string): Uint8Array {
   return frame
 }
 
+/** Datagram number `n` of a flow, with its checksum left to the device. @param changed - offset of a byte that differs */
+function ofFlow(family: number, n: number, bytes = 5, changed = -1): Uint8Array {
+  const shim = loaded as Shim
+  const v6 = (net: number): string => `fd81000${net}${'0'.repeat(23)}2`
+  const header =
+    family === 4 ? '4500000000004000401100000a5101020a510202' : `6000000000001140${v6(1)}${v6(2)}`
+  const ip = Buffer.concat([Buffer.from(`${header}03e8000700000000`, 'hex'), Buffer.alloc(bytes, n)])
+  const udp = header.length / 2
+  if (family === 4) ip.writeUInt16BE(ip.length, 2)
+  ip.writeUInt16BE(family === 4 ? (0xfffe + n) & 0xffff : 8 + bytes, 4)
+  ip.writeUInt16BE(8 + bytes, udp + 4)
+  if (changed >= 0) ip[changed]! ^= 4
+  const source = family === 4 ? 12 : 8
+  ip.writeUInt16BE(shim.checksumBytes(ip, source, udp - source, 17 + 8 + bytes), udp + 6)
+  if (family === 4) ip.writeUInt16BE(~shim.checksumBytes(ip, 0, 20, 0) & 0xffff, 10)
+  return Buffer.concat([Uint8Array.of(1, 0, 0, 0, 0, 0, udp, 0, 6, 0), ip])
+}
+
 /** Virtio header (GSO TCPv4, MSS 1460, checksum left to the device), IPv4 and TCP, with room for `bytes` of payload. */
 function superSegmentHeaders(bytes: number): Uint8Array {
   const packet = ipv4(6, new Uint8Array(20 + bytes)).slice(0, 40)
@@ -182,6 +203,34 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
     expect(b.desc[DESC_RX_ERRNO]).toBe(EAGAIN)
     expect(b.desc[DESC_SPILL_USED]).toBe(0)
     expect(b.desc[DESC_RX_BYTES]).toBe(a.desc[DESC_TX_BYTES])
+  })
+
+  it.for([4, 6])('joined datagrams of IPv%i leave the kernel as single ones do', (family, { skip }) => {
+    if ((probeOffload(shim, b.fd) & OFFLOAD_USO4) === 0) skip('the kernel has no USO')
+    if (family === 6) {
+      using links = new LinkControl(shim, namespace)
+      setSysctl(shim, namespace, 'net.ipv6.conf.all.forwarding', 1)
+      setSysctl(shim, namespace, 'net.ipv6.conf.all.disable_ipv6', 0)
+      links.addAddress('b0', 'fd81:2::1/64')
+    }
+    const forward = (packets: Uint8Array[], mode: number) => {
+      a.desc[DESC_SPLIT] = mode
+      a.send(packets)
+      const all = Array.from({ length: b.receive(64, 4) }, (_, i) => Buffer.from(b.head(i)))
+      const udp = all.filter(packet => packet[VNET_HEADER_SIZE + (family === 4 ? 9 : 6)] === 17)
+      const counts = [DESC_TX_DONE, DESC_TX_PACKETS, DESC_TX_BYTES, DESC_TX_ERRNO].map(word => a.desc[word])
+      return { counts, got: udp.map(packet => packet.toString('hex', VNET_HEADER_SIZE)) }
+    }
+    const flow = (sizes: number[]): Uint8Array[] => sizes.map((bytes, n) => ofFlow(family, n, bytes))
+    const [mixed, long] = [flow([5, 5, 5, 6, 6, 5, 0, 0]), flow(Array(50).fill(1_400))]
+    expect(forward(mixed, JOIN_DATAGRAMS).got).toHaveLength(5)
+    expect(forward(long, JOIN_DATAGRAMS).got).toHaveLength(2)
+    shim.tunOffload(b.fd, 0)
+    const withOddOne = Array.from({ length: family === 4 ? 28 : 48 }, (_, changed) =>
+      [0, 1, 2, 3, 4].map(n => ofFlow(family, n, 5, n === 2 ? changed : -1)),
+    )
+    for (const packets of [mixed, long, ...withOddOne])
+      expect(forward(packets, JOIN_DATAGRAMS)).toEqual(forward(packets, 0))
   })
 
   it('without spill blocks, a packet that was cut ends the batch, so the next arrives whole', () => {

@@ -52,7 +52,7 @@ export interface ShimPorts {
    * `timeoutUs` is not 0, waits up to that long for input and reads again. If writing stopped with EAGAIN, room to
    * write also ends the wait. The results are in the descriptor array.
    * @param timeoutUs - 0 never waits, -1 waits without limit and blocks this thread
-   * @returns packets read; `-EINVAL` for a descriptor outside its memory, `-EBADF` no such port
+   * @returns head blocks used; `-EINVAL` for a descriptor outside its memory, `-EBADF` no such port
    */
   exchange(port: PortId, txCount: number, rxMax: number, timeoutUs: number): number
   /**
@@ -278,12 +278,16 @@ export const DESC_SPLIT = 14
 export const SPLIT_READ_ONLY = 1
 /** Each header stands in front of its payload while it is written, so no other thread may read the packets' bytes. */
 export const SPLIT_IN_PLACE = 2
+/** In place of a `SPLIT_` value: equal UDP datagrams of one flow are written as one super-packet. */
+export const JOIN_DATAGRAMS = 3
 /** out: packets that the device got; more than {@link DESC_TX_DONE} after splitting */
 export const DESC_TX_PACKETS = 15
 /** The areas start at or after this index. */
 export const DESC_WORDS = 16
-/** Value of {@link DESC_SPILL_USED} when each packet continues in the spill block with the same index. */
+/** Value of {@link DESC_SPILL_USED} when each packet continues in the spill block of its index, modulo their count. */
 export const SPILL_PAIRED = -1
+/** The length for a head block that stayed empty between two packets. */
+export const NO_PACKET = -1
 
 /** Number of regions that a fragment can refer to. Region 0 is the arena; the others are pinned. */
 export const REGION_COUNT = 64
