@@ -1,5 +1,5 @@
 /** The sending half of a datagram socket: one block per datagram, and a bounded queue while the stack is full. */
-import { parseAddress } from '../base/address.ts'
+import { type IpAddress, parseAddress } from '../base/address.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'
@@ -51,6 +51,9 @@ export class DgramSender {
   readonly verdicts: DgramVerdicts | null
   waitingBytes = 0
   limitBytes = LIMIT_BYTES
+  /** The last destination, kept because parsing it costs an eighth of a datagram's time. */
+  private remoteText: string | null = null
+  private remote: IpAddress | null = null
 
   constructor(stream: Stream, family: 4 | 6) {
     this.stream = stream
@@ -89,7 +92,9 @@ export class DgramSender {
     found: string | null,
     port: number | undefined,
   ): Mblk | string {
-    const remote = found === null ? null : parseAddress(found)
+    if (found !== this.remoteText) this.remote = found === null ? null : parseAddress(found)
+    this.remoteText = found
+    const { remote } = this
     if (found !== null && remote?.family !== this.family) return 'EINVAL'
     const max = this.family === 4 ? UDP_PAYLOAD_MAX_V4 : UDP_PAYLOAD_MAX_V6
     if (size > max) return 'EMSGSIZE'

@@ -10,8 +10,8 @@ import { readMessage } from '../streams/mblk/pullup.ts'
 import { countChunk } from './net-memory.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
 
-/** Messages gathered for the current chunk; empty between calls. */
-const gathered: Mblk[] = []
+/** Messages gathered for the current chunk. Never shortened, or V8 would allocate it anew for each chunk. */
+const gathered: (Mblk | null)[] = []
 
 /**
  * Copies the received data into one chunk.
@@ -20,24 +20,26 @@ const gathered: Mblk[] = []
  */
 export function takeChunk(connection: TcpConnection, most: number): Buffer | null {
   let size = 0
+  let count = 0
   while (size < most) {
     const mp = connection.getmsg()
     if (mp === null) break
-    gathered.push(mp)
+    gathered[count++] = mp
     size += messageBytes(mp)
   }
-  if (gathered.length === 0) return null
+  if (count === 0) return null
   // As in node:net, each chunk has its own memory, which the program may transfer.
   countChunk(size)
   const chunk = Buffer.allocUnsafeSlow(size)
   let at = 0
-  for (const mp of gathered) {
+  for (let i = 0; i < count; i++) {
+    const mp = gathered[i]!
+    gathered[i] = null
     const bytes = messageBytes(mp)
     readMessage(mp, 0, chunk, at, bytes, 'edge')
     freemsg(mp)
     at += bytes
   }
-  gathered.length = 0
   connection.stream.runtime.watcher?.copied(connection.stream, size)
   return chunk
 }

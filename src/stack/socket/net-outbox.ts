@@ -34,9 +34,10 @@ function placedAs(encoding: BufferEncoding): 'latin1' | 'utf8' | null {
 
 /** A Buffer over the most recently used arena, for encoding strings into it. */
 let text: Buffer = Buffer.alloc(0)
+let textBytes: Uint8Array | null = null
 function textOf({ bytes }: Arena): Buffer {
-  if (text.buffer !== bytes.buffer || text.byteOffset !== bytes.byteOffset)
-    text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  if (textBytes !== bytes) text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  textBytes = bytes
   return text
 }
 
@@ -79,7 +80,8 @@ export class Outbox {
    */
   putShort(pieces: readonly WriteChunk[]): boolean {
     let most = 0
-    for (const { chunk, encoding } of pieces) {
+    for (let i = 0; i < pieces.length; i++) {
+      const { chunk, encoding } = pieces[i]!
       if (typeof chunk !== 'string') most += chunk.length
       else if (placedAs(encoding) === null) return false
       else most += UTF8_BYTES_MAX * chunk.length
@@ -89,7 +91,8 @@ export class Outbox {
     if (mp === null) return false
     const { arena } = this
     const { bytes } = mp.dblk
-    for (const { chunk, encoding } of pieces) {
+    for (let i = 0; i < pieces.length; i++) {
+      const { chunk, encoding } = pieces[i]!
       const { length } = chunk
       if (length === 0) continue
       if (typeof chunk === 'string') {
