@@ -99,5 +99,5 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
   if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
   // V8 compiles on the server's processor, and after 15,000 calls of HTTP/2 it still takes a tenth of it.
-  return runScenarios('http', chosen, 2, { rounds: 5, seconds: 2, warmupSeconds: 4, ...options })
+  return runScenarios('http', chosen, 2, { rounds: 20, seconds: 0.3, warmupSeconds: 4, ...options })
 }

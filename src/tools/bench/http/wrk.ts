@@ -1,8 +1,12 @@
 /** Runs wrk(1), the standard load generator for HTTP/1.1 servers. */
+import { once } from 'node:events'
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
-import { outputIn, type PeerSite } from '../harness/peers.ts'
+import { type PeerSite, spawnIn } from '../harness/peers.ts'
+
+/** How long before the end of a load wrk gets its signal, in ms. */
+const EARLY_MS = 30
 
 /** @throws StackError `ERR_NOT_FOUND`, with installation instructions, if wrk is missing */
 export function requireWrk(): void {
@@ -21,14 +25,36 @@ export async function runWrk(
   connections: number,
   { seconds, warmupSeconds, signal }: LoadTimes,
 ): Promise<number> {
-  const run = async (duration: number): Promise<number> => {
-    // wrk accepts only whole seconds.
-    const whole = Math.max(1, Math.ceil(duration))
-    const args = ['-t', '1', '-c', String(connections), '-d', `${whole}s`, url]
-    return parseWrk(await outputIn(place, 'wrk', args, whole * 1_000 + PATIENCE_MS, signal))
+  const args = ['-t', '1', '-c', String(connections), url]
+  // In parts, since V8 drops compiled code when the first connections end.
+  for (let left = warmupSeconds; left > 0; left--) await wrkOutput(place, args, Math.min(1, left), signal)
+  // A cold server may answer nothing in a part of a second.
+  return parseWrk(await wrkOutput(place, args, warmupSeconds > 0 ? seconds : Math.ceil(seconds), signal))
+}
+
+/** wrk accepts only whole seconds. But once it has printed a line, SIGINT makes it report at the next tenth. */
+async function wrkOutput(
+  place: PeerSite,
+  args: readonly string[],
+  seconds: number,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const child = spawnIn(place, 'stdbuf', ['-oL', 'wrk', '-d', `${Math.ceil(seconds)}s`, ...args], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: Math.ceil(seconds) * 1_000 + PATIENCE_MS,
+    killSignal: 'SIGKILL',
+    signal,
+  })
+  let text = ''
+  let timer: NodeJS.Timeout | undefined
+  const take = (chunk: Buffer): void => {
+    text += String(chunk)
+    timer ??= setTimeout(() => child.kill('SIGINT'), Math.max(EARLY_MS, seconds * 1_000 - EARLY_MS))
   }
-  if (warmupSeconds > 0) await run(warmupSeconds)
-  return run(seconds)
+  child.stdout!.on('data', take)
+  child.stderr!.on('data', take)
+  await once(child, 'close').finally(() => clearTimeout(timer))
+  return text
 }
 
 /** @param text - the output of wrk @throws StackError `ERR_HOST` if requests failed, or the text is not wrk output */

@@ -119,13 +119,13 @@ const benchHttp: CommandSpec = {
     'Scenarios: http1 (node:http) and express, both called by wrk, http2 (node:http2), grpc (@grpc/grpc-js). Those of express and grpc run where the package is installed. Needs root.',
   arguments: [SCENARIOS],
   options: {
-    rounds: ROUNDS,
-    seconds: seconds('2'),
+    rounds: { ...ROUNDS, fallback: '20' },
+    seconds: seconds('0.3'),
     decide: DECIDE,
     check: CHECK,
   },
   examples: [
-    { command: 'bench http', text: 'about ten minutes, as root' },
+    { command: 'bench http', text: 'four to eight minutes, as root' },
     { command: 'bench http http1 --rounds 7', text: 'one scenario' },
   ],
   load: measuring(() => import('../../bench/http/http.ts')),
