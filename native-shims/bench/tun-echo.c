@@ -9,7 +9,7 @@
 // Opens the device in the current network namespace with a virtio header and all offloads that the kernel grants, and says
 // {"ready":true,...}. The caller sets addresses and brings the interface up. The sums of a single datagram need no work:
 // they do not change when both ends of a pseudo-header and both ports are swapped, whether they are complete or not.
-#include "tun-device.h"
+#include "tun-batch.h"
 
 // A longer batch keeps the other end waiting.
 #define MERGED_MAX 16
@@ -110,12 +110,12 @@ static void run(int fd, double linger, unsigned batch) {
   static struct answer first, next;
   while (!stopped) {
     // A datagram that had to be waited for is answered at once: looking for a second would lengthen its round trip.
-    ssize_t got = read_device(fd, first.frame, sizeof first.frame);
+    ssize_t got = (batch > 1 ? read_batched : read_device)(fd, first.frame, sizeof first.frame);
     bool was_queued = got >= 0;
     if (!was_queued) got = await_packet(fd, first.frame, sizeof first.frame, linger);
     if (!begin_answer(&first, got)) continue;
     bool is_left = false;
-    while (was_queued && !is_left && first.datagrams < batch && begin_answer(&next, read_device(fd, next.frame, sizeof next.frame)))
+    while (was_queued && !is_left && first.datagrams < batch && begin_answer(&next, read_batched(fd, next.frame, sizeof next.frame)))
       is_left = !merge(&first, &next);
     send_answer(fd, &first);
     if (is_left) send_answer(fd, &next);

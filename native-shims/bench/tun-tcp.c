@@ -6,7 +6,7 @@
 //
 // With --linger it looks for the next packet that many microseconds before it waits. With --connect it opens a connection to port 9
 // of that address (of another such program) and sends for as long as it lives; then prints how much was acknowledged.
-#include "tun-device.h"
+#include "tun-batch.h"
 
 #define MSS 1460
 #define IP_BYTES 20
@@ -82,7 +82,7 @@ static void emit(struct end *e, uint32_t sequence, uint8_t control, size_t bytes
     uint64_t data = bytes == e->payload_max ? payload_sum : sum_of(payload, bytes);
     put16(tcp + 16, (uint16_t)~fold(pseudo + sum_of(tcp, header) + data));
   }
-  write_device(e->fd, from, (size_t)(payload - from) + bytes);
+  write_batched(e->fd, from, (size_t)(payload - from) + bytes);
 }
 
 static void begin(struct end *e, const uint8_t *tcp, size_t header) {
@@ -172,7 +172,12 @@ static void input(struct end *e, const uint8_t *ip, size_t bytes) {
 static bool read_all(struct end *e) {
   bool any = false;
   size_t vnet = e->offload ? VNET_HEADER_BYTES : 0;
-  for (ssize_t n; (n = read_device(e->fd, receiving, sizeof receiving)) > (ssize_t)vnet; any = true) input(e, receiving + vnet, (size_t)n - vnet);
+  for (;; any = true) {
+    if (ahead.left == 0) flush_writes(e->fd);
+    ssize_t got = read_batched(e->fd, receiving, sizeof receiving);
+    if (got <= (ssize_t)vnet) break;
+    input(e, receiving + vnet, (size_t)got - vnet);
+  }
   return any;
 }
 
@@ -208,6 +213,7 @@ static void run(struct end *e) {
     if (e->snd_una != una || e->snd_nxt == e->snd_una) una = e->snd_una, moved = now;
     else if (now - moved > STALL_SECONDS) e->snd_nxt = e->snd_una, moved = now;
     if (any || now - busy < e->linger) continue;
+    flush_writes(e->fd);
     sleep_on_device(e->fd);
   }
 }
@@ -260,6 +266,7 @@ int main(int argc, char **argv) {
   run(&e);
   double t = now_seconds() - start;
   if (e.open) emit(&e, e.snd_nxt, RST | ACK, 0);
+  flush_writes(e.fd);
   printf("{\"mode\":\"tun-tcp\",\"acknowledged\":%llu,\"received\":%llu,\"gbitPerSecond\":%.3f,\"cpu\":%.2f}\n", (unsigned long long)e.acknowledged,
          (unsigned long long)e.received, (double)(e.acknowledged + e.received) * 8e-9 / t, (cpu_seconds() - cpu) / t);
   return 0;

@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { findRivals } from '../../src/tools/bench/harness/rivals.ts'
 import { run } from '../../src/tools/bench/tcp/tcp.ts'
 import { installedRivals as installed } from './installed-rivals.ts'
 
@@ -58,6 +59,16 @@ describe.skipIf(reason !== '')(titled('bench tcp in namespaces', reason), () => 
     expect(report.requirements.find(({ name }) => name === 'bulk: stack, copied bytes')).toMatchObject({
       measured: 0,
       limit: { atMost: 0 },
+    })
+  })
+
+  it('names the packages of rivals that are absent', async () => {
+    expect(await findRivals({}, name => `/nowhere/${name}`)).toEqual({
+      rivals: [],
+      absent: [
+        expect.stringMatching(/^gVisor.* golang-gvisor-gvisor-dev$/),
+        expect.stringMatching(/^lwIP.* liblwip-dev$/),
+      ],
     })
   })
 })

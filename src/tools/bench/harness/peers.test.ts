@@ -1,3 +1,6 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
@@ -76,8 +79,30 @@ describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
     expect(result['received']!).toBeGreaterThan(0)
   })
 
-  it('nothing that comes back is an error, not a rate of 0', async () => {
+  // These two wait for the peers' alarm, side by side.
+  it.concurrent('nothing that comes back is an error, not a rate of 0', async () => {
     await expect(load({ port: PORT + 1, seconds: 0.1 })).rejects.toMatchObject({ code: 'ERR_HOST' })
+  })
+
+  it.concurrent('a load that starves has missing figures, not 0', async () => {
+    const accepted: Socket[] = []
+    const udp = createSocket('udp4').bind(0, '127.0.0.1')
+    const tcp = createServer({ pauseOnConnect: true }, socket => accepted.push(socket)).listen(0, '127.0.0.1')
+    await Promise.all([once(udp, 'listening'), once(tcp, 'listening')])
+    const { port } = udp.address()
+    const to = ['127.0.0.1', String((tcp.address() as AddressInfo).port)]
+    const stream = (mode: string) =>
+      runPeer(place, 'tcp-load', [mode, ...to], { seconds: 0.1, warmupSeconds: 0, signal: undefined })
+    try {
+      const loads = [load({ port }), load({ port, mode: 'pingpong' }), stream('receive'), stream('pingpong')]
+      expect(await Promise.all(loads)).toMatchObject(
+        ['perSecond', 'p50Us', 'gbitPerSecond', 'p99Us'].map(name => ({ [name]: Number.NaN })),
+      )
+    } finally {
+      for (const socket of accepted) socket.destroy()
+      udp.close()
+      tcp.close()
+    }
   })
 
   it('a load that is aborted ends at once', async () => {

@@ -60,7 +60,7 @@ const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
 const WARMUP_SECONDS = 0.1
 
 /** Duration of each of the node's two loads before its first round. V8 compiles in the first seconds. */
-const startSeconds = ({ seconds }: UdpPlan): number => Math.min(3, 6 * seconds)
+const startSeconds = ({ seconds }: UdpPlan): number => Math.min(3, 8 * seconds)
 
 /**
  * Duration of a load that shows the heap's growth. Compiled code comes and goes, and only a million datagrams make that
