@@ -12,3 +12,4 @@ export {
 } from './lab/sim/share/index.ts'
 export * from './lab/sim/testing/transport-compliance.ts'
 export * from './stack/streams/testing/index.ts'
+export type { BenchArm } from './tools/bench/copies/arm-format.ts'

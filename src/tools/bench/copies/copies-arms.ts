@@ -1,18 +1,20 @@
 /** Sets up the processes of each `bench copies` arm and collects their figures for a load. */
+import type { UserArm } from './arm-file.ts'
+import type { ArmWays } from './arm-format.ts'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { EndOptions, EndUsed } from '../end/end-types.ts'
 import type { Way } from '../end/message-program.ts'
 import { readCalls } from '../end/meter.ts'
-import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
-import { type ArmProcess, type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
+import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
+import { type ArmProcess, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, NEAR, type PeerSite, runPeer } from '../harness/peers.ts'
-import { EndProcess, type PeerProcess } from '../harness/processes.ts'
+import { EndProcess, PeerProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { devicePlace, during, HOUR, service, tunTcp } from '../tcp/tcp-arms.ts'
-import type { CopiesArmId, CopiesCheck, CopiesFigure, InProcessArm } from './copies-result.ts'
-import { STEPS } from './copies-steps.ts'
+import type { CopiesArmId, CopiesCheck, CopiesFigure, CopiesWork, InProcessArm, LinuxArm } from './copies-result.ts'
+import { LINUX_WORK, STEPS } from './copies-steps.ts'
 
 /**
  * A load lasts until it has delivered one of these amounts. Bytes in the send buffer are copied but not delivered, so
@@ -30,8 +32,11 @@ export interface ArmTransfer {
   readonly onlyBytes?: number
   /** Transfers known bytes; absent for an arm that is not verified. */
   readonly check?: () => Promise<CopiesCheck>
-  send(bytes: number, times: LoadTimes, way?: Way): Promise<Figures>
-  pingpong(times: LoadTimes): Promise<Figures>
+  send?(bytes: number, times: LoadTimes, way?: Way): Promise<Figures>
+  pingpong?(times: LoadTimes): Promise<Figures>
+  work?(load: CopiesWork, times: LoadTimes): Promise<Figures>
+  /** The only kinds of work that it can do. */
+  readonly onlyWork?: readonly string[]
 }
 
 /** Resources shared by the arms of one run. */
@@ -40,6 +45,8 @@ export interface CopiesSite {
   readonly site: BenchSite | null
   /** Directory for the sockets of IPC ports. */
   readonly directory: string
+  /** Path of the workloads' file. */
+  readonly file: string
   /** Path of the module for the `own` arm, or null. */
   readonly module: string | null
   readonly moduleOptions?: unknown
@@ -68,6 +75,7 @@ export function figuresOf(all: readonly EndUsed[]): Figures {
       ? {
           copiedStack: copied('stack'),
           copiedEdge: copied('edge'),
+          copiedUser: copied('stack') + copied('edge') + copied('ipc'),
           copiedKernel: copied('kernel'),
           copiedIpc: copied('ipc'),
           copiedIpcKernel: copied('ipc-kernel'),
@@ -88,11 +96,12 @@ function asked(
   program: EndProcess,
   beside: readonly EndProcess[],
   peers: readonly PeerProcess[],
+  usualWay: Way = 'messages',
 ): ArmTransfer & Required<Pick<ArmTransfer, 'check'>> {
   return {
     parts: [...beside, program, ...peers],
     check: () => program.ask<CopiesCheck>({ ask: 'check' }, PATIENCE_MS * 2),
-    send: async (bytes, times, way = 'messages') => {
+    send: async (bytes, times, way = usualWay) => {
       const [window, limitMs] = during(times)
       const others = beside.map(each => each.ask<EndUsed>({ ask: 'watch', ...window }, limitMs))
       // The windows of several processes must stay alike.
@@ -122,7 +131,7 @@ function linkOf(
 const side = (place: PeerSite | null, end: 'near' | 'far'): PeerSite | null =>
   place === null ? null : atEnd(place, end)
 
-/** `c` to `h`: program and stack in one process. */
+/** Program and stack in one process, sending messages only. */
 export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
   const { place, namespace, peers } = linkOf(shared, id)
   const steps = STEPS[id]
@@ -136,6 +145,24 @@ export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
     [],
     peers,
   )
+}
+
+/** Program and stack in one process, with the workloads too. @param label - lower-case letters */
+export function working(shared: CopiesSite, label: string, arm: ArmWays & Partial<UserArm>): ArmTransfer {
+  const { file } = shared
+  const { read, write, steps = STEPS.g, path } = arm
+  const { place, namespace, peers } = linkOf(shared, label)
+  const end = new EndProcess(side(place, 'far'), {
+    stack: { namespace, steps },
+    program: { by: 'messages', peer: NEAR, head: steps.head },
+    ...(path === undefined ? {} : { arm: path }),
+  })
+  const serve = ['serve', file, NEAR, String(PORT_SOURCE), String(PORT_SINK), HOUR]
+  if (place !== null) peers.push(new PeerProcess(atEnd(place, 'near'), 'copy-work', serve))
+  return {
+    ...asked(end, [], peers, write === 'copy' ? 'write' : write),
+    work: (load, { signal: _, ...times }) => end.ask({ ask: 'work', ...load, file, read, write, ...times }, limitMsOf(times)),
+  }
 }
 
 /** Arms `a` and `b`: the stack of arm `g` and the program run in separate processes, each on its own processor. */
@@ -157,7 +184,20 @@ function kernelPlace({ site, ports }: CopiesSite, id: CopiesArmId) {
   const right = pair === null ? null : atEnd(pair.right, 'near')
   const one = (mode: string, usual: number): PeerProcess => service(right, mode, address, port(usual))
   const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO)]
-  return { left: pair === null ? null : atEnd(pair.left, 'far'), address, port, peers }
+  return { left: pair === null ? null : atEnd(pair.left, 'far'), right, address, port, peers }
+}
+
+/** The workloads in C on kernel sockets. */
+export function linuxWork(shared: CopiesSite, id: LinuxArm | 'kernel'): ArmTransfer {
+  const { left, right, address, port } = kernelPlace(shared, id)
+  const where = [shared.file, address, String(port(PORT_SOURCE)), String(port(PORT_SINK))]
+  const way = id === 'kernel' ? 'plain' : id === 'splice' ? 'sendfile' : id
+  return {
+    parts: [new PeerProcess(right, 'copy-work', ['serve', ...where, HOUR])],
+    ...(id === 'kernel' ? {} : { onlyWork: LINUX_WORK[id] }),
+    work: ({ work, connections }, times) =>
+      runPeer(left, 'copy-work', [work, ...where, `--connections=${connections}`, `--way=${way}`], times),
+  }
 }
 
 /** Node's own sockets. */
@@ -180,8 +220,10 @@ const roundTrips = ({ p50Us, p99Us, p999Us }: Record<string, number>): Figures =
 /** The arm with C programs on kernel sockets at both ends. */
 export function kernelSockets(shared: CopiesSite): ArmTransfer {
   const { left, address, port, peers } = kernelPlace(shared, 'kernel')
+  const plain = linuxWork(shared, 'kernel')
   return {
-    parts: peers,
+    ...plain,
+    parts: [...peers, ...plain.parts],
     send: async (bytes, times) => {
       const args = ['send', address, String(port(PORT_DISCARD)), `--bytes=${bytes}`]
       const reported = await runPeer(left, 'tcp-load', args, times)

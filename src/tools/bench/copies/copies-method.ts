@@ -1,7 +1,7 @@
 /** Description of how `bench copies` measures, included in its results. */
 export const METHOD: readonly string[] = [
-  'A program sends messages of one size over one TCP connection as fast as they are taken. Arms take turns in each round, and the order rotates; figures are medians of the rounds, ratios are taken round by round.',
-  'Before anything is timed, (a) to (h) move known bytes in messages of ten sizes; the other end answers with a digest over every byte, in order.',
+  'A program sends messages of one size over one TCP connection as fast as they are taken. Arms take each load one after the other, in alternating order; loads other than messages of 64 KiB run in only some rounds. Figures are medians with their range. Ratios are taken round by round, and have the 95 % confidence interval of their median.',
+  'Before anything is timed, the arms on this stack move known bytes in messages of ten sizes; the other end answers with a digest over every byte, in order.',
   'The messages of the timed part are sent from 4 MiB of distinct data in turn, in blocks of the arena. In blocks that are not small (above 512 bytes) and not mostly empty nothing is copied; others are gathered by TCP, and that counts as a copy in the stack.',
   'Throughput is what the other end had acknowledged in the window; behind a port, what the stack took over.',
   "Processor time is that of the program's process, of the daemon too where there is one: user and system, from getrusage(2). On a TUN device the other end's kernel receives within our write and is in it; its program is not. Of C on a raw device and of C on kernel sockets, the whole process.",
@@ -9,5 +9,7 @@ export const METHOD: readonly string[] = [
   'Heap allocated is the sum of the growth between looks 20 ms apart; what a collection took between two looks is not seen, and a look itself costs some hundred bytes. Pauses are those that the engine reports.',
   'Reads and writes are those that the kernel counts for the process (/proc/PID/io): one for each packet of a device, which has no call for several, and one in vain for each batch. Waiting (epoll) is not among them. Of C on kernel sockets, its own count.',
   'A round trip is one byte there and back, seen by the program. On TUN the loop of a node looks for the next packet some 100 µs before it sleeps, and so does C on a raw device; of this one, the kernel is the program.',
+  'The workloads move a cached file of 4 MiB in pieces of 128 KiB: 16 at a time on one connection, or one on each of 100. The receiver of a file or a relay compares every byte, which can limit the fastest arms. The parser checks the header of every record, of about 500 bytes, and every byte of the first pieces of each load.',
+  'In a workload, copies by the kernel are those into and out of the measured process, reads of the file included. MSG_ZEROCOPY and SEND_ZC add the share of sends that the kernel, in its notifications, reports as copied.',
   'Modules and calls on messages are measured in one process, without a link: "putnext bench modules" with fewer seconds.',
 ]

@@ -4,8 +4,8 @@ import { type BenchFigure, FIGURES, roundsOf } from '../harness/figures.ts'
 import { warningsOf } from '../harness/machine.ts'
 import { once, overRounds } from '../harness/requirements.ts'
 import {
-  compare,
   compareCommon,
+  intervalOf,
   judge,
   type Limit,
   type Ratio,
@@ -14,11 +14,10 @@ import {
 } from '../harness/statistics.ts'
 import type { ModulesReport } from '../modules/modules.ts'
 import { digits } from '../report/numbers.ts'
-import { armLabel } from '../report/run.ts'
+import type { UserArm } from './arm-file.ts'
 import {
   type ArmOrder,
   COPIES_VERSION,
-  type CopiesArm,
   type CopiesArmId,
   type CopiesCheck,
   type CopiesComparison,
@@ -28,40 +27,54 @@ import {
   type CopiesResult,
   type CopiesRun,
   type CopiesSeries,
+  type CopiesWorkload,
 } from './copies-result.ts'
-import { ARM_TEXTS, COMPARED, COPIES_ARMS } from './copies-steps.ts'
+import { ARM_TEXTS, armName, COMPARED, COPIES_ARMS, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 
 export interface CopiesMeasured extends CopiesRun {
-  /** A figure's scenario is its message size, or `turns`. Each write method of the program counts as an arm too. */
+  /** A figure's scenario is its message size, its workload, or `turns`. Each way to write counts as an arm too. */
   readonly figures: readonly BenchFigure[]
-  readonly checks: ReadonlyMap<CopiesArmId, CopiesCheck>
+  readonly checks: ReadonlyMap<string, CopiesCheck>
+  readonly own?: readonly UserArm[]
   readonly modules: ModulesReport | null
 }
 
-/** Minimum required gain of arm (e) over arm (c), as a ratio. */
-const CHAINS_GAIN_MIN = 1.25
+/** A limit on the throughput of one arm over another's. */
+type ArmLimit = readonly [arm: CopiesArmId, against: CopiesArmId, limit: Limit]
+type ArmPair = Pick<CopiesComparison, 'arm' | 'against' | 'step'>
+
+const CHAINS_GAIN: ArmLimit = ['e', 'c', { atLeast: 1.25 }]
+const CONTROL_LOSS: ArmLimit = ['h', 'g', { atMost: 1 }]
+
+/** @returns the arms of the limits that need more rounds */
+export const undecidedArms = (figures: readonly BenchFigure[], scenario: string): string[] =>
+  [CHAINS_GAIN, CONTROL_LOSS].flatMap(([arm, against, limit]) => {
+    const [found] = comparisonsOf(figures, scenario, [{ arm, against, step: '' }])
+    return found !== undefined && judge(found.ratio.samples, limit) === 'unclear' ? [arm, against] : []
+  })
 
 export function copiesResult(measured: CopiesMeasured): CopiesResult {
-  const { figures, checks, modules, ...run } = measured
+  const { figures, checks, modules, own = [], ...run } = measured
   const { messageBytes } = run
-  const arms = COPIES_ARMS.filter(id => figures.some(({ arm }) => arm === id)).map(id => ({
-    id,
-    ...ARM_TEXTS[id],
-    check: checks.get(id) ?? null,
-    figures: Object.fromEntries(
-      (Object.keys(FIGURES) as CopiesFigure[]).flatMap(name => {
-        const samples = samplesOf(figures, messageBytes, id, name) ?? samplesOf(figures, 'turns', id, name)
-        return samples === null ? [] : [[name, summarizeSamples(samples)]]
-      }),
-    ),
-  }))
-  const comparisons = comparisonsOf(figures, messageBytes)
+  const arms = [
+    ...COPIES_ARMS.map(id => ({ id, ...ARM_TEXTS[id] })),
+    ...own.map(({ name, title, what, against }) => ({ id: name, name, title, what, against })),
+  ]
+    .filter(({ id }) => figures.some(({ arm }) => arm === id))
+    .map(arm => ({
+      ...arm,
+      check: checks.get(arm.id) ?? null,
+      figures: { ...summariesOf(figures, messageBytes, arm.id), ...summariesOf(figures, 'turns', arm.id) },
+    }))
+  const pairs = [...COMPARED, ...own.map(({ name, against }) => ({ arm: name, against, step: 'your arm' }))]
+  const comparisons = comparisonsOf(figures, messageBytes, pairs)
   return {
     kind: 'copies',
     version: COPIES_VERSION,
     ...run,
     arms,
-    series: seriesOf(figures, modules),
+    workloads: workloadsOf(figures, pairs),
+    series: seriesOf(figures, modules, arms.map(({ id }) => id)),
     comparisons,
     crossover: crossoverOf(figures, 'write', 'sendOwned'),
     chainCrossover: crossoverOf(figures, 'd', 'e'),
@@ -72,12 +85,27 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
   }
 }
 
-const titleOf = (id: CopiesArmId): string => armLabel(id, ARM_TEXTS[id].title)
+const summariesOf = (figures: readonly BenchFigure[], scenario: number | string, arm: string) =>
+  Object.fromEntries(
+    (Object.keys(FIGURES) as CopiesFigure[]).flatMap(name => {
+      const samples = samplesOf(figures, scenario, arm, name)
+      return samples === null ? [] : [[name, summarizeSamples(samples)]]
+    }),
+  )
+
+function workloadsOf(figures: readonly BenchFigure[], pairs: readonly ArmPair[]): CopiesWorkload[] {
+  const linux = Object.keys(LINUX_WORK).map(arm => ({ arm, against: 'kernel', step: 'instead of write(2)' }))
+  return WORKLOADS.map(workload => {
+    const ids = new Set(figures.filter(({ scenario }) => scenario === workload.name).map(({ arm }) => arm))
+    const arms = [...ids].map(id => ({ id, name: armName(id), figures: summariesOf(figures, workload.name, id) }))
+    return { ...workload, arms, comparisons: comparisonsOf(figures, workload.name, [...pairs, ...linux]) }
+  }).filter(({ arms }) => arms.length > 0)
+}
 
 /** @returns null if the figure is missing from a round */
 function samplesOf(
   figures: readonly BenchFigure[],
-  size: number | 'turns',
+  size: number | string,
   arm: string,
   name: CopiesFigure,
 ): readonly number[] | null {
@@ -96,9 +124,9 @@ const sizesOf = (figures: readonly BenchFigure[], arm: string): number[] =>
 const EDGES = { write: 'write: copies', sendOwned: 'sendOwned: does not copy' } as const
 
 const SERIES = [
-  ['throughput-by-size', 'throughput against the size of a message', 'gbitPerSecond', COPIES_ARMS],
-  ['cpu-by-size', 'processor time per byte against the size of a message', 'cpuNsPerByte', COPIES_ARMS],
-  ['copied-by-size', 'bytes copied in the stack against the size of a message', 'copiedStack', COPIES_ARMS],
+  ['throughput-by-size', 'throughput against the size of a message', 'gbitPerSecond', null],
+  ['cpu-by-size', 'processor time per byte against the size of a message', 'cpuNsPerByte', null],
+  ['copied-by-size', 'bytes copied in the stack against the size of a message', 'copiedStack', null],
   [
     'edge-throughput-by-size',
     "a write that copies at the program's edge, and one that does not",
@@ -113,13 +141,13 @@ const SERIES = [
   ],
 ] as const
 
-function seriesOf(figures: readonly BenchFigure[], modules: ModulesReport | null): CopiesSeries[] {
+function seriesOf(figures: readonly BenchFigure[], modules: ModulesReport | null, arms: string[]): CopiesSeries[] {
   const titles: Readonly<Record<string, string>> = EDGES
   const x = { title: 'size of a message', unit: 'bytes', scale: 'log' } as const
   const series = SERIES.map(([id, title, figure, ids]): CopiesSeries => {
-    const lines = ids.map(arm => ({
+    const lines = (ids ?? arms).map(arm => ({
       id: arm,
-      title: titles[arm] ?? ARM_TEXTS[arm as CopiesArmId].title,
+      title: titles[arm] ?? ARM_TEXTS[arm as CopiesArmId]?.title ?? arm,
       points: sizesOf(figures, arm).flatMap(size => {
         const samples = samplesOf(figures, size, arm, figure)
         return samples === null ? [] : [{ x: size, y: summarizeSamples(samples) }]
@@ -174,15 +202,16 @@ export function crossoverOf(
   return { bytes: ratios[contrary + 1]?.bytes ?? null, copyWinsUpTo: copyWins?.bytes ?? null, ratios }
 }
 
-function comparisonsOf(figures: readonly BenchFigure[], messageBytes: number): CopiesComparison[] {
-  const ratio = (arm: CopiesArmId, against: CopiesArmId, figure: CopiesFigure): Ratio | null => {
-    const [over, under] = [arm, against].map(id => samplesOf(figures, messageBytes, id, figure))
-    return over == null || under == null || over.length !== under.length ? null : compare(over, under)
+function comparisonsOf(figures: readonly BenchFigure[], scenario: number | string, pairs: readonly ArmPair[]): CopiesComparison[] {
+  const ratio = (arm: string, against: string, figure: CopiesFigure): Ratio | null => {
+    const [over, under] = [arm, against].map(id => samplesOf(figures, scenario, id, figure))
+    return over == null || under == null ? null : compareCommon(over, under)
   }
-  return COMPARED.flatMap(({ arm, against, step }) => {
+  return pairs.flatMap(({ arm, against, step }) => {
     const throughput = ratio(arm, against, 'gbitPerSecond')
     if (throughput === null) return []
-    const verdict = orderOf(throughput.samples)
+    const isCopied = samplesOf(figures, scenario, arm, 'copiedAfterAll')?.some(percent => percent > 0)
+    const verdict = isCopied ? 'copied' : orderOf(throughput.samples)
     const user = ratio(arm, against, 'userNsPerByte')
     return [{ arm, against, step, figure: 'gbitPerSecond', ratio: throughput, verdict, user }]
   })
@@ -214,9 +243,9 @@ function requirementsOf(
   const none = once(`g: copied in user space at ${size} bytes`, { atMost: 0 }, 'bytes per byte', most)
   const why = none.verdict === 'held' ? null : 'the counters say which place copied: copiedStack, copiedEdge'
   return [
-    ...compared('e', 'c', { atLeast: CHAINS_GAIN_MIN }),
+    ...compared(...CHAINS_GAIN),
     ...(rounds.length === 0 ? [] : [{ ...none, why }]),
-    ...compared('h', 'g', { atMost: 1 }),
+    ...compared(...CONTROL_LOSS),
   ]
 }
 
@@ -235,12 +264,15 @@ function whyNot({ ratio, user }: CopiesComparison): string {
 /** Lists reasons why the figures may be unreliable. */
 function cautionsOf(
   { machine, rounds, mode, missing }: CopiesMeasured,
-  arms: readonly CopiesArm[],
+  arms: CopiesResult['arms'],
   comparisons: readonly CopiesComparison[],
 ): string[] {
-  const throughputs = arms.flatMap(({ id, figures: { gbitPerSecond } }) =>
-    gbitPerSecond === undefined ? [] : [[`${titleOf(id)}, throughput`, gbitPerSecond] as const],
-  )
+  // Among many short slices some are always disturbed, so only a wide interval is worth a warning.
+  const throughputs = arms.flatMap(({ id, figures: { gbitPerSecond } }) => {
+    if (gbitPerSecond === undefined) return []
+    const { samples } = gbitPerSecond
+    return [[`${armName(id)}, throughput`, summarizeSamples(intervalOf(samples) ?? samples)] as const]
+  })
   return [
     ...warningsOf(machine, rounds, throughputs),
     ...(mode === 'wire'
@@ -250,12 +282,12 @@ function cautionsOf(
       : []),
     ...missing
       .filter(({ reason }) => reason.startsWith('it failed'))
-      .map(({ id, title, reason }) => `(${id}) ${title} is not in this run: ${reason}`),
+      .map(({ id, reason }) => `${armName(id)} is not in this run: ${reason}`),
     ...comparisons
       .filter(({ verdict, ratio }) => verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN)
       .map(
         ({ arm, against }) =>
-          `${titleOf(arm)} and ${titleOf(against)} cannot be distinguished: the rounds contradict each other`,
+          `${armName(arm)} and ${armName(against)} cannot be distinguished: the rounds contradict each other`,
       ),
   ]
 }

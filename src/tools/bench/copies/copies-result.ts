@@ -7,17 +7,10 @@ import type { Ratio, Summary } from '../harness/statistics.ts'
 /** Format version of this document; a reader refuses other versions. */
 export const COPIES_VERSION = 1
 
-/**
- * One way to move the same bytes. See `copies-steps.ts`.
- * - Separate process: `a` a daemon behind the IPC port, `b` the mapped port.
- * - In process: `c` copies at every layer boundary, `d` makes each packet contiguous once, `e` uses chains, `f` adds
- * checksum offload, `p` uses 1,500-byte packets.
- * - Based on `e`: `i` adds a keyed hash to each packet.
- * - Based on `p`: `q` copies at every boundary, `g` adds segmentation offload.
- * - Based on `g`: `h` adds one copy, `own` adds the user's module on the link.
- * - For reference: C on kernel sockets, `node:net`, and C on a raw TUN device.
- */
-export type CopiesArmId = InProcessArm | 'a' | 'b' | 'kernel' | 'nodenet' | 'rawtun'
+/** A built-in way to move the same bytes. `copies-steps.ts` has their names, and says how they differ. */
+export type CopiesArmId = InProcessArm | LinuxArm | 'a' | 'b' | 'read-write' | 'kernel' | 'nodenet' | 'rawtun'
+
+export type LinuxArm = 'sendfile' | 'splice' | 'zerocopy' | 'uring'
 
 /** The arms whose stack is in the program's process. */
 export type InProcessArm = 'c' | 'd' | 'e' | 'f' | 'p' | 'q' | 'g' | 'h' | 'i' | 'own'
@@ -34,7 +27,11 @@ export interface CopiesCheck {
 }
 
 export interface CopiesArm {
-  readonly id: CopiesArmId
+  readonly id: string
+  /** Absent in results of earlier releases. */
+  readonly name?: string
+  /** Only a user's arm has it: the id of the arm that it is compared with. */
+  readonly against?: string
   readonly title: string
   /** One sentence on how this arm differs from the others. */
   readonly what: string
@@ -44,9 +41,21 @@ export interface CopiesArm {
   readonly figures: Readonly<Partial<Record<CopiesFigure, Summary>>>
 }
 
+export interface CopiesWork {
+  readonly work: 'file' | 'relay' | 'parse'
+  readonly connections: number
+}
+
+export interface CopiesWorkload extends CopiesWork {
+  readonly name: string
+  readonly title: string
+  readonly arms: readonly Pick<CopiesArm, 'id' | 'name' | 'figures'>[]
+  readonly comparisons: readonly CopiesComparison[]
+}
+
 /** An arm that could not be measured here. */
 export interface MissingArm {
-  readonly id: CopiesArmId
+  readonly id: string
   readonly title: string
   readonly reason: string
 }
@@ -82,27 +91,28 @@ export interface CopiesSeries {
 
 /** The crossover: the message size at which avoiding a copy becomes faster than copying. */
 export interface CopiesCrossover {
-  /** Smallest size from which no round favours copying. Null if no measured size qualifies. */
+  /** Smallest size from which avoiding the copy is clearly faster. Null if no measured size qualifies. */
   readonly bytes: number | null
-  /** Largest size at which copying is faster in every round. Null if there is none. */
+  /** Largest size at which copying is clearly faster. Null if there is none. */
   readonly copyWinsUpTo: number | null
   /** For each size, time per byte with a copy divided by time without. Above 1, avoiding the copy wins. */
   readonly ratios: readonly { readonly bytes: number; readonly ratio: Ratio; readonly verdict: ArmOrder }[]
 }
 
-/** How one arm compares with another: `unclear` if the rounds contradict each other, or are too few. */
+/** How one arm compares with another: `unclear` if the confidence interval includes 1, or rounds are too few. */
 export type ArmOrder = 'faster' | 'slower' | 'unclear'
 
 /** One step of the experiment: the difference between two arms, and its effect. */
 export interface CopiesComparison {
-  readonly arm: CopiesArmId
-  readonly against: CopiesArmId
+  readonly arm: string
+  readonly against: string
   /** Short description of how `arm` differs from `against`. */
   readonly step: string
   readonly figure: 'gbitPerSecond'
   /** `arm` divided by `against`, per round. */
   readonly ratio: Ratio
-  readonly verdict: ArmOrder
+  /** `copied`, only in a workload: the kernel reported that it copied after all, so no gain is claimed. */
+  readonly verdict: ArmOrder | 'copied'
   /** Processor time per byte outside the kernel, `arm` over `against`. Helps to explain the verdict. */
   readonly user: Ratio | null
 }
@@ -144,6 +154,8 @@ export interface CopiesResult extends CopiesRun {
   readonly kind: 'copies'
   readonly version: typeof COPIES_VERSION
   readonly arms: readonly CopiesArm[]
+  /** Absent in results of earlier releases. */
+  readonly workloads?: readonly CopiesWorkload[]
   readonly series: readonly CopiesSeries[]
   readonly comparisons: readonly CopiesComparison[]
   /** Crossover for writes by the program: `write` copies, `sendOwned` does not. */

@@ -23,7 +23,7 @@
 
 import { MTU_DEFAULT } from '../../../stack/base/wire.ts'
 import { LINK_CSUM, LINK_TRUSTED, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../../stack/streams/link-info.ts'
-import type { CopiesArmId, InProcessArm } from './copies-result.ts'
+import type { CopiesArmId, CopiesWork, InProcessArm, LinuxArm } from './copies-result.ts'
 import type { CopyHow } from './copy-module.ts'
 
 export type Offload = 'none' | 'checksum' | 'segmentation'
@@ -41,7 +41,7 @@ export interface CopySteps {
 }
 
 /** The largest TUN MTU that is a whole number of words and that an IPv4 packet can fill. */
-const MTU_LARGE = 65_520
+export const MTU_LARGE = 65_520
 
 const PASS = { head: 'pass', transport: 'pass', link: 'pass' } as const
 const COPY = { head: 'copy', transport: 'copy', link: 'copy' } as const
@@ -70,75 +70,119 @@ export function hiddenCapabilities(offload: Offload): number {
 }
 
 export interface ArmText {
+  /** Shown to readers. The id is for saved results. */
+  readonly name: string
   readonly title: string
   readonly what: string
 }
 
 export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
   a: {
+    name: 'daemon',
     title: 'daemon behind the IPC port',
     what: 'The stack is in a process of its own; requests and data go through a Unix socket.',
   },
   b: {
+    name: 'mapped-port',
     title: 'mapped port',
     what: 'The stack is in a process of its own; the bytes are in memory that both share, and only descriptors cross.',
   },
   c: {
+    name: 'three-copies',
     title: 'a copy at every boundary',
     what: 'In process, three copies: between program and TCP, TCP and IP, IP and link. Packets of up to 64 KiB, no offload.',
   },
   d: {
+    name: 'one-copy',
     title: 'made contiguous once',
-    what: 'As c, but one copy: each packet is copied into one block before the link.',
+    what: 'As three-copies, but one copy: each packet is copied into one block before the link.',
   },
   e: {
+    name: 'no-copy',
     title: 'chains',
-    what: "As c, but no copy: a packet is a chain of headers and views of the program's bytes.",
+    what: "As three-copies, but no copy: a packet is a chain of headers and views of the program's bytes.",
   },
   f: {
+    name: 'checksum-offload',
     title: 'chains, checksum offload',
-    what: 'As e; the link finishes the checksums.',
+    what: 'As no-copy; the link finishes the checksums.',
   },
   p: {
+    name: 'small-packets',
     title: 'chains, packets of 1,500 bytes',
-    what: 'As f; the link takes no larger packets.',
+    what: 'As checksum-offload; the link takes no larger packets.',
   },
   q: {
+    name: 'small-copied',
     title: 'packets of 1,500 bytes, a copy at every boundary',
-    what: 'As p, with three copies: what they matter where packets are small.',
+    what: 'As small-packets, with three copies: what they matter where packets are small.',
   },
   g: {
+    name: 'standard',
     title: 'chains, segmentation offload',
-    what: 'As p; super-segments of up to 64 KiB, cut by the link or not at all.',
+    what: 'As small-packets; super-segments of up to 64 KiB, cut by the link or not at all.',
+  },
+  'read-write': {
+    name: 'read-write',
+    title: 'reads and writes that copy',
+    what: 'As standard; the program reads and writes its own buffers, as on any socket.',
   },
   h: {
+    name: 'extra-copy',
     title: 'control: one copy more',
-    what: 'As g, with exactly one copy added, between IP and link.',
+    what: 'As standard, with exactly one copy added, between IP and link.',
   },
   i: {
+    name: 'keyed-hash',
     title: 'chains, a keyed hash for each packet',
-    what: 'As e, with the module "integrity" at both ends: no copy and no encryption, but both ends hash every byte.',
+    what: 'As no-copy, with the module "integrity" at both ends: no copy and no encryption, but both ends hash every byte.',
   },
   own: {
+    name: 'your-module',
     title: 'your module',
-    what: 'As g, with your module between IP and link.',
+    what: 'As standard, with your module between IP and link.',
   },
   kernel: {
+    name: 'kernel',
     title: 'kernel sockets',
     what: "C programs on the kernel's own sockets; the stack is the kernel's.",
   },
   nodenet: {
+    name: 'node-net',
     title: 'node:net',
     what: "Node's own sockets to the same C program; the stack is the kernel's.",
   },
   rawtun: {
+    name: 'raw-tun',
     title: 'C on a raw TUN device',
     what: 'The least that an endpoint on the device can do, with all offloads, one header for each super-segment and no stack behind it.',
   },
+  sendfile: { name: 'sendfile', title: 'sendfile', what: 'As kernel, with sendfile(2).' },
+  splice: { name: 'splice', title: 'splice', what: 'As kernel, with splice(2) through a pipe.' },
+  zerocopy: { name: 'msg-zerocopy', title: 'MSG_ZEROCOPY', what: 'As kernel, with MSG_ZEROCOPY.' },
+  uring: { name: 'io-uring', title: 'SEND_ZC', what: "As kernel, with io_uring's SEND_ZC." },
 }
 
-/** The arms, in the order in which they are reported. */
-export const COPIES_ARMS = Object.keys(ARM_TEXTS) as readonly CopiesArmId[]
+/** The id of a user's arm is its name. */
+export const armName = (id: string): string => ARM_TEXTS[id as CopiesArmId]?.name ?? id
+
+/** Linux's ways to avoid a copy, with the work that each can do. They take no other load. */
+export const LINUX_WORK: Readonly<Record<LinuxArm, readonly CopiesWork['work'][]>> = {
+  sendfile: ['file'],
+  splice: ['relay'],
+  zerocopy: ['file', 'relay'],
+  uring: ['file', 'relay'],
+}
+
+/** The arms that send messages, in the order in which they are reported. */
+export const COPIES_ARMS = (Object.keys(ARM_TEXTS) as CopiesArmId[]).filter(id => !(id in LINUX_WORK))
+
+export const WORK_TITLES = { file: 'Serving a file', relay: 'Relaying', parse: 'Parsing' } as const
+
+export const WORKLOADS = (['file', 'relay', 'parse'] as const).flatMap(work => [
+  { work, connections: 1, name: `${work}-1`, title: `${work}, 1 connection` },
+  { work, connections: 100, name: `${work}-100`, title: `${work}, 100 connections` },
+])
 
 /** Pairs of neighbouring arms that are reported, each with the change from `against` to `arm`. */
 export const COMPARED: readonly {
@@ -156,6 +200,7 @@ export const COMPARED: readonly {
   { arm: 'p', against: 'f', step: 'packets of 1,500 bytes instead of 65,520' },
   { arm: 'q', against: 'p', step: 'three copies instead of none, in packets of 1,500 bytes' },
   { arm: 'g', against: 'p', step: 'segmentation left to the link' },
+  { arm: 'g', against: 'read-write', step: 'messages instead of a write that copies' },
   { arm: 'h', against: 'g', step: 'one copy more' },
   { arm: 'i', against: 'e', step: 'a keyed hash for each packet, made and checked' },
   { arm: 'own', against: 'g', step: 'the same stack with it on the link' },

@@ -5,22 +5,25 @@
  */
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
-import { PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
+import { PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
 import { whyNoIntegrity } from '../end/stack.ts'
-import { type Arm, measure } from '../harness/harness.ts'
+import { workData } from '../end/work-data.ts'
+import { loadArms, type UserArm } from './arm-file.ts'
+import { type CopiesLoad, runSchedule, type ScheduledArm } from './copies-schedule.ts'
+import { bytesText } from '../report/axis.ts'
 import { describeMachine } from '../harness/machine.ts'
 import { buildPeers } from '../harness/peers.ts'
 import { describePlacement } from '../harness/placement.ts'
 import type { OnProgress } from '../harness/progress.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
-import { rotated } from '../harness/statistics.ts'
+import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { run as runModules } from '../modules/modules.ts'
 import {
   type ArmTransfer,
@@ -30,21 +33,27 @@ import {
   inProcess,
   kernelSockets,
   nodeSockets,
+  linuxWork,
+  working,
   rawTun,
 } from './copies-arms.ts'
 import { METHOD } from './copies-method.ts'
 import { copiesResult } from './copies-report.ts'
-import type { CopiesArmId, CopiesCheck, CopiesResult, MissingArm } from './copies-result.ts'
-import { ARM_TEXTS, IN_PROCESS } from './copies-steps.ts'
+import type { CopiesArmId, CopiesCheck, CopiesResult, InProcessArm, LinuxArm, MissingArm } from './copies-result.ts'
+import { ARM_TEXTS, armName, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 
 export interface CopiesBenchOptions {
-  /** Number of rounds. Default: 5. Fewer are inconclusive. */
+  /** Number of rounds. Default: 20, or 10 if `quick`. Fewer than 5 are inconclusive. */
   readonly rounds?: number
+  /** Longest time for more rounds of the arms whose limits are undecided. */
+  readonly decideSeconds?: number
+  /** Paths of the files of the user's arms. */
+  readonly arms?: readonly string[]
   /** Finish within 90 seconds: use fewer sizes and shorter loads. */
   readonly quick?: boolean
   /** Use two stacks in one process, even if root and TUN devices are available. */
   readonly inproc?: boolean
-  /** Arms to measure; all by default. */
+  /** Built-in arms to measure; all by default. */
   readonly only?: readonly CopiesArmId[]
   /** Path of a module file for one more arm: `g` with this module on the link. */
   readonly module?: string
@@ -58,6 +67,8 @@ export interface CopiesBenchOptions {
 
 /** Message sizes and all durations, so that a run's length is known in advance. */
 interface CopiesPlan {
+  readonly rounds: number
+  readonly workloads: typeof WORKLOADS
   readonly sizes: readonly number[]
   readonly edgeSizes: readonly number[]
   /**
@@ -72,41 +83,43 @@ interface CopiesPlan {
   /** Warm-up before each load. `firstWarmupSeconds` applies once, after a process starts. */
   readonly warmupSeconds: number
   readonly firstWarmupSeconds: number
-  /** After this many seconds, a slow or busy machine measures only the figures needed to compare the arms. */
-  readonly extrasUntilSeconds: number
 }
 
 /** Size of the messages by which arms are compared. */
 const MESSAGE_BYTES = 64 * 1024
-const ROUNDS = 5
+/** Typical time to start and verify an arm, and the time that a slice takes beyond its load. For the first estimate. */
+const START_SECONDS = 0.4
+const SLICE_EXTRA_SECONDS = 0.03
 const NEEDS_TWO_STACKS = 'the kernel cannot check the hash: "bench copies --inproc" measures it'
 const LATE =
-  'this machine is slow or busy: to end in time, round trips and other sizes were left out of the last rounds'
+  'this machine is slow or busy: to end in time, workloads, round trips and other sizes were left out of the last rounds'
 
 const FULL: CopiesPlan = {
+  rounds: 20,
+  workloads: WORKLOADS,
   sizes: [64, 4_096, MESSAGE_BYTES, 1_048_576],
   edgeSizes: [64, 256, 1_024, 4_096, MESSAGE_BYTES, 1_048_576],
-  mainSeconds: 0.4,
-  seconds: 0.15,
-  turnSeconds: 0.15,
-  moduleSeconds: 0.03,
-  heapMessages: 1_000_000,
-  warmupSeconds: 0.1,
-  firstWarmupSeconds: 0.8,
-  extrasUntilSeconds: 300,
+  mainSeconds: 0.1,
+  seconds: 0.06,
+  turnSeconds: 0.06,
+  moduleSeconds: 0.02,
+  heapMessages: 100_000,
+  warmupSeconds: 0.02,
+  firstWarmupSeconds: 0.6,
 }
 
 const QUICK: CopiesPlan = {
+  rounds: 10,
+  workloads: WORKLOADS,
   sizes: [64, 4_096, MESSAGE_BYTES],
   edgeSizes: [64, 512, 2_048, 8_192, MESSAGE_BYTES],
-  mainSeconds: 0.2,
-  seconds: 0.1,
-  turnSeconds: 0.1,
-  moduleSeconds: 0.015,
+  mainSeconds: 0.05,
+  seconds: 0.03,
+  turnSeconds: 0.03,
+  moduleSeconds: 0.01,
   heapMessages: 100_000,
-  warmupSeconds: 0.05,
-  firstWarmupSeconds: 0.4,
-  extrasUntilSeconds: 60,
+  warmupSeconds: 0.015,
+  firstWarmupSeconds: 0.3,
 }
 
 /**
@@ -115,45 +128,44 @@ const QUICK: CopiesPlan = {
  * `ERR_BAD_ARGUMENT`; or the signal's abort reason
  */
 export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResult> {
-  const { rounds = ROUNDS, quick = false, inproc = false, only, signal, onProgress } = options
+  const { quick = false, inproc = false, decideSeconds = 0, only, signal, onProgress } = options
+  const plan = { ...(quick ? QUICK : FULL), ...options.plan }
+  const { rounds = plan.rounds } = options
   if (!Number.isInteger(rounds) || rounds < 1)
     throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round')
-  const plan = { ...(quick ? QUICK : FULL), ...options.plan }
+  const own = await loadArms(options.arms ?? [])
   const begun = performance.now()
   const machine = describeMachine()
   const warnings: string[] = []
   const site = inproc ? null : openSite(warnings)
   const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
-  const beside: Beside = { checks: new Map(), missing: [], isLate: false }
+  const beside: Beside = { checks: new Map(), missing: [] }
   try {
-    const ports = site === null ? { kernel: await freePorts(), nodenet: await freePorts() } : {}
-    const made = transfersOf(
-      { site, directory, ports, module: options.module ?? null, moduleOptions: options.moduleOptions },
-      await peersOrWhyNot(onProgress),
-    )
-    const arms = made
-      .filter(([id]) => only?.includes(id) ?? true)
-      .flatMap(([id, make]) => {
-        if (typeof make !== 'string') return [armOf(id, make(), plan, begun, beside)]
-        beside.missing.push({ id, title: ARM_TEXTS[id].title, reason: make })
-        return []
-      })
-      // Run the user's module first, so that a module that passes no data is reported at once.
-      .sort((one, other) => Number(other.name === 'own') - Number(one.name === 'own'))
-    const times = { seconds: plan.mainSeconds, warmupSeconds: plan.warmupSeconds, signal, onProgress }
-    const measured = await measure([{ name: 'copies', arms, keep: true }], {
-      ...times,
-      rounds,
-      stepSeconds: stepSeconds(plan, rounds),
-    })
+    const file = join(directory, 'records')
+    writeFileSync(file, workData())
+    const noPeers = await peersOrWhyNot(onProgress)
+    // First, so that the estimate of the time left covers all that follows.
+    onProgress?.('timing modules and calls on messages')
     const modules = await runModules({
-      rounds,
+      rounds: Math.min(rounds, ROUNDS_MIN),
       seconds: plan.moduleSeconds,
       heapMessages: plan.heapMessages,
       ...(signal === undefined ? {} : { signal }),
-      ...(onProgress === undefined ? {} : { onProgress }),
     })
-    if (beside.isLate) warnings.push(LATE)
+    const ports = site === null ? await freePorts() : {}
+    const { module = null, moduleOptions } = options
+    const arms = transfersOf({ site, directory, file, ports, module, moduleOptions }, own, noPeers)
+      .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
+      .flatMap(([id, make]) => {
+        if (typeof make !== 'string') return [armOf(id, make(), plan, beside)]
+        beside.missing.push(missingArm(id, make))
+        return []
+      })
+    // Start the user's arms first, so that one that passes no data is reported at once.
+    const starting = arms.toSorted((one, other) => Number(isUsers(other.id)) - Number(isUsers(one.id)))
+    const loads = loadsOf(arms, plan, signal)
+    const { figures, isLate } = await runSchedule(starting, loads, { rounds, decideSeconds, signal, onProgress })
+    if (isLate) warnings.push(LATE)
     return copiesResult({
       machine,
       commit: commitOfThis(),
@@ -165,12 +177,9 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       seconds: plan.mainSeconds,
       elapsedSeconds: (performance.now() - begun) / 1_000,
       messageBytes: MESSAGE_BYTES,
-      figures: measured.map(({ figure: name, rounds: values }) => {
-        const [arm, scenario, figure] = name.split(' ') as [string, string, string]
-        return { scenario, arm, figure, rounds: values }
-      }),
-      checks: beside.checks,
-      missing: beside.missing,
+      figures,
+      own,
+      ...beside,
       modules,
       warnings,
     })
@@ -178,16 +187,6 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
     site?.close()
     rmSync(directory, { recursive: true, force: true })
   }
-}
-
-/** Estimated seconds for one arm in one round. */
-function stepSeconds({ sizes, ...plan }: CopiesPlan, rounds: number): number {
-  const loads =
-    plan.mainSeconds +
-    plan.seconds * (sizes.length - 1) +
-    plan.turnSeconds +
-    plan.warmupSeconds * (sizes.length + 1)
-  return loads + (1 + plan.firstWarmupSeconds) / rounds
 }
 
 function openSite(warnings: string[]): BenchSite | null {
@@ -211,15 +210,19 @@ async function peersOrWhyNot(onProgress: OnProgress | undefined): Promise<string
   }
 }
 
-/** Unused ports on the loopback interface. */
-async function freePorts(): Promise<Record<string, number>> {
-  const ports: Record<string, number> = {}
-  for (const port of [PORT_DISCARD, PORT_ECHO]) {
-    const server = createServer()
-    await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
-    ports[port] = (server.address() as { port: number }).port
-    await new Promise(resolve => server.close(resolve))
-  }
+/** Unused ports on the loopback interface, for each arm on kernel sockets. */
+async function freePorts(): Promise<CopiesSite['ports']> {
+  const ports: Record<string, Record<string, number>> = {}
+  // All stay open until the end, so that no port is chosen twice.
+  const servers: Server[] = []
+  for (const id of ['kernel', 'nodenet', ...Object.keys(LINUX_WORK)])
+    for (const port of [PORT_DISCARD, PORT_ECHO, PORT_SOURCE, PORT_SINK]) {
+      const server = createServer()
+      servers.push(server)
+      await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+      ports[id] = { ...ports[id], [port]: (server.address() as AddressInfo).port }
+    }
+  for (const server of servers) await new Promise(resolve => server.close(resolve))
   return ports
 }
 
@@ -237,19 +240,14 @@ function commitOfThis(): string | null {
   }
 }
 
-function commandsOf({
-  rounds,
-  quick,
-  inproc,
-  module,
-  moduleOptions = {},
-  only,
-}: CopiesBenchOptions): string[] {
+function commandsOf(options: CopiesBenchOptions): string[] {
+  const { rounds, quick, inproc, arms = [], module, moduleOptions = {}, only } = options
   const command = [
     'putnext bench copies',
     ...(quick === true ? ['--quick'] : []),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
     ...(inproc === true ? ['--inproc'] : []),
+    ...arms.map(file => `--arm ${file}`),
     ...(module === undefined ? [] : [`--module ${module}`]),
     ...Object.entries(moduleOptions).map(([key, value]) => `'${key}=${JSON.stringify(value)}'`),
     ...(only ?? []),
@@ -257,29 +255,34 @@ function commandsOf({
   return [`${command} --json > copies.json`, `${command} -o copies.html`]
 }
 
-type Made = readonly [CopiesArmId, (() => ArmTransfer) | string]
+type Made = readonly [string, (() => ArmTransfer) | string]
 
 /**
- * Lists each arm by id, with the reason if it cannot run here.
+ * Lists each arm by id, with the reason if it cannot run here. Arms that are compared stand close together.
  * @param noPeers - the reason the C programs are unavailable, or null
  */
-function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
+function transfersOf(shared: CopiesSite, own: readonly UserArm[], noPeers: string | null): Made[] {
   const { site } = shared
   const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
   const onLink = site === null ? (make: () => ArmTransfer): Made[1] => make : needsPeers
   const noHash = site === null ? whyNoIntegrity() : NEEDS_TWO_STACKS
-  const ports = ['a', 'b'] as const
+  const behind = (id: 'a' | 'b'): Made => [
+    id,
+    tryShim() === null ? 'the port needs the native shim' : onLink(() => behindPort(shared, id)),
+  ]
+  const inside = (id: InProcessArm): Made => [id, onLink(() => inProcess(shared, id))]
   return [
-    ...ports.map(
-      (id): Made => [
-        id,
-        tryShim() === null ? 'the port needs the native shim' : onLink(() => behindPort(shared, id)),
-      ],
-    ),
-    ...IN_PROCESS.filter(id => id !== 'own' || shared.module !== null).map(
-      (id): Made => [id, id === 'i' && noHash !== null ? noHash : onLink(() => inProcess(shared, id))],
-    ),
+    behind('a'),
+    behind('b'),
+    noHash === null ? inside('i') : ['i', noHash],
+    ...(['c', 'd', 'e', 'f', 'p', 'q'] as const).map(inside),
+    ['read-write', onLink(() => working(shared, 'readwrite', { read: 'copy', write: 'copy' }))],
+    inside('h'),
+    ['g', onLink(() => working(shared, 'g', { read: 'messages', write: 'messages' }))],
+    ...(shared.module === null ? [] : [inside('own')]),
+    ...own.map((arm, i): Made => [arm.name, onLink(() => working(shared, `user${'i'.repeat(i)}`, arm))]),
     ['kernel', needsPeers(() => kernelSockets(shared))],
+    ...Object.keys(LINUX_WORK).map((id): Made => [id, needsPeers(() => linuxWork(shared, id as LinuxArm))]),
     ['nodenet', needsPeers(() => nodeSockets(shared))],
     ['rawtun', site === null ? 'there is no device' : needsPeers(() => rawTun(site))],
   ]
@@ -287,80 +290,91 @@ function transfersOf(shared: CopiesSite, noPeers: string | null): Made[] {
 
 /** Results of the arms other than figures. */
 interface Beside {
-  readonly checks: Map<CopiesArmId, CopiesCheck>
+  readonly checks: Map<string, CopiesCheck>
   readonly missing: MissingArm[]
-  /** Time ran out: some sizes have fewer rounds than others. */
-  isLate: boolean
 }
 
-/**
- * Builds an arm. One run yields many figures, so each name combines plot line, message size (or `turns`) and quantity.
- */
-function armOf(
-  id: CopiesArmId,
-  transfer: ArmTransfer,
-  plan: CopiesPlan,
-  begunAt: number,
-  beside: Beside,
-): Arm {
-  const { title } = ARM_TEXTS[id]
-  const { sizes, edgeSizes, mainSeconds, turnSeconds, warmupSeconds, firstWarmupSeconds } = plan
+type RunningArm = ScheduledArm & ArmTransfer
+
+const isUsers = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
+
+function missingArm(id: string, reason: string): MissingArm {
+  return { id, title: ARM_TEXTS[id as CopiesArmId]?.title ?? id, reason }
+}
+
+const canDo = ({ work, onlyWork }: ArmTransfer, kind: string): boolean =>
+  work !== undefined && (onlyWork?.includes(kind) ?? true)
+
+function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Beside): RunningArm {
+  // Only the arms in JavaScript need a warm-up, for the JIT.
+  const isC = id === 'kernel' || id === 'rawtun' || id in LINUX_WORK
+  const warmupSeconds = isC ? 0 : plan.firstWarmupSeconds
+  const workloads = plan.workloads.filter(({ work }) => !isC && canDo(transfer, work))
+  const brief = { seconds: 0.01, warmupSeconds: warmupSeconds / 4, signal: undefined }
+  let hasBegun = false
   const begin = async (): Promise<void> => {
     const check = await transfer.check?.()
     if (check !== undefined && check.sent !== check.arrived)
-      throw new StackError(
-        'ERR_PROTOCOL',
-        `${title}: other bytes arrived (${check.arrived}) than were sent (${check.sent})`,
-      )
+      throw new StackError('ERR_PROTOCOL', `other bytes arrived (${check.arrived}) than were sent (${check.sent})`)
     if (check !== undefined) beside.checks.set(id, check)
-    // Warm up the JIT.
-    const times = { seconds: 0.1, warmupSeconds: firstWarmupSeconds, signal: undefined }
-    await transfer.send(MESSAGE_BYTES, times)
+    for (const workload of workloads) await transfer.work!(workload, brief)
+    await transfer.send?.(MESSAGE_BYTES, { ...brief, warmupSeconds })
+    hasBegun = true
   }
-  const run: Arm['run'] = async ({ signal }, round) => {
-    const found: Record<string, number> = {}
-    const put = (line: string, size: number | 'turns', figures: Figures): void => {
-      for (const [name, value] of Object.entries(figures)) found[`${line} ${size} ${name}`] = value
-    }
-    const time = (seconds: number) => ({ seconds, warmupSeconds, signal })
-    put(id, MESSAGE_BYTES, await transfer.send(MESSAGE_BYTES, time(mainSeconds)))
-    if (performance.now() - begunAt > plan.extrasUntilSeconds * 1_000) {
-      beside.isLate = true
-      return found
-    }
-    const others = transfer.onlyBytes === undefined ? sizes.filter(bytes => bytes !== MESSAGE_BYTES) : []
-    for (const bytes of rotated(others, round)) put(id, bytes, await transfer.send(bytes, time(plan.seconds)))
-    put(id, 'turns', await transfer.pingpong(time(turnSeconds)))
-    if (id === 'g')
-      for (const bytes of edgeSizes)
-        for (const [line, way] of rotated(
-          [
-            ['write', 'write'],
-            ['sendOwned', 'owned'],
-          ] as const,
-          round,
-        ))
-          put(line, bytes, await transfer.send(bytes, time(plan.seconds), way))
-    return found
+  const failed = (cause: StackError): void => {
+    if (isUsers(id) && !hasBegun) throw carriesNothing(id, cause)
+    // A failing port, module or offer of the kernel does not invalidate the results of the other arms.
+    if (!isUsers(id) && !(id in LINUX_WORK) && id !== 'a' && id !== 'b')
+      throw new StackError(cause.code, `${armName(id)}: ${cause.message}`, { cause })
+    const why = cause.message.split('\n')[0]!.replace(/^copy-work .* --way=\w+: /, '')
+    beside.missing.push(missingArm(id, `it failed: ${why}`))
   }
-  // A failing port or module does not invalidate the results of the other arms.
-  const failed = (error: StackError): void => {
-    const { message } = error
-    if (id === 'own' && !beside.checks.has(id)) throw carriesNothing(error)
-    beside.missing.push({ id, title, reason: `it failed: ${message.split('\n')[0]}` })
-  }
-  const mayFail = id === 'a' || id === 'b' || id === 'own'
-  return { name: id, title, parts: transfer.parts, begin, run, ...(mayFail ? { failed } : {}) }
+  const beginSeconds = isC ? SLICE_EXTRA_SECONDS : (START_SECONDS + warmupSeconds) * (1 + workloads.length / 4)
+  return { ...transfer, id, begin, beginSeconds, failed }
 }
 
-/** The error for a module whose first transfer never completed, which leaves nothing to measure. */
-function carriesNothing(cause: StackError): StackError {
-  return new StackError(
-    'ERR_PROTOCOL',
-    `no data comes through your module: ${cause.message.split('\n')[0]}`,
-    {
-      cause,
-      hint: 'both its put procedures have to pass messages on, as putnext(q, mp) does; "putnext module check FILE" tests it',
-    },
-  )
+function loadsOf(arms: readonly RunningArm[], plan: CopiesPlan, signal: AbortSignal | undefined): CopiesLoad[] {
+  const { mainSeconds, seconds, turnSeconds, warmupSeconds } = plan
+  const times = (length: number) => ({ seconds: length, warmupSeconds, signal })
+  const load = (key: number | string, title: string, share: number, length: number, slices: Slices) => {
+    return { scenario: String(key), title, share, seconds: length + warmupSeconds + SLICE_EXTRA_SECONDS, slices }
+  }
+  const each = (some: readonly RunningArm[], take: (arm: RunningArm) => Promise<Figures>, line?: string) =>
+    some.map(arm => ({ arm, line: line ?? arm.id, run: () => take(arm) }))
+  const senders = arms.filter(({ send }) => send !== undefined)
+  const messages = (bytes: number, share: number, length: number): CopiesLoad => {
+    const able = senders.filter(({ onlyBytes = bytes }) => onlyBytes === bytes)
+    const slices = each(able, arm => arm.send!(bytes, times(length)))
+    return load(bytes, `messages of ${bytesText(bytes)}`, share, length, slices)
+  }
+  const standard = arms.filter(({ id }) => id === 'g')
+  const turns = each(senders, arm => arm.pingpong!(times(turnSeconds)))
+  return [
+    messages(MESSAGE_BYTES, 1, mainSeconds),
+    ...plan.sizes.filter(bytes => bytes !== MESSAGE_BYTES).map(bytes => messages(bytes, 1 / 4, seconds)),
+    load('turns', 'round trips', 1 / 4, turnSeconds, turns),
+    ...plan.edgeSizes.map(bytes =>
+      load(bytes, `writes of ${bytesText(bytes)}`, 0.85, seconds, [
+        ...each(standard, arm => arm.send!(bytes, times(seconds), 'write'), 'write'),
+        ...each(standard, arm => arm.send!(bytes, times(seconds), 'owned'), 'sendOwned'),
+      ]),
+    ),
+    ...plan.workloads.map(workload => {
+      const able = arms.filter(arm => canDo(arm, workload.work))
+      const slices = each(able, arm => arm.work!(workload, times(seconds)))
+      return load(workload.name, workload.title, 0.6, seconds, slices)
+    }),
+  ]
+}
+
+type Slices = CopiesLoad['slices']
+
+/** The error for a user's arm that fails its first transfers, which leaves nothing to measure. */
+function carriesNothing(id: string, cause: StackError): StackError {
+  const what = id === 'own' ? 'no data comes through your module' : `the arm "${id}" does not carry the data`
+  const why = /^\w*Error.*/m.exec(cause.message)?.[0] ?? cause.message.split('\n')[0]
+  return new StackError('ERR_PROTOCOL', `${what}: ${why}`, {
+    cause,
+    hint: 'both put procedures of a module have to pass the same bytes on, as putnext(q, mp) does; "putnext module check FILE" tests it',
+  })
 }

@@ -10,8 +10,8 @@ export function moduleCost({ arms, comparisons, mode }: CopiesResult): string | 
   if (found === undefined) return null
   const [own, without] = ['own', 'g'].map(name => arms.find(({ id }) => id === name)?.figures.cpuNsPerByte)
   const time = own == null || without == null ? null : compareCommon(own.samples, without.samples)
-  const times = ({ medianOfRatios, min, max }: Ratio): string =>
-    `${digits(medianOfRatios)} times (${rangeText(min, max)})`
+  const times = ({ medianOfRatios, min, max, interval }: Ratio): string =>
+    `${digits(medianOfRatios)} times (${rangeText(...(interval ?? [min, max]))})`
   const cost = [
     `Your module: ${times(found.ratio)} the throughput`,
     ...(time === null ? [] : [`${times(time)} the processor time per byte`]),

@@ -1,4 +1,5 @@
 /** The options of the measuring process, the questions that it takes, and its answers. */
+import type { WorkOptions } from './work-program.ts'
 import type { CopyHow } from '../copies/copy-module.ts'
 import type { LoadSeconds } from '../harness/loads.ts'
 import type { CallKind } from '../http/calls.ts'
@@ -9,6 +10,8 @@ import type { StackOptions } from './stack.ts'
 export interface EndOptions {
   /** Options for the process's own stack. If unset, the process uses kernel sockets or attaches to a port. */
   readonly stack?: StackOptions
+  /** Path of a user's arm, whose modules are pushed. */
+  readonly arm?: string
   /** IPC port. With `stack`, this process serves it; otherwise it attaches to another process's port. */
   readonly port?: { readonly path: string; readonly isMapped: boolean }
   /** The kind of calls to serve or make. @param address - listen address on kernel sockets; null for a client */
@@ -39,6 +42,7 @@ export type EndQuestion =
       readonly connections?: number
     } & Window)
   | ({ readonly ask: 'pingpong' } & Window)
+  | ({ readonly ask: 'work' } & WorkOptions & LoadSeconds)
   | { readonly ask: 'check' }
   /** Resources that the process uses during the window, whatever it is doing. */
   | ({ readonly ask: 'watch' } & Window)

@@ -4,6 +4,7 @@
  * with its options as the only argument.
  */
 import '../../../with-parts.ts'
+import { WorkProgram } from './work-program.ts'
 import * as kernelNet from 'node:net'
 import { VERSION } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -32,6 +33,8 @@ const SHARED_BYTES = 64 * 1024 * 1024
 const REPEATED_BYTES = 64 * 1024
 
 const options = JSON.parse(process.argv[2]!) as EndOptions
+const arm = options.arm === undefined ? null : await (await import('../copies/arm-file.ts')).loadArm(options.arm)
+const workloads = new Map<string, WorkProgram>()
 const stack = await openOwn(options)
 const host = await openHost(options, stack)
 const program = await openProgram(options, host)
@@ -39,7 +42,7 @@ const meter = new Meter(host?.runtime.arena.copies ?? null)
 
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
   if (given === undefined) return null
-  if (port === undefined) return openStack(given)
+  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [] })
   // Same setup as `putnext node run --ipc`.
   const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
   const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))
@@ -62,7 +65,7 @@ async function openProgram(
   of: SocketHost | null,
 ): Promise<MeasuredProgram | null> {
   if (given === undefined) return null
-  const { by, peer, ports = {}, head, isRepeated = false, isServer = false } = given
+  const { by, peer, ports = {}, isRepeated = false, isServer = false } = given
   if (by === 'sockets') {
     const { netOn } = await import('../../../stack/socket/net.ts')
     const net = of === null ? kernelNet : (netOn(of) as unknown as NetModule)
@@ -71,14 +74,17 @@ async function openProgram(
   }
   const runtime: Runtime = of!.runtime
   if (isServer) serveStreams(runtime)
-  const connect = (port: number): TcpConnection => {
-    const connection = TcpConnection.connect(runtime, { address: peer, port, settings: { noDelay: true } })
-    if (head !== undefined) connection.stream.push(copyModule, { how: head })
-    return connection
-  }
   // Use packet-sized blocks on a wire: it passes blocks by reference, so each queued segment would pin a large block.
   const partBytes = on?.namespace === null ? FRAME_PART_BYTES : undefined
   return new SendingProgram(runtime.arena, connect, partBytes, isRepeated ? 1 : undefined)
+}
+
+function connect(port: number): TcpConnection {
+  const { peer, head } = options.program!
+  const connection = TcpConnection.connect(host!.runtime, { address: peer, port, settings: { noDelay: true } })
+  if (head !== undefined) connection.stream.push(copyModule, { how: head })
+  for (const push of arm?.connection ?? []) connection.stream.push(push.info, push.options)
+  return connection
 }
 
 async function answer(question: EndQuestion): Promise<unknown> {
@@ -96,6 +102,11 @@ async function answer(question: EndQuestion): Promise<unknown> {
   }
   if (program === null) throw new StackError('ERR_NOT_SUPPORTED', `there is no program to ${question.ask}`)
   switch (question.ask) {
+    case 'work': {
+      const key = `${question.work} ${question.connections}`
+      if (!workloads.has(key)) workloads.set(key, new WorkProgram(host!.runtime.arena, connect, question))
+      return workloads.get(key)!.measure(question)
+    }
     case 'check':
       return program.check()
     case 'pingpong': {

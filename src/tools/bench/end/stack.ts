@@ -47,6 +47,8 @@ export interface StackOptions {
   readonly module?: string
   /** Options for those modules. Default: the options their tests use. */
   readonly moduleOptions?: unknown
+  /** Loaded modules, pushed like those of `module`. */
+  readonly pushes?: readonly OwnPush[]
 }
 
 export interface BenchStack {
@@ -63,6 +65,7 @@ export interface BenchStack {
  */
 export async function openStack(options: StackOptions, arena = new Arena()): Promise<BenchStack> {
   const own = options.module === undefined ? [] : await ownPushes(options.module, options.moduleOptions)
+  own.push(...(options.pushes ?? []))
   if (options.steps?.hasIntegrity)
     own.unshift({
       info: builtinModules().find(INTEGRITY),
@@ -76,7 +79,7 @@ export async function openStack(options: StackOptions, arena = new Arena()): Pro
   return stack
 }
 
-function builtinModules(): Registry {
+export function builtinModules(): Registry {
   const registry = new Registry()
   registerBuiltinModules(registry)
   return registry
@@ -87,7 +90,7 @@ export function whyNoIntegrity(): string | null {
   return builtinModules().has(INTEGRITY) ? null : `no part brings the module "${INTEGRITY}"`
 }
 
-interface OwnPush {
+export interface OwnPush {
   readonly info: AnyModule
   readonly options: unknown
 }

@@ -45,6 +45,8 @@ export const FIGURES = {
   copiedIpc: { title: 'copied by us at the IPC port', unit: 'bytes per byte', better: 'less' },
   copiedIpcKernel: { title: "copied by the IPC port's socket", unit: 'bytes per byte', better: 'less' },
   copiedKernel: { title: 'copied between the stack and the kernel', unit: 'bytes per byte', better: 'less' },
+  copiedUser: { title: 'copied in user space', unit: 'bytes per byte', better: 'less' },
+  copiedAfterAll: { title: 'sends that the kernel copied after all', unit: '%', better: 'less' },
   heapBytesPerGb: { title: 'heap allocated', unit: 'bytes per GB', better: 'less' },
   gcPausesPerGb: { title: 'pauses of the garbage collector', unit: 'per GB', better: 'less' },
   gcPauseMaxMs: { title: 'longest pause of the garbage collector', unit: 'ms', better: 'less' },

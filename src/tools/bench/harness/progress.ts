@@ -2,42 +2,65 @@
 
 export type OnProgress = (text: string) => void
 
+export interface PlannedStep {
+  /** Steps of one kind are expected to miss their estimates by the same factor. */
+  readonly kind: string
+  readonly ms: number
+  /** Left out once the run's time is over. */
+  readonly isOptional?: boolean
+}
+
 export class BenchProgress {
-  private readonly steps: number
+  private readonly steps: readonly PlannedStep[]
   private readonly onProgress: OnProgress
   private readonly now: () => number
-  private readonly startedAt: number
-  private plannedMs: number
+  private readonly deadline: number
+  /** Sums over the finished steps of each kind. */
+  private readonly finished = new Map<string, { plannedMs: number; tookMs: number }>()
+  private stepBegunAt: number
   private done = 0
 
   /**
-   * @param steps - number of steps, all of about equal length
-   * @param plannedMs - estimated total time, replaced by measured time after the first step
+   * @param steps - each with its estimate, or their number if they share `totalMs` equally
+   * @param totalMs - the run's time
    */
   constructor(
-    steps: number,
-    plannedMs: number,
+    steps: number | readonly PlannedStep[],
+    totalMs: number,
     onProgress: OnProgress = () => {},
     now: () => number = () => performance.now(),
   ) {
-    this.steps = steps
-    this.plannedMs = plannedMs
+    this.steps = typeof steps === 'number' ? Array(steps).fill({ kind: '', ms: totalMs / steps || 1 }) : steps
     this.onProgress = onProgress
     this.now = now
-    this.startedAt = now()
+    this.stepBegunAt = now()
+    this.deadline = this.stepBegunAt + totalMs
   }
 
   /** Reports the next step and the estimated time left. */
   say(text: string): void {
-    const spentMs = this.now() - this.startedAt
-    const leftMs = Math.max(0, this.plannedMs - spentMs)
-    this.onProgress(`[${this.done}/${this.steps}] ${text} (about ${timeText(leftMs)} left)`)
+    let endAt = this.stepBegunAt
+    for (const { kind, ms, isOptional } of this.steps.slice(this.done)) {
+      const { plannedMs = 1, tookMs = 1 } = this.finished.get(kind) ?? {}
+      if (!isOptional || endAt <= this.deadline) endAt += (ms * tookMs) / plannedMs
+    }
+    const leftMs = Math.max(0, endAt - this.now())
+    this.onProgress(`[${this.done}/${this.steps.length}] ${text} (about ${timeText(leftMs)} left)`)
   }
 
   /** Marks a step as done. */
   step(): void {
-    this.done++
-    this.plannedMs = ((this.now() - this.startedAt) / this.done) * this.steps
+    const { kind, ms } = this.steps[this.done++]!
+    const { plannedMs = 0, tookMs = 0 } = this.finished.get(kind) ?? {}
+    this.finished.set(kind, { plannedMs: plannedMs + ms, tookMs: tookMs + this.now() - this.stepBegunAt })
+    this.stepBegunAt = this.now()
+  }
+
+  /** Passes over the next step if it is optional and the time is over. */
+  skips(): boolean {
+    const isSkipped = this.steps[this.done]!.isOptional === true && this.now() > this.deadline
+    if (isSkipped) this.done++
+    return isSkipped
   }
 }
 

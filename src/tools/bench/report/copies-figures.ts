@@ -1,14 +1,16 @@
 /**
  * The plots of `bench copies`, each with the table it was drawn from. Quantities that were not measured are omitted.
  */
-import type { CopiesFigure, CopiesResult, CopiesSeries } from '../copies/copies-result.ts'
+import { digits } from './numbers.ts'
+import { ARM_TEXTS, armName, LINUX_WORK, WORK_TITLES } from '../copies/copies-steps.ts'
+import type { CopiesComparison, CopiesWorkload, CopiesFigure, CopiesResult, CopiesSeries } from '../copies/copies-result.ts'
 import { figureName, roundsOf } from '../harness/figures.ts'
 import { summarizeSamples } from '../harness/statistics.ts'
 import { bytesText } from './axis.ts'
 import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
-import { armLabel, type BenchRun, runOf } from './run.ts'
-import { cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
+import { type BenchRun, runOf } from './run.ts'
+import { type Cell, cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
 
 export interface ReportFigure {
   /** Unique in the page. Prefixes all ids in the figure's drawings. */
@@ -51,11 +53,12 @@ const BY_ARM: readonly (readonly [
 export function copiesFigures(result: CopiesResult): ReportFigure[] {
   const run = runOf(result)
   const [throughput, ...others] = BY_ARM.map(([id, title, drawn, told]) =>
-    armFigure(run, id, title, drawn, told),
+    armFigure(result, run, id, title, drawn, told),
   )
   return [
     throughput!,
     stepsFigure(result),
+    ...workFigures(result),
     ...result.series.map(series => seriesFigure(series)),
     crossoverFigure(result),
     operationsFigure(run),
@@ -64,6 +67,7 @@ export function copiesFigures(result: CopiesResult): ReportFigure[] {
 }
 
 function armFigure(
+  { arms }: CopiesResult,
   run: BenchRun,
   id: string,
   title: string,
@@ -72,9 +76,9 @@ function armFigure(
 ): ReportFigure {
   const scenario = run.scenarios[0]!
   const plots = drawn.flatMap(name => {
-    const rows = scenario.arms.flatMap((arm): DotRow[] => {
-      const rounds = roundsOf(run.figures, scenario.name, arm.name, name)
-      return rounds === undefined ? [] : [{ id: arm.name, label: arm.title, rounds }]
+    const rows = arms.flatMap((arm): DotRow[] => {
+      const rounds = arm.figures[name]?.samples
+      return rounds === undefined ? [] : [{ id: arm.id, label: armName(arm.id), rounds }]
     })
     const plot = { id: `${id}-${name}`, title: figureName(name), axis: figureName(name), rows }
     return rows.length === 0 ? [] : [dotPlot(plot)]
@@ -83,12 +87,10 @@ function armFigure(
   return { id, title, plots, tables: [{ ...scenarioTable(run, scenario, [...drawn, ...reported]), caption }] }
 }
 
-function stepsFigure({ arms, comparisons }: CopiesResult): ReportFigure {
-  const name = (id: string): string =>
-    id.length === 1 ? `(${id})` : (arms.find(arm => arm.id === id)?.title ?? id)
+function stepsFigure({ comparisons }: CopiesResult): ReportFigure {
   const reported = comparisons.map(one => ({
     ...one,
-    label: `${name(one.arm)} over ${name(one.against)}: ${one.step}`,
+    label: `${armName(one.arm)} over ${armName(one.against)}: ${one.step}`,
   }))
   const id = 'steps'
   const title = 'The gain of each step'
@@ -100,7 +102,7 @@ function stepsFigure({ arms, comparisons }: CopiesResult): ReportFigure {
     plots: rows.length === 0 ? [] : [dotPlot({ id, title, axis, rows, isRatio: true })],
     tables: [
       {
-        caption: `${title}: ratios by round, medians and ranges`,
+        caption: `${title}: ratios by round, medians and intervals`,
         head: ['step', 'throughput', 'verdict', 'processor time per byte, outside the kernel'],
         rows: reported.map(({ label, ratio, verdict, user }) => [
           label,
@@ -120,7 +122,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigu
   const text = isSize ? bytesText : String
   const all = lines.map(line => ({
     id: line.id,
-    label: armLabel(line.id, line.title),
+    label: line.id in ARM_TEXTS ? armName(line.id) : line.title,
     points: line.points.flatMap(point => {
       const samples = point.y.samples.filter(Number.isFinite)
       return samples.length === 0 ? [] : [{ x: point.x, ...summarizeSamples(samples) }]
@@ -167,7 +169,7 @@ const crossoverFigure = ({ crossover }: CopiesResult): ReportFigure => ({
   plots: [],
   tables: [
     {
-      caption: 'Time per byte with a copy over time per byte without, by round: medians and ranges',
+      caption: 'Time per byte with a copy over time per byte without, by round: medians and intervals',
       head: ['size of a message', 'ratio', 'a write that does not copy is'],
       rows: (crossover?.ratios ?? []).map(({ bytes, ratio, verdict }) => [
         bytesText(bytes),
@@ -190,4 +192,64 @@ function operationsFigure(run: BenchRun): ReportFigure {
   }))
   const table = { ...scenarioTable(run, calls), caption: `${title}: medians and ranges` }
   return { id, title, plots: [dotPlot({ id, title, axis: 'nanoseconds a call', rows })], tables: [table] }
+}
+
+export const missingTexts = ({ missing }: CopiesResult): string[] =>
+  missing.map(({ id, reason }) => `Not measured: ${armName(id)}: ${reason}`)
+
+type WorkArm = CopiesWorkload['arms'][number]
+
+function medianCell(arm: WorkArm | undefined, name: CopiesFigure): Cell {
+  const value = arm?.figures[name]?.median ?? Number.NaN
+  return { value: digits(name.startsWith('copied') ? Number(value.toFixed(2)) : value), range: '' }
+}
+
+function workVerdict({ verdict }: CopiesComparison, { figures }: WorkArm): string {
+  if (verdict !== 'copied') return verdictText(verdict)
+  return `no gain: Linux copied ${digits(figures.copiedAfterAll?.median ?? Number.NaN)} % of the sends`
+}
+
+/** One figure for each kind of work. */
+export function workFigures({ workloads = [] }: CopiesResult): ReportFigure[] {
+  return Object.entries(WORK_TITLES).flatMap(([id, title]) => {
+    const dots: DotRow[] = []
+    const rows: Cell[][] = []
+    for (const { arms, comparisons, connections } of workloads.filter(({ work }) => work === id))
+      for (const arm of arms) {
+        const label = `${armName(arm.id)} × ${connections}`
+        const found = comparisons.find(one => one.arm === arm.id)
+        const rounds = arm.figures.gbitPerSecond?.samples ?? []
+        dots.push({ id: arm.id in LINUX_WORK ? 'kernel' : arm.id, label, rounds })
+        rows.push([
+          label,
+          ...WORK_FIGURES.map(name => medianCell(arm, name)),
+          ...(found ? [armName(found.against), ratioCell(found.ratio), workVerdict(found, arm)] : ['', '', '']),
+        ])
+      }
+    if (rows.length === 0) return []
+    const caption = `${title}: medians, copies of each byte, and ratios of throughput with their intervals`
+    const plot = dotPlot({ id, title, axis: figureName('gbitPerSecond'), rows: dots })
+    return [{ id, title, plots: [plot], tables: [{ caption, head: WORK_HEAD, rows }] }]
+  })
+}
+
+const WORK_FIGURES = ['gbitPerSecond', 'cpuNsPerByte', 'copiedUser', 'copiedKernel'] as const
+const WORK_HEAD = ['arm × connections', 'Gbit/s', 'CPU ns/B', 'user copies', 'kernel copies', 'over', '', '']
+
+/** One table for each of the user's arms. */
+export function beforeAndAfter(result: CopiesResult): ResultTable[] {
+  const loads = [{ ...result, title: `messages of ${bytesText(result.messageBytes)}` }, ...(result.workloads ?? [])]
+  return result.arms.flatMap(({ id, against, what }) => {
+    if (against === undefined) return []
+    const rows = loads.flatMap(({ title, arms, comparisons }) => {
+      const found = comparisons.find(({ arm }) => arm === id)
+      if (found === undefined) return []
+      const pair = [against, id].map(name => arms.find(arm => arm.id === name))
+      const both = (name: CopiesFigure): Cell[] => pair.map(arm => medianCell(arm, name))
+      const { ratio, verdict } = found
+      return [[title, ...both('copiedUser'), ...both('gbitPerSecond'), ratioCell(ratio), verdictText(verdict)]]
+    })
+    const head = ['', 'copies before', 'after', 'Gbit/s before', 'after', 'ratio (interval)', 'verdict']
+    return [{ caption: `Before: ${armName(against)}. After: ${id}. ${what}`, head, rows }]
+  })
 }

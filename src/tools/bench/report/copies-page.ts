@@ -1,12 +1,15 @@
 /** Renders the report of `putnext bench copies` as an HTML page. */
+import { armName } from '../copies/copies-steps.ts'
+import { dotPlot } from './dot-plot.ts'
+import { openingOf, SLOWDOWNS_TITLE, slowdownsOf } from './copies-opening.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { moduleCost } from '../copies/module-cost.ts'
 import { timeText } from '../harness/progress.ts'
 import { bytesText } from './axis.ts'
-import { copiesFigures } from './copies-figures.ts'
+import { beforeAndAfter, copiesFigures, missingTexts } from './copies-figures.ts'
 import { digits } from './numbers.ts'
 import { commandsBlock, list, pageMarkup, paragraph, type Section, tableMarkup } from './page.ts'
-import { armLabel } from './run.ts'
+import { runOf, withArmNames } from './run.ts'
 import { type ResultTable, requirementsTable } from './tables.ts'
 
 /** One self-contained HTML file. */
@@ -25,14 +28,16 @@ export function copiesPage(result: CopiesResult): string {
   return pageMarkup({
     title: 'What copies cost',
     subtitle: `${quick ? 'A quick run' : 'A run'} of ${rounds} rounds, ${digits(seconds)} s for each measurement; ${where}. ${machine.processor}, ${day}.`,
+    opening: openingMarkup(result),
     sections: [
       {
         id: 'in-short',
         title: 'In short',
         body: [
           ...(cost === null ? [] : [paragraph(cost)]),
-          requirements.length === 0 ? '' : tableMarkup(requirementsTable(requirements)),
-          list(why),
+          ...beforeAndAfter(result).map(tableMarkup),
+          requirements.length === 0 ? '' : tableMarkup(requirementsTable(runOf(result).requirements)),
+          list(why.map(withArmNames)),
           warnings.length === 0 ? '' : `<div class="notice fine">${list(warnings)}</div>`,
         ].join('\n'),
       },
@@ -46,25 +51,32 @@ export function copiesPage(result: CopiesResult): string {
   })
 }
 
-function armsSection({ arms, missing }: CopiesResult): Section {
+function openingMarkup(result: CopiesResult): string {
+  const rows = slowdownsOf(result).map(({ id, label, ratio }) => ({ id, label, rounds: ratio.samples }))
+  const axis = 'how many times as long the same transfer takes'
+  const plot = { id: 'slowdowns', title: SLOWDOWNS_TITLE, axis, rows, isRatio: true }
+  const picture = rows.length === 0 ? '' : `<figure>${dotPlot(plot)}</figure>`
+  return [...openingOf(result).map(paragraph), picture].join('\n')
+}
+
+function armsSection(result: CopiesResult): Section {
   const table: ResultTable = {
     caption: 'The arms, and the bytes that each moved and had compared before anything was timed',
     head: ['arm', 'what it is', 'compared'],
-    rows: arms.map(({ id, title, what, check }) => [
-      armLabel(id, title),
-      what,
+    rows: result.arms.map(({ id, what, check }) => [
+      armName(id),
+      withArmNames(what),
       check === null
         ? 'not ours: not compared'
         : `${bytesText(check.bytes)}, alike (${check.sent.slice(0, 12)}…)`,
     ]),
   }
-  const left = missing.map(({ id, title, reason }) => `Not measured: ${armLabel(id, title)}: ${reason}`)
   const body = [
     paragraph(
       'All arms move the same bytes through the same modules. From one to the next one thing changes, and they take turns in each round.',
     ),
     tableMarkup(table),
-    list(left),
+    list(missingTexts(result)),
   ]
   return { id: 'arms', title: 'The experiment', body: body.join('\n') }
 }

@@ -1,6 +1,6 @@
 /** The results of benchmarks: to save, show and compare them. */
 export type { CopiesResult } from '../copies/copies-result.ts'
-export { moduleCost } from '../copies/module-cost.ts'
+export { copiesText } from './copies-text.ts'
 export { compareRuns, comparisonText } from './compare.ts'
 export { congestionPlot } from './congestion-plot.ts'
 export { copiesPage } from './copies-page.ts'

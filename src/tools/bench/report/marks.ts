@@ -51,6 +51,7 @@ const STYLES: Readonly<Record<string, Style>> = {
   g: PLAIN,
   h: style(1, 'diamond', 'full', FINE),
   i: style(1, 'pentagon', 'full', FINE),
+  'read-write': style(1, 'pentagon', 'hollow', WIDE),
   own: style(2, 'wedge', 'hollow', WIDE),
   kernel: style(3, 'cross'),
   nodenet: style(3, 'star', 'hollow', WIDE),

@@ -14,6 +14,8 @@ export interface Section {
 export interface Page {
   readonly title: string
   readonly subtitle: string
+  /** HTML markup that stands before the table of contents. */
+  readonly opening: string
   readonly sections: readonly Section[]
   /** The data that the report was made from. */
   readonly document: unknown
@@ -57,7 +59,7 @@ ${body.join('\n')}
 /** Escapes `<` so that the text cannot close its script element. */
 const scriptText = (text: string): string => text.replace(/</g, '\\u003c')
 
-export function pageMarkup({ title, subtitle, sections, document, fileName }: Page): string {
+export function pageMarkup({ title, subtitle, opening, sections, document, fileName }: Page): string {
   const json = JSON.stringify(document)
   const data = Buffer.from(json).toString('base64')
   const contents = sections.map(({ id, title: text }) => `<li><a href="#${id}">${escapeText(text)}</a></li>`)
@@ -77,6 +79,7 @@ export function pageMarkup({ title, subtitle, sections, document, fileName }: Pa
 <header>
 <h1>${escapeText(title)}</h1>
 <p class="subtitle">${escapeText(subtitle)}</p>
+${opening}
 </header>
 <nav aria-label="Contents"><ol>
 ${contents.join('\n')}

@@ -1,4 +1,5 @@
 /** Converts the report of any benchmark to a common shape: figures by scenario and arm. */
+import { armName } from '../copies/copies-steps.ts'
 import type { CopiesCrossover, CopiesResult } from '../copies/copies-result.ts'
 import type { BenchFigure } from '../harness/figures.ts'
 import type { MachineInfo } from '../harness/machine.ts'
@@ -219,8 +220,8 @@ const COPIES_COLUMNS = [
 
 const sizeName = (bytes: number): string => `${bytes} bytes`
 
-function ofCopies(result: CopiesResult): RunSummary {
-  const { arms, series, operations, moduleSlope, messageBytes, mode, comparisons } = result
+function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requirements'> {
+  const { arms, series, operations, moduleSlope, messageBytes, mode, comparisons, workloads = [] } = result
   const main = sizeName(messageBytes)
   const modules = series.find(({ id }) => id === 'modules')?.lines[0]?.points ?? []
   const prices = ofPrices(
@@ -243,22 +244,23 @@ function ofCopies(result: CopiesResult): RunSummary {
           .map(({ x, y }) => figure(sizeName(x), id, name, y)),
       ),
     )
+  const byWork = workloads.flatMap(work =>
+    work.arms.flatMap(({ id, figures }) => Object.entries(figures).map(one => figure(work.name, id, ...one))),
+  )
+  const namesOf = (some: readonly { id: string }[]) => named(some.map(({ id }) => armName(id)))
   const where = mode === 'tun' ? 'the kernel at the other end of a device' : 'two stacks of one process'
   return {
     setting: `messages of ${main}; ${where}`,
     scenarios: [
-      {
-        name: main,
-        title: 'arms',
-        arms: arms.map(({ id, title }) => ({ name: id, title: armLabel(id, title) })),
-        columns: COPIES_COLUMNS,
-      },
+      { name: main, title: 'arms', arms: namesOf(arms), columns: COPIES_COLUMNS },
+      ...workloads.map(work => ({ ...work, arms: namesOf(work.arms) })),
       ...prices.scenarios,
     ],
-    figures: [...byArm, ...bySize, ...prices.figures],
+    figures: [...byArm, ...bySize, ...byWork, ...prices.figures].map(one => ({ ...one, arm: armName(one.arm) })),
+    requirements: result.requirements.map(one => ({ ...one, name: withArmNames(one.name) })),
     ratios: [
       ...comparisons.map(({ arm, against, step, ratio, verdict }) => ({
-        name: `${arm === 'own' ? 'your module' : arm} over ${against}: ${step}`,
+        name: `${armName(arm)} over ${armName(against)}: ${step}`,
         scenario: main,
         figure: 'gbitPerSecond',
         arm,
@@ -272,8 +274,8 @@ function ofCopies(result: CopiesResult): RunSummary {
   }
 }
 
-/** Formats a label such as `(e) chains`. Reference arms have no letter. */
-export const armLabel = (id: string, title: string): string => (id.length === 1 ? `(${id}) ${title}` : title)
+/** Replaces the ids of arms in a saved text, such as `e over c: …` or `As c, …`, by their names. */
+export const withArmNames = (text: string): string => text.replace(/(?<=^|over |^As )[a-q](?= over|[:,;])/g, armName)
 
 const crossed = (
   found: CopiesCrossover | null,

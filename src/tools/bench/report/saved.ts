@@ -27,6 +27,8 @@ const figures = v.record(text, summary)
 const operations = v.array(v.object({ name: text, nanoseconds: summary }))
 const ratio = v.object({ ratioOfMedians: number, medianOfRatios: number, min: number, max: number })
 const ratios = v.object({ window: ratio, pingpongP50: ratio })
+const comparisons = v.array(v.object({ arm: text, against: text, step: text, verdict: text, ratio }))
+const workArms = v.array(v.object({ id: text, figures }))
 const crossover = v.nullish(
   v.object({ ratios: v.array(v.object({ bytes: v.number(), ratio, verdict: text })) }),
 )
@@ -80,7 +82,8 @@ const SHAPES = {
         ),
       }),
     ),
-    comparisons: v.array(v.object({ arm: text, against: text, step: text, verdict: text, ratio })),
+    comparisons,
+    workloads: v.optional(v.array(v.object({ name: text, title: text, arms: workArms, comparisons }))),
     crossover,
     chainCrossover: crossover,
     moduleSlope: v.nullish(summary),

@@ -2,7 +2,7 @@
 
 import '../../../with-node-parts.ts'
 import { replaceFile } from '../../../stack/host/replace-file.ts'
-import { type BenchReport, isCopies, moduleCost, runOf, runText } from '../../bench/report/index.ts'
+import { type BenchReport, isCopies, copiesText, runOf, runText } from '../../bench/report/index.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
@@ -17,6 +17,7 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
   readonly decideSeconds: number
   readonly only?: readonly string[]
   /** For `bench copies` only. */
+  readonly arms: readonly string[]
   readonly module?: string
   readonly moduleOptions?: Readonly<Record<string, unknown>>
   readonly signal: AbortSignal
@@ -64,6 +65,7 @@ export const bench =
       decideSeconds:
         args.number('decide') ?? (args.flag('quick') || args.number('rounds') ? 0 : DECIDE_SECONDS),
       ...(only.length === 0 ? {} : { only }),
+      arms: args.list('arm'),
       ...(module === null ? {} : { module }),
       ...(moduleOptions === undefined ? {} : { moduleOptions }),
       signal,
@@ -71,8 +73,7 @@ export const bench =
     })
     if (isCopies(report) && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
     out.progressDone()
-    const cost = isCopies(report) ? moduleCost(report) : null
-    out.report(report, () => [runText(runOf(report)), ...(cost === null ? [] : [cost])].join('\n\n'))
+    out.report(report, () => (isCopies(report) ? copiesText(report) : runText(runOf(report))))
     for (const warning of report.warnings) out.warn(warning)
     if (file !== undefined) out.note(`report: ${file}`)
     const isShort = report.requirements.some(({ verdict }) => verdict === 'missed')

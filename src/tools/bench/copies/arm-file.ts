@@ -1,0 +1,96 @@
+/** Loads and checks the files of `--arm`. */
+import { inspect } from 'node:util'
+import { importFile, isModuleInfo } from '../../../node/modules/module-loader.ts'
+import { didYouMean } from '../../../stack/base/did-you-mean.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { builtinModules, type OwnPush } from '../end/stack.ts'
+import type { ArmWays } from './arm-format.ts'
+import { ARM_TEXTS, type ArmText, armName, type CopySteps, MTU_LARGE, STEPS } from './copies-steps.ts'
+
+export interface UserArm extends ArmWays, ArmText {
+  readonly path: string
+  /** Id of the arm to compare with. */
+  readonly against: string
+  readonly steps: CopySteps
+  readonly connection: readonly OwnPush[]
+  readonly link: readonly OwnPush[]
+}
+
+const ARMS_MAX = 8
+const MTU_MIN = 576
+const KEYS = ['version', 'name', 'against', 'modules', 'read', 'write', 'device']
+const EXAMPLE = "an arm looks like this: export default { version: 1, name: 'mine', write: 'owned' }"
+
+/** @throws StackError `ERR_BAD_CONFIG` that names the file and the key, `ERR_NOT_FOUND` */
+export async function loadArms(files: readonly string[]): Promise<UserArm[]> {
+  if (files.length > ARMS_MAX) refuse(`a run takes at most ${ARMS_MAX} arms`, 'split them over several runs')
+  const arms = await Promise.all(files.map(loadArm))
+  const builtIn = Object.keys(ARM_TEXTS).flatMap(id => [id, armName(id)])
+  for (const arm of arms) {
+    const others = arms.filter(other => other !== arm).map(({ name }) => name)
+    if ([...builtIn, 'write', ...others].includes(arm.name))
+      refuse(`${arm.path}: another arm has the name "${arm.name}"`, 'give each arm a name of its own')
+    choice(`${arm.path}: against`, armName(arm.against), ['standard', 'read-write', ...others])
+  }
+  return arms
+}
+
+export async function loadArm(file: string): Promise<UserArm> {
+  const { path, exported } = await importFile(file, process.cwd())
+  const given = exported['default'] as { version?: unknown } | undefined
+  if (isModuleInfo(given)) refuse(`${path} exports a module, not an arm`, 'measure it with --module')
+  if (given == null) refuse(`${path} has no default export`)
+  if (given.version !== 1) wrong(`${path}: version`, '1', given.version)
+  const arm = fields(path, given, KEYS)
+  const { name, against = 'standard' } = arm
+  if (typeof name !== 'string' || !/^[a-z][a-z0-9-]{1,23}$/.test(name) || name in Object.prototype)
+    wrong(`${path}: name`, '2 to 24 lower-case letters, digits and hyphens, with a letter first', name)
+  const { mtu = STEPS.g.mtu, ...device } = fields(`${path}: device`, arm['device'], ['mtu', 'offload'])
+  if (typeof mtu !== 'number' || !Number.isInteger(mtu) || mtu < MTU_MIN || mtu > MTU_LARGE)
+    wrong(`${path}: device.mtu`, `a whole number from ${MTU_MIN} to ${MTU_LARGE}`, mtu)
+  const offload = choice(`${path}: device.offload`, device['offload'], ['segmentation', 'checksum', 'none'])
+  const modules = fields(`${path}: modules`, arm['modules'], ['connection', 'link'])
+  const connection = pushes(`${path}: modules.connection`, modules['connection'])
+  const link = pushes(`${path}: modules.link`, modules['link'])
+  const read = choice(`${path}: read`, arm['read'], ['messages', 'copy'])
+  const write = choice(`${path}: write`, arm['write'], ['messages', 'copy', 'owned'])
+  const names = [...connection, ...link].map(({ info }) => info.name).join(', ') || 'none'
+  const what = `Modules: ${names}; read: ${read}; write: ${write}; MTU: ${mtu}; offload: ${offload}.`
+  const steps = { ...STEPS.g, mtu, offload }
+  const id = against === 'standard' ? 'g' : String(against)
+  return { path, name, title: name, what, against: id, read, write, steps, connection, link }
+}
+
+function refuse(text: string, hint = EXAMPLE): never {
+  throw new StackError('ERR_BAD_CONFIG', text, { hint })
+}
+
+function wrong(where: string, wanted: string, value: unknown): never {
+  refuse(`${where} must be ${wanted}, but is ${value === undefined ? 'missing' : inspect(value, false, 0)}`)
+}
+
+function fields(where: string, value: unknown = {}, keys: readonly string[]): Record<string, unknown> {
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    wrong(where, `an object with ${keys.join(' or ')}`, value)
+  for (const key of Object.keys(value))
+    if (!keys.includes(key)) refuse(`${where} has the unknown key "${key}"`, didYouMean(key, keys))
+  return value as Record<string, unknown>
+}
+
+/** @param words - the first is the default */
+function choice<const Word extends string>(where: string, value: unknown, words: readonly Word[]): Word {
+  if (value === undefined) return words[0]!
+  return words.find(word => word === value) ?? wrong(where, `one of ${words.join(', ')}`, value)
+}
+
+function pushes(where: string, list: unknown = []): OwnPush[] {
+  if (!Array.isArray(list)) wrong(where, 'a list', list)
+  const registry = builtinModules()
+  return list.map((entry, i) => {
+    const at = `${where}[${i}]`
+    const { module = entry, options } = entry?.module ? fields(at, entry, ['module', 'options']) : {}
+    if (isModuleInfo(module)) return { info: module, options }
+    if (typeof module !== 'string') wrong(at, 'a ModuleInfo or the name of a built-in module', module)
+    return { info: registry.find(choice(at, module, registry.names())), options }
+  })
+}

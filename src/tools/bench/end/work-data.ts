@@ -1,0 +1,73 @@
+/**
+ * The data of the workloads, and their other end on a wire; on a device that is `copy-work serve`.
+ * Each connection carries one file again and again, in pieces. The source sends a piece for each byte that it reads.
+ * The sink compares every byte with the file, and answers each piece with 0, or with 1 after a difference.
+ */
+import type { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
+import { freemsg, type Mblk, messageBytes } from '../../../stack/streams/mblk/index.ts'
+import { patternBytes } from './pattern.ts'
+
+export const FILE_BYTES = 4 * 1024 * 1024
+export const PIECE_BYTES = 128 * 1024
+/** A record's header: the length of its body, and the low half of the body's offset, 16 bits each. */
+export const HEADER_BYTES = 4
+const BODY_BYTES_MAX = 1_024
+export const ZERO = Uint8Array.of(0)
+const ONE = Uint8Array.of(1)
+
+let data: Buffer | undefined
+
+/** The file's content: records with random bodies of about 500 bytes. */
+export function workData(): Buffer {
+  if (data !== undefined) return data
+  data = Buffer.from(patternBytes(FILE_BYTES).buffer)
+  for (let body = HEADER_BYTES; body < FILE_BYTES; ) {
+    const left = FILE_BYTES - body
+    const length = left < 2 * BODY_BYTES_MAX ? left : data.readUInt16BE(body) % BODY_BYTES_MAX
+    data.writeInt32BE((length << 16) | (body & 0xffff), body - HEADER_BYTES)
+    body += length + HEADER_BYTES
+  }
+  return data
+}
+
+/** Whether a block has the bytes that belong at `offset` of a connection. */
+export function isExpected({ dblk, rptr, wptr }: Mblk, offset: number): boolean {
+  const at = offset % FILE_BYTES
+  const wrap = Math.min(wptr, rptr + FILE_BYTES - at)
+  if (workData().compare(dblk.bytes, rptr, wrap, at, at + wrap - rptr) !== 0) return false
+  return wrap === wptr || workData().compare(dblk.bytes, wrap, wptr, 0, wptr - wrap) === 0
+}
+
+export function serveSource(connection: TcpConnection): void {
+  let wanted = 0
+  const more = (): void => {
+    for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
+      wanted += messageBytes(mp) * PIECE_BYTES
+      freemsg(mp)
+    }
+    while (connection.bytesWritten < wanted) {
+      const at = connection.bytesWritten % FILE_BYTES
+      if (!connection.sendOwned(workData().subarray(at, at + PIECE_BYTES), () => {})) return
+    }
+  }
+  connection.onReadable = more
+  connection.onWritable = more
+}
+
+export function serveSink(connection: TcpConnection): void {
+  let offset = 0
+  let isRight = true
+  const more = (): void => {
+    for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
+      for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+        isRight &&= isExpected(bp, offset)
+        offset += bp.wptr - bp.rptr
+      }
+      freemsg(mp)
+    }
+    while (connection.bytesWritten < Math.floor(offset / PIECE_BYTES))
+      if (connection.write(isRight ? ZERO : ONE) === 0) return
+  }
+  connection.onReadable = more
+  connection.onWritable = more
+}
