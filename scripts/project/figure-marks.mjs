@@ -4,7 +4,7 @@
 //
 // names a kind, a scenario, an arm and a figure, and is followed by the median; with one more arm behind, by the ratio to that arm.
 // A mark alone on its line is followed by whole lines: `limits` (the missed ones), `machine`, `runs` (their commands and files),
-// `page` (the times of scripts/time-page), the name of a kind (all its tables), or a kind and one of its tables: `modules calls`, and `copies throughput` of the report of bench copies.
+// `page` (the times of scripts/time-page), the name of a kind (all its tables), or a kind and one of its tables: `modules calls`, and `copies throughput` or `copies opening` of the report of bench copies.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -122,6 +122,8 @@ function blockOf(bench, saved, name) {
   const [kind, id] = name.split(' ')
   const own = saved.filter(({ run }) => run.kind === kind)
   const { report } = own[0] ?? {}
+  if (id === 'opening' && report !== undefined && bench.isCopies(report))
+    return bench.openingOf(report).join(' ')
   const tables =
     id !== undefined && report !== undefined && bench.isCopies(report)
       ? bench.copiesFigures(report).find(figure => figure.id === id)?.tables

@@ -41,7 +41,7 @@ export const PLAN = [
     needs: ['disk', 'etcd'],
   },
   { save: 'modules', command: 'modules --rounds 20 --seconds 0.02 --decide 10', minutes: 0.3 },
-  { save: 'copies', command: 'copies --rounds 5', minutes: 2.7, needs: ['chromium'], unguarded: true },
+  { save: 'copies', command: 'copies --rounds 20 --decide 30', minutes: 3, needs: ['chromium'], unguarded: true },
   {
     save: 'rpc',
     command: 'rpc turns flight blobs --rounds 10 --seconds 0.2 --decide 25',

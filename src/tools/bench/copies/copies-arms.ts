@@ -1,19 +1,34 @@
 /** Sets up the processes of each `bench copies` arm and collects their figures for a load. */
-import type { UserArm } from './arm-file.ts'
-import type { ArmWays } from './arm-format.ts'
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { EndOptions, EndUsed } from '../end/end-types.ts'
 import type { Way } from '../end/message-program.ts'
 import { readCalls } from '../end/meter.ts'
-import { PORT_CHARGEN, PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
+import {
+  PORT_CHARGEN,
+  PORT_DIGEST,
+  PORT_DISCARD,
+  PORT_ECHO,
+  PORT_SINK,
+  PORT_SOURCE,
+} from '../end/services.ts'
 import { type ArmProcess, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, NEAR, type PeerSite, runPeer } from '../harness/peers.ts'
 import { EndProcess, PeerProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
 import { devicePlace, during, HOUR, service, tunTcp } from '../tcp/tcp-arms.ts'
-import type { CopiesArmId, CopiesCheck, CopiesFigure, CopiesWork, InProcessArm, LinuxArm } from './copies-result.ts'
+import type { UserArm } from './arm-file.ts'
+import type { ArmWays } from './arm-format.ts'
+import type {
+  CopiesArmId,
+  CopiesCheck,
+  CopiesFigure,
+  CopiesWork,
+  InProcessArm,
+  LinuxArm,
+} from './copies-result.ts'
 import { LINUX_WORK, STEPS } from './copies-steps.ts'
 
 /**
@@ -161,7 +176,8 @@ export function working(shared: CopiesSite, label: string, arm: ArmWays & Partia
   if (place !== null) peers.push(new PeerProcess(atEnd(place, 'near'), 'copy-work', serve))
   return {
     ...asked(end, [], peers, write === 'copy' ? 'write' : write),
-    work: (load, { signal: _, ...times }) => end.ask({ ask: 'work', ...load, file, read, write, ...times }, limitMsOf(times)),
+    work: (load, { signal: _, ...times }) =>
+      end.ask({ ask: 'work', ...load, file, read, write, ...times }, limitMsOf(times)),
   }
 }
 

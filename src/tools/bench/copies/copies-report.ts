@@ -74,7 +74,11 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
     ...run,
     arms,
     workloads: workloadsOf(figures, pairs),
-    series: seriesOf(figures, modules, arms.map(({ id }) => id)),
+    series: seriesOf(
+      figures,
+      modules,
+      arms.map(({ id }) => id),
+    ),
     comparisons,
     crossover: crossoverOf(figures, 'write', 'sendOwned'),
     chainCrossover: crossoverOf(figures, 'd', 'e'),
@@ -97,7 +101,11 @@ function workloadsOf(figures: readonly BenchFigure[], pairs: readonly ArmPair[])
   const linux = Object.keys(LINUX_WORK).map(arm => ({ arm, against: 'kernel', step: 'instead of write(2)' }))
   return WORKLOADS.map(workload => {
     const ids = new Set(figures.filter(({ scenario }) => scenario === workload.name).map(({ arm }) => arm))
-    const arms = [...ids].map(id => ({ id, name: armName(id), figures: summariesOf(figures, workload.name, id) }))
+    const arms = [...ids].map(id => ({
+      id,
+      name: armName(id),
+      figures: summariesOf(figures, workload.name, id),
+    }))
     return { ...workload, arms, comparisons: comparisonsOf(figures, workload.name, [...pairs, ...linux]) }
   }).filter(({ arms }) => arms.length > 0)
 }
@@ -141,7 +149,11 @@ const SERIES = [
   ],
 ] as const
 
-function seriesOf(figures: readonly BenchFigure[], modules: ModulesReport | null, arms: string[]): CopiesSeries[] {
+function seriesOf(
+  figures: readonly BenchFigure[],
+  modules: ModulesReport | null,
+  arms: string[],
+): CopiesSeries[] {
   const titles: Readonly<Record<string, string>> = EDGES
   const x = { title: 'size of a message', unit: 'bytes', scale: 'log' } as const
   const series = SERIES.map(([id, title, figure, ids]): CopiesSeries => {
@@ -202,7 +214,11 @@ export function crossoverOf(
   return { bytes: ratios[contrary + 1]?.bytes ?? null, copyWinsUpTo: copyWins?.bytes ?? null, ratios }
 }
 
-function comparisonsOf(figures: readonly BenchFigure[], scenario: number | string, pairs: readonly ArmPair[]): CopiesComparison[] {
+function comparisonsOf(
+  figures: readonly BenchFigure[],
+  scenario: number | string,
+  pairs: readonly ArmPair[],
+): CopiesComparison[] {
   const ratio = (arm: string, against: string, figure: CopiesFigure): Ratio | null => {
     const [over, under] = [arm, against].map(id => samplesOf(figures, scenario, id, figure))
     return over == null || under == null ? null : compareCommon(over, under)

@@ -54,7 +54,8 @@ export async function runSchedule(
 ): Promise<{ figures: BenchFigure[]; isLate: boolean }> {
   const kept = new Map(arms.map(arm => [arm, new Map<string, BenchFigure & { rounds: number[] }>()]))
   const figures = (): BenchFigure[] => [...kept.values()].flatMap(own => [...own.values()])
-  const stop = (some: readonly ScheduledArm[]) => Promise.all(some.flatMap(arm => arm.parts).map(part => part.stop()))
+  const stop = (some: readonly ScheduledArm[]) =>
+    Promise.all(some.flatMap(arm => arm.parts).map(part => part.stop()))
   const attempt = async (arm: ScheduledArm, work: () => Promise<void>): Promise<void> => {
     try {
       signal?.throwIfAborted()
@@ -98,7 +99,11 @@ export async function runSchedule(
       }
     }
     const main = loads[0]!
-    for (let turn = rounds, end = performance.now() + decideSeconds * 1_000; performance.now() < end; turn++) {
+    for (
+      let turn = rounds, end = performance.now() + decideSeconds * 1_000;
+      performance.now() < end;
+      turn++
+    ) {
       const open = undecidedArms(figures(), main.scenario)
       if (open.length === 0) break
       onProgress?.(`round ${turn + 1} (undecided: up to ${timeText(end - performance.now())} more)`)

@@ -15,9 +15,6 @@ import { tryShim } from '../../../stack/host/shim.ts'
 import { PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
 import { whyNoIntegrity } from '../end/stack.ts'
 import { workData } from '../end/work-data.ts'
-import { loadArms, type UserArm } from './arm-file.ts'
-import { type CopiesLoad, runSchedule, type ScheduledArm } from './copies-schedule.ts'
-import { bytesText } from '../report/axis.ts'
 import { describeMachine } from '../harness/machine.ts'
 import { buildPeers } from '../harness/peers.ts'
 import { describePlacement } from '../harness/placement.ts'
@@ -25,6 +22,8 @@ import type { OnProgress } from '../harness/progress.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { run as runModules } from '../modules/modules.ts'
+import { bytesText } from '../report/axis.ts'
+import { loadArms, type UserArm } from './arm-file.ts'
 import {
   type ArmTransfer,
   behindPort,
@@ -32,14 +31,22 @@ import {
   type Figures,
   inProcess,
   kernelSockets,
-  nodeSockets,
   linuxWork,
-  working,
+  nodeSockets,
   rawTun,
+  working,
 } from './copies-arms.ts'
 import { METHOD } from './copies-method.ts'
 import { copiesResult } from './copies-report.ts'
-import type { CopiesArmId, CopiesCheck, CopiesResult, InProcessArm, LinuxArm, MissingArm } from './copies-result.ts'
+import type {
+  CopiesArmId,
+  CopiesCheck,
+  CopiesResult,
+  InProcessArm,
+  LinuxArm,
+  MissingArm,
+} from './copies-result.ts'
+import { type CopiesLoad, runSchedule, type ScheduledArm } from './copies-schedule.ts'
 import { ARM_TEXTS, armName, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 
 export interface CopiesBenchOptions {
@@ -164,7 +171,12 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
     // Start the user's arms first, so that one that passes no data is reported at once.
     const starting = arms.toSorted((one, other) => Number(isUsers(other.id)) - Number(isUsers(one.id)))
     const loads = loadsOf(arms, plan, signal)
-    const { figures, isLate } = await runSchedule(starting, loads, { rounds, decideSeconds, signal, onProgress })
+    const { figures, isLate } = await runSchedule(starting, loads, {
+      rounds,
+      decideSeconds,
+      signal,
+      onProgress,
+    })
     if (isLate) warnings.push(LATE)
     return copiesResult({
       machine,
@@ -315,7 +327,10 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   const begin = async (): Promise<void> => {
     const check = await transfer.check?.()
     if (check !== undefined && check.sent !== check.arrived)
-      throw new StackError('ERR_PROTOCOL', `other bytes arrived (${check.arrived}) than were sent (${check.sent})`)
+      throw new StackError(
+        'ERR_PROTOCOL',
+        `other bytes arrived (${check.arrived}) than were sent (${check.sent})`,
+      )
     if (check !== undefined) beside.checks.set(id, check)
     for (const workload of workloads) await transfer.work!(workload, brief)
     await transfer.send?.(MESSAGE_BYTES, { ...brief, warmupSeconds })
@@ -329,15 +344,27 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
     const why = cause.message.split('\n')[0]!.replace(/^copy-work .* --way=\w+: /, '')
     beside.missing.push(missingArm(id, `it failed: ${why}`))
   }
-  const beginSeconds = isC ? SLICE_EXTRA_SECONDS : (START_SECONDS + warmupSeconds) * (1 + workloads.length / 4)
+  const beginSeconds = isC
+    ? SLICE_EXTRA_SECONDS
+    : (START_SECONDS + warmupSeconds) * (1 + workloads.length / 4)
   return { ...transfer, id, begin, beginSeconds, failed }
 }
 
-function loadsOf(arms: readonly RunningArm[], plan: CopiesPlan, signal: AbortSignal | undefined): CopiesLoad[] {
+function loadsOf(
+  arms: readonly RunningArm[],
+  plan: CopiesPlan,
+  signal: AbortSignal | undefined,
+): CopiesLoad[] {
   const { mainSeconds, seconds, turnSeconds, warmupSeconds } = plan
   const times = (length: number) => ({ seconds: length, warmupSeconds, signal })
   const load = (key: number | string, title: string, share: number, length: number, slices: Slices) => {
-    return { scenario: String(key), title, share, seconds: length + warmupSeconds + SLICE_EXTRA_SECONDS, slices }
+    return {
+      scenario: String(key),
+      title,
+      share,
+      seconds: length + warmupSeconds + SLICE_EXTRA_SECONDS,
+      slices,
+    }
   }
   const each = (some: readonly RunningArm[], take: (arm: RunningArm) => Promise<Figures>, line?: string) =>
     some.map(arm => ({ arm, line: line ?? arm.id, run: () => take(arm) }))

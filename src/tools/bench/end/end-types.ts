@@ -1,11 +1,12 @@
 /** The options of the measuring process, the questions that it takes, and its answers. */
-import type { WorkOptions } from './work-program.ts'
+
 import type { CopyHow } from '../copies/copy-module.ts'
 import type { LoadSeconds } from '../harness/loads.ts'
 import type { CallKind } from '../http/calls.ts'
 import type { Way } from './message-program.ts'
 import type { Used, Window } from './meter.ts'
 import type { StackOptions } from './stack.ts'
+import type { WorkOptions } from './work-program.ts'
 
 export interface EndOptions {
   /** Options for the process's own stack. If unset, the process uses kernel sockets or attaches to a port. */

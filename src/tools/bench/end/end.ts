@@ -4,7 +4,6 @@
  * with its options as the only argument.
  */
 import '../../../with-parts.ts'
-import { WorkProgram } from './work-program.ts'
 import * as kernelNet from 'node:net'
 import { VERSION } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -27,13 +26,15 @@ import { FRAME_PART_BYTES } from './pattern.ts'
 import { type NetModule, serveSockets, serveStreams } from './services.ts'
 import { SocketProgram } from './socket-program.ts'
 import { type BenchStack, openStack } from './stack.ts'
+import { WorkProgram } from './work-program.ts'
 
 /** Memory size of a stack that other processes map. */
 const SHARED_BYTES = 64 * 1024 * 1024
 const REPEATED_BYTES = 64 * 1024
 
 const options = JSON.parse(process.argv[2]!) as EndOptions
-const arm = options.arm === undefined ? null : await (await import('../copies/arm-file.ts')).loadArm(options.arm)
+const arm =
+  options.arm === undefined ? null : await (await import('../copies/arm-file.ts')).loadArm(options.arm)
 const workloads = new Map<string, WorkProgram>()
 const stack = await openOwn(options)
 const host = await openHost(options, stack)
@@ -81,7 +82,11 @@ async function openProgram(
 
 function connect(port: number): TcpConnection {
   const { peer, head } = options.program!
-  const connection = TcpConnection.connect(host!.runtime, { address: peer, port, settings: { noDelay: true } })
+  const connection = TcpConnection.connect(host!.runtime, {
+    address: peer,
+    port,
+    settings: { noDelay: true },
+  })
   if (head !== undefined) connection.stream.push(copyModule, { how: head })
   for (const push of arm?.connection ?? []) connection.stream.push(push.info, push.options)
   return connection

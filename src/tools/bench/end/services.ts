@@ -1,5 +1,5 @@
 /** Services and their ports (RFC 862, 863, 864), for measurements without a C peer at the other end. */
-import { serveSink, serveSource } from './work-data.ts'
+
 import type * as nodeNet from 'node:net'
 import { StreamServices } from '../../../node/services/small/stream-services.ts'
 import { type TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
@@ -7,6 +7,7 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Digest } from './pattern.ts'
+import { serveSink, serveSource } from './work-data.ts'
 
 export const PORT_ECHO = 7
 export const PORT_DISCARD = 9
@@ -32,18 +33,18 @@ export function serveStreams(runtime: Runtime): void {
 }
 
 function serveDigest(connection: TcpConnection): void {
-      const digest = new Digest()
-      connection.onReadable = () => {
-        for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
-          for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) digest.add(bp.bytes, bp.rptr, bp.wptr)
-          freemsg(mp)
-        }
-      }
-      connection.onEnd = () => {
-        connection.write(Buffer.from(digest.text()))
-        connection.close()
-      }
-      connection.onClosed = () => connection.close()
+  const digest = new Digest()
+  connection.onReadable = () => {
+    for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
+      for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) digest.add(bp.bytes, bp.rptr, bp.wptr)
+      freemsg(mp)
+    }
+  }
+  connection.onEnd = () => {
+    connection.write(Buffer.from(digest.text()))
+    connection.close()
+  }
+  connection.onClosed = () => connection.close()
 }
 
 /** `node:net`, or its equivalent on a Putnext stack. */

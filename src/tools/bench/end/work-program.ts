@@ -2,7 +2,14 @@
 import { openSync, readSync } from 'node:fs'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
-import { type Arena, allocb, freeb, freemsg, HEADROOM_BYTES, type Mblk } from '../../../stack/streams/mblk/index.ts'
+import {
+  type Arena,
+  allocb,
+  freeb,
+  freemsg,
+  HEADROOM_BYTES,
+  type Mblk,
+} from '../../../stack/streams/mblk/index.ts'
 import type { ArmWays } from '../copies/arm-format.ts'
 import type { CopiesWork } from '../copies/copies-result.ts'
 import type { LoadSeconds } from '../harness/loads.ts'

@@ -1,14 +1,21 @@
 /**
  * The plots of `bench copies`, each with the table it was drawn from. Quantities that were not measured are omitted.
  */
-import { digits } from './numbers.ts'
+
+import type {
+  CopiesComparison,
+  CopiesFigure,
+  CopiesResult,
+  CopiesSeries,
+  CopiesWorkload,
+} from '../copies/copies-result.ts'
 import { ARM_TEXTS, armName, LINUX_WORK, WORK_TITLES } from '../copies/copies-steps.ts'
-import type { CopiesComparison, CopiesWorkload, CopiesFigure, CopiesResult, CopiesSeries } from '../copies/copies-result.ts'
 import { figureName, roundsOf } from '../harness/figures.ts'
 import { summarizeSamples } from '../harness/statistics.ts'
 import { bytesText } from './axis.ts'
 import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
+import { digits } from './numbers.ts'
 import { type BenchRun, runOf } from './run.ts'
 import { type Cell, cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
 
@@ -223,7 +230,9 @@ export function workFigures({ workloads = [] }: CopiesResult): ReportFigure[] {
         rows.push([
           label,
           ...WORK_FIGURES.map(name => medianCell(arm, name)),
-          ...(found ? [armName(found.against), ratioCell(found.ratio), workVerdict(found, arm)] : ['', '', '']),
+          ...(found
+            ? [armName(found.against), ratioCell(found.ratio), workVerdict(found, arm)]
+            : ['', '', '']),
         ])
       }
     if (rows.length === 0) return []
@@ -238,7 +247,10 @@ const WORK_HEAD = ['arm × connections', 'Gbit/s', 'CPU ns/B', 'user copies', 'k
 
 /** One table for each of the user's arms. */
 export function beforeAndAfter(result: CopiesResult): ResultTable[] {
-  const loads = [{ ...result, title: `messages of ${bytesText(result.messageBytes)}` }, ...(result.workloads ?? [])]
+  const loads = [
+    { ...result, title: `messages of ${bytesText(result.messageBytes)}` },
+    ...(result.workloads ?? []),
+  ]
   return result.arms.flatMap(({ id, against, what }) => {
     if (against === undefined) return []
     const rows = loads.flatMap(({ title, arms, comparisons }) => {
@@ -247,7 +259,9 @@ export function beforeAndAfter(result: CopiesResult): ResultTable[] {
       const pair = [against, id].map(name => arms.find(arm => arm.id === name))
       const both = (name: CopiesFigure): Cell[] => pair.map(arm => medianCell(arm, name))
       const { ratio, verdict } = found
-      return [[title, ...both('copiedUser'), ...both('gbitPerSecond'), ratioCell(ratio), verdictText(verdict)]]
+      return [
+        [title, ...both('copiedUser'), ...both('gbitPerSecond'), ratioCell(ratio), verdictText(verdict)],
+      ]
     })
     const head = ['', 'copies before', 'after', 'Gbit/s before', 'after', 'ratio (interval)', 'verdict']
     return [{ caption: `Before: ${armName(against)}. After: ${id}. ${what}`, head, rows }]

@@ -1,6 +1,7 @@
 /** Converts the report of any benchmark to a common shape: figures by scenario and arm. */
-import { armName } from '../copies/copies-steps.ts'
+
 import type { CopiesCrossover, CopiesResult } from '../copies/copies-result.ts'
+import { armName } from '../copies/copies-steps.ts'
 import type { BenchFigure } from '../harness/figures.ts'
 import type { MachineInfo } from '../harness/machine.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
@@ -256,7 +257,10 @@ function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requiremen
       ...workloads.map(work => ({ ...work, arms: namesOf(work.arms) })),
       ...prices.scenarios,
     ],
-    figures: [...byArm, ...bySize, ...byWork, ...prices.figures].map(one => ({ ...one, arm: armName(one.arm) })),
+    figures: [...byArm, ...bySize, ...byWork, ...prices.figures].map(one => ({
+      ...one,
+      arm: armName(one.arm),
+    })),
     requirements: result.requirements.map(one => ({ ...one, name: withArmNames(one.name) })),
     ratios: [
       ...comparisons.map(({ arm, against, step, ratio, verdict }) => ({
@@ -275,7 +279,8 @@ function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requiremen
 }
 
 /** Replaces the ids of arms in a saved text, such as `e over c: …` or `As c, …`, by their names. */
-export const withArmNames = (text: string): string => text.replace(/(?<=^|over |^As )[a-q](?= over|[:,;])/g, armName)
+export const withArmNames = (text: string): string =>
+  text.replace(/(?<=^|over |^As )[a-q](?= over|[:,;])/g, armName)
 
 const crossed = (
   found: CopiesCrossover | null,

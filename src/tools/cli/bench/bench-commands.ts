@@ -196,9 +196,16 @@ const benchCopies: CommandSpec = {
   description:
     'The same transfer in arms that differ by one thing each: a copy at every boundary, one copy, chains without copies, checksum and segmentation offload, a control with one copy more; ' +
     'beside them kernel sockets, node:net and C on a raw TUN device. Against the size of messages, with round trips, heap and calls. ' +
+    'Then serving a file, relaying and parsing, on 1 and 100 connections, also with sendfile, splice, MSG_ZEROCOPY and io_uring. ' +
     'As root over TUN devices; else, or with --inproc, between two stacks of one process, with one more arm: a keyed hash for each packet.',
   options: {
-    rounds: ROUNDS,
+    arm: {
+      type: 'string',
+      value: 'FILE',
+      repeat: true,
+      summary: 'an arm of your own: its modules, its way to read and write, its device',
+    },
+    rounds: { ...ROUNDS, fallback: '20; with --quick 10' },
     quick: { type: 'flag', summary: 'within 90 seconds: fewer sizes, shorter loads' },
     inproc: { type: 'flag', summary: 'without devices' },
     module: {
@@ -216,6 +223,7 @@ const benchCopies: CommandSpec = {
       command: 'bench copies --quick --inproc --module hop/hop.mjs',
       text: 'what a module of your own costs',
     },
+    { command: 'bench copies --quick --arm docs/examples/modules/arm.ts', text: 'before and after an idea' },
     { command: 'bench copies --quick -o copies.html', text: 'then open it in a browser' },
     { command: 'bench copies --json > copies.json', text: 'about three minutes, as root' },
   ],

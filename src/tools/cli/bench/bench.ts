@@ -2,7 +2,7 @@
 
 import '../../../with-node-parts.ts'
 import { replaceFile } from '../../../stack/host/replace-file.ts'
-import { type BenchReport, isCopies, copiesText, runOf, runText } from '../../bench/report/index.ts'
+import { type BenchReport, copiesText, isCopies, runOf, runText } from '../../bench/report/index.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 
@@ -65,7 +65,7 @@ export const bench =
       decideSeconds:
         args.number('decide') ?? (args.flag('quick') || args.number('rounds') ? 0 : DECIDE_SECONDS),
       ...(only.length === 0 ? {} : { only }),
-      arms: args.list('arm'),
+      arms: args.strings('arm'),
       ...(module === null ? {} : { module }),
       ...(moduleOptions === undefined ? {} : { moduleOptions }),
       signal,
