@@ -122,8 +122,11 @@ function blockOf(bench, saved, name) {
   const [kind, id] = name.split(' ')
   const own = saved.filter(({ run }) => run.kind === kind)
   const { report } = own[0] ?? {}
-  if (id === 'opening' && report !== undefined && bench.isCopies(report))
-    return bench.openingOf(report).join(' ')
+  if (report !== undefined && bench.isCopies(report)) {
+    if (id === 'opening') return bench.openingOf(report).join(' ')
+    if (report.workloads === undefined && /^(file|relay|parse)$/.test(id ?? ''))
+      return 'Not in the saved run.'
+  }
   const tables =
     id !== undefined && report !== undefined && bench.isCopies(report)
       ? bench.copiesFigures(report).find(figure => figure.id === id)?.tables

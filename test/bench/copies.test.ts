@@ -1,4 +1,5 @@
 /** `bench copies` as a whole, without root: processes, both ports, the checked transfer, the document. */
+
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,12 +7,15 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { run } from '../../src/tools/bench/copies/copies.ts'
+import { WORKLOADS } from '../../src/tools/bench/copies/copies-steps.ts'
 import { CHECK_BYTES } from '../../src/tools/bench/end/pattern.ts'
+import { copiesText } from '../../src/tools/bench/report/copies-text.ts'
 
 const END = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const reason = missing('shim') || (existsSync(END) ? '' : 'dist/ is not compiled')
 
 const PLAN = {
+  workloads: [],
   sizes: [65_536],
   edgeSizes: [4_096],
   mainSeconds: 0.05,
@@ -21,6 +25,15 @@ const PLAN = {
   heapMessages: 1_000,
   warmupSeconds: 0.02,
   firstWarmupSeconds: 0.05,
+}
+
+const WORK_PLAN = {
+  ...PLAN,
+  edgeSizes: [],
+  seconds: 0.01,
+  turnSeconds: 0.01,
+  warmupSeconds: 0,
+  workloads: WORKLOADS,
 }
 
 describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a process', reason), () => {
@@ -55,7 +68,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
     expect(result.crossover!.ratios).toHaveLength(1)
     expect(result.operations.map(({ name }) => name)).toContain('split of a message in two')
     expect(result.warnings.join()).toContain('1 round decides nothing')
-    expect(said.join('\n')).toMatch(/^\[0\/3\] copies, round 1 of 1: daemon behind the IPC port \(about/m)
+    expect(said.join('\n')).toMatch(/^\[3\/6\] round 1 of 1: messages of 64 KiB \(about/m)
   })
 
   describe("with a module of one's own", () => {
@@ -88,12 +101,63 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
       expect(left).toEqual([])
     })
 
+    it.each(['relay-1', 'parse-1'])('%s notices an arm that changes a byte', async name => {
+      const path = join(directory, 'arm.mjs')
+      writeFileSync(
+        path,
+        `import { copymsg, freemsg, messageBytes, putnext } from '${streams}'
+         function put(q, mp) {
+           if (messageBytes(mp) < 1000) return putnext(q, mp)
+           const copy = copymsg(mp)
+           freemsg(mp)
+           copy.dblk.bytes[copy.wptr - 1] ^= 1
+           putnext(q, copy)
+         }
+         const flip = { name: 'flip', hiwat: 9, lowat: 1, open() {}, close() {}, read: { put }, write: { put: putnext } }
+         export default { version: 1, name: 'flips', modules: { connection: [flip] } }`,
+      )
+      const plan = { ...WORK_PLAN, workloads: WORKLOADS.filter(one => one.name === name) }
+      await expect(run({ rounds: 1, only: [], arms: [path], plan })).rejects.toThrow(
+        /"flips".*(relay|parse): other bytes/,
+      )
+    })
+
     it('ends at once, and says why, if nothing comes through it', async () => {
       await expect(measured('freemsg(mp)')).rejects.toMatchObject({
         code: 'ERR_PROTOCOL',
         message: expect.stringContaining('no data comes through your module'),
       })
     })
+  })
+
+  it("counts the copies of every workload, in the example's arm and in Linux's", async () => {
+    const only = ['g', 'read-write', 'kernel', 'sendfile', 'splice', 'zerocopy', 'uring'] as const
+    const result = await run({
+      inproc: true,
+      rounds: 1,
+      only,
+      arms: ['docs/examples/modules/arm.ts'],
+      plan: WORK_PLAN,
+    })
+    const each = (id: string, figure: 'copiedUser' | 'copiedKernel' | 'copiedAfterAll'): number[] =>
+      result
+        .workloads!.flatMap(({ arms }) => arms.filter(arm => arm.id === id))
+        .map(({ figures }) => Math.round(figures[figure]!.median))
+    expect(each('g', 'copiedUser')).toEqual([0, 0, 0, 0, 0, 0])
+    expect(each('read-write', 'copiedUser')).toEqual([1, 1, 2, 2, 1, 1])
+    expect(each('private', 'copiedUser')).toEqual([0, 0, 1, 1, 1, 1])
+    expect(copiesText(result)).toMatch(/Before: standard. After: private.*parse, 1 connection +0 +1 /s)
+    for (const [id, figure, values] of [
+      ['kernel', 'copiedKernel', [2, 2, 2, 2, 1, 1]],
+      ['sendfile', 'copiedKernel', [0, 0]],
+      ['splice', 'copiedKernel', [0, 0]],
+      ['zerocopy', 'copiedAfterAll', [100, 100, 100, 100]],
+      ['uring', 'copiedAfterAll', [100, 100, 100, 100]],
+    ] as const) {
+      const left = result.missing.find(one => one.id === id)
+      if (left === undefined) expect(each(id, figure), id).toEqual(values)
+      else expect(left.reason).toMatch(/kernel (refuses|lacks)|headers lack|no C compiler|ulimit/)
+    }
   })
 
   it('ends when it is aborted, and leaves no process behind', async () => {

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { EndUsed } from '../end/end-types.ts'
 import { type BenchFigure, FIGURES } from '../harness/figures.ts'
 import { describeMachine } from '../harness/machine.ts'
+import { openingOf } from '../report/copies-opening.ts'
+import { copiesText } from '../report/copies-text.ts'
 import { runOf } from '../report/run.ts'
 import { runText } from '../report/tables.ts'
 import type { Figures } from './copies-arms.ts'
@@ -22,7 +24,7 @@ const rounds = (...gbit: number[]): Figures[] =>
     copiedIpc: 0,
   }))
 
-const figuresAt = (size: number | 'turns', arm: string, given: readonly Figures[]): BenchFigure[] =>
+const figuresAt = (size: number | string, arm: string, given: readonly Figures[]): BenchFigure[] =>
   Object.keys(given[0]!).map(figure => ({
     scenario: String(size),
     arm,
@@ -93,7 +95,7 @@ describe('bench/copies-report', () => {
     const unclear = of(8, 10, 8, 8, 8)
     expect(unclear.requirements[1]).toMatchObject({ verdict: 'unclear' })
     expect(unclear.requirements[1]!.why).toContain("rounds' ratios differ by 25 %")
-    expect(unclear.warnings.join()).toContain('(h) control: one copy more and (g)')
+    expect(unclear.warnings.join()).toContain('extra-copy and standard')
   })
 
   it('tells arms in their order, every figure a summary over the rounds, and what a round lacks not at all', () => {
@@ -172,10 +174,37 @@ describe('bench/copies-report', () => {
     })
   })
 
+  const steady = (gbit: number): Figures[] => rounds(gbit, gbit, gbit, gbit, gbit)
+
+  it('opens with what the rounds support, and no more', () => {
+    const writes = [64, 4_096].flatMap((bytes, i) => [
+      figuresAt(bytes, 'write', steady(2)),
+      figuresAt(bytes, 'sendOwned', steady(1 + 2 * i)),
+    ])
+    const others = [arm('g', steady(10)), arm('p', steady(1)), arm('b', steady(9))]
+    expect(openingOf(resultOf([...others, arm('h', steady(8)), ...writes]))).toEqual([
+      'On this machine one copy of a 64 KiB message costs 13.1 µs, and makes a transfer take 25 % longer.',
+      'Avoiding a copy pays from writes of 4 KiB on; at 64 B copying is cheaper.',
+      'These cost more than a copy: packets of 1,500 bytes (10 times as long).',
+    ])
+    const [cost, size] = openingOf(resultOf([...others, arm('h', rounds(8, 11, 8, 8, 8))]))
+    expect(cost).toContain('cannot tell')
+    expect(size).toContain('no size')
+  })
+
+  it.each([
+    [100, 'no gain: Linux copied 100 %'],
+    [0, 'faster'],
+  ])('a faster send of which Linux copied %i per cent', (copiedAfterAll, text) => {
+    const sends = steady(9).map(figures => ({ ...figures, copiedAfterAll }))
+    const result = resultOf([figuresAt('file-1', 'kernel', steady(3)), figuresAt('file-1', 'uring', sends)])
+    expect(copiesText(result)).toMatch(new RegExp(`io-uring × 1 .* ${text}`))
+  })
+
   it('the text has every arm, every step and every requirement', () => {
     const result = resultOf([arm('g', rounds(9, 9, 9, 9, 9)), arm('h', rounds(8, 8, 8, 8, 8))])
     const text = runText(runOf(result))
-    for (const part of ['chains, segmentation offload', 'h over g: one copy more', 'slower', 'held'])
+    for (const part of ['\nstandard  ', 'extra-copy over standard: one copy more', 'slower', 'held'])
       expect(text).toContain(part)
   })
 })

@@ -95,8 +95,8 @@ interface CopiesPlan {
 /** Size of the messages by which arms are compared. */
 const MESSAGE_BYTES = 64 * 1024
 /** Typical time to start and verify an arm, and the time that a slice takes beyond its load. For the first estimate. */
-const START_SECONDS = 0.4
-const SLICE_EXTRA_SECONDS = 0.03
+const START_SECONDS = 0.6
+const SLICE_EXTRA_SECONDS = 0.04
 const NEEDS_TWO_STACKS = 'the kernel cannot check the hash: "bench copies --inproc" measures it'
 const LATE =
   'this machine is slow or busy: to end in time, workloads, round trips and other sizes were left out of the last rounds'
@@ -322,7 +322,7 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   const isC = id === 'kernel' || id === 'rawtun' || id in LINUX_WORK
   const warmupSeconds = isC ? 0 : plan.firstWarmupSeconds
   const workloads = plan.workloads.filter(({ work }) => !isC && canDo(transfer, work))
-  const brief = { seconds: 0.01, warmupSeconds: warmupSeconds / 4, signal: undefined }
+  const brief = { seconds: 0.01, warmupSeconds: warmupSeconds * 0.75, signal: undefined }
   let hasBegun = false
   const begin = async (): Promise<void> => {
     const check = await transfer.check?.()
@@ -346,7 +346,7 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   }
   const beginSeconds = isC
     ? SLICE_EXTRA_SECONDS
-    : (START_SECONDS + warmupSeconds) * (1 + workloads.length / 4)
+    : (START_SECONDS + warmupSeconds) * (1 + workloads.length / 2)
   return { ...transfer, id, begin, beginSeconds, failed }
 }
 

@@ -30,6 +30,8 @@ import { WorkProgram } from './work-program.ts'
 
 /** Memory size of a stack that other processes map. */
 const SHARED_BYTES = 64 * 1024 * 1024
+/** In the usual arena 100 relays would run short of blocks, and TCP would copy to save some. */
+const COPIES_ARENA_BYTES = 256 * 1024 * 1024
 const REPEATED_BYTES = 64 * 1024
 
 const options = JSON.parse(process.argv[2]!) as EndOptions
@@ -43,7 +45,8 @@ const meter = new Meter(host?.runtime.arena.copies ?? null)
 
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
   if (given === undefined) return null
-  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [] })
+  const size = given.steps === undefined ? {} : { sizeBytes: COPIES_ARENA_BYTES }
+  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [] }, new Arena(size))
   // Same setup as `putnext node run --ipc`.
   const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
   const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))
@@ -138,8 +141,8 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
       return each.reduce((sum, one) => sum + one, 0)
     },
     leastBytes,
+    sending.stop,
   )
-  sending.stop()
   const [from, to] = [looks[0]!, looks.at(-1)!]
   const packets = from.packets === null || to.packets === null ? null : to.packets - from.packets
   return { ...used, packets, each: to.each.map((one, i) => one - from.each[i]!) }

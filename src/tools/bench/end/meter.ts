@@ -65,8 +65,14 @@ export class Meter {
    * Waits for the window, then measures.
    * @param bytes - returns the bytes delivered so far; called at the start and end of the window
    * @param leastBytes - extend the window until so many bytes are delivered, which a busy machine can delay
+   * @param onEnd - stops the load, so that its buffers drain before the next arm's turn
    */
-  async window({ startAt, seconds }: Window, bytes: () => number, leastBytes = 0): Promise<Used> {
+  async window(
+    { startAt, seconds }: Window,
+    bytes: () => number,
+    leastBytes = 0,
+    onEnd = (): void => {},
+  ): Promise<Used> {
     await until(startAt)
     this.pauses.length = 0
     const heap = new HeapLooks()
@@ -77,6 +83,7 @@ export class Meter {
     while (leastBytes > 0 && bytes() - from.bytes < leastBytes && clockMs() < limit) await delay(LOOK_MS)
     const to = this.look(bytes())
     const heapBytes = heap.end()
+    onEnd()
     await delay(OBSERVER_MS)
     const pauses = this.pauses.filter(({ at }) => at >= from.at && at <= to.at)
     const places = Object.keys(to.copied)

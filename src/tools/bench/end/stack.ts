@@ -25,6 +25,8 @@ import { FAR, NEAR, TUN } from '../harness/peers.ts'
 import { serveStreams } from './services.ts'
 
 const LINK = 'link0'
+/** Room in the device for the windows of 100 connections, so that `bench copies` does not measure losses. */
+const DEEP_QUEUE_PACKETS = 32_768
 const INTEGRITY = 'integrity'
 
 export interface StackOptions {
@@ -154,7 +156,7 @@ function openOnDevice(
   })
   const stack = buildStack(runtime, link, options, own)
   if (isRouted) stack.addRoute({ prefix: '0.0.0.0/0', gateway: peer })
-  if (!isEthernet) setUpKernel(namespace, device, peer, mtu)
+  if (!isEthernet) setUpKernel(namespace, device, peer, mtu, steps !== undefined)
   loop.hold()
   const close = (): void => {
     stack.close()
@@ -164,11 +166,12 @@ function openOnDevice(
   return { loop, runtime, tun: link.bottom.state as Tun, close }
 }
 
-function setUpKernel(namespace: string, device: string, address: string, mtu: number): void {
+function setUpKernel(namespace: string, device: string, address: string, mtu: number, isDeep: boolean): void {
   const control = new LinkControl(loadShim(), namespace)
   try {
     control.addAddress(device, `${address}/24`)
     control.setMtu(device, mtu)
+    if (isDeep) control.set(device, { transmitQueueLength: DEEP_QUEUE_PACKETS })
     control.setUp(device)
   } finally {
     control.close()

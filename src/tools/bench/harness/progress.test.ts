@@ -24,6 +24,28 @@ describe('bench/progress', () => {
     ])
   })
 
+  it('a slow start says nothing about the loads, and optional steps end with the time', () => {
+    let now = 0
+    let said = ''
+    const loads = Array(10).fill({ kind: 'load', ms: 1_000, isOptional: true })
+    const say = (text: string): void => {
+      said = text
+    }
+    const progress = new BenchProgress([{ kind: 'start', ms: 1_000 }, ...loads], 30_000, say, () => now)
+    const after = (ms: number): string => {
+      now += ms
+      progress.step()
+      progress.say('')
+      return said
+    }
+    expect(after(9_000)).toContain('about 10 s')
+    expect(after(2_000)).toContain('about 18 s')
+    expect(after(14_000)).toContain('about 8 s')
+    expect(progress.skips()).toBe(false)
+    expect(after(8_000)).toContain('about 0 s')
+    expect(progress.skips()).toBe(true)
+  })
+
   it('minutes from sixty seconds on', () => {
     expect(timeText(59_400)).toBe('59 s')
     expect(timeText(125_000)).toBe('2 min 5 s')

@@ -50,7 +50,7 @@ export function openingOf(result: CopiesResult): string[] {
     sizeSentence(result),
     dearer.length === 0
       ? 'This run cannot tell what costs more than a copy.'
-      : `A transfer loses more than by a copy with ${AND.format(dearer)}.`,
+      : `These cost more than a copy: ${AND.format(dearer)}.`,
   ]
 }
 

@@ -15,6 +15,7 @@ describe('bench/report/copies-page', () => {
 
   it('has every figure, each with a title, a description and a table', () => {
     expect(ids(page)).toEqual([
+      'slowdowns',
       'throughput-gbitPerSecond',
       'steps',
       'throughput-by-size',
@@ -81,8 +82,8 @@ describe('bench/report/copies-page', () => {
     const series = SAMPLE.series.filter(({ id }) => id === 'modules')
     const small = { ...SAMPLE, mode: 'wire' as const, arms, missing, series, crossover: null, operations: [] }
     const told = copiesPage(small)
-    expect(ids(told)).toEqual(['throughput-gbitPerSecond', 'steps', 'modules'])
-    expect(told).toContain('Not measured: (a) a daemon: needs root')
+    expect(ids(told)).toEqual(['slowdowns', 'throughput-gbitPerSecond', 'steps', 'modules'])
+    expect(told).toContain('Not measured: daemon: needs root')
     expect(told).toContain('no device')
     expect(told.replace(/<script[\s\S]*/, '')).not.toMatch(/NaN|Infinity|undefined/)
   })

@@ -32,6 +32,12 @@ function slowerFile(): string {
 }
 
 describe('putnext bench copies', () => {
+  it('loads the files of --arm before anything is measured', async () => {
+    const { code, stderr } = await run('copies', '--inproc', '--arm', join(folder, 'none.mjs'))
+    expect(code).toBe(EXIT_FAILED)
+    expect(stderr).toContain('none.mjs')
+  })
+
   it('a report that cannot be written is told before anything is measured', async () => {
     for (const path of [join(folder, 'none', 'report.html'), folder]) {
       const { code, stderr, stdout } = await run('copies', '--quick', '-o', path)
@@ -57,7 +63,7 @@ describe('putnext bench report', () => {
     const { code, stdout } = await run('report', RELEASED)
     expect(code).toBe(EXIT_DONE)
     expect(stdout.match(/<svg /g)!.length).toBeGreaterThan(10)
-    expect(stdout).toContain('(e) over (c): no copy instead of three')
+    expect(stdout).toContain('no-copy over three-copies: no copy instead of three')
   })
 
   it('takes the envelope that --json writes, in UTF-16 too, as PowerShell redirects it', async () => {
