@@ -68,7 +68,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
     expect(result.crossover!.ratios).toHaveLength(1)
     expect(result.operations.map(({ name }) => name)).toContain('split of a message in two')
     expect(result.warnings.join()).toContain('1 round decides nothing')
-    expect(said.join('\n')).toMatch(/^\[3\/6\] round 1 of 1: messages of 64 KiB \(about/m)
+    expect(said.join('\n')).toMatch(/^\[3\/6\] round 1 of 1: messages of 64\sKiB \(about/m)
   })
 
   describe("with a module of one's own", () => {

@@ -51,7 +51,7 @@ describe('figures between marks', () => {
     expect(of('rpc / flight / stack / calls/s / grpc')).toBe('80')
     expect(of('copies / calls / putq + getq / nanoseconds')).toBe('9.86')
     expect(of('copies steps', '\n')).toMatch(
-      /\n\| \(e\) over \(c\): .* \| 2\.24 × \(1\.44–2\.53\) \| faster \|/,
+      /\n\| no-copy over three-copies: .* \| 2\.24 × \(1\.44–2\.53\) \| faster \|/,
     )
     expect(of('rpc', '\n')).toMatch(/\n\| Putnext RPC on its own stack \| 639,000 \(/)
     const limits = of('limits', '\n')

@@ -1,4 +1,5 @@
 /** Loads and checks the files of `--arm`. */
+import '../../../with-node-parts.ts'
 import { inspect } from 'node:util'
 import { importFile, isModuleInfo } from '../../../node/modules/module-loader.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'

@@ -183,8 +183,8 @@ describe('bench/copies-report', () => {
     ])
     const others = [arm('g', steady(10)), arm('p', steady(1)), arm('b', steady(9))]
     expect(openingOf(resultOf([...others, arm('h', steady(8)), ...writes]))).toEqual([
-      'On this machine one copy of a 64 KiB message costs 13.1 µs, and makes a transfer take 25 % longer.',
-      'Avoiding a copy pays from writes of 4 KiB on; at 64 B copying is cheaper.',
+      'On this machine one copy of a 64\u00a0KiB message costs 13.1 µs, and makes a transfer take 25 % longer.',
+      'Avoiding a copy pays from writes of 4\u00a0KiB on; at 64\u00a0B copying is cheaper.',
       'These cost more than a copy: packets of 1,500 bytes (10 times as long).',
     ])
     const [cost, size] = openingOf(resultOf([...others, arm('h', rounds(8, 11, 8, 8, 8))]))
