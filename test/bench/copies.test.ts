@@ -101,7 +101,12 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
       expect(left).toEqual([])
     })
 
-    it.each(['relay-1', 'parse-1'])('%s notices an arm that changes a byte', async name => {
+    // As root, the last has the receiver in C, behind a device.
+    it.each([
+      ['relay-1', true],
+      ['parse-1', true],
+      ['relay-100', false],
+    ])('%s notices an arm that changes a byte', async (name, inproc) => {
       const path = join(directory, 'arm.mjs')
       writeFileSync(
         path,
@@ -117,7 +122,7 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
          export default { version: 1, name: 'flips', modules: { connection: [flip] } }`,
       )
       const plan = { ...WORK_PLAN, workloads: WORKLOADS.filter(one => one.name === name) }
-      await expect(run({ rounds: 1, only: [], arms: [path], plan })).rejects.toThrow(
+      await expect(run({ inproc, rounds: 1, only: [], arms: [path], plan })).rejects.toThrow(
         /"flips".*(relay|parse): other bytes/,
       )
     })

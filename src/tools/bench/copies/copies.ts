@@ -322,7 +322,7 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   const isC = id === 'kernel' || id === 'rawtun' || id in LINUX_WORK
   const warmupSeconds = isC ? 0 : plan.firstWarmupSeconds
   const workloads = plan.workloads.filter(({ work }) => !isC && canDo(transfer, work))
-  const brief = { seconds: 0.01, warmupSeconds: warmupSeconds * 0.75, signal: undefined }
+  const brief = { seconds: 0.01, warmupSeconds: warmupSeconds * 0.8, signal: undefined }
   let hasBegun = false
   const begin = async (): Promise<void> => {
     const check = await transfer.check?.()

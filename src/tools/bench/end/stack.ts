@@ -26,7 +26,7 @@ import { serveStreams } from './services.ts'
 
 const LINK = 'link0'
 /** Room in the device for the windows of 100 connections, so that `bench copies` does not measure losses. */
-const DEEP_QUEUE_PACKETS = 32_768
+const DEEP_QUEUE_PACKETS = 16_384
 const INTEGRITY = 'integrity'
 
 export interface StackOptions {

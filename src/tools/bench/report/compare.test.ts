@@ -95,7 +95,9 @@ describe('bench/compare', () => {
     expect(rows.length).toBeGreaterThan(200)
     expect(new Set(rows.map(({ name }) => name)).size).toBe(rows.length)
     // Of an arm and of its line: once.
-    const same = rows.filter(({ name }) => / bytes: no-copy, /.test(name) && name.endsWith('throughput, Gbit/s'))
+    const same = rows.filter(
+      ({ name }) => / bytes: no-copy, /.test(name) && name.endsWith('throughput, Gbit/s'),
+    )
     const sizes = same.map(({ name }) => Number(/\d+/.exec(name)![0]))
     expect(sizes.length).toBeGreaterThan(2)
     expect(new Set(sizes).size).toBe(sizes.length)
@@ -213,8 +215,8 @@ describe('bench/compare', () => {
       /65536 bytes: no-copy, throughput, Gbit\/s +3\.14 \(\S+\) +9\.42 \(\S+\) +3 +\S+ to \S+ +better/,
     )
     expect(text).toContain('WORSE')
-    expect(text).not.toContain('65536 bytes: nodenet')
+    expect(text).not.toContain('65536 bytes: node-net')
     expect(text).toContain(`Both runs come to the same conclusions, all ${CONCLUSIONS}.`)
-    expect(comparisonText(comparison, true)).toContain('65536 bytes: nodenet')
+    expect(comparisonText(comparison, true)).toContain('65536 bytes: node-net')
   })
 })
