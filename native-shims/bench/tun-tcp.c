@@ -17,6 +17,8 @@
 // Data is acknowledged once so much has come, or after such a pause.
 #define ACK_BYTES (256u << 10)
 #define ACK_PAUSE_SECONDS 20e-6
+// Rest after the device has run dry of bulk data. Reading on the heels of the sender slows it down.
+#define REST_SECONDS 100e-6
 // Bytes that are sent between two looks for acknowledgments.
 #define BURST_BYTES (128u << 10)
 #define FIN 1
@@ -204,6 +206,7 @@ static void run(struct end *e) {
   double moved = now_seconds(), busy = moved;
   uint32_t una = e->snd_una;
   while (!stopped) {
+    uint64_t received = e->received;
     bool any = read_all(e);
     if (e->ended && e->own_port >= 40000) return;
     any |= send_some(e);
@@ -212,6 +215,9 @@ static void run(struct end *e) {
     if (e->open && e->rcv_acked != e->rcv_nxt && (now - busy >= ACK_PAUSE_SECONDS || now - busy >= e->linger)) emit(e, e->snd_nxt, ACK, 0);
     if (e->snd_una != una || e->snd_nxt == e->snd_una) una = e->snd_una, moved = now;
     else if (now - moved > STALL_SECONDS) e->snd_nxt = e->snd_una, moved = now;
+    if (e->offload && e->own_port == PORT_DISCARD && e->received != received) {
+      while (now_seconds() < now + REST_SECONDS) continue;
+    }
     if (any || now - busy < e->linger) continue;
     flush_writes(e->fd);
     sleep_on_device(e->fd);

@@ -12,9 +12,9 @@
 
 /** @type {readonly Measurement[]} */
 export const PLAN = [
-  { save: 'tcp', command: 'tcp bulk plain pair --rounds 5 --seconds 0.8', minutes: 3.3, needs: ['iperf3'] },
-  { save: 'churn-tcp', command: 'tcp churn --rounds 5', minutes: 0.5 },
-  { save: 'udp', command: 'udp --rounds 5 --seconds 0.5', minutes: 1.3, needs: ['ping'] },
+  { save: 'tcp', command: 'tcp bulk plain pair --rounds 10 --decide 40', minutes: 4.8, needs: ['iperf3'] },
+  { save: 'churn-tcp', command: 'tcp churn first --rounds 5 --decide 20', minutes: 1.6 },
+  { save: 'udp', command: 'udp --rounds 10 --decide 40', minutes: 1.9, needs: ['ping'] },
   {
     save: 'http',
     command: 'http http1 express http2 grpc --rounds 5 --seconds 1',
@@ -41,7 +41,13 @@ export const PLAN = [
     needs: ['disk', 'etcd'],
   },
   { save: 'modules', command: 'modules --rounds 20 --seconds 0.02 --decide 10', minutes: 0.3 },
-  { save: 'copies', command: 'copies --rounds 20 --decide 30', minutes: 3, needs: ['chromium'], unguarded: true },
+  {
+    save: 'copies',
+    command: 'copies --rounds 20 --decide 30',
+    minutes: 3,
+    needs: ['chromium'],
+    unguarded: true,
+  },
   {
     save: 'rpc',
     command: 'rpc turns flight blobs --rounds 10 --seconds 0.2 --decide 25',
@@ -60,7 +66,7 @@ export const PLAN = [
     command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.3 --decide 25',
     minutes: 1.9,
   },
-  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 1.5', minutes: 1.4 },
+  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --decide 20', minutes: 1.4 },
   { save: 'nfs', command: 'nfs --rounds 5 --decide 40', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
@@ -104,7 +110,7 @@ export const PLAN = [
 
 /** The commands of `scripts/figures --repeat`: the scenarios of the README's table. @type {readonly Measurement[]} */
 export const REPEAT_PLAN = [
-  { save: 'tcp', command: 'tcp bulk --rounds 5 --seconds 0.8', minutes: 1.4 },
+  { save: 'tcp', command: 'tcp bulk --rounds 10', minutes: 1.4 },
   { save: 'http', command: 'http http1 --rounds 5 --seconds 1', minutes: 0.9, needs: ['wrk'] },
   { save: 'rpc', command: 'rpc flight blobs --rounds 5 --seconds 0.5', minutes: 1.9, needs: ['libtirpc'] },
 ]
