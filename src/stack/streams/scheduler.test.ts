@@ -31,10 +31,10 @@ test('the answers to events in a row leave together, behind the last', () => {
   expect([answer(), answer(), answer()]).toEqual([false, false, true])
 })
 
-test('they leave behind every eighth event, however many follow', () => {
-  scheduler.programEvents = 20
-  const leaving = Array.from({ length: 20 }, answer).flatMap((leaves, i) => (leaves ? [i + 1] : []))
-  expect(leaving).toEqual([8, 16, 20])
+test('they leave behind every 32nd event, however many follow', () => {
+  scheduler.programEvents = 70
+  const leaving = Array.from({ length: 70 }, answer).flatMap((leaves, i) => (leaves ? [i + 1] : []))
+  expect(leaving).toEqual([32, 64, 70])
 })
 
 test('an answer does not wait for an event whose end nobody tells', () => {

@@ -26,7 +26,7 @@ const OVERTAKES_MAX = 8
  * Maximum consecutive program events before their replies are sent. The replies share one device exchange, yet no peer
  * waits long.
  */
-const EVENTS_TOGETHER = 8
+const EVENTS_TOGETHER = 32
 
 /** An event that the host's event loop delivers to a program. */
 export interface ProgramEvent {
