@@ -54,7 +54,8 @@ describe.skipIf(noCounts !== '')(titled('scripts/count: callgrind', noCounts), (
   it('sees a datagram written to one device and read from the other', () => {
     const { instructions, systemCalls } = count(PACKAGE_ROOT, 'datagram', 0.02)
     expect(instructions).toBeGreaterThan(5_000)
-    expect(systemCalls).toBeGreaterThanOrEqual(2)
+    // With io_uring, a batch of up to 64 shares its write and its read.
+    expect(systemCalls).toBeGreaterThanOrEqual(2 / 64)
     expect(systemCalls).toBeLessThan(4)
   })
 })
