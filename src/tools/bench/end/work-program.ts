@@ -47,12 +47,15 @@ export class WorkProgram {
 
   /** A load begins and ends with nothing under way, so its copies per byte are exact. */
   async measure({ seconds, warmupSeconds }: LoadSeconds): Promise<Record<string, number>> {
-    await this.run(0, true)
-    await this.run(warmupSeconds, false)
+    // One at a time, so that each connection sees the round trip of an empty path. TCP sizes its segments by that.
+    this.isChecking = true
+    for (const flow of this.flows) await this.run(0, [flow])
+    this.isChecking = false
+    await this.run(warmupSeconds)
     const { stack, edge, kernel } = this.arena.copies
     const before = { user: stack.bytes + edge.bytes, kernel: kernel.bytes, cpu: process.cpuUsage() }
     const begunAt = performance.now()
-    await this.run(seconds, false)
+    await this.run(seconds)
     const { user, system } = process.cpuUsage(before.cpu)
     const perByte = (copied: number): number => Number((copied / this.bytes).toFixed(2))
     return {
@@ -63,15 +66,14 @@ export class WorkProgram {
     }
   }
 
-  private run(seconds: number, isChecking: boolean): Promise<void> {
+  private run(seconds: number, flows = this.flows): Promise<void> {
     const ahead = Math.ceil(PIECES_AHEAD / this.flows.length)
-    this.isChecking = isChecking
     this.endAt = performance.now() + seconds * 1_000
-    this.pending = ahead * this.flows.length
+    this.pending = ahead * flows.length
     this.bytes = 0
     return new Promise((resolve, reject) => {
       this.settle = error => (error === null ? resolve() : reject(error))
-      for (const flow of this.flows) {
+      for (const flow of flows) {
         flow.pieces += ahead
         flow.pump()
       }

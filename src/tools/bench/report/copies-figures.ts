@@ -243,7 +243,16 @@ export function workFigures({ workloads = [] }: CopiesResult): ReportFigure[] {
 }
 
 const WORK_FIGURES = ['gbitPerSecond', 'cpuNsPerByte', 'copiedUser', 'copiedKernel'] as const
-const WORK_HEAD = ['arm × connections', 'Gbit/s', 'CPU ns/B', 'user copies', 'kernel copies', 'over', '', '']
+const WORK_HEAD = [
+  'arm × connections',
+  'Gbit/s',
+  'CPU ns/B',
+  'user copies',
+  'kernel copies',
+  'over',
+  'ratio',
+  'verdict',
+]
 
 /** One table for each of the user's arms. */
 export function beforeAndAfter(result: CopiesResult): ResultTable[] {
