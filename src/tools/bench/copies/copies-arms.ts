@@ -162,22 +162,30 @@ export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
   )
 }
 
-/** Program and stack in one process, with the workloads too. @param label - lower-case letters */
+/**
+ * As {@link inProcess}, with the workloads in a second process, so that they leave no traces in the first.
+ * @param label - lower-case letters
+ */
 export function working(shared: CopiesSite, label: string, arm: ArmWays & Partial<UserArm>): ArmTransfer {
-  const { file } = shared
+  const { site, file } = shared
   const { read, write, steps = STEPS.g, path } = arm
-  const { place, namespace, peers } = linkOf(shared, label)
-  const end = new EndProcess(side(place, 'far'), {
-    stack: { namespace, steps },
-    program: { by: 'messages', peer: NEAR, head: steps.head },
-    ...(path === undefined ? {} : { arm: path }),
-  })
+  const end = (at: PeerSite | null, isRoomy: boolean): EndProcess =>
+    new EndProcess(side(at, 'far'), {
+      stack: { namespace: at?.namespace ?? null, steps, isRoomy },
+      program: { by: 'messages', peer: NEAR, head: steps.head },
+      ...(path === undefined ? {} : { arm: path }),
+    })
+  const link = linkOf(shared, label)
+  const sender = asked(end(link.place, false), [], link.peers, write === 'copy' ? 'write' : write)
+  const place = site && devicePlace(site, `work${label}`)
+  const worker = end(place, true)
   const serve = ['serve', file, NEAR, String(PORT_SOURCE), String(PORT_SINK), HOUR]
-  if (place !== null) peers.push(new PeerProcess(atEnd(place, 'near'), 'copy-work', serve))
+  const peers = place === null ? [] : [new PeerProcess(atEnd(place, 'near'), 'copy-work', serve)]
   return {
-    ...asked(end, [], peers, write === 'copy' ? 'write' : write),
+    ...sender,
+    parts: [...sender.parts, worker, ...peers],
     work: (load, { signal: _, ...times }) =>
-      end.ask({ ask: 'work', ...load, file, read, write, ...times }, limitMsOf(times)),
+      worker.ask({ ask: 'work', ...load, file, read, write, ...times }, limitMsOf(times)),
   }
 }
 

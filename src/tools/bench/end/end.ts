@@ -30,8 +30,6 @@ import { WorkProgram } from './work-program.ts'
 
 /** Memory size of a stack that other processes map. */
 const SHARED_BYTES = 64 * 1024 * 1024
-/** In the usual arena 100 relays would run short of blocks, and TCP would copy to save some. */
-const COPIES_ARENA_BYTES = 256 * 1024 * 1024
 const REPEATED_BYTES = 64 * 1024
 
 const options = JSON.parse(process.argv[2]!) as EndOptions
@@ -45,8 +43,7 @@ const meter = new Meter(host?.runtime.arena.copies ?? null)
 
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
   if (given === undefined) return null
-  const size = given.steps === undefined ? {} : { sizeBytes: COPIES_ARENA_BYTES }
-  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [] }, new Arena(size))
+  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [] })
   // Same setup as `putnext node run --ipc`.
   const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
   const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))

@@ -44,6 +44,8 @@ interface Moment {
   readonly cpu: NodeJS.CpuUsage
   readonly copied: CopiedBytes
   readonly calls: number | null
+  /** Reads and writes that the drivers report. The kernel does not count those through io_uring. */
+  readonly moves: number
 }
 
 export class Meter {
@@ -93,7 +95,10 @@ export class Meter {
       cpuUs: to.cpu.user - from.cpu.user + to.cpu.system - from.cpu.system,
       userUs: to.cpu.user - from.cpu.user,
       copied: Object.fromEntries(places.map(place => [place, to.copied[place]! - from.copied[place]!])),
-      calls: to.calls === null || from.calls === null ? null : to.calls - from.calls,
+      calls:
+        to.calls === null || from.calls === null
+          ? null
+          : Math.max(to.calls - from.calls, to.moves - from.moves),
       heapBytes,
       pauses: pauses.length,
       pauseMaxMs: Math.max(0, ...pauses.map(({ ms }) => ms)),
@@ -112,6 +117,7 @@ export class Meter {
       cpu: process.cpuUsage(),
       copied: Object.fromEntries(copied),
       calls: readCalls('self'),
+      moves: this.copies === null ? 0 : this.copies.kernel.calls + this.copies['ipc-kernel'].calls,
     }
   }
 }

@@ -25,8 +25,8 @@ import { FAR, NEAR, TUN } from '../harness/peers.ts'
 import { serveStreams } from './services.ts'
 
 const LINK = 'link0'
-/** Room in the device for the windows of 100 connections, so that `bench copies` does not measure losses. */
-const DEEP_QUEUE_PACKETS = 16_384
+const ROOMY_ARENA = { sizeBytes: 256 * 1024 * 1024 }
+const ROOMY_QUEUE = { transmitQueueLength: 16_384 }
 const INTEGRITY = 'integrity'
 
 export interface StackOptions {
@@ -41,6 +41,8 @@ export interface StackOptions {
   readonly isRouted?: boolean
   /** The device is an existing Ethernet interface that is up, and the stack resolves neighbours. */
   readonly isEthernet?: boolean
+  /** The arena and the device have room for the windows of 100 connections, so that no packet is lost. */
+  readonly isRoomy?: boolean
   /** Shared memory that carries large frames to the neighbour. */
   readonly memory?: BypassOptions
   /** Modules at the layer boundaries; none by default. */
@@ -65,7 +67,10 @@ export interface BenchStack {
  * @param arena - given if other processes map the stack's memory
  * @returns once the links have reported that they are up
  */
-export async function openStack(options: StackOptions, arena = new Arena()): Promise<BenchStack> {
+export async function openStack(
+  options: StackOptions,
+  arena = new Arena(options.isRoomy ? ROOMY_ARENA : {}),
+): Promise<BenchStack> {
   const own = options.module === undefined ? [] : await ownPushes(options.module, options.moduleOptions)
   own.push(...(options.pushes ?? []))
   if (options.steps?.hasIntegrity)
@@ -156,7 +161,7 @@ function openOnDevice(
   })
   const stack = buildStack(runtime, link, options, own)
   if (isRouted) stack.addRoute({ prefix: '0.0.0.0/0', gateway: peer })
-  if (!isEthernet) setUpKernel(namespace, device, peer, mtu, steps !== undefined)
+  if (!isEthernet) setUpKernel(namespace, device, peer, mtu, options.isRoomy)
   loop.hold()
   const close = (): void => {
     stack.close()
@@ -166,12 +171,12 @@ function openOnDevice(
   return { loop, runtime, tun: link.bottom.state as Tun, close }
 }
 
-function setUpKernel(namespace: string, device: string, address: string, mtu: number, isDeep: boolean): void {
+function setUpKernel(namespace: string, device: string, address: string, mtu: number, isRoomy = false): void {
   const control = new LinkControl(loadShim(), namespace)
   try {
     control.addAddress(device, `${address}/24`)
     control.setMtu(device, mtu)
-    if (isDeep) control.set(device, { transmitQueueLength: DEEP_QUEUE_PACKETS })
+    if (isRoomy) control.set(device, ROOMY_QUEUE)
     control.setUp(device)
   } finally {
     control.close()
