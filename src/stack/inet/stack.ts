@@ -47,6 +47,7 @@ import {
 import { HOP_LIMIT_DEFAULT, type Ip, type IpOptions } from './ip/ip.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
+import { StraightPath } from './ip/straight-path.ts'
 import type { MailMemory } from './share/mail.ts'
 import type { StackShare } from './share/share.ts'
 import { unacknowledged, unfinished } from './tcp/close/unfinished.ts'
@@ -134,10 +135,11 @@ export class InetStack {
       doubtPath: (w0: number, w1: number, w2: number, w3: number) => doubtPath(ip, w0, w1, w2, w3),
     }
     protocolHosts.set(runtime, { ...paths, installed: this.custom, withPorts: new Set() })
-    this.tcpControl.link(ipForTcp, { paths })
+    this.tcpControl.link(ipForTcp, { paths, straight: new StraightPath(ip, IPPROTO_TCP) })
     this.udpControl = Stream.open(runtime, 'udp', { name: 'udp-control' })
     const ipForUdp = below('ip-udp', IPPROTO_UDP)
-    this.udpControl.link(ipForUdp, { sources: { ...sources, links }, groups: groupsOf(ip) })
+    const straight = new StraightPath(ip, IPPROTO_UDP)
+    this.udpControl.link(ipForUdp, { sources: { ...sources, links }, groups: groupsOf(ip), straight })
     this.icmpControl = Stream.open(runtime, 'icmp', { name: 'icmp-control', options: { control: true } })
     const ipForIcmp = below('ip-icmp', IPPROTO_ICMP, IPPROTO_ICMPV6)
     this.icmpControl.link(ipForIcmp)

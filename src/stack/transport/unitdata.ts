@@ -83,10 +83,15 @@ export function allocUnitdata(arena: Arena, kind: number): UniqueMblk | null {
   if (mp === null) return null
   mp.type = M_PROTO
   mp.wptr += UNITDATA_BYTES
-  const words = arena.words
-  const at = mp.rptr >> 2
-  for (let i = at + UNITDATA_WORDS - 1; i > at; i--) words[i] = 0
-  words[at] = kind
+  const { view } = arena
+  // Few, wide stores: each store and each round of a loop has its checks.
+  for (let at = mp.rptr; at < mp.wptr; at += 32) {
+    view.setFloat64(at, 0, true)
+    view.setFloat64(at + 8, 0, true)
+    view.setFloat64(at + 16, 0, true)
+    view.setFloat64(at + 24, 0, true)
+  }
+  arena.words[(mp.rptr >> 2) + KIND] = kind
   return mp
 }
 

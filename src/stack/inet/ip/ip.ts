@@ -37,6 +37,16 @@ export interface IpOptions {
   readonly reassembly?: Partial<ReassemblyLimits>
 }
 
+/** TCP's end of the straight path for input; see `straight-path.ts`. */
+export interface SegmentTaker {
+  /**
+   * @param q - the read queue above IP
+   * @param mp - a unicast IPv4 packet without options; consumed if the result is true, otherwise untouched
+   * @param length - bytes after the IP header
+   */
+  takeSegment(ip: Ip, q: AnyQueue, mp: Mblk, length: number): boolean
+}
+
 export class Ip implements RoutingTables {
   readonly runtime: Runtime
   readonly arena: Arena
@@ -58,6 +68,7 @@ export class Ip implements RoutingTables {
   readonly uppers = new Set<AnyQueue>()
   readonly errorLimit: RateLimit
   readonly reassembly: Reassembly
+  segmentTaker: SegmentTaker | null = null
   forwarding = false
   /** Null unless this node balances load. */
   frontEnd: FrontEnd | null = null

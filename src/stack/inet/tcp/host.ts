@@ -5,6 +5,7 @@
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
+import type { StraightPath } from '../ip/straight-path.ts'
 import type { Listener } from './open/listener.ts'
 import type { Paths } from './paths.ts'
 import type { Tcb } from './tcb.ts'
@@ -17,6 +18,8 @@ export interface TcpHost {
    * @param mp - consumed
    */
   transmit(mp: Mblk): void
+  /** The path for a connection's next segment, if it needs no {@link transmit}. See {@link StraightPath.takes}. */
+  straightFor?(tcb: Tcb, largestBytes: number): StraightPath | null
   /** Whether the link can accept more segments. If not, the host must call {@link Tcp.resume} when it can. */
   hasRoom(): boolean
   /** Requests one call to {@link Tcp.flush}, after the programs have run. */

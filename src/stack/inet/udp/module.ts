@@ -19,6 +19,7 @@ import { fields, integer } from '../../transport/arguments.ts'
 import type { GroupChoice } from '../../transport/groups.ts'
 import { readOpen } from '../../transport/udp-options.ts'
 import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../transport/unitdata.ts'
+import type { StraightPath } from '../ip/straight-path.ts'
 import { noteOwner, unclaim } from './claims.ts'
 import { applyOptions, request } from './control.ts'
 import type { UdpCounters } from './counters.ts'
@@ -49,6 +50,7 @@ type UdpStream = UdpState | UdpControl
 
 /** Options of the link below the control stream. */
 export interface UdpLinkOptions {
+  readonly straight?: StraightPath
   readonly sources?: SourceChoice
   /** If unset, endpoints cannot join multicast groups. */
   readonly groups?: GroupChoice
@@ -211,6 +213,7 @@ function linkIp(udp: Udp, upper: AnyQueue, q: AnyQueue, options: UdpLinkOptions 
     throw new StackError('ERR_PLUMBING', 'udp: link the stream of ip below the control stream')
   if (udp.lower !== null) throw new StackError('ERR_BUSY', 'udp: a stream of ip is linked already')
   udp.lower = WR(q)
+  udp.straight = options?.straight ?? null
   udp.sources = options?.sources ?? null
   udp.groups = options?.groups ?? null
 }

@@ -4,12 +4,12 @@
  * with its tag.
  */
 
-import { isUnspecifiedV6, LOOPBACK_V4, MAPPED_WORD } from '../../base/address.ts'
-import { IPPROTO_UDP, UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../base/wire.ts'
+import { isMapped, isMulticastV4, isUnspecifiedV6, LOOPBACK_V4, MAPPED_WORD } from '../../base/address.ts'
+import { IPPROTO_UDP, IPV4_HEADER_SIZE, UDP_CSUM_OFFSET, UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../base/zone.ts'
-import { allocHeader, freemsg } from '../../streams/mblk/alloc.ts'
+import { allocHeader, freeb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
-import { messageBytes, prepend } from '../../streams/mblk/message.ts'
+import { hasHeadroom, messageBytes, prepend } from '../../streams/mblk/message.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
@@ -61,6 +61,59 @@ import { SEGMENTS_OUT_MAX } from './super-datagram.ts'
  * @param mp - consumed
  */
 export function datagramOut(udp: Udp, e: UdpState, mp: Mblk): void {
+  if (!sendsStraight(udp, e, mp)) requestOut(udp, e, mp)
+}
+
+/** Sends one IPv4 datagram by the straight path. @param mp - consumed if the result is true, otherwise untouched */
+function sendsStraight(udp: Udp, e: UdpState, mp: Mblk): boolean {
+  const { straight, lower } = udp
+  const data = mp.cont
+  if (straight === null || lower === null || data === null || !isRequest(mp)) return false
+  if (e.port === 0 || e.accept4 === ACCEPT_NONE || e.isInGroup) return false
+  const { words } = mp.dblk.arena
+  const at = mp.rptr >> 2
+  if ((words[at + SEGMENT_SIZE_FIELD]! | words[at + INTERFACE]!) !== 0) return false
+  const isToPeer = words[at + FAMILY] === 0 && e.connected && isMapped(e.remote0, e.remote1, e.remote2)
+  if (!isToPeer && (words[at + FAMILY] !== 4 || prefixAt(words, at + REMOTE) !== MAPPED_WORD)) return false
+  const remote = isToPeer ? e.remote3 : words[at + REMOTE + 3]!
+  const port = isToPeer ? e.remotePort : words[at + REMOTE_PORT]!
+  const local = e.accept4 === ACCEPT_EXACT ? e.local3 : words[at + LOCAL + 3]!
+  if (e.accept4 !== ACCEPT_EXACT && prefixAt(words, at + LOCAL) !== (local === 0 ? 0 : MAPPED_WORD))
+    return false
+  // Neither "this host" nor a group: looking those up here would change the route cache.
+  if (port <= 0 || port > 0xffff || remote === 0 || isMulticastV4(remote)) return false
+  const size = messageBytes(data)
+  if (size > UDP_PAYLOAD_MAX_V4 || !hasHeadroom(data, IPV4_HEADER_SIZE + UDP_HEADER_SIZE)) return false
+  if (!straight.takes(lower, local, remote, UDP_HEADER_SIZE + size)) return false
+  const hopLimit = words[at + HOP_LIMIT] || e.ttl
+  const trafficClass = words[at + TRAFFIC_CLASS] || e.trafficClass
+  freeb(mp)
+  data.rptr -= UDP_HEADER_SIZE
+  writeHeader(udp, e, data, port, size, 0)
+  const before = udp.sending
+  udp.sending = e
+  straight.send(data, UDP_HEADER_SIZE, size, hopLimit, trafficClass)
+  udp.sending = before
+  return true
+}
+
+/** The third word of an address if the first two are zero, otherwise -1. */
+const prefixAt = (words: Int32Array, at: number): number =>
+  (words[at]! | words[at + 1]!) === 0 ? words[at + 2]! : -1
+
+/** Writes the header at `rptr`, and counts the datagram. */
+function writeHeader(udp: Udp, e: UdpState, data: Mblk, port: number, size: number, segment: number): void {
+  emitUdp(data.dblk.bytes, data.rptr, e.port, port, UDP_HEADER_SIZE + size, 0)
+  data.offload = segment === 0 ? OFFLOAD_CSUM_NEEDED : OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP
+  data.csumStart = 0
+  data.csumOffset = UDP_CSUM_OFFSET
+  data.gsoSize = segment
+  udp.counters['datagrams-out']++
+  udp.counters['bytes-out'] += size
+  e.counters['out-datagrams']++
+}
+
+function requestOut(udp: Udp, e: UdpState, mp: Mblk): void {
   let request = mp
   if (mp.type === M_DATA) {
     const block = allocUnitdata(mp.dblk.arena, UNITDATA_REQ)
@@ -184,12 +237,8 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   mp.cont = null
   if (data !== null) data = prepend(data, UDP_HEADER_SIZE)
   if (data === null) return refuse(udp, e, mp, 'no-buffers', ERROR_NO_BUFFERS)
-  emitUdp(data.dblk.bytes, data.rptr, e.port, words[at + REMOTE_PORT]!, UDP_HEADER_SIZE + size, 0)
   const segment = words[at + SEGMENT_SIZE_FIELD]!
-  data.offload = segment === 0 ? OFFLOAD_CSUM_NEEDED : OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP
-  data.csumStart = 0
-  data.csumOffset = UDP_CSUM_OFFSET
-  data.gsoSize = segment
+  writeHeader(udp, e, data, words[at + REMOTE_PORT]!, size, segment)
   mp.cont = data
   words[at + PROTOCOL] = IPPROTO_UDP
   words[at + HEADER_SIZE_FIELD] = 0
@@ -201,9 +250,6 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   if (e.dontFragment) flags |= UD_DONT_FRAGMENT
   if (toGroup) flags |= groupFlags(e, words, at)
   words[at + FLAGS] = flags
-  udp.counters['datagrams-out']++
-  udp.counters['bytes-out'] += size
-  e.counters['out-datagrams']++
   if (segment !== 0) {
     udp.counters['super-datagrams-out']++
     e.counters['out-super-datagrams']++

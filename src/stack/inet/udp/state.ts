@@ -7,6 +7,7 @@ import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from '../../transport
 import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
+import type { StraightPath } from '../ip/straight-path.ts'
 import { makeUdpCounters, type UdpCounters } from './counters.ts'
 import { Demux } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
@@ -36,6 +37,7 @@ export class Udp {
   portShare = ALL_PORTS
   /** Write queue of the lower side, `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
+  straight: StraightPath | null = null
   sources: SourceChoice | null = null
   groups: GroupChoice | null = null
   /** The endpoint whose request IP is currently processing. */

@@ -90,12 +90,9 @@ export function emitIpv4(
   const life = (timeToLive << 8) | protocol
   const sum = service + total + id + fragment + life + addressSum4(source, destination)
   const view = viewOf(bytes)
-  view.setUint16(at, service)
-  view.setUint16(at + IPV4_TOTAL_LENGTH, total)
-  view.setUint16(at + IPV4_IDENTIFICATION, id)
-  view.setUint16(at + IPV4_FRAGMENT, fragment)
-  view.setUint16(at + TIME_TO_LIVE, life)
-  view.setUint16(at + IPV4_CHECKSUM, ~fold(sum))
+  view.setInt32(at, (service << 16) | (total & 0xffff))
+  view.setInt32(at + IPV4_IDENTIFICATION, (id << 16) | fragment)
+  view.setInt32(at + TIME_TO_LIVE, (life << 16) | (fold(sum) ^ 0xffff))
   view.setInt32(at + IPV4_SOURCE, source)
   view.setInt32(at + IPV4_DESTINATION, destination)
 }

@@ -6,7 +6,6 @@ import {
   IPPROTO_TCP,
   TCP_CSUM_OFFSET,
   TCP_DATA_OFFSET,
-  TCP_FLAGS,
   TCP_HEADER_SIZE,
   TCP_SEQUENCE,
 } from '../../base/wire.ts'
@@ -57,15 +56,11 @@ export function emitTcp(
   window: number,
 ): void {
   const view = viewOf(bytes)
-  view.setUint16(at + SOURCE_PORT, sourcePort)
-  view.setUint16(at + DESTINATION_PORT, destinationPort)
+  view.setInt32(at + SOURCE_PORT, (sourcePort << 16) | destinationPort)
   view.setInt32(at + TCP_SEQUENCE, sequence)
   view.setInt32(at + ACKNOWLEDGMENT, acknowledgment)
-  view.setUint8(at + TCP_DATA_OFFSET, (headerBytes >> 2) << 4)
-  view.setUint8(at + TCP_FLAGS, control)
-  view.setUint16(at + WINDOW, window)
-  view.setUint16(at + TCP_CSUM_OFFSET, 0)
-  view.setUint16(at + URGENT, 0)
+  view.setInt32(at + TCP_DATA_OFFSET, (headerBytes << 26) | ((control & 0xff) << 16) | (window & 0xffff))
+  view.setInt32(at + TCP_CSUM_OFFSET, 0)
 }
 
 /**

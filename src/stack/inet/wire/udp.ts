@@ -2,7 +2,7 @@
  * The UDP header (RFC 768; RFC 8200 §8.1 for IPv6): offsets, checks, accessors and emission. Nothing here allocates.
  */
 
-import { putU16, u16 } from '../../base/bytes.ts'
+import { u16, viewOf } from '../../base/bytes.ts'
 import { fold, type ReadonlyBytes } from '../../base/checksum.ts'
 import { IPPROTO_UDP, UDP_CSUM_OFFSET, UDP_HEADER_SIZE, UDP_LENGTH } from '../../base/wire.ts'
 import { zoneSum } from '../../base/zone.ts'
@@ -61,10 +61,9 @@ export function emitUdp(
   length: number,
   checksum: number,
 ): void {
-  putU16(to, start, source)
-  putU16(to, start + DESTINATION_PORT, destination)
-  putU16(to, start + UDP_LENGTH, length)
-  putU16(to, start + UDP_CSUM_OFFSET, checksum)
+  const view = viewOf(to)
+  view.setInt32(start, (source << 16) | destination)
+  view.setInt32(start + UDP_LENGTH, (length << 16) | checksum)
 }
 
 /**

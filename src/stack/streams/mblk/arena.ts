@@ -84,6 +84,8 @@ export class Arena {
   readonly bytes: Uint8Array
   /** The same memory as native int32 words, for control blocks (`rptr >> 2`); every block begins on a word. */
   readonly words: Int32Array
+  /** The same memory, for headers. */
+  readonly view: DataView
   readonly classes: readonly SizeClass[]
   /** Bytes and calls of all bulk copies, by the place where they happen. */
   readonly copies: CopyCounts = makeCopyCounts()
@@ -105,6 +107,7 @@ export class Arena {
     assert(sizeBytes >= 1024 * 1024 && sizeBytes < 2 ** 31, 'an arena is 1 MiB to 2 GiB')
     this.bytes = options.memory ?? new Uint8Array(sizeBytes & ~63)
     this.words = new Int32Array(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length >> 2)
+    this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length)
     this.poison = options.poison ?? false
     this.viewLimit = options.viewLimit ?? 262_144
     if (options.blocks !== undefined) {
@@ -187,7 +190,7 @@ export class Arena {
 
   /** Whether more than three quarters of the blocks of some size are in use. */
   get isLow(): boolean {
-    return this.fullness >= 75
+    return !this.isRoomy && this.fullness >= 75
   }
 
   /**

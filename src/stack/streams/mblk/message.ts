@@ -132,13 +132,19 @@ export function dropEmptyHead(mp: Mblk): Mblk {
  * @returns the message whose first `size` bytes are to be written, or null when no block is left (`mp` is freed)
  */
 export function prepend(mp: Mblk, size: number): UniqueMblk | null {
-  const dblk = mp.dblk
-  if (dblk.ref === 1 && mp.rptr - dblk.base >= size && dblk.sizeClass !== null) {
-    mp.rptr -= size
-    mp.csumStart += size
-    return mp as UniqueMblk
-  }
-  const head = allocb(dblk.arena, 0, HEADROOM_BYTES)
+  if (!hasHeadroom(mp, size)) return prependBlock(mp, size)
+  mp.rptr -= size
+  mp.csumStart += size
+  return mp as UniqueMblk
+}
+
+/** Whether {@link prepend} would use the first block. */
+export function hasHeadroom({ dblk, rptr }: BorrowedMblk, size: number): boolean {
+  return dblk.ref === 1 && rptr - dblk.base >= size && dblk.sizeClass !== null
+}
+
+function prependBlock(mp: Mblk, size: number): UniqueMblk | null {
+  const head = allocb(mp.dblk.arena, 0, HEADROOM_BYTES)
   if (head === null) {
     freemsg(mp)
     return null

@@ -23,9 +23,7 @@ export function sumMessage(mp: BorrowedMblk, offset: number, length: number, sum
     const start = bp.rptr + offset
     const part = Math.min(length, have - offset)
     const partSum =
-      part >= LONG_BYTES
-        ? memory.sum(bp.bytes, start, start + part, 0)
-        : shortSum(bp.bytes, start, start + part)
+      part >= LONG_BYTES ? memory.sum(bp.bytes, start, start + part, 0) : shortSum(bp, start, start + part)
     sum = addSum(sum, odd ? swapSum(partSum) : partSum)
     if ((part & 1) === 1) odd = !odd
     length -= part
@@ -34,9 +32,13 @@ export function sumMessage(mp: BorrowedMblk, offset: number, length: number, sum
   return sum
 }
 
-function shortSum(bytes: BorrowedMblk['bytes'], start: number, end: number): number {
+function shortSum({ bytes, dblk: { arena } }: BorrowedMblk, start: number, end: number): number {
   let sum = 0
   let i = start
+  for (const last = bytes === arena.bytes ? end - 4 : -1; i <= last; i += 4) {
+    const word = arena.view.getInt32(i)
+    sum += (word >>> 16) + (word & 0xffff)
+  }
   for (; i < end - 1; i += 2) sum += (bytes[i]! << 8) | bytes[i + 1]!
   if (i < end) sum += bytes[i]! << 8
   return sum

@@ -2,10 +2,11 @@
 
 import { LIMITED_BROADCAST } from '../../../base/address.ts'
 import { viewOf } from '../../../base/bytes.ts'
-import type { ReadonlyBytes } from '../../../base/checksum.ts'
+import { fold, type ReadonlyBytes } from '../../../base/checksum.ts'
 import { DHCP_SERVER_PORT } from '../../../base/dhcp.ts'
 import {
   IPPROTO_ICMP,
+  IPPROTO_TCP,
   IPPROTO_UDP,
   IPV4_DESTINATION,
   IPV4_FRAGMENT,
@@ -22,6 +23,7 @@ import { ERROR_PROTOCOL_UNREACHABLE } from '../../../transport/path-errors.ts'
 import { icmpInput } from '../../icmp/input.ts'
 import { sendIcmpError } from '../../icmp/send-error.ts'
 import {
+  addressSum4,
   checkIpv4,
   IPV4_HEADER_SIZE_MAX,
   ipv4Destination,
@@ -56,6 +58,26 @@ const FRAGMENT_BITS = IPV4_MF | IPV4_OFFSET_MASK
 /** @param mp - consumed: a packet that begins with version 4 */
 export function input4(ip: Ip, from: IpInterface, mp: Mblk): void {
   const size = mp.cont === null ? mp.wptr - mp.rptr : messageBytes(mp)
+  if (isPredicted(ip, mp, size)) local4(ip, from, mp, IPV4_HEADER_SIZE, size, false)
+  else checkedInput(ip, from, mp, size)
+}
+
+/** Header prediction: a whole, valid packet without options or padding, with the addresses of the last one for us. */
+function isPredicted(ip: Ip, { bytes, rptr, wptr }: Mblk, size: number): boolean {
+  if (wptr - rptr < IPV4_HEADER_SIZE + TRANSPORT_BYTES || ip.frontEnd !== null) return false
+  const view = viewOf(bytes)
+  const source = view.getInt32(rptr + IPV4_SOURCE)
+  const destination = view.getInt32(rptr + IPV4_DESTINATION)
+  if (!ip.destinations.isLastInput4(source, destination)) return false
+  const first = view.getInt32(rptr)
+  const second = view.getInt32(rptr + 4)
+  if (first >> 24 !== 0x45 || (first & 0xffff) !== size || (second & FRAGMENT_BITS) !== 0) return false
+  ip.packet.set4(source, destination)
+  const sum = addressSum4(first, second) + addressSum4(view.getInt32(rptr + 8), 0)
+  return fold(sum + addressSum4(source, destination)) === 0xffff
+}
+
+function checkedInput(ip: Ip, from: IpInterface, mp: Mblk, size: number): void {
   const isInFront = mp.cont === null || mp.wptr - mp.rptr >= IPV4_HEADER_SIZE_MAX + TRANSPORT_BYTES
   const whole = isInFront ? mp : contiguousHeaders(ip, mp, size)
   if (whole === null) return
@@ -191,6 +213,10 @@ export function local4(
   }
   if (protocol === IPPROTO_ICMP) return icmpInput(ip, from, mp, 4, headerBytes, size, notUnicast)
   const upper = ip.bound[protocol]!
+  if (protocol === IPPROTO_TCP && headerBytes === IPV4_HEADER_SIZE && !notUnicast) {
+    const above = upper?.next ?? null
+    if (above !== null && ip.segmentTaker?.takeSegment(ip, above, mp, size - headerBytes) === true) return
+  }
   if (upper !== null) return indicate(ip, upper, from, mp, 4, protocol, headerBytes, notUnicast)
   ip.counters['protocol-unknown']++
   sendIcmpError(ip, mp, ERROR_PROTOCOL_UNREACHABLE, 0)

@@ -37,7 +37,8 @@ export const DEST_KIND = 6
 export const DEST_INTERFACE = 7
 /** Path MTU in bytes. */
 export const DEST_MTU = 8
-const MTU_EXPIRES = 9
+/** The second at which a learnt path MTU expires; 0 for the MTU of the link. */
+export const MTU_EXPIRES = 9
 /** Four words: the source address to use; all zero if there is none. */
 export const DEST_SOURCE = 10
 /** Bit 0 is {@link SENT}. The higher bits hold the next hop; see {@link nextHopOf}. */
@@ -83,6 +84,8 @@ export class Destinations {
   private inputGeneration = 0
   /** Lookups that the cache could not answer. */
   misses = 0
+  /** Changes whenever an entry may have. */
+  edits = 0
   /** Kind of a unicast address without a route. */
   unrouted: number = KIND_UNREACHABLE
   /** Called when addresses, routes or links may have changed. */
@@ -101,6 +104,7 @@ export class Destinations {
   /** Invalidates all entries. */
   invalidate(): void {
     this.generation = (this.generation + 1) | 0 || 1
+    this.edits++
     for (const watcher of this.watchers) watcher()
   }
 
@@ -173,6 +177,7 @@ export class Destinations {
       table[at + SCOPE] === 0
     // Generation 0 is never current, so this invalidates the entry.
     if (holds) table[at + GENERATION] = 0
+    this.edits++
   }
 
   /** Lowers the path MTU in all entries for an address. Other entries stay valid. */
@@ -184,6 +189,7 @@ export class Destinations {
         continue
       table[at + DEST_MTU] = mtu
       table[at + MTU_EXPIRES] = expiresAt
+      this.edits++
     }
   }
 
@@ -195,6 +201,7 @@ export class Destinations {
 
   private fill(at: number, w0: number, w1: number, w2: number, w3: number, scope: number): number {
     this.misses++
+    this.edits++
     const { table, tables } = this
     table[at + ADDRESS] = w0
     table[at + ADDRESS + 1] = w1

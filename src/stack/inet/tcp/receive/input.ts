@@ -4,7 +4,15 @@
  */
 
 import { viewOf } from '../../../base/bytes.ts'
-import { TCP_FLAGS, TCP_HEADER_SIZE, TCP_SEQUENCE } from '../../../base/wire.ts'
+import { fold } from '../../../base/checksum.ts'
+import {
+  IPPROTO_TCP,
+  IPV4_HEADER_SIZE,
+  TCP_DATA_OFFSET,
+  TCP_FLAGS,
+  TCP_HEADER_SIZE,
+  TCP_SEQUENCE,
+} from '../../../base/wire.ts'
 import { freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -15,7 +23,7 @@ import {
 import { dropEmptyHead, messageBytes } from '../../../streams/mblk/message.ts'
 import { pullupmsg } from '../../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../../streams/mblk/sum.ts'
-import { SYN_SENT } from '../../../transport/states.ts'
+import { ESTABLISHED, SYN_SENT } from '../../../transport/states.ts'
 import {
   FAMILY,
   FLAGS,
@@ -25,10 +33,9 @@ import {
   TRAFFIC_CLASS,
   UD_NOT_UNICAST,
 } from '../../../transport/unitdata.ts'
+import { addressSum4, ipv4TypeOfService } from '../../wire/ipv4.ts'
 import {
   ACKNOWLEDGMENT,
-  DESTINATION_PORT,
-  SOURCE_PORT,
   TCP_HEADER_MAX,
   tcpHeaderBytes,
   tcpPseudoHeaderSum,
@@ -41,6 +48,7 @@ import { halfOpenIn, listenIn } from '../open/handshake.ts'
 import { synSentIn } from '../open/input-syn-sent.ts'
 import { readOptions } from '../options.ts'
 import type { Segment } from '../segment.ts'
+import type { Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { closedIn } from './input-closed.ts'
 import { synchronizedIn } from './input-synchronized.ts'
@@ -66,15 +74,56 @@ export function segmentIn(tcp: Tcp, mp: Mblk): void {
   // MUST-57: silently drop any segment sent to a broadcast or multicast address.
   if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return drop(tcp, mp, 'not-unicast')
   const seg = tcp.segment
-  readHeader(tcp, seg, words, at, data, headerBytes)
+  seg.words = words
+  seg.at = at
+  seg.family = words[at + FAMILY]!
+  seg.ports = portsAt(data, data.rptr)
+  readHeader(tcp, seg, data, headerBytes, words[at + TRAFFIC_CLASS]!)
   if (isLand(seg)) return drop(tcp, mp, 'land')
-  stripHeader(tcp, seg, mp, headerBytes, total)
+  mp.cont = null
+  stripHeader(tcp, seg, data, headerBytes, total)
   dispatch(tcp, seg)
-  if (seg.data !== null) {
-    freemsg(seg.data)
-    seg.data = null
-  }
+  freeUnused(seg)
   freeb(mp)
+}
+
+/**
+ * The established connection for a valid segment, or null. Changes nothing.
+ * @param mp - an IPv4 packet without options
+ * @param total - bytes after the IP header
+ */
+export function establishedFor(tcp: Tcp, mp: Mblk, total: number, remote: number, local: number): Tcb | null {
+  const at = mp.rptr + IPV4_HEADER_SIZE
+  if (typeof tcpHeaderBytes(mp.bytes, at, mp.wptr, mp.wptr - at) === 'string') return null
+  const tcb = tcp.connections.find4(remote, local, portsAt(mp, at))
+  if (tcb === null || tcb.state !== ESTABLISHED) return null
+  if ((mp.offload & (OFFLOAD_CSUM_NEEDED | OFFLOAD_CSUM_VALID)) !== 0) return tcb
+  const pseudo = fold(addressSum4(remote, local) + IPPROTO_TCP + total)
+  return sumMessage(mp, IPV4_HEADER_SIZE, total, pseudo) === 0xffff ? tcb : null
+}
+
+/** {@link segmentIn} after {@link establishedFor}. The segment record gets no addresses. @param mp - consumed */
+export function establishedIn(tcp: Tcp, tcb: Tcb, mp: Mblk, total: number): void {
+  tcp.counters['segments-in']++
+  const seg = tcp.segment
+  const trafficClass = ipv4TypeOfService(mp.bytes, mp.rptr)
+  mp.rptr += IPV4_HEADER_SIZE
+  const headerBytes = (mp.bytes[mp.rptr + TCP_DATA_OFFSET]! >> 4) << 2
+  readHeader(tcp, seg, mp, headerBytes, trafficClass)
+  stripHeader(tcp, seg, mp, headerBytes, total)
+  synchronizedIn(tcp, tcb, seg)
+  freeUnused(seg)
+}
+
+function freeUnused(seg: Segment): void {
+  if (seg.data !== null) freemsg(seg.data)
+  seg.data = null
+}
+
+/** `localPort << 16 | remotePort` of the header at `at`. */
+function portsAt({ bytes }: Mblk, at: number): number {
+  const word = viewOf(bytes).getInt32(at)
+  return (word << 16) | (word >>> 16)
 }
 
 /**
@@ -90,34 +139,21 @@ function headerInFront(mp: Mblk, total: number): boolean {
   return mp.cont !== null
 }
 
-function readHeader(
-  tcp: Tcp,
-  seg: Segment,
-  words: Int32Array,
-  at: number,
-  data: Mblk,
-  headerBytes: number,
-): void {
+function readHeader(tcp: Tcp, seg: Segment, data: Mblk, headerBytes: number, trafficClass: number): void {
   const { bytes, rptr } = data
-  seg.words = words
-  seg.at = at
-  seg.family = words[at + FAMILY]!
   const view = viewOf(bytes)
-  seg.ports = (view.getUint16(rptr + DESTINATION_PORT) << 16) | view.getUint16(rptr + SOURCE_PORT)
   seg.seq = view.getInt32(rptr + TCP_SEQUENCE)
   seg.ack = view.getInt32(rptr + ACKNOWLEDGMENT)
   seg.control = view.getUint8(rptr + TCP_FLAGS)
   seg.window = view.getUint16(rptr + WINDOW)
   seg.urgent = view.getUint16(rptr + URGENT)
-  seg.ecn = words[at + TRAFFIC_CLASS]! & 3
+  seg.ecn = trafficClass & 3
   readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_SIZE, rptr + headerBytes, tcp.settings.mssMin)
 }
 
 /** Strips the TCP header and stores the payload in `seg`. */
-function stripHeader(tcp: Tcp, seg: Segment, mp: Mblk, headerBytes: number, total: number): void {
+function stripHeader(tcp: Tcp, seg: Segment, data: Mblk, headerBytes: number, total: number): void {
   const { counters } = tcp
-  let data = mp.cont!
-  mp.cont = null
   const length = total - headerBytes
   seg.length = length
   seg.gsoSize = 0

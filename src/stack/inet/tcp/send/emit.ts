@@ -1,7 +1,18 @@
 /** Builds and sends a connection's segments: control block, header, options and payload (RFC 9293 §3.1, §3.10). */
 
 import { partsOf } from '../../../base/parts.ts'
-import { ACK, CWR, ECE, IPPROTO_TCP, RST, SYN, TCP_CSUM_OFFSET, TCP_HEADER_SIZE } from '../../../base/wire.ts'
+import {
+  ACK,
+  CWR,
+  ECE,
+  IPPROTO_TCP,
+  IPV4_HEADER_SIZE,
+  PACKET_BYTES_MAX,
+  RST,
+  SYN,
+  TCP_CSUM_OFFSET,
+  TCP_HEADER_SIZE,
+} from '../../../base/wire.ts'
 import { allocHeader, freeb, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -74,12 +85,8 @@ export function emitSegment(
     if ((tcb.flags & F_ACK_NOW) !== 0) emitSegment(tcp, tcb, bareSeq(tcb), ACK, null, 0)
     sacks = 0
   }
-  const request = connectionRequest(tcp, tcb, control)
-  const header = request === null ? null : allocHeader(tcp.arena)
-  if (request === null || header === null) {
-    if (request !== null) freeb(request)
-    return noBuffers(tcp, payload)
-  }
+  const header = allocHeader(tcp.arena)
+  if (header === null) return noBuffers(tcp, payload)
   const window = receiveWindow(tcp, tcb)
   const bytes = header.dblk.bytes
   const at = header.rptr
@@ -96,14 +103,23 @@ export function emitSegment(
   if ((tcb.flags & F_URGENT_OUT) !== 0 && tcb.flight !== null) markUrgent(tcb.flight, bytes, at, seq)
   header.wptr = at + size
   header.cont = payload
-  request.cont = header
+  const isPacket = IPV4_HEADER_SIZE + size + length <= PACKET_BYTES_MAX
+  const straight =
+    (isPacket ? tcp.host.straightFor?.(tcb, size + Math.min(length, tcb.sndMss)) : null) ?? null
+  const request = straight === null ? connectionRequest(tcp, tcb, control) : null
+  if (request !== null) request.cont = header
+  else if (straight === null) return noBuffers(tcp, header)
   markOffload(header, tcb.family, length, tcb.sndMss)
   count(tcp, tcb, length, header.gsoSize, control)
   // Update the state first: a link within the process may answer during `transmit`.
   if ((control & ACK) !== 0) ackSent(tcp, tcb, window, length > 0)
-  tcp.host.transmit(request)
+  if (straight === null) tcp.host.transmit(request!)
+  else straight.send(header, size, length, tcb.settings.ttl, trafficClassOf(tcb, control))
   return true
 }
+
+const trafficClassOf = ({ settings }: Tcb, control: number): number =>
+  (settings.trafficClass & ~ECN_BITS) | ((control & ECT) !== 0 ? ECN_ECT0 : 0)
 
 function count(tcp: Tcp, tcb: Tcb, length: number, gsoSize: number, control: number): void {
   const { counters } = tcp
@@ -154,9 +170,8 @@ function connectionRequest(tcp: Tcp, tcb: Tcb, control: number): UniqueMblk | nu
   words[at + LOCAL + 1] = tcb.local1
   words[at + LOCAL + 2] = tcb.local2
   words[at + LOCAL + 3] = tcb.local3
-  const { settings } = tcb
-  words[at + HOP_LIMIT] = settings.ttl
-  words[at + TRAFFIC_CLASS] = (settings.trafficClass & ~ECN_BITS) | ((control & ECT) !== 0 ? ECN_ECT0 : 0)
+  words[at + HOP_LIMIT] = tcb.settings.ttl
+  words[at + TRAFFIC_CLASS] = trafficClassOf(tcb, control)
   words[at + FLAGS] = UD_DONT_FRAGMENT
   return request
 }

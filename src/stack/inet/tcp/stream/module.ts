@@ -17,6 +17,7 @@ import { getq, putq, type Queue, WR } from '../../../streams/queue.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../../transport/unitdata.ts'
+import type { StraightPath } from '../../ip/straight-path.ts'
 import { abort } from '../close/close.ts'
 import type { TcpCounters } from '../counters.ts'
 import { connect } from '../open/open.ts'
@@ -48,6 +49,7 @@ type TcpStream = ConnectionStream | Listening | TcpControl
 /** Options of the link below the control stream. */
 export interface TcpLinkOptions {
   readonly paths?: Paths
+  readonly straight?: StraightPath
 }
 
 /** The driver "tcp" of one stack. */
@@ -192,6 +194,9 @@ function linkIp(
     throw new StackError('ERR_PLUMBING', 'tcp: link the stream of ip below the control stream')
   if (transport.lower !== null) throw new StackError('ERR_BUSY', 'tcp: a stream of ip is linked already')
   transport.lower = WR(q)
+  transport.lowerPut = q.put
+  transport.straight = options?.straight ?? null
+  if (transport.straight !== null) transport.straight.ip.segmentTaker = transport
   transport.paths = options?.paths ?? NO_PATHS
 }
 

@@ -9,7 +9,7 @@ import type { Timer } from '../../../base/timers.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../../streams/module.ts'
-import { putnext } from '../../../streams/putnext.ts'
+import { fault, putnext } from '../../../streams/putnext.ts'
 import { canputnext, qenable } from '../../../streams/queue.ts'
 import { QueuePool } from '../../../streams/queue-pool.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
@@ -19,11 +19,13 @@ import { nameText } from '../../../transport/names.ts'
 import { ERROR_SOURCE_NOT_OURS } from '../../../transport/path-errors.ts'
 import { readConnectionSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
+import type { Ip, SegmentTaker } from '../../ip/ip.ts'
+import type { StraightPath } from '../../ip/straight-path.ts'
 import type { TcpHost } from '../host.ts'
 import { localName, remoteName } from '../names.ts'
 import type { Listener } from '../open/listener.ts'
 import { NO_PATHS } from '../paths.ts'
-import { segmentIn } from '../receive/input.ts'
+import { establishedFor, establishedIn, segmentIn } from '../receive/input.ts'
 import { troubleText } from '../recover/trouble.ts'
 import { flush, resume } from '../send/output.ts'
 import { type ConnectionUser, F_UNACCEPTED, type Tcb } from '../tcb.ts'
@@ -70,7 +72,7 @@ function streamOf({ user, flags }: Tcb): ConnectionStream | null {
   return (flags & F_UNACCEPTED) === 0 ? (user as ConnectionStream | null) : null
 }
 
-export class TcpTransport implements TcpHost {
+export class TcpTransport implements TcpHost, SegmentTaker {
   readonly runtime: Runtime
   readonly tcp: Tcp
   /** The queues of the connections' streams. */
@@ -79,7 +81,10 @@ export class TcpTransport implements TcpHost {
   flusher: AnyQueue | null = null
   /** Write queue of the lower side: `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
+  /** The put procedure for segments. A module between IP and TCP has another, and so has a watcher. */
+  lowerPut: AnyQueue['put'] | null = null
   paths = NO_PATHS
+  straight: StraightPath | null = null
   readonly listening = new Set<ListeningStream>()
   /**
    * Timer for the core's earliest deadline. It may fire too early, which is cheaper than moving it for every segment.
@@ -153,6 +158,23 @@ export class TcpTransport implements TcpHost {
     }
   }
 
+  takeSegment(ip: Ip, q: AnyQueue, mp: Mblk, length: number): boolean {
+    if (q.put !== this.lowerPut || this.receiving || q.first !== null || q.deferredFirst !== null)
+      return false
+    const tcb = establishedFor(this.tcp, mp, length, ip.packet.source3, ip.packet.destination3)
+    if (tcb === null) return false
+    ip.counters['packets-delivered']++
+    this.touch()
+    this.receiving = true
+    try {
+      establishedIn(this.tcp, tcb, mp, length)
+    } catch (error) {
+      fault(q, null, error)
+    }
+    this.receiving = false
+    return true
+  }
+
   /** The control stream's service procedure. */
   serveFlush(): void {
     this.touch()
@@ -217,6 +239,13 @@ export class TcpTransport implements TcpHost {
   transmit(mp: Mblk): void {
     if (this.lower === null) freemsg(mp)
     else putnext(this.lower, mp)
+  }
+
+  straightFor({ family, local3, remote3 }: Tcb, largestBytes: number): StraightPath | null {
+    const { straight, lower } = this
+    return family === 4 && lower !== null && straight?.takes(lower, local3, remote3, largestBytes) === true
+      ? straight
+      : null
   }
 
   hasRoom(): boolean {

@@ -3,6 +3,7 @@
  * Listeners are found by port, in Linux's order: a specific address before a wildcard, then IPv4-only before
  * dual-stack, then the newest.
  */
+import { MAPPED_WORD } from '../../../base/address.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type Listener } from '../open/listener.ts'
 import type { Tcb } from '../tcb.ts'
@@ -26,6 +27,7 @@ export class ConnectionTable {
   private buckets: (Tcb | null)[] = emptyBuckets(BUCKETS_MIN)
   /** Insertions left until rekeying is allowed again, so that a peer cannot force it constantly. */
   private untilRekey = 0
+  private lastFound4: Tcb | null = null
 
   /** @param seed - random and secret, so that an attacker cannot aim at one bucket */
   constructor(seed: number) {
@@ -49,6 +51,14 @@ export class ConnectionTable {
       words[at + LOCAL + 3]!,
       ports,
     )
+  }
+
+  /** Finds an IPv4 connection. Segments come in trains, so it tries the last one first. */
+  find4(remote: number, local: number, ports: number): Tcb | null {
+    const last = this.lastFound4
+    if (last !== null && last.ports === ports && last.remote3 === remote && last.local3 === local) return last
+    this.lastFound4 = this.findTuple(0, 0, MAPPED_WORD, remote, 0, 0, MAPPED_WORD, local, ports)
+    return this.lastFound4
   }
 
   findTuple(
@@ -105,6 +115,7 @@ export class ConnectionTable {
 
   /** Removes a connection, if present. Call it before its tuple changes. */
   remove(tcb: Tcb): void {
+    this.lastFound4 = null
     const bucket = this.bucketOf(tcb)
     let before: Tcb | null = null
     for (let each: Tcb | null = this.buckets[bucket]!; each !== tcb; each = each.hashNext) {
