@@ -152,17 +152,11 @@ const rank = (mp: Mblk): number => (mp.type >= QPCTL ? BAND_MAX + 1 : mp.band)
  * @see putq(9F)
  */
 export function putq(q: AnyQueue, mp: Mblk): void {
-  const last = q.last
   const key = rank(mp)
-  if (last === null || rank(last) >= key) {
-    insertAfter(q, last, mp)
-  } else {
-    let before: Mblk | null = last
-    while (before !== null && rank(before) < key) before = before.prev
-    insertAfter(q, before, mp)
-  }
-  if (key > BAND_MAX) qenable(q)
-  else if (q.wantsReader && !q.quiet) qenable(q)
+  let before = q.last
+  if (key > 0) while (before !== null && rank(before) < key) before = before.prev
+  insertAfter(q, before, mp)
+  if (q.enabled === false && (key > BAND_MAX || (q.wantsReader && !q.quiet))) qenable(q)
 }
 
 /**

@@ -4,6 +4,7 @@
  * in, followed by the data.
  */
 
+import { viewOf } from '../../base/bytes.ts'
 import { UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -26,14 +27,7 @@ import {
   UD_NOT_UNICAST,
   UD_REFUSED_HERE,
 } from '../../transport/unitdata.ts'
-import {
-  checkUdp,
-  destinationPort,
-  pseudoHeaderSum,
-  sourcePort,
-  udpChecksum,
-  udpLength,
-} from '../wire/udp.ts'
+import { checkUdp, pseudoHeaderSum, udpChecksum, udpLength } from '../wire/udp.ts'
 import type { UdpCounter } from './counters.ts'
 import { deliver, deliverCopy } from './deliver.ts'
 import type { UdpState } from './endpoint.ts'
@@ -67,8 +61,9 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
   }
   if ((data.offload & OFFLOAD_GSO) !== 0 && !isSuperDatagram(data, length - UDP_HEADER_SIZE))
     return drop(udp, mp, 'gso-refused')
-  words[at + REMOTE_PORT] = sourcePort(bytes, rptr)
-  words[at + LOCAL_PORT] = destinationPort(bytes, rptr)
+  const ports = viewOf(bytes).getInt32(rptr)
+  words[at + REMOTE_PORT] = ports >>> 16
+  words[at + LOCAL_PORT] = ports & 0xffff
   if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return toMany(udp, mp, length)
   const e = udp.demux.find(words, at)
   if (e === null) return refuse(udp, mp)

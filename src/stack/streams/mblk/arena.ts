@@ -153,16 +153,21 @@ export class Arena {
    * @returns null if `size` is too large or no block is left
    */
   take(size: number): UniqueMblk | null {
-    const classes = this.classes
-    for (let i = 0; i < classes.length; i++) {
-      const sizeClass = classes[i]!
+    const best = this.classes[size <= HEADER_BLOCK_BYTES ? 0 : size <= FRAME_BLOCK_BYTES ? 1 : 2]!
+    const dblk = best.free !== null && size <= SUPER_BLOCK_BYTES ? best.free : this.findBlock(size)
+    if (dblk === null) return null
+    const sizeClass = dblk.sizeClass!
+    sizeClass.free = dblk.link
+    if (++sizeClass.inUse > sizeClass.peak) sizeClass.peak = sizeClass.inUse
+    return this.begin(dblk)
+  }
+
+  private findBlock(size: number): Dblk | null {
+    for (let i = 0; i < this.classes.length; i++) {
+      const sizeClass = this.classes[i]!
       if (size > sizeClass.blockBytes) continue
       const dblk = sizeClass.free ?? this.makeBlock(sizeClass)
-      if (dblk !== null) {
-        sizeClass.free = dblk.link
-        if (++sizeClass.inUse > sizeClass.peak) sizeClass.peak = sizeClass.inUse
-        return this.begin(dblk)
-      }
+      if (dblk !== null) return dblk
       sizeClass.exhausted++
     }
     return null
@@ -260,7 +265,7 @@ export class Arena {
   /** Frees an `Mblk`, and its data block too if that was the last reference. Only `freeb` calls this. */
   giveBack(mp: Mblk): void {
     const dblk = mp.dblk
-    if (!mp.live) throw new AssertionError('freeb: the block is already free')
+    if (mp.live === false) throw new AssertionError('freeb: the block is already free')
     if (mp.queued) throw new AssertionError('freeb: the message is still on a queue')
     mp.live = false
     mp.cont = null

@@ -62,8 +62,8 @@ export function msgdsize(mp: BorrowedMblk): number {
 
 /** Bytes in all blocks, whatever their type. */
 export function messageBytes(mp: BorrowedMblk): number {
-  let size = 0
-  for (let bp: BorrowedMblk | null = mp; bp !== null; bp = bp.cont) size += bp.wptr - bp.rptr
+  let size = mp.wptr - mp.rptr
+  for (let bp = mp.cont; bp !== null; bp = bp.cont) size += bp.wptr - bp.rptr
   return size
 }
 
