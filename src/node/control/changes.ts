@@ -15,7 +15,6 @@ import { takeOver } from '../take-over.ts'
 import { postCapture, startCapture, stopCapture } from './capture.ts'
 import type { ControlContext } from './context.ts'
 import type { ControlPart, RouteHandler } from './control-part.ts'
-import { postPing, postReach } from './ping.ts'
 import { changePlumbing, impairLink } from './plumbing.ts'
 import {
   type ConfigRequest,
@@ -38,7 +37,6 @@ import {
   serveRequest,
   tcpListenRequest,
 } from './requests.ts'
-import { postListen, upgradeToStream } from './tcp.ts'
 import { upgradeToDatagrams } from './udp.ts'
 
 export const POSTS = {
@@ -51,12 +49,15 @@ export const POSTS = {
     run: ({ node, body }) =>
       node.whole?.inject(body as InjectRequest) ?? injectPackets(node.runtime, body as InjectRequest),
   },
-  '/ping': { schema: pingRequest, run: postPing },
-  '/reach': { schema: reachRequest, run: postReach },
+  '/ping': { schema: pingRequest, run: async context => (await import('./ping.ts')).postPing(context) },
+  '/reach': { schema: reachRequest, run: async context => (await import('./ping.ts')).postReach(context) },
   '/capture': { schema: captureRequest, run: postCapture },
   '/capture/start': { schema: captureRequest, run: startCapture },
   '/capture/stop': { schema: captureStopRequest, run: stopCapture },
-  '/tcp/listen': { schema: tcpListenRequest, run: postListen },
+  '/tcp/listen': {
+    schema: tcpListenRequest,
+    run: async context => (await import('./tcp.ts')).postListen(context),
+  },
   '/serve': { schema: serveRequest, run: async context => (await import('./serve.ts')).postServe(context) },
   '/iperf': { schema: iperfRequest, run: async context => (await import('./iperf.ts')).postIperf(context) },
   '/programs': { schema: programsRequest, run: postPrograms },
@@ -77,7 +78,7 @@ export type PostedPath = keyof typeof POSTS
 /** Handlers for `GET` with an `Upgrade`, by path. */
 export const UPGRADES = new Map<string, (node: Node, url: URL, socket: Duplex) => Promise<void>>([
   ['/udp', upgradeToDatagrams],
-  ['/tcp', upgradeToStream],
+  ['/tcp', async (node, url, carrier) => (await import('./tcp.ts')).upgradeToStream(node, url, carrier)],
 ])
 
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
