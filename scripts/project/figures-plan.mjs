@@ -17,7 +17,7 @@ export const PLAN = [
   { save: 'udp', command: 'udp --rounds 10 --decide 40', minutes: 1.9, needs: ['ping'] },
   {
     save: 'http',
-    command: 'http http1 express http2 grpc --rounds 5 --seconds 1',
+    command: 'http http1 express http2 grpc --rounds 10 --decide 30',
     minutes: 3.3,
     needs: ['express', 'wrk', 'grpc'],
   },
@@ -50,7 +50,7 @@ export const PLAN = [
   },
   {
     save: 'rpc',
-    command: 'rpc turns flight blobs --rounds 10 --seconds 0.2 --decide 25',
+    command: 'rpc turns flight blobs --rounds 10 --seconds 0.25 --decide 25',
     minutes: 2.9,
     needs: ['libtirpc', 'grpc'],
   },
@@ -70,7 +70,7 @@ export const PLAN = [
   { save: 'nfs', command: 'nfs --rounds 5 --decide 40', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
-    command: 'names queries watchers --rounds 10 --seconds 0.2 --decide 20',
+    command: 'names queries watchers --rounds 10 --seconds 0.25 --decide 20',
     minutes: 0.5,
     needs: ['dnsperf', 'dnsmasq'],
   },
@@ -84,7 +84,7 @@ export const PLAN = [
   { save: 'link', command: 'link --rounds 5 --decide 20', minutes: 1.4 },
   {
     save: 'exec',
-    command: 'exec --rounds 10 --seconds 0.2 --decide 25',
+    command: 'exec --rounds 10 --seconds 0.25 --decide 25',
     minutes: 2.2,
     needs: ['slirp4netns', 'pasta'],
   },
@@ -111,8 +111,8 @@ export const PLAN = [
 /** The commands of `scripts/figures --repeat`: the scenarios of the README's table. @type {readonly Measurement[]} */
 export const REPEAT_PLAN = [
   { save: 'tcp', command: 'tcp bulk --rounds 10', minutes: 1.4 },
-  { save: 'http', command: 'http http1 --rounds 5 --seconds 1', minutes: 0.9, needs: ['wrk'] },
-  { save: 'rpc', command: 'rpc flight blobs --rounds 5 --seconds 0.5', minutes: 1.9, needs: ['libtirpc'] },
+  { save: 'http', command: 'http http1 --rounds 10', minutes: 0.9, needs: ['wrk'] },
+  { save: 'rpc', command: 'rpc flight blobs --rounds 10 --seconds 0.25', minutes: 1.9, needs: ['libtirpc'] },
 ]
 
 /** @param {string} command @returns {string} the same with one round */

@@ -17,7 +17,7 @@ export const PATIENCE_MS = 15_000
 
 /** Longest wait for the result of a load, in ms. */
 export function limitMsOf({ seconds, warmupSeconds }: Omit<LoadTimes, 'signal'>): number {
-  return (seconds + warmupSeconds) * 1_000 + PATIENCE_MS
+  return Math.ceil((seconds + warmupSeconds) * 1_000) + PATIENCE_MS
 }
 
 /** A process of an arm. */
