@@ -62,17 +62,17 @@ describe('a link', () => {
 describe.each(['crash', 'powerOff', 'pause'] as const)("at their sender's %s, packets in flight", fault => {
   const delaying = (delay: string) => ({ impair: { delay, direction: 'out' } })
 
-  it.each([
+  it.for<[string, object, number[]]>([
     ['a rate', { rate: '80kbit' }, [200, 300]],
     ['a second impairment that they have left', { modules: [delaying('5ms')] }, [105, 105]],
     ['a second impairment that holds them', { modules: [delaying('50ms')] }, [150, 150]],
     ['three impairments', { modules: [delaying('50ms'), delaying('30ms')] }, [180, 180]],
     ["only a module's delay", { delay: '0ms', modules: [delaying('50ms')] }, [50, 50]],
-  ])('keep their time with %s', (_, link, times) =>
-    withPair({ link: { delay: '100ms', ...link } }, async (sim, a, b) => {
+  ])('keep their time with %s', async ([, link, times]) => {
+    await withPair({ link: { delay: '100ms', ...link } }, async (sim, a, b) => {
       expect(await transit(sim, a, b, a[fault])).toEqual(times)
-    }),
-  )
+    })
+  })
 })
 
 describe('drawn faults', () => {
