@@ -95,9 +95,7 @@ describe('bench/compare', () => {
     expect(rows.length).toBeGreaterThan(200)
     expect(new Set(rows.map(({ name }) => name)).size).toBe(rows.length)
     // Of an arm and of its line: once.
-    const same = rows.filter(
-      ({ name }) => / bytes: no-copy, /.test(name) && name.endsWith('throughput, Gbit/s'),
-    )
+    const same = rows.filter(({ name }) => / bytes: e, /.test(name) && name.endsWith('throughput, Gbit/s'))
     const sizes = same.map(({ name }) => Number(/\d+/.exec(name)![0]))
     expect(sizes.length).toBeGreaterThan(2)
     expect(new Set(sizes).size).toBe(sizes.length)
@@ -110,9 +108,9 @@ describe('bench/compare', () => {
     const double = scaled(SAMPLE, sample => sample * 2)
     const { rows } = compareRuns(SAMPLE, double, { names: NAMES })
     const rowOf = (wanted: string) => rows.find(({ name }) => name === wanted)!
-    expect(rowOf('65536 bytes: no-copy, throughput, Gbit/s')).toMatchObject({ change: 'better' })
-    expect(rowOf('65536 bytes: no-copy, throughput, Gbit/s').ratio).toBeCloseTo(2)
-    expect(rowOf('65536 bytes: no-copy, processor time per byte, ns')).toMatchObject({ change: 'worse' })
+    expect(rowOf('65536 bytes: e, throughput, Gbit/s')).toMatchObject({ change: 'better' })
+    expect(rowOf('65536 bytes: e, throughput, Gbit/s').ratio).toBeCloseTo(2)
+    expect(rowOf('65536 bytes: e, processor time per byte, ns')).toMatchObject({ change: 'worse' })
     expect(rowOf('modules: through 16 modules, time, ns')).toMatchObject({ change: 'worse' })
     for (const { ratio, range } of rows.filter(row => row.ratio !== null)) {
       expect(range![0]).toBeLessThanOrEqual(ratio!)
@@ -138,10 +136,13 @@ describe('bench/compare', () => {
     }
     const told = compareRuns(SAMPLE, moved, { names: NAMES })
     expect(told.conclusions).toEqual([
-      { name: `mapped-port over daemon: ${comparisons[0]!.step}`, a: 'faster', b: 'unclear' },
+      { name: `b over a: ${comparisons[0]!.step}`, a: 'faster', b: 'unclear' },
     ])
     expect(told.onlyInA.length).toBeGreaterThan(5)
     expect(told.onlyInB).toEqual([])
+    expect(comparisonText(told, false)).toMatch(
+      /mapped-port over daemon: .*Only in A: 65536 bytes: daemon, /s,
+    )
   })
 
   it('says what makes two runs hard to compare', () => {

@@ -6,7 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { type BenchFigure, type Better, figureInfo, figureName } from '../harness/figures.ts'
 import { ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { digits, rangeText } from './numbers.ts'
-import { type BenchRun, runOf } from './run.ts'
+import { type BenchRun, runOf, withArmNames } from './run.ts'
 import { type BenchReport, isCopies, reportIn } from './saved.ts'
 import { cellOf, textTable, verdictText } from './tables.ts'
 
@@ -74,7 +74,8 @@ export function compareRuns(
       'ERR_BAD_ARGUMENT',
       `${names[0]} is of bench ${first.kind}, ${names[1]} of bench ${second.kind}`,
     )
-  const [runA, runB] = [runOf(first), runOf(second)]
+  // Scripts find rows by name, so these keep the ids of arms.
+  const [runA, runB] = [runOf(first, id => id), runOf(second, id => id)]
   const [ofA, ofB] = [byName(runA), byName(runB)]
   const verdictsB = conclusionsOf(runB)
   const both = [...conclusionsOf(runA)].flatMap(([name, verdict]) => {
@@ -176,6 +177,10 @@ function warningsOf(a: BenchReport, b: BenchReport): string[] {
 
 // ---- for people
 
+const LISTED_MAX = 5
+
+const nameText = (of: Comparison['of'], name: string): string => (of === 'copies' ? withArmNames(name) : name)
+
 const changeText = (change: Trend): string => (change === 'worse' ? 'WORSE' : verdictText(change))
 
 /** @param all - show every figure, not only those that changed */
@@ -185,10 +190,14 @@ export function comparisonText(comparison: Comparison, all: boolean): string {
   const counts = (['better', 'worse', 'same', 'changed', 'unclear'] as const)
     .map(change => [rows.filter(row => row.change === change).length, changeText(change)] as const)
     .filter(([count]) => count > 0)
-  const only = (letter: string, names: readonly string[]): string =>
-    names.length === 0 ? '' : `Only in ${letter}: ${names.join('; ')}`
+  const only = (letter: string, names: readonly string[]): string => {
+    const listed = (all ? names : names.slice(0, LISTED_MAX)).map(name => nameText(of, name))
+    if (listed.length < names.length)
+      listed.push(`and ${names.length - listed.length} more, which --all lists`)
+    return names.length === 0 ? '' : `Only in ${letter}: ${listed.join('; ')}`
+  }
   const cells = shown.map(row => [
-    row.name,
+    nameText(of, row.name),
     cellOf(row.a),
     cellOf(row.b),
     row.ratio === null ? '' : digits(row.ratio),
@@ -210,12 +219,16 @@ export function comparisonText(comparison: Comparison, all: boolean): string {
 const headText = (letter: string, { name, machine, startedAt, commit, rounds }: RunHead): string =>
   `${letter}: ${name}, ${startedAt.slice(0, 10)}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}, ${rounds} rounds; ${machine}`
 
-function conclusionsText({ conclusions, concluded }: Comparison): string {
+function conclusionsText({ of, conclusions, concluded }: Comparison): string {
   if (concluded === 0) return ''
   if (conclusions.length === 0) return `Both runs come to the same conclusions, all ${concluded}.`
   // An unclear verdict in one run does not contradict the other run.
   const moved = conclusions.filter(({ a, b }) => a !== 'unclear' && b !== 'unclear')
   const undecided = conclusions.filter(one => !moved.includes(one))
-  const rows = [...moved, ...undecided].map(({ name, a, b }) => [name, verdictText(a), verdictText(b)])
+  const rows = [...moved, ...undecided].map(({ name, a, b }) => [
+    nameText(of, name),
+    verdictText(a),
+    verdictText(b),
+  ])
   return `${moved.length} of ${concluded} conclusions moved, and ${undecided.length} only one run could draw:\n${textTable({ head: ['', 'A', 'B'], rows })}`
 }

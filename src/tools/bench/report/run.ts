@@ -53,9 +53,10 @@ export interface BenchRun {
 
 type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios'>
 
-export function runOf(report: BenchReport): BenchRun {
+/** @param nameOf - names an arm of `bench copies`, given its id */
+export function runOf(report: BenchReport, nameOf = armName): BenchRun {
   const { kind, machine, rounds, seconds, requirements } = report
-  const summary = summaryOf(report)
+  const summary = summaryOf(report, nameOf)
   // JSON has null for a missing value. It keeps its place, since ratios pair the values of one round.
   const figures = summary.figures.map(one => ({
     ...one,
@@ -64,11 +65,11 @@ export function runOf(report: BenchReport): BenchRun {
   return { kind, machine, rounds, seconds, requirements, ...summary, figures }
 }
 
-function summaryOf(report: BenchReport): RunSummary {
+function summaryOf(report: BenchReport, nameOf: typeof armName): RunSummary {
   if ('scenarios' in report) return ofScenarios(report)
   switch (report.kind) {
     case 'copies':
-      return ofCopies(report)
+      return ofCopies(report, nameOf)
     case 'modules':
       return ofModules(report)
     case 'udp':
@@ -221,7 +222,7 @@ const COPIES_COLUMNS = [
 
 const sizeName = (bytes: number): string => `${bytes} bytes`
 
-function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requirements'> {
+function ofCopies(result: CopiesResult, nameOf: typeof armName): RunSummary & Pick<BenchRun, 'requirements'> {
   const { arms, series, operations, moduleSlope, messageBytes, mode, comparisons, workloads = [] } = result
   const main = sizeName(messageBytes)
   const modules = series.find(({ id }) => id === 'modules')?.lines[0]?.points ?? []
@@ -248,7 +249,7 @@ function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requiremen
   const byWork = workloads.flatMap(work =>
     work.arms.flatMap(({ id, figures }) => Object.entries(figures).map(one => figure(work.name, id, ...one))),
   )
-  const namesOf = (some: readonly { id: string }[]) => named(some.map(({ id }) => armName(id)))
+  const namesOf = (some: readonly { id: string }[]) => named(some.map(({ id }) => nameOf(id)))
   const where = mode === 'tun' ? 'the kernel at the other end of a device' : 'two stacks of one process'
   return {
     setting: `messages of ${main}; ${where}`,
@@ -259,12 +260,12 @@ function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requiremen
     ],
     figures: [...byArm, ...bySize, ...byWork, ...prices.figures].map(one => ({
       ...one,
-      arm: armName(one.arm),
+      arm: nameOf(one.arm),
     })),
-    requirements: result.requirements.map(one => ({ ...one, name: withArmNames(one.name) })),
+    requirements: result.requirements.map(one => ({ ...one, name: one.name.replace(ARM_IDS, nameOf) })),
     ratios: [
       ...comparisons.map(({ arm, against, step, ratio, verdict }) => ({
-        name: `${armName(arm)} over ${armName(against)}: ${step}`,
+        name: `${nameOf(arm)} over ${nameOf(against)}: ${step}`,
         scenario: main,
         figure: 'gbitPerSecond',
         arm,
@@ -278,9 +279,10 @@ function ofCopies(result: CopiesResult): RunSummary & Pick<BenchRun, 'requiremen
   }
 }
 
-/** Replaces the ids of arms in a saved text, such as `e over c: …` or `As c, …`, by their names. */
-export const withArmNames = (text: string): string =>
-  text.replace(/(?<=^|over |^As )[a-q](?= over|[:,;])/g, armName)
+/** The ids of arms in a saved text, such as `e over c: …`, `As c, …`, `64 bytes: e, …` or `file-1: g, …`. */
+const ARM_IDS = /(?<=^|over |^As |^\d+ bytes: |^\w+-\d+: )[a-z]+(?= over|[:,;])/g
+
+export const withArmNames = (text: string): string => text.replace(ARM_IDS, armName)
 
 const crossed = (
   found: CopiesCrossover | null,
