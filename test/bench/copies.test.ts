@@ -101,6 +101,12 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
       expect(left).toEqual([])
     })
 
+    it('does not measure a link that has lost its module to an exception', async () => {
+      await expect(measured('(mp.wptr - mp.rptr > 30 ? mp.typo() : putnext(q, mp))')).rejects.toThrow(
+        /mp.typo is not a function.*own.mjs:2/,
+      )
+    })
+
     // As root, the last has the receiver in C, behind a device.
     it.each([
       ['relay-1', true],

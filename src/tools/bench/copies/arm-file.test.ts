@@ -34,6 +34,7 @@ it.each([
   ['modules: []', ': modules must be an object with connection or link'],
   ["modules: { link: ['nonesuch'] }", ': modules.link[0] must be one of'],
   ['modules: { connection: [undefined] }', ': modules.connection[0] must be a ModuleInfo'],
+  ["modules: { link: [{ name: 'half' }] }", ': modules.link[0] must be a ModuleInfo (name, hiwat,'],
 ])('refuses %s', async (keys, text) => {
   const path = armFile(keys)
   await expect(loadArms([path])).rejects.toThrow(path + text)

@@ -20,6 +20,8 @@ export interface UserArm extends ArmWays, ArmText {
 const ARMS_MAX = 8
 const MTU_MIN = 576
 const KEYS = ['version', 'name', 'against', 'modules', 'read', 'write', 'device']
+const MODULE = 'a ModuleInfo (name, hiwat, lowat, open, close, read.put, write.put)'
+const ONE_EACH = 'each arm of yours needs its own file and its own --arm'
 const EXAMPLE = "an arm looks like this: export default { version: 1, name: 'mine', write: 'owned' }"
 
 /** @throws StackError `ERR_BAD_CONFIG` that names the file and the key, `ERR_NOT_FOUND` */
@@ -31,7 +33,9 @@ export async function loadArms(files: readonly string[]): Promise<UserArm[]> {
     const others = arms.filter(other => other !== arm).map(({ name }) => name)
     if ([...builtIn, 'write', ...others].includes(arm.name))
       refuse(`${arm.path}: another arm has the name "${arm.name}"`, 'give each arm a name of its own')
-    choice(`${arm.path}: against`, armName(arm.against), ['standard', 'read-write', ...others])
+    const known = ['standard', 'read-write', ...others]
+    if (!known.includes(armName(arm.against)))
+      wrong(`${arm.path}: against`, `one of ${known.join(', ')}`, arm.against, ONE_EACH)
   }
   return arms
 }
@@ -40,6 +44,7 @@ export async function loadArm(file: string): Promise<UserArm> {
   const { path, exported } = await importFile(file, process.cwd())
   const given = exported['default'] as { version?: unknown } | undefined
   if (isModuleInfo(given)) refuse(`${path} exports a module, not an arm`, 'measure it with --module')
+  if (Array.isArray(given)) refuse(`${path} exports a list, not an arm`, ONE_EACH)
   if (given == null) refuse(`${path} has no default export`)
   if (given.version !== 1) wrong(`${path}: version`, '1', given.version)
   const arm = fields(path, given, KEYS)
@@ -66,8 +71,11 @@ function refuse(text: string, hint = EXAMPLE): never {
   throw new StackError('ERR_BAD_CONFIG', text, { hint })
 }
 
-function wrong(where: string, wanted: string, value: unknown): never {
-  refuse(`${where} must be ${wanted}, but is ${value === undefined ? 'missing' : inspect(value, false, 0)}`)
+function wrong(where: string, wanted: string, value: unknown, hint?: string): never {
+  refuse(
+    `${where} must be ${wanted}, but is ${value === undefined ? 'missing' : inspect(value, false, 0)}`,
+    hint,
+  )
 }
 
 function fields(where: string, value: unknown = {}, keys: readonly string[]): Record<string, unknown> {
@@ -91,7 +99,7 @@ function pushes(where: string, list: unknown = []): OwnPush[] {
     const at = `${where}[${i}]`
     const { module = entry, options } = entry?.module ? fields(at, entry, ['module', 'options']) : {}
     if (isModuleInfo(module)) return { info: module, options }
-    if (typeof module !== 'string') wrong(at, 'a ModuleInfo or the name of a built-in module', module)
+    if (typeof module !== 'string') wrong(at, `${MODULE} or the name of a built-in module`, module)
     return { info: registry.find(choice(at, module, registry.names())), options }
   })
 }

@@ -252,6 +252,9 @@ function commitOfThis(): string | null {
   }
 }
 
+const quoted = (path: string): string =>
+  /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
+
 function commandsOf(options: CopiesBenchOptions): string[] {
   const { rounds, quick, inproc, arms = [], module, moduleOptions = {}, only } = options
   const command = [
@@ -259,8 +262,8 @@ function commandsOf(options: CopiesBenchOptions): string[] {
     ...(quick === true ? ['--quick'] : []),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
     ...(inproc === true ? ['--inproc'] : []),
-    ...arms.map(file => `--arm ${file}`),
-    ...(module === undefined ? [] : [`--module ${module}`]),
+    ...arms.map(file => `--arm ${quoted(file)}`),
+    ...(module === undefined ? [] : [`--module ${quoted(module)}`]),
     ...Object.entries(moduleOptions).map(([key, value]) => `'${key}=${JSON.stringify(value)}'`),
     ...(only ?? []),
   ].join(' ')
@@ -399,9 +402,9 @@ type Slices = CopiesLoad['slices']
 /** The error for a user's arm that fails its first transfers, which leaves nothing to measure. */
 function carriesNothing(id: string, cause: StackError): StackError {
   const what = id === 'own' ? 'no data comes through your module' : `the arm "${id}" does not carry the data`
-  const why = /^\w*Error.*/m.exec(cause.message)?.[0] ?? cause.message.split('\n')[0]
+  const why = /(?:^\w*Error|\w*Error: ).*/m.exec(cause.message)?.[0] ?? cause.message.split('\n')[0]
   return new StackError('ERR_PROTOCOL', `${what}: ${why}`, {
     cause,
-    hint: 'both put procedures of a module have to pass the same bytes on, as putnext(q, mp) does; "putnext module check FILE" tests it',
+    hint: 'both put procedures of a module have to pass the same bytes on, as putnext(q, mp) does; "putnext module check FILE" tests the modules that a file exports',
   })
 }

@@ -13,7 +13,7 @@ import { IpcPort } from '../../../stack/ipc/node/port.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
 import { copyModule } from '../copies/copy-module.ts'
 import { flight } from '../harness/loads.ts'
 import { answerQuestions } from '../harness/questions.ts'
@@ -36,14 +36,31 @@ const options = JSON.parse(process.argv[2]!) as EndOptions
 const arm =
   options.arm === undefined ? null : await (await import('../copies/arm-file.ts')).loadArm(options.arm)
 const workloads = new Map<string, WorkProgram>()
+let fail: (text: string) => void
+/** A stack goes on without a module that throws. Its figures would be wrong, so every answer then fails. */
+const failure = new Promise<never>((_, reject) => {
+  fail = reject
+})
+failure.catch(() => {})
 const stack = await openOwn(options)
 const host = await openHost(options, stack)
 const program = await openProgram(options, host)
 const meter = new Meter(host?.runtime.arena.copies ?? null)
 
+function onEvent({ name, text }: StackEvent): void {
+  // The second line says where it was thrown.
+  if (name === 'stream.module-fault')
+    fail(
+      text
+        .split(/\n\s*/, 2)
+        .join(' ')
+        .replace(/\?changed=\d+/, ''),
+    )
+}
+
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {
   if (given === undefined) return null
-  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [] })
+  if (port === undefined) return openStack({ ...given, pushes: arm?.link ?? [], onEvent })
   // Same setup as `putnext node run --ipc`.
   const memory = port.isMapped ? makeSharedMemory(loadShim(), SHARED_BYTES) : null
   const opened = await openStack(given, memory === null ? undefined : new Arena({ memory: memory.bytes }))
@@ -147,4 +164,4 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
 
 const { calls } = options
 if (calls !== undefined && calls.address !== null) await serveCalls(calls.kind, host, calls.address)
-answerQuestions(answer)
+answerQuestions((question: EndQuestion) => Promise.race([failure, answer(question)]))

@@ -17,7 +17,7 @@ import type { TcpControl } from '../../../stack/inet/tcp/stream/module.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { AnyModule } from '../../../stack/streams/module.ts'
 import { Registry } from '../../../stack/streams/registry.ts'
-import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopySteps, hiddenCapabilities } from '../copies/copies-steps.ts'
 import { copyModule } from '../copies/copy-module.ts'
@@ -53,6 +53,8 @@ export interface StackOptions {
   readonly moduleOptions?: unknown
   /** Loaded modules, pushed like those of `module`. */
   readonly pushes?: readonly OwnPush[]
+  /** Receives the events of the stack, and of the other end of a wire. */
+  readonly onEvent?: (event: StackEvent) => void
 }
 
 export interface BenchStack {
@@ -146,7 +148,7 @@ function openOnDevice(
   own: readonly OwnPush[],
 ): BenchStack {
   const { address = FAR, device = TUN, peer = NEAR, isEthernet = false, isRouted = false, steps } = options
-  const loop = new NodeLoop({ arena })
+  const loop = new NodeLoop({ arena, onEvent: event => options.onEvent?.(event) })
   const { runtime } = loop
   const mtu = steps?.mtu ?? 1_500
   const link = Stream.open(runtime, isEthernet ? 'ethernet' : 'tun', {
@@ -187,7 +189,7 @@ function openOnWire(options: StackOptions, arena: Arena, own: readonly OwnPush[]
   const { steps } = options
   const wire = makeWire(steps === undefined ? {} : { mtu: steps.mtu })
   const [near, far] = wire.map((driver, i) => {
-    const loop = new NodeLoop({ arena })
+    const loop = new NodeLoop({ arena, onEvent: event => options.onEvent?.(event) })
     const link = Stream.open(loop.runtime, driver, { name: LINK })
     // Give the other end the same link capabilities as the arm.
     const other = steps === undefined ? {} : { steps: { ...steps, link: 'pass', transport: 'pass' } as const }

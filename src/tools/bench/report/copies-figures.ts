@@ -208,7 +208,10 @@ type WorkArm = CopiesWorkload['arms'][number]
 
 function medianCell(arm: WorkArm | undefined, name: CopiesFigure): Cell {
   const value = arm?.figures[name]?.median ?? Number.NaN
-  return { value: digits(name.startsWith('copied') ? Number(value.toFixed(2)) : value), range: '' }
+  return {
+    value: name.startsWith('copied') && value >= 0 ? value.toFixed(2).replace('.00', '') : digits(value),
+    range: '',
+  }
 }
 
 function workVerdict({ verdict }: CopiesComparison, { figures }: WorkArm): string {

@@ -1,5 +1,6 @@
 /** Renders the report of `putnext bench copies` as an HTML page. */
 
+import { counted } from '../../../stack/base/counted.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { armName } from '../copies/copies-steps.ts'
 import { moduleCost } from '../copies/module-cost.ts'
@@ -28,7 +29,7 @@ export function copiesPage(result: CopiesResult): string {
   }))
   return pageMarkup({
     title: 'What copies cost',
-    subtitle: `${quick ? 'A quick run' : 'A run'} of ${rounds} rounds, ${digits(seconds)} s for each measurement; ${where}. ${machine.processor}, ${day}.`,
+    subtitle: `${quick ? 'A quick run' : 'A run'} of ${counted(rounds, 'round')}, ${seconds} s for each measurement; ${where}. ${machine.processor}, ${day}.`,
     opening: openingMarkup(result),
     sections: [
       {
