@@ -129,7 +129,7 @@ class DrawnHost {
       if (!passes) freemsg(mp)
       return passes
     }
-    ip.filter = { input: judge, output: judge, forward: judge, error: judge }
+    ip.filter = { input: judge, output: judge, forward: judge, error: judge, superDatagram: () => true }
     return () => void (ip.filter = null)
   }
 

@@ -15,6 +15,7 @@ import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_FORWARD, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { CT_RELATED, F_DESTINATION, F_SOURCE } from './fields.ts'
 import { type FilteredLink, filteredLink, HOLD, inLinkOf, NO_LINK, RuleFilter } from './filter.ts'
+import { splitDatagrams } from './packet-bounds.ts'
 
 export class IpFilter implements FilterHooks {
   readonly filter: RuleFilter
@@ -22,6 +23,9 @@ export class IpFilter implements FilterHooks {
   /** By the number of an interface: the interface that had it last, and its link. */
   private readonly interfaces = new Array<IpInterface | null>(INTERFACES_MAX + 1).fill(null)
   private readonly links = new Array<FilteredLink>(INTERFACES_MAX + 1).fill(NO_LINK)
+  /** The link of the super-datagram that is being split. */
+  private splitFrom: IpInterface | null = null
+  private readonly onDatagram = (mp: Mblk): void => packetInput(this.ip, this.splitFrom!, mp)
 
   constructor(ip: Ip, connections?: number) {
     this.ip = ip
@@ -32,6 +36,15 @@ export class IpFilter implements FilterHooks {
       if (from !== null) input(ip, from, mp)
       return from !== null
     })
+  }
+
+  superDatagram(mp: Mblk, from: IpInterface): boolean {
+    if (!this.filter.isActive) return true
+    const before = this.splitFrom
+    this.splitFrom = from
+    splitDatagrams(this.filter.counters, mp, 0, this.onDatagram)
+    this.splitFrom = before
+    return false
   }
 
   input(mp: Mblk, size: number, from: IpInterface, notUnicast: boolean): boolean {

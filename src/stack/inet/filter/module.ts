@@ -4,20 +4,12 @@
  */
 import { StackError } from '../../base/errors.ts'
 import { isTagType, TAG_BYTES } from '../../base/vlan.ts'
-import {
-  ETHERNET_HEADER_SIZE,
-  ETHERTYPE_IPV4,
-  ETHERTYPE_IPV6,
-  IPV4_HEADER_SIZE,
-  IPV4_TOTAL_LENGTH,
-  IPV6_HEADER_SIZE,
-  IPV6_PAYLOAD_LENGTH,
-} from '../../base/wire.ts'
+import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
 import { instanceName } from '../../streams/instance.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { byteAt } from '../../streams/mblk/byte-at.ts'
-import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { type BorrowedMblk, type Mblk, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
 import type { ModuleInfo } from '../../streams/module.ts'
@@ -27,6 +19,7 @@ import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { F_DESTINATION } from './fields.ts'
 import { type FilteredLink, filteredLink, HOLD, NO_LINK, pathOf, RuleFilter } from './filter.ts'
+import { packetBytes, shortAt, splitDatagrams } from './packet-bounds.ts'
 
 const MAC_BYTES = 6
 const VLAN_TAGS_MAX = 4
@@ -39,10 +32,15 @@ export class LinkFilter {
   readonly link: FilteredLink
   /** Whether messages are Ethernet frames, as the link last reported. */
   hasFrames = false
+  readonly judgeUp: (mp: Mblk) => void
+  readonly judgeDown: (mp: Mblk) => void
 
-  constructor(filter: RuleFilter, name: string) {
+  /** @param q - the read queue */
+  constructor(filter: RuleFilter, q: Queue<LinkFilter>) {
     this.filter = filter
-    this.link = filteredLink(1, name)
+    this.link = filteredLink(1, q.stream.name)
+    this.judgeUp = mp => judge(q, mp, PATH_INPUT)
+    this.judgeDown = mp => judge(q.other, mp, PATH_OUTPUT)
   }
 }
 
@@ -68,7 +66,7 @@ export const filterModule: ModuleInfo<LinkFilter> = {
     const filter = new RuleFilter(q.stream.runtime, connections, instanceName(q))
     filter.change(rules, 'rules')
     filter.joinSiblings((mp, way) => offer(pathOf(way) === PATH_INPUT ? q : q.other, mp, pathOf(way)))
-    return new LinkFilter(filter, q.stream.name)
+    return new LinkFilter(filter, q)
   },
   close: q => q.state.filter.close(),
   read: { put: readPut },
@@ -87,8 +85,6 @@ function readPut(q: Queue<LinkFilter>, mp: Mblk): void {
   putnext(q, mp)
 }
 
-const shortAt = (mp: BorrowedMblk, at: number): number => (byteAt(mp, at) << 8) | byteAt(mp, at + 1)
-
 /** The position of the IP header in a frame, behind any VLAN tags. */
 function ipOffset(mp: BorrowedMblk, size: number): number {
   for (
@@ -104,16 +100,6 @@ function ipOffset(mp: BorrowedMblk, size: number): number {
   return MALFORMED
 }
 
-/** The length of a packet by its header, without the padding of its frame; 0 if the message is shorter. */
-function packetBytes(mp: BorrowedMblk, offset: number, size: number): number {
-  if (offset < 0 || size - offset < IPV4_HEADER_SIZE) return 0
-  const isV4 = byteAt(mp, offset) >> 4 === 4
-  const length = isV4
-    ? shortAt(mp, offset + IPV4_TOTAL_LENGTH)
-    : IPV6_HEADER_SIZE + shortAt(mp, offset + IPV6_PAYLOAD_LENGTH)
-  return length <= size - offset ? length : 0
-}
-
 /** @param mp - consumed */
 function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
   const { filter, link, hasFrames } = q.state
@@ -122,6 +108,8 @@ function judge(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
   const offset = hasFrames ? ipOffset(mp, size) : 0
   if (offset === NOT_IP) return putnext(q, mp)
   const isUp = path === PATH_INPUT
+  if ((mp.offload & OFFLOAD_GSO_UDP) !== 0)
+    return splitDatagrams(filter.counters, mp, offset, isUp ? q.state.judgeUp : q.state.judgeDown)
   const isForMany = hasFrames && offset > 0 && (byteAt(mp, 0) & 1) === 1
   const length = packetBytes(mp, offset, size)
   const verdict = filter.judge(

@@ -14,7 +14,7 @@ import {
   readLinkInfo,
 } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { type Mblk, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import { dropEmptyHead } from '../../streams/mblk/message.ts'
 import { M_CTL, M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL, M_PROTO } from '../../streams/mblk/types.ts'
 import type { AnyQueue, DriverInfo, LowerInfo } from '../../streams/module.ts'
@@ -199,6 +199,7 @@ function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
 
 /** @param mp - consumed: one packet, perhaps a super-packet, as a chain of any shape */
 export function packetInput(ip: Ip, from: IpInterface, mp: Mblk): void {
+  if (ip.filter !== null && (mp.offload & OFFLOAD_GSO_UDP) !== 0 && !ip.filter.superDatagram(mp, from)) return
   ip.counters['packets-in']++
   from.packetsIn++
   const first = mp.rptr < mp.wptr ? mp : dropEmptyHead(mp)

@@ -44,6 +44,7 @@ export class FilteringRouter extends IpFixture {
         if (hooks.input(mp, size, from, notUnicast) && noted(true)) freemsg(mp)
         return false
       },
+      superDatagram: (...given) => hooks.superDatagram(...given),
       forward: (...given) => noted(hooks.forward(...given)),
       error: (...given) => hooks.error(...given),
       output: (mp, size, out) =>
