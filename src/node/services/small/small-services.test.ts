@@ -145,6 +145,16 @@ describe('service/small/small-services', () => {
     await t.host.finish()
   })
 
+  it('RFC 864: each datagram of a super-datagram is answered, and discard counts each', async () => {
+    const t = start()
+    for (const port of [9, 19])
+      t.open(0).sendOwned(new Uint8Array(50), destination('127.0.0.1', port), () => {}, { segmentBytes: 10 })
+    t.host.settle()
+    expect(t.got).toHaveLength(5)
+    expect(nonZero(t.services.counters)).toEqual({ 'chargen-answered': 5, discarded: 5 })
+    await t.host.finish()
+  })
+
   it('a super-datagram is echoed as one', async () => {
     const t = start()
     const client = t.open(0)

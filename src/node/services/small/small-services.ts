@@ -13,7 +13,7 @@ import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { FLAGS, REMOTE_PORT, SEGMENT_SIZE_FIELD, UD_NOT_UNICAST } from '../../../stack/transport/unitdata.ts'
+import { FLAGS, REMOTE_PORT, UD_NOT_UNICAST } from '../../../stack/transport/unitdata.ts'
 import { writePattern } from './chargen-pattern.ts'
 
 /**
@@ -84,7 +84,8 @@ export class SmallServices {
 
   private start(name: string, port: number | null, onMessage: (mp: Mblk) => void): UdpEndpoint | null {
     if (port === null) return null
-    const endpoint = UdpEndpoint.open(this.runtime, { bind: { port }, superDatagrams: true }, name)
+    // Only echo can answer all datagrams of a super-datagram at once.
+    const endpoint = UdpEndpoint.open(this.runtime, { bind: { port }, superDatagrams: name === 'echo' }, name)
     endpoint.onMessage = onMessage
     this.endpoints.push(endpoint)
     return endpoint
@@ -115,8 +116,6 @@ export class SmallServices {
     block.wptr += size
     if (mp.cont !== null) freemsg(mp.cont)
     mp.cont = block
-    // A super-datagram counts as one request.
-    mp.dblk.arena.words[(mp.rptr >> 2) + SEGMENT_SIZE_FIELD] = 0
     if (this.chargenEndpoint!.reply(mp)) this.counters['chargen-answered']++
     else this.refuse(mp, 'refused-full')
   }
