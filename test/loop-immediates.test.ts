@@ -62,6 +62,14 @@ describe('the immediates of a node with a device', () => {
     expect([device.written.length, ticks, immediates.length]).toEqual([1, 0, 0])
   })
 
+  it('a ready device starts no turn on a paused machine', () => {
+    const { runs } = loop.runtime.scheduler
+    Object.assign(loop.machine, { isPaused: true })
+    device.ready(0, POLL_READABLE)
+    Object.assign(loop.machine, { isPaused: false })
+    expect(loop.runtime.scheduler.runs).toBe(runs)
+  })
+
   it('a write just before the pending one runs gets another, in the next pass', () => {
     immediates.push(() => loop.wake())
     loop.wake()

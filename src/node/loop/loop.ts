@@ -229,7 +229,7 @@ export class NodeLoop {
     try {
       this.runtime.scheduler.deliverEvent()
     } finally {
-      if (this.state === 'due') this.tick()
+      if (this.state === 'due' && this.machine.isPaused !== true) this.tick()
     }
   }
 
