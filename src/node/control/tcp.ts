@@ -82,6 +82,7 @@ async function connect(
     carrier.pause()
   }
   carrier.on('close', hangUp).on('end', hangUp).on('data', onChunk)
+  if (carrier.destroyed || carrier.readableEnded) hangUp()
   const late = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs)
   const signal = late === null ? gone.signal : AbortSignal.any([gone.signal, late])
   try {
