@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum { UDP_BYTES = 8, UDP_LENGTH = 4, UDP_CHECKSUM = 6, HEADERS_MAX = VIRTIO_BYTES + IPV6_BYTES + UDP_BYTES };
-enum { IPV4_ID = 4, IPV4_FLAGS = 6, IPV4_CHECKSUM = 10, IPV4_SOURCE = 12, IP_BYTES_MAX = 65535 };
+enum { IPV4_ID = 4, IPV4_FLAGS = 6, IPV4_DF = 0x4000, IPV4_CHECKSUM = 10, IPV4_SOURCE = 12, IP_BYTES_MAX = 65535 };
 
 static size_t size_of(const struct packet *p) {
   size_t bytes = 0;
@@ -28,7 +28,8 @@ static size_t plain_ip_bytes(const struct packet *p) {
   if (ip_bytes == IPV6_BYTES)
     return ip[0] >> 4 == 6 && ip[6] == IPPROTO_UDP && ip[24] != 0xff && get16(ip + 4) == total - ip_bytes ? ip_bytes : 0;
   if (ip_bytes != IPV4_BYTES || ip[0] != 0x45 || ip[9] != IPPROTO_UDP || ip[16] >= 224) return 0;
-  const int is_whole = (get16(ip + IPV4_FLAGS) & 0x3fff) == 0 && get16(ip + 2) == total;
+  /* A router may have to fragment a datagram without DF, which a node cannot do to a super-packet. */
+  const int is_whole = get16(ip + IPV4_FLAGS) == IPV4_DF && get16(ip + 2) == total;
   return is_whole && checksum_sum(ip, IPV4_BYTES, 0) == 0xffff ? ip_bytes : 0;
 }
 

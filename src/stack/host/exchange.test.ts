@@ -125,7 +125,7 @@ function datagram(text: string): Uint8Array {
 }
 
 /** Datagram number `n` of a flow, with its checksum left to the device. @param changed - offset of a byte that differs */
-function ofFlow(family: number, n: number, bytes = 5, changed = -1): Uint8Array {
+function ofFlow(family: number, n: number, bytes = 5, changed = -1, bits = 4): Uint8Array {
   const shim = loaded as Shim
   const v6 = (net: number): string => `fd81000${net}${'0'.repeat(23)}2`
   const header =
@@ -135,7 +135,7 @@ function ofFlow(family: number, n: number, bytes = 5, changed = -1): Uint8Array 
   if (family === 4) ip.writeUInt16BE(ip.length, 2)
   ip.writeUInt16BE(family === 4 ? (0xfffe + n) & 0xffff : 8 + bytes, 4)
   ip.writeUInt16BE(8 + bytes, udp + 4)
-  if (changed >= 0) ip[changed]! ^= 4
+  if (changed >= 0) ip[changed]! ^= bits
   const source = family === 4 ? 12 : 8
   ip.writeUInt16BE(shim.checksumBytes(ip, source, udp - source, 17 + 8 + bytes), udp + 6)
   if (family === 4) ip.writeUInt16BE(~shim.checksumBytes(ip, 0, 20, 0) & 0xffff, 10)
@@ -225,6 +225,10 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
     const [mixed, long] = [flow([5, 5, 5, 6, 6, 5, 0, 0]), flow(Array(50).fill(1_400))]
     expect(forward(mixed, JOIN_DATAGRAMS).got).toHaveLength(5)
     expect(forward(long, JOIN_DATAGRAMS).got).toHaveLength(2)
+    if (family === 4) {
+      const withoutDf = [0, 1, 2].map(n => ofFlow(4, n, 5, 6, 0x40))
+      expect(forward(withoutDf, JOIN_DATAGRAMS).got).toHaveLength(3)
+    }
     shim.tunOffload(b.fd, 0)
     const withOddOne = Array.from({ length: family === 4 ? 28 : 48 }, (_, changed) =>
       [0, 1, 2, 3, 4].map(n => ofFlow(family, n, 5, n === 2 ? changed : -1)),
