@@ -220,16 +220,7 @@ export class NodeLoop {
     try {
       this.run(true)
     } finally {
-      this.deliverEvent()
-    }
-  }
-
-  /** Sends the event's answer at once: Node takes some microseconds to reach the first tick. */
-  private deliverEvent(): void {
-    try {
-      this.runtime.scheduler.deliverEvent()
-    } finally {
-      if (this.state === 'due' && this.machine.isPaused !== true) this.tick()
+      scheduler.deliverEvent()
     }
   }
 
@@ -253,9 +244,8 @@ export class NodeLoop {
     if (scheduler.expectsMore) this.lingers ||= LINGER_PASSES
     if (scheduler.expectsMore || recent[0]! >= this.tickUntil) return this.schedule()
     this.state = 'due'
-    // A turn follows a directly delivered event, and all immediates run before the next such event.
-    if (scheduler.event !== null) return
-    this.schedule()
+    // After a directly delivered event, the event loop runs all immediates before it looks at the devices again.
+    if (scheduler.event === null) this.schedule()
     this.machine.soon(tickOf, this)
   }
 
