@@ -57,7 +57,8 @@ function openingMarkup(result: CopiesResult): string {
   const rows = slowdownsOf(result).map(({ id, label, ratio }) => ({ id, label, rounds: ratio.samples }))
   const axis = 'how many times as long the same transfer takes'
   const plot = { id: 'slowdowns', title: SLOWDOWNS_TITLE, axis, rows, isRatio: true }
-  const picture = rows.length === 0 ? '' : `<figure>${dotPlot(plot)}</figure>`
+  // A picture of one cost would compare nothing.
+  const picture = rows.length < 2 ? '' : `<figure>${dotPlot(plot)}</figure>`
   return [...openingOf(result).map(paragraph), picture].join('\n')
 }
 

@@ -49,7 +49,10 @@ export const bench =
     const module = await ownModule(args.string('module'))
     const words = args.list('KEY=VALUE')
     if (words.length > 0 && module === null)
-      throw new UsageError('settings are for a module, and none is named', 'add --module FILE')
+      throw new UsageError(
+        'settings are for a module, and none is named',
+        'add --module FILE; each file of an arm needs its own --arm',
+      )
     const { options: moduleOptions } =
       words.length === 0 ? {} : (await import('../plumb/plumb.ts')).optionsOf(words)
     const report = await run({
