@@ -75,8 +75,9 @@ describe.skipIf(reason !== '')(titled('bench rpc in namespaces', reason), () => 
       for (const { figures: own } of arms)
         for (const [name, { median }] of Object.entries(own))
           if (!name.startsWith('copied')) expect(median, name).toBeGreaterThan(0)
-    // One round decides nothing.
-    expect(report.requirements.every(({ verdict }) => verdict === 'unclear')).toBe(true)
+    // One round decides the counts, and no ratio.
+    for (const { name, verdict } of report.requirements)
+      expect(verdict === 'unclear', name).toBe(!name.includes('copied'))
     expect(report.warnings.some(text => text.includes('not compared with libtirpc'))).toBe(!hasTirpc)
     expect(said.length).toBe(report.scenarios.reduce((sum, { arms }) => sum + arms.length, 0))
     skip(!hasTirpc, 'no libtirpc-dev')
