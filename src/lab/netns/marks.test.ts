@@ -1,5 +1,9 @@
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
+import { namespaceOf } from '../../stack/host/namespace.ts'
+import { findProgram } from '../../stack/host/privilege.ts'
+import { missing, titled } from '../../stack/host/testing/requirements.ts'
 import {
   endProcesses,
   isAlive,
@@ -7,6 +11,7 @@ import {
   labMark,
   MARK_VARIABLE,
   markedProcesses,
+  processesInside,
   recordOf,
   signalProcess,
 } from './marks.ts'
@@ -66,4 +71,21 @@ describe.skipIf(!linux)(linux ? 'lab/marks' : 'lab/marks [skipped: needs /proc]'
     expect(left).toEqual([])
     expect([deaf, paused].filter(isAlive)).toEqual([])
   })
+})
+
+const reason = missing('shim', 'namespaces') || (findProgram(['python3']) === null ? 'no python3' : '')
+
+it.skipIf(reason !== '').for([
+  ['visits', 'thread.start(); enter()', 0],
+  ['lives in', 'enter(); thread.start()', 1],
+] as const)(titled('tells that a process %s a namespace', reason), async ([, steps, count]) => {
+  const program = `import ctypes, threading, time
+CLONE_NEWNET = 0x40000000
+def enter(): assert ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0
+thread = threading.Thread(target=time.sleep, args=[60])
+${steps}; print(flush=True)`
+  const { pid, stdout } = spawn('python3', ['-c', program])
+  started.push(pid!)
+  await once(stdout, 'data')
+  expect(processesInside(new Set([namespaceOf(pid!)!]))).toHaveLength(count)
 })

@@ -108,7 +108,20 @@ export const keptBy = (record: ProcessRecord): number | null => pidIn(record, KE
  * @param namespaces - identities, see `namespaceIdentity`
  */
 export function processesInside(namespaces: ReadonlySet<string>): ProcessRecord[] {
-  return namespaces.size === 0 ? [] : processesThat(pid => namespaces.has(namespaceOf(pid) ?? ''))
+  return namespaces.size === 0
+    ? []
+    : processesThat(pid => namespaces.has(namespaceOf(pid) ?? '') && !isVisitor(pid, namespaces))
+}
+
+/** The page and other commands enter a namespace for a moment, with their main thread only. */
+function isVisitor(pid: number, namespaces: ReadonlySet<string>): boolean {
+  try {
+    const thread = readdirSync(`/proc/${pid}/task`).find(id => Number(id) !== pid) ?? pid
+    const home = namespaceOf(Number(thread))
+    return home !== null && !namespaces.has(home)
+  } catch {
+    return true
+  }
 }
 
 /** Signals the recorded process, but never another one that has reused its id. */

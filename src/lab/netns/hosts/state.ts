@@ -1,6 +1,6 @@
 /** The state of a kernel host and of its programs. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { namespaceIdentity, namespaceOf, netnsPath } from '../../../stack/host/namespace.ts'
+import { existsSync, readFileSync } from 'node:fs'
+import { namespaceIdentity, netnsPath } from '../../../stack/host/namespace.ts'
 import { namespaceName } from '../../file/topology.ts'
 import type { JournalSummary, ProcessRecord } from '../../journal.ts'
 import type { LabDirectory } from '../../lab-directory.ts'
@@ -31,15 +31,7 @@ export function hostProblem(directory: LabDirectory, node: string): string | nul
   return (existsSync(file) && readFileSync(file, 'utf8').trim()) || null
 }
 
-/** The page and other commands visit a namespace with their main thread only. They are not programs of the host. */
 export function hostProcesses(place: LabPlace, node: string): ProcessRecord[] {
   const identity = namespaceIdentity(hostNamespace(place, node))
-  return processesInside(new Set(identity === null ? [] : [identity])).filter(({ pid }) => {
-    try {
-      const thread = readdirSync(`/proc/${pid}/task`).find(id => Number(id) !== pid) ?? pid
-      return (namespaceOf(Number(thread)) ?? identity) === identity
-    } catch {
-      return false
-    }
-  })
+  return processesInside(new Set(identity === null ? [] : [identity]))
 }
