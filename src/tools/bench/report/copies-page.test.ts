@@ -82,7 +82,7 @@ describe('bench/report/copies-page', () => {
     const series = SAMPLE.series.filter(({ id }) => id === 'modules')
     const small = { ...SAMPLE, mode: 'wire' as const, arms, missing, series, crossover: null, operations: [] }
     const told = copiesPage(small)
-    expect(ids(told)).toEqual(['slowdowns', 'throughput-gbitPerSecond', 'steps', 'modules'])
+    expect(ids(told)).toEqual(['throughput-gbitPerSecond', 'steps', 'modules'])
     expect(told).toContain('Not measured: daemon: needs root')
     expect(told).toContain('no device')
     expect(told.replace(/<script[\s\S]*/, '')).not.toMatch(/NaN|Infinity|undefined/)
