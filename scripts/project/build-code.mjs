@@ -29,8 +29,8 @@ const packageOf = id => [...BUNDLED.keys()].find(name => id.includes(join(sep, '
 const CHEAP = /^(node:)?(buffer|events|fs|module|os|path|process|timers\/promises|url|util|util\/types)$/
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
-/** A map of this size adds no measurable time to the loading of its script. */
-const INLINE_MAP_BYTES = 16_000
+/** Largest map that stands in its script, as a comment that V8 only scans. */
+const INLINE_MAP_BYTES = 24_000
 /**
  * Loading these changes the process, waits for other modules, or works only in a certain thread. Like packages and programs, they
  * are never loaded without need. Any other module may be: it must only define things.
