@@ -19,8 +19,6 @@
 #define ACK_PAUSE_SECONDS 20e-6
 // Rest after the device has run dry of bulk data. Reading on the heels of the sender slows it down.
 #define REST_SECONDS 100e-6
-// Bytes that are sent between two looks for acknowledgments.
-#define BURST_BYTES (128u << 10)
 #define FIN 1
 #define SYN 2
 #define RST 4
@@ -187,7 +185,7 @@ static bool send_some(struct end *e) {
   if (!e->open || (e->own_port != PORT_CHARGEN && e->peer_port != PORT_DISCARD)) return false;
   uint32_t limit = e->window < e->own_window ? e->window : e->own_window;
   bool any = false;
-  for (size_t i = 0; i < BURST_BYTES / e->payload_max; i++, any = true) {
+  for (size_t i = 0; i < BATCH_PACKETS; i++, any = true) {
     uint32_t flight = e->snd_nxt - e->snd_una;
     size_t bytes = e->payload_max;
     if (flight + bytes > limit) {
