@@ -41,6 +41,7 @@ export class BusyPoll {
     const q = WR(this.devices[0]!)
     const tun = q.state
     const { scheduler, timers, recent } = q.stream.runtime
+    if (this.others.size === 0 && tun.pause.begin()) this.pause(q)
     let end = recent[0]! + this.spinUs
     if (!timers.idle) end = Math.min(end, timers.pollAt()!)
     do {
@@ -54,6 +55,17 @@ export class BusyPoll {
     } while (recent[0]! < end && !tun.gone)
     this.lose()
     return false
+  }
+
+  /** Lets a stream's packets pile up for the time of one poll. The exchanges move nothing, and only update the time. */
+  private pause(q: Queue<Tun>): void {
+    const { scheduler, recent } = q.stream.runtime
+    const end = recent[0]! + this.spinUs
+    while (recent[0]! < end && !q.state.gone) {
+      qenable(q)
+      scheduler.run()
+    }
+    q.state.pause.end()
   }
 
   /** Keeps the event loop from sleeping for a while. Returns at once. */

@@ -35,6 +35,7 @@ import { putnext, qreply } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable, WR } from '../streams/queue.ts'
 import type { Stream } from '../streams/stream.ts'
 import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
+import { ReadPause } from './read-pause.ts'
 import { TunBatch } from './tun-batch.ts'
 import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions } from './tun-options.ts'
 
@@ -47,6 +48,8 @@ const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 
 /** Packets up to this size in bytes are assumed to be a whole request or reply, or the last part of one. */
 const SHORT_BYTES = 1_400
+/** Size of a bare acknowledgment with timestamps, in IPv6 and Ethernet. */
+const ACK_BYTES = 86
 /** A device is under load while it writes so many packets, in batches, within so many µs. */
 const LOAD_PACKETS = 2_000
 const LOAD_US = 100_000
@@ -101,6 +104,7 @@ export class Tun {
   readonly counters: TunCounters = makeCounters(TUN_COUNTERS)
   readonly port: number
   readonly retry: Timer
+  readonly pause = new ReadPause()
   /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
   capabilities = 0
   gone = false
@@ -292,15 +296,17 @@ function service(q: Queue<Tun>): void {
   const room = batch.fill()
   if (room === 0) waitForBuffers(q, tun)
   const readsOne = expectsOne(q, tun)
-  const rxMax = Math.min(room, readsOne ? 1 : isUnderLoad(q, tun) ? LOAD_READS : room)
+  const reads = tun.pause.allowsRead(batch.txCount > 0)
+  const rxMax = reads ? Math.min(room, readsOne ? 1 : isUnderLoad(q, tun) ? LOAD_READS : room) : 0
   const got = tun.host.shim.exchange(tun.port, batch.txCount, rxMax, 0)
   counters.exchanges++
   if (got < 0) return tun.fail(q, -got)
   const written = batch.txCount === 0 ? 0 : settleWrites(q, tun)
   if (got > 0) deliver(q, tun, got)
-  tun.sparse = readsOne ? got === 0 : got <= 1
+  tun.sparse = reads && (readsOne ? got === 0 : got <= 1)
   if (written + got > 0) tun.active = true
   const ended = batch.rxErrno
+  tun.pause.noteRead(batch.rxBytes, ended === EAGAIN)
   if (ended !== 0 && ended !== EAGAIN && ended !== EINTR) return readFailed(q, tun, ended)
   // After a lone short packet, do not read again now. The exchange that sends the answer, or else the next poll, reads.
   const readsOn = got > 0 && got === rxMax && !(readsOne && batch.rxBytes <= SHORT_BYTES)
@@ -322,6 +328,7 @@ function gather(q: Queue<Tun>, tun: Tun): void {
   const { batch, counters } = tun
   while (q.first !== null && batch.fits(q.first)) {
     const mp = getq(q)!
+    if (mp.cont !== null || mp.wptr - mp.rptr > ACK_BYTES) tun.pause.noteDataSent()
     if (mp.rptr === mp.wptr && messageBytes(mp) === 0) {
       // The exchange would treat an empty packet as a descriptor error.
       counters['tx-empty']++

@@ -11,7 +11,8 @@ import { unreadBytes, WINDOW_FIELD_MAX } from './receive-window.ts'
 const INTERVAL_MIN_US = 1_000
 /** RTT assumed when there is no measurement, in µs. */
 const RTT_UNKNOWN_US = 20_000
-const RTT_MIN_US = 10
+/** Even on the shortest path, a window must outlast a pause of the node's reading, and the work on what piled up. */
+const RTT_MIN_US = 200
 
 /** Called when the program took data. */
 export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
