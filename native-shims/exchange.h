@@ -88,7 +88,7 @@ struct written {
   int32_t packets;
 };
 
-/* Whether a batch of `count` packets goes through the ring. False for good where io_uring is missing or forbidden. */
+/* True if a batch of `count` packets goes through the ring. False for good where io_uring is missing or forbidden. */
 int ring_takes(struct ring *r, int count);
 
 /*

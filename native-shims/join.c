@@ -33,7 +33,7 @@ static size_t plain_ip_bytes(const struct packet *p) {
   return is_whole && checksum_sum(ip, IPV4_BYTES, 0) == 0xffff ? ip_bytes : 0;
 }
 
-/* Whether `b` has the headers that the kernel makes from `a` for its segment number `n`. */
+/* True if `b` has the headers that the kernel makes from `a` for its segment number `n`. */
 static int follows(const uint8_t *a, const uint8_t *b, size_t ip_bytes, int n) {
   if (ip_bytes == IPV6_BYTES) return memcmp(a, b, HEADERS_MAX) == 0;
   if (memcmp(a, b, VIRTIO_BYTES + IPV4_ID) != 0) return 0;

@@ -18,6 +18,8 @@ const POLLS_SKIPPED = 256
  * and a peer that is such a program too.
  */
 const WATCH_POLLS = 3
+/** Longest pause between the bursts of a fast stream, in µs. */
+const PAUSE_US = 100
 
 export class BusyPoll {
   /** The node's devices. With several, {@link poll} does nothing: it would keep the others waiting. */
@@ -57,10 +59,10 @@ export class BusyPoll {
     return false
   }
 
-  /** Lets a stream's packets pile up for the time of one poll. The exchanges move nothing, and only update the time. */
+  /** Lets a stream's packets pile up. The exchanges move nothing, and only update the time. */
   private pause(q: Queue<Tun>): void {
     const { scheduler, recent } = q.stream.runtime
-    const end = recent[0]! + this.spinUs
+    const end = recent[0]! + Math.min(this.spinUs, PAUSE_US)
     while (recent[0]! < end && !q.state.gone) {
       qenable(q)
       scheduler.run()

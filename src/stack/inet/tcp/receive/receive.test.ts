@@ -308,6 +308,21 @@ describe('inet/tcp: auto-tuning', () => {
     expect(run(50, 0, {}, { firstReceiveBytes: 4_096 })).toBe(256 * 1024)
   })
 
+  it('on the shortest way the buffer holds what comes in 400 µs', () => {
+    const t = makeTcpTest({ arenaOptions: { sizeBytes: 64 * 1024 * 1024, poison: false } })
+    const peer = established(t, SCALED)
+    peer.tcb.minRtt = 10
+    for (let i = 1; i <= 300; i++) {
+      peer.data(new Uint8Array(50_000), { gsoSize: 1_460 }, false)
+      t.discard(peer.tcb)
+      t.flush()
+      t.take()
+      if (i % 100 === 0) t.advance(1)
+    }
+    expect(peer.tcb.rcvBuf).toBe(2_000_000)
+    t.finish()
+  })
+
   it('a program that takes little gets no larger one', () => {
     const t = makeTcpTest()
     const peer = established(t, SCALED)
