@@ -108,13 +108,6 @@ export const PLAN = [
   ].map(one => ({ ...one, extra: true, unguarded: true })),
 ]
 
-/** The commands of `scripts/figures --repeat`: the scenarios of the README's table. @type {readonly Measurement[]} */
-export const REPEAT_PLAN = [
-  { save: 'tcp', command: 'tcp bulk --rounds 10', minutes: 1.4 },
-  { save: 'http', command: 'http http1 --rounds 10', minutes: 0.9, needs: ['wrk'] },
-  { save: 'rpc', command: 'rpc flight blobs --rounds 10 --seconds 0.25', minutes: 1.9, needs: ['libtirpc'] },
-]
-
 /** @param {string} command @returns {string} the same with one round */
 export const inOneRound = command =>
   command.replace(/--rounds \d+/, '--rounds 1').replace(/ --decide \d+/, '')

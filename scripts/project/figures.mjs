@@ -1,20 +1,12 @@
 // Takes the figures of putnext bench, saves them, and writes them into the documents. See scripts/figures --help.
 
 import { spawnSync } from 'node:child_process'
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { DOCUMENTS, filled, runsBefore, SAVED, savedRuns, savedScenarios } from './figure-marks.mjs'
-import { allRuns, README, REPEATS, secondMachineRatios, withSpeeds } from './figure-readme.mjs'
+import { DOCUMENTS, filled, runsBefore, SAVED, savedScenarios } from './figure-marks.mjs'
+import { README, withSpeeds } from './figure-readme.mjs'
 import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './figures-machine.mjs'
-import { decidingMinutes, inOneRound, PLAN, REPEAT_PLAN } from './figures-plan.mjs'
+import { decidingMinutes, inOneRound, PLAN } from './figures-plan.mjs'
 import { FIGURES_SINCE, LAST_RELEASE } from './releases.mjs'
 
 /** @typedef {import('./figures-plan.mjs').Measurement} Measurement */
@@ -25,7 +17,7 @@ const minutesOf = (/** @type {readonly Measurement[]} */ plan) =>
   plan.reduce((sum, one) => sum + one.minutes, 0)
 const namesOf = (/** @type {readonly Measurement[]} */ plan) => plan.map(({ save }) => save).join(' ')
 
-const HELP = `usage: scripts/figures [--saved | --quick] [--all | --repeat] [--skip-missing] [NAME...]
+const HELP = `usage: scripts/figures [--saved | --quick] [--all] [--skip-missing] [NAME...]
 
 Runs the benchmarks of docs/benchmarks.md, as root, in about ${Math.round(minutesOf(USUAL))} minutes. First checks that all they need is installed,
 and waits before each until the machine is quiet. Saves each run as docs/benchmarks/NAME.json when it ends, and then
@@ -34,7 +26,6 @@ writes the documents from all saved runs, also after Ctrl-C. If a benchmark fail
   --saved          only write the documents, from the runs that are there
   --quick          one round of each, without waiting; runs and documents go to build/figures
   --all            also these, in ${Math.round(minutesOf(EXTRA))} minutes more: ${namesOf(EXTRA)}
-  --repeat         one more run of the README's rows, in ${Math.round(minutesOf(REPEAT_PLAN))} minutes, kept beside the others in ${SAVED}/${REPEATS}
   --skip-missing   leave out the benchmarks for which something is missing, and take the others
   NAME             only these: ${namesOf(USUAL)}, or an extra one
 `
@@ -45,11 +36,8 @@ const WAIT_MS = 30_000
 const ALL_WAITS_MS = 120_000
 
 const words = process.argv.slice(2)
-const isRepeat = words.includes('--repeat')
-const plan = isRepeat ? REPEAT_PLAN : PLAN
 const unknown = words.find(
-  word =>
-    !/^--(help|saved|quick|all|repeat|skip-missing)$/.test(word) && !plan.some(({ save }) => save === word),
+  word => !/^--(help|saved|quick|all|skip-missing)$/.test(word) && !PLAN.some(({ save }) => save === word),
 )
 if (unknown !== undefined || words.includes('--help')) {
   process.stderr.write(unknown === undefined ? HELP : `figures: what is ${unknown}?\n${HELP}`)
@@ -69,9 +57,7 @@ if (!words.includes('--saved')) await measure(choose())
 writeDocuments()
 faults.forEach(say)
 if (again.length > 0)
-  say(
-    `to take these again: scripts/figures ${isQuick ? '--quick ' : ''}${isRepeat ? '--repeat ' : ''}${again.join(' ')}`,
-  )
+  say(`to take these again: scripts/figures ${isQuick ? '--quick ' : ''}${again.join(' ')}`)
 if (faults.length > 0) process.exitCode = 1
 
 /** @param {string} path of a folder */
@@ -81,8 +67,8 @@ function runsIn(path) {
 
 /** Ends the script if something is missing. @returns {readonly Measurement[]} */
 function choose() {
-  const named = plan.filter(({ save }) => words.includes(save))
-  const chosen = named.length > 0 ? named : isRepeat || words.includes('--all') ? plan : USUAL
+  const named = PLAN.filter(({ save }) => words.includes(save))
+  const chosen = named.length > 0 ? named : words.includes('--all') ? PLAN : USUAL
   const missing = findMissing(bench, chosen)
   for (const { text, saves } of missing) say(`${saves.join(', ')}: ${text}`)
   if (missing.length > 0 && !words.includes('--skip-missing')) {
@@ -118,9 +104,7 @@ async function measure(chosen) {
     say(`${one.save}: ${fault ?? 'saved'}; ${since(before)}, ${since(begun)} in all`)
     if (signal.aborted) return void again.push(...chosen.slice(at + 1).map(({ save }) => save))
   }
-  if (isRepeat) return
   removeUnplanned()
-  removeOldRepeats()
 }
 
 /** @param {Measurement} one @param {string} command @param {AbortSignal} signal @returns {Promise<string | null>} the fault */
@@ -132,10 +116,7 @@ async function take({ save, minutes }, command, signal) {
   if (fault !== null) return `failed, ${fault}`
   try {
     const { machine } = bench.reportIn(JSON.parse(json), save)
-    const time = machine.startedAt.slice(0, 16).replace(':', '')
-    const path = isRepeat ? join(folder, REPEATS, `${time}-${save}.json`) : join(folder, `${save}.json`)
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(path, json)
+    writeFileSync(join(folder, `${save}.json`), json)
     if (save === 'copies') drawPicture()
     return machine.busy && !isQuick ? 'saved, but the machine was busy when it began' : null
   } catch (error) {
@@ -154,16 +135,6 @@ function removeUnplanned() {
   }
 }
 
-/** Removes the repeats that were not taken for the last release or since. */
-function removeOldRepeats() {
-  const repeats = join(folder, REPEATS)
-  if (!existsSync(repeats)) return
-  for (const name of runsBefore(savedRuns(bench, repeats), FIGURES_SINCE)) {
-    rmSync(join(repeats, name))
-    say(`removed ${join(repeats, name)}`)
-  }
-}
-
 function writeDocuments() {
   const saved = savedScenarios(bench, folder)
   /** @param {string} name */
@@ -172,7 +143,7 @@ function writeDocuments() {
     return '?'
   }
   for (const path of DOCUMENTS) rewrite(path, text => filled(bench, saved, text, lacking))
-  rewrite(README, text => withSpeeds(bench, allRuns(bench, folder), secondMachineRatios(), text))
+  rewrite(README, text => withSpeeds(bench, saved, text))
   const old = runsBefore(saved, FIGURES_SINCE)
   if (old.length > 0) say(`too old for release ${LAST_RELEASE.version}: ${old.join(' ')}`)
 }

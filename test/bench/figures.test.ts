@@ -1,17 +1,9 @@
 /** The documents have the figures of the saved runs, as scripts/figures writes them. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { readFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
 import { DOCUMENTS, filled, runsBefore, savedScenarios } from '../../scripts/project/figure-marks.mjs'
-import {
-  allRuns,
-  README,
-  REPEATS,
-  secondMachineRatios,
-  withSpeeds,
-} from '../../scripts/project/figure-readme.mjs'
-import { PLAN, REPEAT_PLAN } from '../../scripts/project/figures-plan.mjs'
+import { README, withSpeeds } from '../../scripts/project/figure-readme.mjs'
+import { PLAN } from '../../scripts/project/figures-plan.mjs'
 import { FIGURES_SINCE } from '../../scripts/project/releases.mjs'
 import * as bench from '../../src/tools/bench/documents.ts'
 
@@ -74,7 +66,6 @@ describe('figures between marks', () => {
 
 describe('the speeds of the README', () => {
   const readme = readFileSync(README, 'utf8')
-  const runs = allRuns(bench)
   const rowOf = (text: string, title: string): string[] =>
     text
       .split('\n')
@@ -83,38 +74,38 @@ describe('the speeds of the README', () => {
       .slice(2, -1)
 
   it('are what scripts/figures --saved writes, without marks', () => {
-    expect(withSpeeds(bench, runs, secondMachineRatios(), readme)).toBe(readme)
+    expect(withSpeeds(bench, saved, readme)).toBe(readme)
     expect(readme).not.toContain('<!--')
   })
 
   it('have a row that reaches below its peer', () => {
-    expect(readme).toMatch(/\| 0\.\d+ to [\d.]+ \|$/m)
+    expect(readme).toMatch(/\| 0\.\d+ \(0\.\d+–0\.\d+\) \|/)
   })
 
-  it('span the rounds of a repeat, and name its machine', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'putnext-figures-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
-    for (const { save } of REPEAT_PLAN) cpSync(`docs/benchmarks/${save}.json`, join(folder, `${save}.json`))
-    const before = withSpeeds(bench, allRuns(bench, folder), {}, readme)
-    // This run of an old release has a median of 108 Gbit/s.
-    const old = readFileSync('test/released/0.1.0/results/2026-11-21-tcp-bulk-churn.json', 'utf8')
-    mkdirSync(join(folder, REPEATS))
-    writeFileSync(join(folder, REPEATS, 'tcp.json'), old.replace('AMD EPYC', 'Other'))
-    const after = withSpeeds(bench, allRuns(bench, folder), {}, readme)
-    const title = 'TCP with offload, receiving'
-    const [lowest] = rowOf(before, title)[0]!.split(' ')
-    expect(rowOf(after, title)[0]).toMatch(new RegExp(`^${lowest} to 1\\d0 Gbit/s$`))
-    expect(after).toMatch(/^Measured on .*, and on \d+ processors \(Other\).* 1 to 2 runs\.$/m)
-  })
-
-  it('span the ratios of a second machine', () => {
-    const elsewhere = { 'tcp / bulk / node / send Gbit/s / kernel': [0.011, 99] }
-    const text = withSpeeds(bench, runs, elsewhere, readme)
-    expect(rowOf(text, 'TCP with offload, sending')[2]).toBe('0.011 to 99')
+  it('are medians and ratios of the same rounds, with intervals that outliers do not widen; each machine is named', () => {
+    const rounds = {
+      node: [1, 18, 20, 20, 20, 20, 20, 22, 900, 30, 30, 30, 30, 30, 30],
+      ceiling: [40, 40],
+      gvisor: Array(9).fill(10),
+    }
+    const figures = Object.entries(rounds).flatMap(([arm, rounds]) =>
+      ['send Gbit/s', 'receive Gbit/s'].map(figure => ({ scenario: 'bulk', arm, figure, rounds })),
+    )
+    const bulk = saved.find(({ run, scenario }) => run.kind === 'tcp' && scenario.name === 'bulk')!
+    const run = { ...bulk.run, figures, machine: { ...bulk.run.machine, processor: 'Other' } }
+    const text = withSpeeds(bench, [{ ...bulk, run }, ...saved], readme)
+    expect(rowOf(text, 'TCP, sending')).toEqual([
+      '22 Gbit/s',
+      '–',
+      '0.24 (too few rounds)',
+      '2.0 (1.8–2.2)',
+      '–',
+    ])
+    expect(text).toMatch(/Measured on \d+ processors \(Other\).*, and on .*\d\. Another machine/)
   })
 
   it('are refused without a run or a table', () => {
-    expect(() => withSpeeds(bench, [], {}, readme)).toThrow('no saved run has tcp / bulk')
-    expect(() => withSpeeds(bench, runs, {}, '# Putnext')).toThrow('no table of speeds')
+    expect(() => withSpeeds(bench, [], readme)).toThrow('no saved run has tcp / bulk')
+    expect(() => withSpeeds(bench, saved, '# Putnext')).toThrow('no table of speeds')
   })
 })
