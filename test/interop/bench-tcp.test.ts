@@ -1,12 +1,16 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { buildPeers } from '../../src/tools/bench/harness/peers.ts'
+import { NodeProcess } from '../../src/tools/bench/harness/processes.ts'
 import { findRivals } from '../../src/tools/bench/harness/rivals.ts'
+import { runScenarios } from '../../src/tools/bench/harness/scenario-run.ts'
 import { run } from '../../src/tools/bench/tcp/tcp.ts'
+import { SCENARIOS } from '../../src/tools/bench/tcp/tcp-scenarios.ts'
 import { installedRivals as installed } from './installed-rivals.ts'
 
 const COMPILED = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
@@ -60,6 +64,25 @@ describe.skipIf(reason !== '')(titled('bench tcp in namespaces', reason), () => 
       measured: 0,
       limit: { atMost: 0 },
     })
+  })
+
+  it('first: starts a new node for each stream, and compares it with one that stays', async () => {
+    const start = vi.spyOn(NodeProcess.prototype, 'start')
+    onTestFinished(() => start.mockRestore())
+    await buildPeers()
+    const first = SCENARIOS.find(({ name }) => name === 'first')!
+    const times = { rounds: 2, seconds: 0.02, warmupSeconds: 0 }
+    const { requirements } = await runScenarios(
+      'tcp',
+      [{ ...first, seconds: times.seconds, arms: site => first.arms(site, []) }],
+      2,
+      times,
+    )
+    expect(start).toHaveBeenCalledTimes(4 + 1)
+    expect(requirements.map(({ name, measured }) => [name, measured > 0])).toEqual([
+      ['first: fresh, receive Gbit/s, against warm', true],
+      ['first: fresh, send Gbit/s, against warm', true],
+    ])
   })
 
   it('names the packages of rivals that are absent', async () => {

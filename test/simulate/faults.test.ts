@@ -1,4 +1,4 @@
-/** What faults do to the packets and clocks of hosts. */
+/** The effects of faults on the packets and clocks of hosts. */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -94,7 +94,7 @@ describe('drawn faults', () => {
       expect(Math.max(...drifts)).toBeGreaterThan(0.1)
       expect(Math.max(...drifts)).toBeLessThanOrEqual(5)
       expect(drifts.at(-1)).toBeCloseTo(0)
-      // What the clock gained by drifting may stay.
+      // The time that the clock gained by drifting may stay.
       expect(shifts.at(-1)).toBeLessThanOrEqual(500)
     }))
 

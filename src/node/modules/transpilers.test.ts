@@ -13,3 +13,9 @@ it('amaro: a mistake has its line, and one line of text', () => {
   const stack = expect.stringMatching(/^\/x\/hop\.ts:22\n/) as string
   expect(() => strip('', '/x/hop.ts')).toThrow(expect.objectContaining({ message, stack }) as Error)
 })
+
+it('rolldown: a mistake has no colours', () => {
+  const errors = [{ message: 'let a: \x1b[31m=\x1b[0m 1' }]
+  const strip = transpilers['rolldown/utils']!({ transformSync: () => ({ errors }) } as never)
+  expect(() => strip('let a: = 1', '/x/hop.ts')).toThrow('let a: = 1')
+})

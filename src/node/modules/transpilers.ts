@@ -2,6 +2,7 @@
  * Packages that can strip types from TypeScript. Each is set to behave like Node: types must be imported with
  * `import type`.
  */
+import { stripVTControlCharacters } from 'node:util'
 
 /** @throws SyntaxError whose stack names the line */
 export type Transpiler = (text: string, path: string) => string
@@ -86,6 +87,6 @@ export const transpilers: Readonly<Record<string, (library: never) => Transpiler
     const { code, map, errors } = library.transformSync(path, text, options)
     const [first] = errors
     if (first === undefined) return withMap(code, map)
-    throw mistake(path, first.loc?.line, first.message)
+    throw mistake(path, first.loc?.line, stripVTControlCharacters(first.message))
   },
 }

@@ -49,7 +49,7 @@ export class StraightPath {
   }
 
   /**
-   * Whether {@link send} may be called next.
+   * Returns true if {@link send} may be called next.
    * @param lower - the transport's write queue towards IP
    * @param local - the source address; 0 lets the route choose
    * @param largestBytes - transport header and data of the largest packet on the wire

@@ -138,7 +138,7 @@ export function prepend(mp: Mblk, size: number): UniqueMblk | null {
   return mp as UniqueMblk
 }
 
-/** Whether {@link prepend} would use the first block. */
+/** Returns true if {@link prepend} would use the first block. */
 export function hasHeadroom({ dblk, rptr }: BorrowedMblk, size: number): boolean {
   return dblk.ref === 1 && rptr - dblk.base >= size && dblk.sizeClass !== null
 }

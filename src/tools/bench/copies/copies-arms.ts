@@ -124,10 +124,7 @@ function asked(
       const own = program.ask<EndUsed>({ ask: 'send', bytes, way, leastBytes, ...window }, limitMs)
       return figuresOf(await Promise.all([own, ...others]))
     },
-    pingpong: times => {
-      const [window, limitMs] = during(times)
-      return program.ask<Figures>({ ask: 'pingpong', ...window }, limitMs)
-    },
+    pingpong: ({ signal: _, ...times }) => program.ask({ ask: 'pingpong', ...times }, limitMsOf(times)),
   }
 }
 
@@ -235,12 +232,6 @@ export function nodeSockets(shared: CopiesSite): ArmTransfer {
 /** Converts processor load (CPU seconds per second) to nanoseconds per byte. */
 const nanosecondsPerByte = (load: number, gbitPerSecond: number): number => (load * 8) / gbitPerSecond
 
-const roundTrips = ({ p50Us, p99Us, p999Us }: Record<string, number>): Figures => ({
-  p50Us: p50Us!,
-  p99Us: p99Us!,
-  p999Us: p999Us!,
-})
-
 /** The arm with C programs on kernel sockets at both ends. */
 export function kernelSockets(shared: CopiesSite): ArmTransfer {
   const { left, address, port, peers } = kernelPlace(shared, 'kernel')
@@ -258,8 +249,7 @@ export function kernelSockets(shared: CopiesSite): ArmTransfer {
         syscallsPerMb: (reported['calls']! / reported['bytes']!) * 1e6,
       }
     },
-    pingpong: async times =>
-      roundTrips(await runPeer(left, 'tcp-load', ['pingpong', address, String(port(PORT_ECHO))], times)),
+    pingpong: times => runPeer(left, 'tcp-load', ['pingpong', address, String(port(PORT_ECHO))], times),
   }
 }
 
@@ -286,7 +276,7 @@ export function rawTun(site: BenchSite): ArmTransfer {
         ...(calls === null ? {} : { syscallsPerMb: calls / elapsed / (gbitPerSecond * 125) }),
       }
     },
-    pingpong: async times => roundTrips(await load('pingpong', PORT_ECHO, times)),
+    pingpong: times => load('pingpong', PORT_ECHO, times),
   }
 }
 

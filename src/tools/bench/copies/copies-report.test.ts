@@ -98,10 +98,8 @@ describe('bench/copies-report', () => {
     expect(unclear.warnings.join()).toContain('extra-copy and standard')
   })
 
-  it('tells arms in their order, every figure a summary over the rounds, and what a round lacks not at all', () => {
-    const partial = rounds(4, 4, 4, 4, 4).map((figures, i) =>
-      i === 2 ? { ...figures, copiedStack: Number.NaN } : figures,
-    )
+  it('tells arms in their order, every figure a summary over the rounds, and what all rounds lack not at all', () => {
+    const partial = rounds(4, 4, 4, 4, 4).map(figures => ({ ...figures, copiedStack: Number.NaN }))
     const { arms, comparisons, series } = resultOf([arm('h', rounds(8, 8, 8, 8, 8)), arm('c', partial)])
     expect(arms.map(({ id }) => id)).toEqual(['c', 'h'])
     expect(arms[0]!.figures.copiedStack).toBeUndefined()
@@ -127,9 +125,7 @@ describe('bench/copies-report', () => {
   it('without devices, with too few rounds, or on a machine that was busy, it says so', () => {
     const machine = { ...describeMachine(1), busy: true, load: 3 }
     const { warnings } = resultOf([arm('g', rounds(9, 1))], { mode: 'wire', rounds: 2, machine })
-    expect(warnings.join('\n')).toMatch(
-      /was busy.*2 rounds decide nothing.*rounds differ by.*two stacks of one process/s,
-    )
+    expect(warnings.join('\n')).toMatch(/was busy.*2 rounds decide nothing.*two stacks of one process/s)
   })
 
   it('what several processes used is added up at the rate of each, by byte that the program gave away', () => {
@@ -199,6 +195,22 @@ describe('bench/copies-report', () => {
     const sends = steady(9).map(figures => ({ ...figures, copiedAfterAll }))
     const result = resultOf([figuresAt('file-1', 'kernel', steady(3)), figuresAt('file-1', 'uring', sends)])
     expect(copiesText(result)).toMatch(new RegExp(`io-uring × 1 .* ${text}`))
+  })
+
+  it('a starved round is missing, also from the saved run, and the other rounds decide', () => {
+    const result = resultOf([
+      arm('g', rounds(9, Number.NaN, 9, 9, 90, 9)),
+      arm('h', rounds(8, 8, 8, 8, 8, 8)),
+    ])
+    expect(result.requirements.map(({ verdict }) => verdict)).toEqual(['held', 'held'])
+    expect(result.warnings).toEqual(['65536, standard, throughput, Gbit/s: missing in 1 of 6 rounds'])
+    expect(openingOf(JSON.parse(JSON.stringify(result)))).toEqual(openingOf(result))
+  })
+
+  it('the text fits a terminal, and counts one round', () => {
+    const text = copiesText(resultOf([arm('g', rounds(9)), arm('h', rounds(8))], { rounds: 1 }))
+    expect(text).toContain('\n1 round, ')
+    expect(text.split('\n').filter(line => line.includes('   ') && line.length > 120)).toEqual([])
   })
 
   it('the text has every arm, every step and every requirement', () => {

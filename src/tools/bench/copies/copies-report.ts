@@ -1,16 +1,16 @@
 /** Builds the report from per-round results: medians, steps, the crossover, the requirements and why any failed. */
 
+import type { Demand } from '../harness/demands.ts'
 import { type BenchFigure, FIGURES, roundsOf } from '../harness/figures.ts'
 import { warningsOf } from '../harness/machine.ts'
 import { once, overRounds } from '../harness/requirements.ts'
 import {
   compareCommon,
-  intervalOf,
   judge,
-  type Limit,
   type Ratio,
   ROUNDS_MIN,
   summarizeSamples,
+  tooFewRounds,
 } from '../harness/statistics.ts'
 import type { ModulesReport } from '../modules/modules.ts'
 import { digits } from '../report/numbers.ts'
@@ -39,19 +39,11 @@ export interface CopiesMeasured extends CopiesRun {
   readonly modules: ModulesReport | null
 }
 
-/** A limit on the throughput of one arm over another's. */
-type ArmLimit = readonly [arm: CopiesArmId, against: CopiesArmId, limit: Limit]
 type ArmPair = Pick<CopiesComparison, 'arm' | 'against' | 'step'>
 
-const CHAINS_GAIN: ArmLimit = ['e', 'c', { atLeast: 1.25 }]
-const CONTROL_LOSS: ArmLimit = ['h', 'g', { atMost: 1 }]
-
-/** @returns the arms of the limits that need more rounds */
-export const undecidedArms = (figures: readonly BenchFigure[], scenario: string): string[] =>
-  [CHAINS_GAIN, CONTROL_LOSS].flatMap(([arm, against, limit]) => {
-    const [found] = comparisonsOf(figures, scenario, [{ arm, against, step: '' }])
-    return found !== undefined && judge(found.ratio.samples, limit) === 'unclear' ? [arm, against] : []
-  })
+const CHAINS_GAIN: Demand = { figure: 'gbitPerSecond', arm: 'e', against: 'c', limit: { atLeast: 1.25 } }
+const CONTROL_LOSS: Demand = { figure: 'gbitPerSecond', arm: 'h', against: 'g', limit: { atMost: 1 } }
+export const COPIES_DEMANDS = [CHAINS_GAIN, CONTROL_LOSS]
 
 export function copiesResult(measured: CopiesMeasured): CopiesResult {
   const { figures, checks, modules, own = [], ...run } = measured
@@ -85,7 +77,7 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
     moduleSlope: modules?.slope ?? null,
     operations: modules?.operations ?? [],
     requirements: requirementsOf(figures, comparisons, messageBytes),
-    warnings: [...run.warnings, ...cautionsOf(measured, arms, comparisons)],
+    warnings: [...run.warnings, ...cautionsOf(measured, comparisons)],
   }
 }
 
@@ -110,7 +102,7 @@ function workloadsOf(figures: readonly BenchFigure[], pairs: readonly ArmPair[])
   }).filter(({ arms }) => arms.length > 0)
 }
 
-/** @returns null if the figure is missing from a round */
+/** @returns null if the figure is missing from all rounds */
 function samplesOf(
   figures: readonly BenchFigure[],
   size: number | string,
@@ -118,7 +110,7 @@ function samplesOf(
   name: CopiesFigure,
 ): readonly number[] | null {
   const rounds = roundsOf(figures, String(size), arm, name)
-  return rounds?.every(Number.isFinite) ? rounds : null
+  return rounds?.some(Number.isFinite) ? rounds : null
 }
 
 /** Message sizes of an arm, ascending. */
@@ -241,7 +233,7 @@ function requirementsOf(
   messageBytes: number,
 ): CopiesRequirement[] {
   const size = messageBytes.toLocaleString('en')
-  const compared = (arm: CopiesArmId, other: CopiesArmId, limit: Limit): CopiesRequirement[] => {
+  const compared = ({ arm, against: other, limit }: Demand): CopiesRequirement[] => {
     const found = comparisons.find(each => each.arm === arm && each.against === other)
     if (found === undefined) return []
     const { samples, medianOfRatios } = found.ratio
@@ -253,15 +245,14 @@ function requirementsOf(
     samplesOf(figures, messageBytes, 'g', name),
   )
   const rounds = copied[0] ?? []
-  const most = Math.max(
-    ...rounds.map((_, i) => copied.reduce((sum, samples) => sum + (samples?.[i] ?? 0), 0)),
-  )
+  const sums = rounds.map((_, i) => copied.reduce((sum, samples) => sum + (samples?.[i] ?? 0), 0))
+  const most = Math.max(...sums.filter(Number.isFinite))
   const none = once(`g: copied in user space at ${size} bytes`, { atMost: 0 }, 'bytes per byte', most)
   const why = none.verdict === 'held' ? null : 'the counters say which place copied: copiedStack, copiedEdge'
   return [
-    ...compared(...CHAINS_GAIN),
+    ...compared(CHAINS_GAIN),
     ...(rounds.length === 0 ? [] : [{ ...none, why }]),
-    ...compared(...CONTROL_LOSS),
+    ...compared(CONTROL_LOSS),
   ]
 }
 
@@ -270,7 +261,7 @@ function whyNot({ ratio, user }: CopiesComparison): string {
   const spread = Math.round((ratio.max / ratio.min - 1) * 100)
   const rounds =
     ratio.samples.length < ROUNDS_MIN
-      ? `${ratio.samples.length} rounds decide nothing`
+      ? tooFewRounds(ratio.samples.length)
       : `the rounds' ratios differ by ${spread} %`
   return user === null
     ? rounds
@@ -279,18 +270,13 @@ function whyNot({ ratio, user }: CopiesComparison): string {
 
 /** Lists reasons why the figures may be unreliable. */
 function cautionsOf(
-  { machine, rounds, mode, missing }: CopiesMeasured,
-  arms: CopiesResult['arms'],
+  { machine, rounds, mode, missing, figures }: CopiesMeasured,
   comparisons: readonly CopiesComparison[],
 ): string[] {
-  // Among many short slices some are always disturbed, so only a wide interval is worth a warning.
-  const throughputs = arms.flatMap(({ id, figures: { gbitPerSecond } }) => {
-    if (gbitPerSecond === undefined) return []
-    const { samples } = gbitPerSecond
-    return [[`${armName(id)}, throughput`, summarizeSamples(intervalOf(samples) ?? samples)] as const]
-  })
+  const timed = figures.filter(({ figure }) => figure === 'gbitPerSecond' || figure === 'p50Us')
+  const named = timed.map(one => ({ ...one, arm: armName(one.arm) }))
   return [
-    ...warningsOf(machine, rounds, throughputs),
+    ...warningsOf(machine, rounds, named),
     ...(mode === 'wire'
       ? [
           'two stacks of one process over a wire: no kernel and no device between; processor time is that of both stacks',

@@ -59,8 +59,6 @@ export const STEPS: Readonly<Record<InProcessArm, CopySteps>> = {
   own: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
 }
 
-export const IN_PROCESS = Object.keys(STEPS) as readonly InProcessArm[]
-
 /** `LINK_*` bits that the module on the link hides. */
 export function hiddenCapabilities(offload: Offload): number {
   const segmentation = LINK_TSO4 | LINK_TSO6 | LINK_USO

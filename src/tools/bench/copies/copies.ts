@@ -15,10 +15,12 @@ import { tryShim } from '../../../stack/host/shim.ts'
 import { PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
 import { whyNoIntegrity } from '../end/stack.ts'
 import { workData } from '../end/work-data.ts'
+import type { Arm, LoadTimes } from '../harness/harness.ts'
 import { describeMachine } from '../harness/machine.ts'
 import { buildPeers } from '../harness/peers.ts'
 import { describePlacement } from '../harness/placement.ts'
 import type { OnProgress } from '../harness/progress.ts'
+import { measure, type PlannedScenario, type RoundOptions, type SharedArm } from '../harness/rounds.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { run as runModules } from '../modules/modules.ts'
@@ -37,7 +39,7 @@ import {
   working,
 } from './copies-arms.ts'
 import { METHOD } from './copies-method.ts'
-import { copiesResult } from './copies-report.ts'
+import { COPIES_DEMANDS, copiesResult } from './copies-report.ts'
 import type {
   CopiesArmId,
   CopiesCheck,
@@ -46,14 +48,9 @@ import type {
   LinuxArm,
   MissingArm,
 } from './copies-result.ts'
-import { type CopiesLoad, runSchedule, type ScheduledArm } from './copies-schedule.ts'
 import { ARM_TEXTS, armName, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 
-export interface CopiesBenchOptions {
-  /** Number of rounds. Default: 20, or 10 if `quick`. Fewer than 5 are inconclusive. */
-  readonly rounds?: number
-  /** Longest time for more rounds of the arms whose limits are undecided. */
-  readonly decideSeconds?: number
+export interface CopiesBenchOptions extends Omit<RoundOptions, 'seconds'> {
   /** Paths of the files of the user's arms. */
   readonly arms?: readonly string[]
   /** Finish within 90 seconds: use fewer sizes and shorter loads. */
@@ -68,8 +65,6 @@ export interface CopiesBenchOptions {
   readonly moduleOptions?: Readonly<Record<string, unknown>>
   /** Overrides of the times, for tests. */
   readonly plan?: Partial<CopiesPlan>
-  readonly signal?: AbortSignal
-  readonly onProgress?: OnProgress
 }
 
 /** Message sizes and all durations, so that a run's length is known in advance. */
@@ -143,7 +138,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   const own = await loadArms(options.arms ?? [])
   const begun = performance.now()
   const machine = describeMachine()
-  const warnings: string[] = []
+  const warnings = new Set<string>()
   const site = inproc ? null : openSite(warnings)
   const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
   const beside: Beside = { checks: new Map(), missing: [] }
@@ -169,15 +164,18 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
         return []
       })
     // Start the user's arms first, so that one that passes no data is reported at once.
-    const starting = arms.toSorted((one, other) => Number(isUsers(other.id)) - Number(isUsers(one.id)))
-    const loads = loadsOf(arms, plan, signal)
-    const { figures, isLate } = await runSchedule(starting, loads, {
+    const shared = arms.toSorted((one, other) => Number(isUsers(other.name)) - Number(isUsers(one.name)))
+    const figures = await measure(scenariosOf(arms, plan, rounds < ROUNDS_MIN), {
       rounds,
+      seconds: plan.seconds,
+      warmupSeconds: plan.warmupSeconds,
+      stepSeconds: plan.seconds + plan.warmupSeconds + SLICE_EXTRA_SECONDS,
       decideSeconds,
+      shared,
       signal,
       onProgress,
+      onLate: () => warnings.add(LATE),
     })
-    if (isLate) warnings.push(LATE)
     return copiesResult({
       machine,
       commit: commitOfThis(),
@@ -193,7 +191,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       own,
       ...beside,
       modules,
-      warnings,
+      warnings: [...warnings],
     })
   } finally {
     site?.close()
@@ -201,12 +199,12 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   }
 }
 
-function openSite(warnings: string[]): BenchSite | null {
+function openSite(warnings: Set<string>): BenchSite | null {
   try {
     return new BenchSite(requirePrivileges())
   } catch (error) {
     if (!(error instanceof StackError)) throw error
-    warnings.push(`without devices: ${error.message}`)
+    warnings.add(`without devices: ${error.message}`)
     return null
   }
 }
@@ -309,7 +307,7 @@ interface Beside {
   readonly missing: MissingArm[]
 }
 
-type RunningArm = ScheduledArm & ArmTransfer
+type RunningArm = Required<SharedArm> & ArmTransfer
 
 const isUsers = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
 
@@ -347,57 +345,43 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
     const why = cause.message.split('\n')[0]!.replace(/^copy-work .* --way=\w+: /, '')
     beside.missing.push(missingArm(id, `it failed: ${why}`))
   }
-  const beginSeconds = isC
+  const startSeconds = isC
     ? SLICE_EXTRA_SECONDS
     : (START_SECONDS + warmupSeconds) * (1 + workloads.length / 2)
-  return { ...transfer, id, begin, beginSeconds, failed }
+  return { ...transfer, name: id, title: armName(id), begin, startSeconds, failed }
 }
 
-function loadsOf(
-  arms: readonly RunningArm[],
-  plan: CopiesPlan,
-  signal: AbortSignal | undefined,
-): CopiesLoad[] {
-  const { mainSeconds, seconds, turnSeconds, warmupSeconds } = plan
-  const times = (length: number) => ({ seconds: length, warmupSeconds, signal })
-  const load = (key: number | string, title: string, share: number, length: number, slices: Slices) => {
-    return {
-      scenario: String(key),
-      title,
-      share,
-      seconds: length + warmupSeconds + SLICE_EXTRA_SECONDS,
-      slices,
-    }
-  }
-  const each = (some: readonly RunningArm[], take: (arm: RunningArm) => Promise<Figures>, line?: string) =>
-    some.map(arm => ({ arm, line: line ?? arm.id, run: () => take(arm) }))
+function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan, isTrial: boolean): PlannedScenario[] {
+  const each = (some: readonly RunningArm[], load: (arm: RunningArm, times: LoadTimes) => Promise<Figures>) =>
+    some.map((arm): Arm => {
+      const { name, title, failed } = arm
+      return { name, title, failed, parts: [], run: times => load(arm, { ...times, isTrial }) }
+    })
   const senders = arms.filter(({ send }) => send !== undefined)
-  const messages = (bytes: number, share: number, length: number): CopiesLoad => {
+  const messages = (bytes: number): PlannedScenario => {
     const able = senders.filter(({ onlyBytes = bytes }) => onlyBytes === bytes)
-    const slices = each(able, arm => arm.send!(bytes, times(length)))
-    return load(bytes, `messages of ${bytesText(bytes)}`, share, length, slices)
+    const sends = each(able, (arm, times) => arm.send!(bytes, times))
+    return { name: String(bytes), title: `messages of ${bytesText(bytes)}`, share: 1 / 4, arms: sends }
   }
-  const standard = arms.filter(({ id }) => id === 'g')
-  const turns = each(senders, arm => arm.pingpong!(times(turnSeconds)))
+  const standard = arms.filter(({ name }) => name === 'g')
+  const writes = (bytes: number): PlannedScenario => {
+    const by = (way: 'write' | 'owned', name: string): Arm[] =>
+      each(standard, (arm, times) => arm.send!(bytes, times, way)).map(arm => ({ ...arm, name }))
+    const ways = [...by('write', 'write'), ...by('owned', 'sendOwned')]
+    return { name: String(bytes), title: `writes of ${bytesText(bytes)}`, share: 0.85, arms: ways }
+  }
+  const turns = each(senders, (arm, times) => arm.pingpong!(times))
   return [
-    messages(MESSAGE_BYTES, 1, mainSeconds),
-    ...plan.sizes.filter(bytes => bytes !== MESSAGE_BYTES).map(bytes => messages(bytes, 1 / 4, seconds)),
-    load('turns', 'round trips', 1 / 4, turnSeconds, turns),
-    ...plan.edgeSizes.map(bytes =>
-      load(bytes, `writes of ${bytesText(bytes)}`, 0.85, seconds, [
-        ...each(standard, arm => arm.send!(bytes, times(seconds), 'write'), 'write'),
-        ...each(standard, arm => arm.send!(bytes, times(seconds), 'owned'), 'sendOwned'),
-      ]),
-    ),
+    { ...messages(MESSAGE_BYTES), share: 1, seconds: plan.mainSeconds, demands: COPIES_DEMANDS },
+    ...plan.sizes.filter(bytes => bytes !== MESSAGE_BYTES).map(messages),
+    { name: 'turns', title: 'round trips', share: 1 / 4, seconds: plan.turnSeconds, arms: turns },
+    ...plan.edgeSizes.map(writes),
     ...plan.workloads.map(workload => {
       const able = arms.filter(arm => canDo(arm, workload.work))
-      const slices = each(able, arm => arm.work!(workload, times(seconds)))
-      return load(workload.name, workload.title, 0.6, seconds, slices)
+      return { ...workload, share: 0.6, arms: each(able, (arm, times) => arm.work!(workload, times)) }
     }),
   ]
 }
-
-type Slices = CopiesLoad['slices']
 
 /** The error for a user's arm that fails its first transfers, which leaves nothing to measure. */
 function carriesNothing(id: string, cause: StackError): StackError {

@@ -1,6 +1,6 @@
 /** The cost of a user's own module in one sentence: the main result of `bench copies --module FILE`. */
 
-import { compareCommon, type Ratio, ROUNDS_MIN } from '../harness/statistics.ts'
+import { compareCommon, type Ratio, ROUNDS_MIN, tooFewRounds } from '../harness/statistics.ts'
 import { digits, rangeText } from '../report/numbers.ts'
 import type { CopiesResult } from './copies-result.ts'
 
@@ -21,7 +21,6 @@ export function moduleCost({ arms, comparisons, mode }: CopiesResult): string | 
 }
 
 function doubt(verdict: string, rounds: number): string {
-  if (rounds < ROUNDS_MIN)
-    return ` ${rounds} ${rounds === 1 ? 'round decides' : 'rounds decide'} nothing: take ${ROUNDS_MIN} or more.`
+  if (rounds < ROUNDS_MIN) return ` ${tooFewRounds(rounds)}: take ${ROUNDS_MIN} or more.`
   return verdict === 'unclear' ? ' The rounds contradict each other.' : ''
 }

@@ -42,7 +42,7 @@ export type EndQuestion =
       readonly way?: Way
       readonly connections?: number
     } & Window)
-  | ({ readonly ask: 'pingpong' } & Window)
+  | ({ readonly ask: 'pingpong' } & LoadSeconds)
   | ({ readonly ask: 'work' } & WorkOptions & LoadSeconds)
   | { readonly ask: 'check' }
   /** Resources that the process uses during the window, whatever it is doing. */

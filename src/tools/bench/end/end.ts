@@ -17,7 +17,6 @@ import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
 import { copyModule } from '../copies/copy-module.ts'
 import { flight } from '../harness/loads.ts'
 import { answerQuestions } from '../harness/questions.ts'
-import { quantile } from '../harness/statistics.ts'
 import { openCalls, serveCalls } from '../http/calls.ts'
 import type { EndOptions, EndQuestion, EndUsed } from './end-types.ts'
 import { type MeasuredProgram, SendingProgram } from './message-program.ts'
@@ -131,11 +130,8 @@ async function answer(question: EndQuestion): Promise<unknown> {
     }
     case 'check':
       return program.check()
-    case 'pingpong': {
-      const samples = await program.pingpong(question.startAt, question.seconds)
-      const of = (part: number): number => (samples.length === 0 ? Number.NaN : quantile(samples, part))
-      return { p50Us: of(0.5), p99Us: of(0.99), p999Us: of(0.999) }
-    }
+    case 'pingpong':
+      return program.pingpong(question)
     case 'send':
       return sent(program, question)
   }

@@ -5,6 +5,7 @@ import type { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { allocb, dupb, freemsg, type Mblk } from '../../../stack/streams/mblk/index.ts'
 import type { CopiesCheck } from '../copies/copies-result.ts'
+import { type LoadSeconds, RoundTrips, type RoundTripTimes } from '../harness/loads.ts'
 import { CHECK_ROUNDS, CHECK_SIZES, Digest, MessagePool, patternBytes } from './pattern.ts'
 import { PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from './services.ts'
 
@@ -41,19 +42,16 @@ export interface MeasuredProgram {
   send(bytes: number, way: Way, connections: number): Promise<MessageSender>
   /** Transfers known bytes and has the other end report their digest. */
   check(): Promise<CopiesCheck>
-  /** Bounces one byte back and forth. @returns round-trip times in microseconds, ascending */
-  pingpong(startAt: number, seconds: number): Promise<Float64Array>
+  /** Bounces one byte back and forth. */
+  pingpong(times: LoadSeconds): Promise<RoundTripTimes>
 }
 
 /** Timeout in ms for the check before the first measurement, so that a stuck arm fails with an error. */
 const CHECK_TIMEOUT_MS = 20_000
 /** Connect timeout in ms. The fourth SYN is sent after 7 seconds; a path that drops all four is dead. */
 const CONNECT_TIMEOUT_MS = 10_000
-/** Maximum round-trip samples kept per measurement. */
-const SAMPLES_MAX = 1_000_000
 /** Size in bytes of the program's own buffer, which is sent in rotation. */
 const PATTERN_BYTES = 4 * 1024 * 1024
-const MICROSECONDS = 1_000
 
 export class SendingProgram implements MeasuredProgram {
   private readonly arena: Arena
@@ -208,33 +206,23 @@ export class SendingProgram implements MeasuredProgram {
     return mp
   }
 
-  async pingpong(startAt: number, seconds: number): Promise<Float64Array> {
+  async pingpong(times: LoadSeconds): Promise<RoundTripTimes> {
     const connection = await this.open(PORT_ECHO)
     const byte = allocb(this.arena, 1)!
     byte.dblk.bytes[byte.wptr++] = 0x78
-    const samples = new Float64Array(SAMPLES_MAX)
-    let count = 0
-    let sentAt = 0
-    const begin = startAt - performance.timeOrigin
-    const end = begin + seconds * 1_000
+    const trips = new RoundTrips(times)
     await new Promise<void>((resolve, reject) => {
-      const ask = (): void => {
-        sentAt = performance.now()
-        connection.putmsg(dupb(byte)!)
-      }
       connection.onReadable = () => {
         for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) freemsg(mp)
-        const now = performance.now()
-        if (sentAt >= begin && count < SAMPLES_MAX) samples[count++] = (now - sentAt) * MICROSECONDS
-        if (now < end || count === 0) ask()
+        if (trips.next()) connection.putmsg(dupb(byte)!)
         else resolve()
       }
       connection.onClosed = () => reject(new StackError('ERR_HOST', 'the echo connection ended'))
-      ask()
+      connection.putmsg(dupb(byte)!)
     })
     connection.close()
     freemsg(byte)
-    return samples.subarray(0, count).sort()
+    return trips.result()
   }
 
   private async open(port: number): Promise<ProgramConnection> {

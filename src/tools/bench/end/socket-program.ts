@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { CopiesCheck } from '../copies/copies-result.ts'
+import { type LoadSeconds, RoundTrips, type RoundTripTimes } from '../harness/loads.ts'
 import type { MeasuredProgram, MessageSender } from './message-program.ts'
 import { patternBytes } from './pattern.ts'
 import { type NetModule, PORT_DISCARD, PORT_ECHO } from './services.ts'
@@ -10,8 +11,6 @@ import { type NetModule, PORT_DISCARD, PORT_ECHO } from './services.ts'
 const PATTERN_BYTES = 4 * 1024 * 1024
 /** Minimum bytes written before yielding to the event loop. */
 const TURN_BYTES = 256 * 1024
-const SAMPLES_MAX = 1_000_000
-const MICROSECONDS = 1_000
 
 export class SocketProgram implements MeasuredProgram {
   private readonly net: NetModule
@@ -64,30 +63,20 @@ export class SocketProgram implements MeasuredProgram {
     )
   }
 
-  async pingpong(startAt: number, seconds: number): Promise<Float64Array> {
+  async pingpong(times: LoadSeconds): Promise<RoundTripTimes> {
     const socket = await this.open(PORT_ECHO)
-    const samples = new Float64Array(SAMPLES_MAX)
     const byte = Buffer.from('x')
-    const begin = startAt - performance.timeOrigin
-    const end = begin + seconds * 1_000
-    let count = 0
-    let sentAt = 0
+    const trips = new RoundTrips(times)
     await new Promise<void>((resolve, reject) => {
-      const ask = (): void => {
-        sentAt = performance.now()
-        socket.write(byte)
-      }
       socket.on('data', () => {
-        const now = performance.now()
-        if (sentAt >= begin && count < SAMPLES_MAX) samples[count++] = (now - sentAt) * MICROSECONDS
-        if (now < end || count === 0) ask()
+        if (trips.next()) socket.write(byte)
         else resolve()
       })
       socket.on('error', reject)
-      ask()
+      socket.write(byte)
     })
     socket.destroy()
-    return samples.subarray(0, count).sort()
+    return trips.result()
   }
 
   private async open(port: number): Promise<Socket> {

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../stack/socket/tcp-endpoint.ts'
 import type { InProcessArm } from '../copies/copies-result.ts'
-import { IN_PROCESS, STEPS } from '../copies/copies-steps.ts'
+import { STEPS } from '../copies/copies-steps.ts'
 import { copyModule } from '../copies/copy-module.ts'
 import { NEAR } from '../harness/peers.ts'
 import { SendingProgram } from './message-program.ts'
@@ -46,7 +46,7 @@ const BOUNDARIES: Readonly<Record<InProcessArm, number>> = {
   own: 0,
 }
 
-for (const id of IN_PROCESS) {
+for (const id of Object.keys(STEPS) as (keyof typeof STEPS)[]) {
   const reason = id === 'i' ? (whyNoIntegrity() ?? '') : ''
   describe.skipIf(reason !== '')(titled(`bench/copies: arm ${id} over a wire`, reason), () => {
     it('delivers every byte, in order', async () => {
@@ -103,10 +103,10 @@ export const seal = { name: 'seal', hiwat: 1, lowat: 0, open: () => 0, close: ()
 
   it('a round trip is told in microseconds', async () => {
     const { program } = await programOf('g')
-    const samples = await program.pingpong(Date.now(), 0.05)
-    expect(samples.length).toBeGreaterThan(0)
-    expect(samples[0]!).toBeGreaterThan(0)
-    expect(samples.at(-1)!).toBeGreaterThanOrEqual(samples[0]!)
+    const { count, p50Us, p999Us } = await program.pingpong({ seconds: 0.05, warmupSeconds: 0 })
+    expect(count).toBeGreaterThan(0)
+    expect(p50Us).toBeGreaterThan(0)
+    expect(p999Us).toBeGreaterThanOrEqual(p50Us)
   })
 
   it('a digest differs where a byte, or the order of two, does', () => {

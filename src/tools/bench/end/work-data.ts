@@ -30,7 +30,7 @@ export function workData(): Buffer {
   return data
 }
 
-/** Whether a block has the bytes that belong at `offset` of a connection. */
+/** Checks that a block has the bytes that belong at `offset` of a connection. */
 export function isExpected({ dblk, rptr, wptr }: Mblk, offset: number): boolean {
   const at = offset % FILE_BYTES
   const wrap = Math.min(wptr, rptr + FILE_BYTES - at)

@@ -30,7 +30,7 @@ export class WorkProgram {
   readonly arena: Arena
   readonly options: WorkOptions
   readonly fd: number
-  /** Whether the parser compares every byte, and not only the headers. */
+  /** True while the parser compares every byte, and not only the headers. */
   isChecking = false
   private readonly flows: readonly WorkFlow[]
   private endAt = 0

@@ -1,8 +1,9 @@
 /** `putnext bench filter`: the time that the packet filter takes for one packet, in process and without a device. */
 import { Lockstep } from '../../../stack/streams/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import { type Arm, measure } from '../harness/harness.ts'
+import type { Arm } from '../harness/harness.ts'
 import { priced } from '../harness/priced.ts'
+import { measure } from '../harness/rounds.ts'
 import {
   type Measured,
   reportScenarios,

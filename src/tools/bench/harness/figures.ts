@@ -17,9 +17,16 @@ export const roundsOf = (
 ): readonly number[] | undefined =>
   figures.find(one => one.scenario === scenario && one.arm === arm && one.figure === figure)?.rounds
 
-/** A load that got nothing through has starved. That says nothing about its speed. */
-export const isStarved = (figure: string, value: number): boolean =>
-  value === 0 && /\/s\b|PerSecond/.test(figure)
+/** A load that got nothing through has starved. Another process reports its NaN as null. */
+export const isStarved = (figure: string, value: number | null): boolean =>
+  value === null || (value === 0 && /\/s\b|PerSecond/.test(figure))
+
+export function starvedWarning({ scenario, arm, figure, rounds }: BenchFigure): string[] {
+  const { length } = rounds.filter(Number.isNaN)
+  return length === 0
+    ? []
+    : [`${scenario}, ${arm}, ${figureName(figure)}: missing in ${length} of ${rounds.length} rounds`]
+}
 
 /** Which way a figure should go; null if neither is better. */
 export type Better = 'more' | 'less' | null

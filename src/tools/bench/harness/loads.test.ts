@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { flight, localTurns, turns } from './loads.ts'
+import { flight, localTurns, turns, unlessStarved } from './loads.ts'
 
 const soon = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
@@ -19,6 +19,22 @@ describe('bench/loads', () => {
     const none = { seconds: 0, warmupSeconds: 0 }
     expect((await turns(soon, none)).p50Us).toBeGreaterThan(0)
     expect(localTurns(none).p99Us).toBeGreaterThan(0)
+  })
+
+  it.each([
+    [{ count: 5 }, { seconds: 1 }, Number.NaN],
+    [{ count: 6 }, { seconds: 1 }, 7],
+    [{ received: 2 }, { seconds: 1 }, Number.NaN],
+    [{ calls: 900, seconds: 0.1 }, { seconds: 1 }, Number.NaN],
+    [{ calls: 1 }, { seconds: 0.1 }, 7],
+    [{ calls: 1 }, { seconds: 0.1, isTrial: false }, Number.NaN],
+  ])('a load with %o of %o has the speeds %d, and keeps its counts', (counts, planned, speed) => {
+    const result = (value: number) => ({ ...counts, lost: 3, gbitPerSecond: value, p50Us: value })
+    expect(unlessStarved(result(7), { ...planned, warmupSeconds: 0 })).toEqual(result(speed))
+  })
+
+  it('a single round trip is missing, unless it is a trial', async () => {
+    expect((await turns(soon, { seconds: 0, warmupSeconds: 0, isTrial: false })).p50Us).toBeNaN()
   })
 
   it('tells the bytes of results', async () => {

@@ -1,9 +1,12 @@
 /** Load generators that time calls over any transport, one at a time or several in flight. */
 import { quantile } from './statistics.ts'
 
+/** Duration of a load in one round. The warm-up runs first and is not counted. */
 export interface LoadSeconds {
   readonly seconds: number
   readonly warmupSeconds: number
+  /** The load only tries a benchmark out, so any result will do. Default: true up to {@link TRIAL_SECONDS}. */
+  readonly isTrial?: boolean
 }
 
 export interface TurnsResult {
@@ -26,6 +29,9 @@ export interface Calls {
   end(): void
 }
 
+/** Longest load that only tries a benchmark out, in seconds. It gets no long warm-up. */
+export const TRIAL_SECONDS = 0.2
+const SAMPLES_MIN = 6
 const SAMPLES_MAX = 1_000_000
 /** Calls between two clock reads. Reading the clock is a noticeable fraction of a call's cost. */
 const CALLS_PER_LOOK = 16
@@ -42,21 +48,58 @@ export async function warmUp(call: OneCall): Promise<void> {
   for (let left = WARM_CALLS; left > 0 && performance.now() < end; left--) await call()
 }
 
-/** Times calls made one at a time. @throws any error from a call */
-export async function turns(call: OneCall, { seconds, warmupSeconds }: LoadSeconds): Promise<TurnsResult> {
-  const samples = new Float64Array(SAMPLES_MAX)
-  let count = 0
-  const begin = performance.now() + warmupSeconds * 1_000
-  const end = begin + seconds * 1_000
-  // Record at least one call, even if it outlasts the whole period.
-  for (let at = performance.now(); (at < end && count < SAMPLES_MAX) || count === 0; ) {
-    await call()
-    const now = performance.now()
-    if (at >= begin) samples[count++] = (now - at) * 1_000
-    at = now
+/** Makes the rates and times of a load NaN if it had only a handful of samples, or ran for under half of its time. */
+export function unlessStarved<T extends Readonly<Record<string, number>>>(
+  result: T,
+  planned: LoadSeconds,
+): T {
+  const { isTrial = planned.seconds <= TRIAL_SECONDS } = planned
+  const { count, received, calls, connections, seconds = planned.seconds } = result
+  const samples = count ?? received ?? calls ?? connections ?? SAMPLES_MIN
+  if (isTrial || (samples >= SAMPLES_MIN && seconds >= planned.seconds / 2)) return result
+  const speeds = Object.keys(result).filter(name => /[pP]erSecond$|Us$/.test(name))
+  return { ...result, ...Object.fromEntries(speeds.map(name => [name, Number.NaN])) }
+}
+
+export type RoundTripTimes = Readonly<Record<'count' | 'p50Us' | 'p99Us' | 'p999Us', number>>
+
+/** Collects the times of round trips, after a warm-up that begins at once. */
+export class RoundTrips {
+  private readonly samples = new Float64Array(SAMPLES_MAX)
+  private readonly times: LoadSeconds
+  private readonly begin: number
+  private sentAt = performance.now()
+  private count = 0
+
+  constructor(times: LoadSeconds) {
+    this.times = times
+    this.begin = this.sentAt + times.warmupSeconds * 1_000
   }
-  const sorted = samples.subarray(0, count).sort()
-  return { p50Us: quantile(sorted, 0.5), p99Us: quantile(sorted, 0.99) }
+
+  /** Ends one round trip and begins the next. @returns false once the time is over and at least one is recorded */
+  next(): boolean {
+    const now = performance.now()
+    if (this.sentAt >= this.begin) this.samples[this.count++] = (now - this.sentAt) * 1_000
+    this.sentAt = now
+    return this.count === 0 || (now < this.begin + this.times.seconds * 1_000 && this.count < SAMPLES_MAX)
+  }
+
+  result(): RoundTripTimes {
+    const sorted = this.samples.subarray(0, this.count).sort()
+    const at = (part: number): number => quantile(sorted, part)
+    return unlessStarved(
+      { count: this.count, p50Us: at(0.5), p99Us: at(0.99), p999Us: at(0.999) },
+      this.times,
+    )
+  }
+}
+
+/** Times calls made one at a time. @throws any error from a call */
+export async function turns(call: OneCall, times: LoadSeconds): Promise<TurnsResult> {
+  const trips = new RoundTrips(times)
+  do await call()
+  while (trips.next())
+  return trips.result()
 }
 
 /** Runs `inFlight` callers, each calling again as soon as it gets a reply. @throws any error from a call */

@@ -3,7 +3,8 @@ import '../../../with-node-parts.ts'
 import { readFileSync } from 'node:fs'
 import { cpus, release, totalmem } from 'node:os'
 import { VERSION } from '../../../node/node.ts'
-import { ROUNDS_MIN, SPREAD_MAX, type Summary } from './statistics.ts'
+import { type BenchFigure, starvedWarning } from './figures.ts'
+import { ROUNDS_MIN, tooFewRounds } from './statistics.ts'
 
 /** Share of the processors' time that other processes may take on a machine that counts as quiet. */
 const QUIET_SHARE = 0.15
@@ -58,25 +59,18 @@ export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
   }
 }
 
-/** Lists reasons why the figures may be unreliable. @param figures - pairs of name and summary */
+/** Lists reasons why the figures may be unreliable. */
 export function warningsOf(
   { busy, load }: MachineInfo,
   rounds: number,
-  figures: readonly (readonly [string, Pick<Summary, 'spread'>])[],
+  figures: readonly BenchFigure[],
 ): string[] {
   return [
     ...(busy
       ? [`the machine was busy when it began (load ${load.toFixed(1)}): measure again when it is not`]
       : []),
-    ...(rounds < ROUNDS_MIN
-      ? [`${rounds} ${rounds === 1 ? 'round decides' : 'rounds decide'} nothing: take at least ${ROUNDS_MIN}`]
-      : []),
-    ...figures
-      .filter(([, { spread }]) => spread > SPREAD_MAX)
-      .map(
-        ([name, { spread }]) =>
-          `${name}: the rounds differ by ${Math.round(spread * 100)} %: too much to tell`,
-      ),
+    ...(rounds < ROUNDS_MIN ? [`${tooFewRounds(rounds)}: take at least ${ROUNDS_MIN}`] : []),
+    ...figures.flatMap(starvedWarning),
   ]
 }
 

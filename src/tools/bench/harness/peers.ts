@@ -10,6 +10,7 @@ import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import { type LoadTimes, limitMsOf } from './harness.ts'
+import { unlessStarved } from './loads.ts'
 import { type End, onProcessor } from './placement.ts'
 import type { OnProgress } from './progress.ts'
 
@@ -135,16 +136,16 @@ export async function runPeer(
   place: PeerSite | null,
   name: PeerProgram,
   args: readonly string[],
-  { seconds, warmupSeconds, signal }: LoadTimes,
+  times: LoadTimes,
 ): Promise<Record<string, number>> {
+  const { seconds, warmupSeconds, signal } = times
   const all = [...args, `--seconds=${seconds}`, `--warmup=${warmupSeconds}`]
-  const timeoutMs = limitMsOf({ seconds, warmupSeconds })
-  const { code, stdout, stderr } = await runIn(place, peerPath(name), all, timeoutMs, signal)
+  const { code, stdout, stderr } = await runIn(place, peerPath(name), all, limitMsOf(times), signal)
   const last = stdout.trim().split('\n').at(-1) ?? ''
   const reported: Record<string, number> = last.startsWith('{')
     ? JSON.parse(last, (_, value) => value ?? Number.NaN)
     : {}
-  if (code === 0 && reported['error'] === undefined) return reported
+  if (code === 0 && reported['error'] === undefined) return unlessStarved(reported, times)
   throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(reported['error'] ?? stderr.trim())}`)
 }
 

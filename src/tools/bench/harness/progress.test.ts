@@ -6,7 +6,7 @@ describe('bench/progress', () => {
     let now = 0
     const said: string[] = []
     const progress = new BenchProgress(
-      4,
+      Array(4).fill({ kind: 'load', ms: 5_000 }),
       20_000,
       text => said.push(text),
       () => now,

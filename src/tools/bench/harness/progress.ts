@@ -20,17 +20,14 @@ export class BenchProgress {
   private stepBegunAt: number
   private done = 0
 
-  /**
-   * @param steps - each with its estimate, or their number if they share `totalMs` equally
-   * @param totalMs - the run's time
-   */
+  /** @param totalMs - the run's time */
   constructor(
-    steps: number | readonly PlannedStep[],
+    steps: readonly PlannedStep[],
     totalMs: number,
     onProgress: OnProgress = () => {},
     now: () => number = () => performance.now(),
   ) {
-    this.steps = typeof steps === 'number' ? Array(steps).fill({ kind: '', ms: totalMs / steps || 1 }) : steps
+    this.steps = steps
     this.onProgress = onProgress
     this.now = now
     this.stepBegunAt = now()

@@ -2,7 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Demand, judgeDemand } from './demands.ts'
 import type { BenchFigure } from './figures.ts'
-import { type Arm, measure, type ScenarioTiming } from './harness.ts'
+import type { Arm, ScenarioTiming } from './harness.ts'
 import {
   describeMachine,
   type MachineInfo,
@@ -11,8 +11,8 @@ import {
   warningsOf,
 } from './machine.ts'
 import { describePlacement } from './placement.ts'
-import type { OnProgress } from './progress.ts'
 import type { BenchRequirement } from './requirements.ts'
+import { measure, type RoundOptions } from './rounds.ts'
 import { BenchSite, requirePrivileges } from './site.ts'
 import { type Ratio, type Summary, summarizeSamples } from './statistics.ts'
 
@@ -30,19 +30,11 @@ export interface BenchScenario extends ScenarioTiming {
   arms(site: BenchSite): readonly Arm[]
 }
 
-export interface ScenarioOptions {
-  /** Number of rounds. Default: 5. Fewer are inconclusive. */
-  readonly rounds?: number
-  /** Most time for the further rounds of a scenario with an undecided limit, in seconds. Default: 0. */
-  readonly decideSeconds?: number
-  /** Duration of each load. */
-  readonly seconds?: number
+export interface ScenarioOptions extends RoundOptions {
   /** Unmeasured warm-up before each load, in seconds. */
   readonly warmupSeconds?: number
   /** Names of scenarios; all by default. */
   readonly only?: readonly string[]
-  readonly signal?: AbortSignal
-  readonly onProgress?: OnProgress
 }
 
 export interface ScenarioReport {
@@ -139,19 +131,11 @@ export async function reportScenarios(
     scenarios: reports.map(({ report }) => report),
     requirements: reports.flatMap(({ requirements }) => requirements),
     warnings: [
-      ...warningsOf(machine, rounds, []),
+      ...warningsOf(machine, rounds, figures),
       ...stolenTimeWarnings(before, readProcessorTimes()),
       ...new Set(reports.flatMap(({ missing }) => missing)),
-      ...figures.flatMap(starvedWarning),
     ],
   }
-}
-
-export function starvedWarning({ scenario, arm, figure, rounds }: BenchFigure): string[] {
-  const { length } = rounds.filter(Number.isNaN)
-  return length === 0
-    ? []
-    : [`${scenario}, ${arm}, ${figure}: missing in ${length} of ${rounds.length} rounds`]
 }
 
 export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }

@@ -3,8 +3,9 @@ import { assert } from '../../../stack/base/assert.ts'
 
 /** Minimum number of rounds for a conclusive comparison. */
 export const ROUNDS_MIN = 5
-/** Spread, relative to the median, above which a candidate's values count as disturbed. */
-export const SPREAD_MAX = 0.3
+
+export const tooFewRounds = (rounds: number): string =>
+  `${rounds} ${rounds === 1 ? 'round decides' : 'rounds decide'} nothing`
 
 /** Samples of one quantity, a value for each round. */
 export interface Summary {
@@ -82,7 +83,7 @@ export interface Ratio {
 /** @param over - numerators, one for each value of `under` and in the same order */
 export function compare(over: readonly number[], under: readonly number[]): Ratio {
   assert(over.length === under.length && over.length > 0, 'ratios need the same rounds')
-  const samples = over.map((value, round) => value / under[round]!)
+  const samples = over.map((value, round) => (value ?? Number.NaN) / under[round]!)
   const { min, max } = summarizeSamples(samples)
   return {
     ratioOfMedians: median(over) / median(under),

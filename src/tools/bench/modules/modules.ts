@@ -12,27 +12,19 @@ import { allocb, HEADROOM_BYTES } from '../../../stack/streams/mblk/index.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { type Demand, judgeDemand } from '../harness/demands.ts'
-import { type Arm, measure } from '../harness/harness.ts'
+import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
 import { describeMachine, type MachineInfo, warningsOf } from '../harness/machine.ts'
 import { priced, type Repeated } from '../harness/priced.ts'
-import type { OnProgress } from '../harness/progress.ts'
 import { type BenchRequirement, byMedian } from '../harness/requirements.ts'
+import { measure, type RoundOptions } from '../harness/rounds.ts'
 import { fitLine, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { NULL_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
 
-export interface ModulesBenchOptions {
-  /** Number of rounds. Default: 7. Fewer than 5 are inconclusive. */
-  readonly rounds?: number
-  /** Most time for further rounds while the limit is undecided. */
-  readonly decideSeconds?: number
-  /** Duration of each point in a round; 0.2 by default. */
-  readonly seconds?: number
+export interface ModulesBenchOptions extends RoundOptions {
   /** Messages sent between the two heap samples of each round. Default: 1,000,000. */
   readonly heapMessages?: number
-  readonly signal?: AbortSignal
-  readonly onProgress?: OnProgress
 }
 
 export interface ModulesReport {
@@ -127,7 +119,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
         judgeDemand('modules', DEMAND, figures).requirement,
         byMedian('heap allocated by message', { atMost: HEAP_BYTES_MAX }, 'bytes', allocated),
       ],
-      warnings: warningsOf(machine, rounds, [['the slope', slope]]),
+      warnings: warningsOf(machine, rounds, figures),
     }
   } finally {
     watch.close()

@@ -2,6 +2,7 @@
  * `putnext bench compare`: compares two runs of one benchmark, from two commits or two machines. Their rounds were not
  * interleaved, so it compares ranges instead of rounds and ignores differences within a tolerance.
  */
+import { counted } from '../../../stack/base/counted.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type BenchFigure, type Better, figureInfo, figureName } from '../harness/figures.ts'
 import { ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
@@ -169,7 +170,7 @@ function warningsOf(a: BenchReport, b: BenchReport): string[] {
       warnings.push(`the machine of ${name} was busy when it began (load ${machine.load.toFixed(1)})`)
     if (rounds < ROUNDS_MIN)
       warnings.push(
-        `${name} has ${rounds} rounds: what differs from round to round is not decided below ${ROUNDS_MIN}`,
+        `${name} has ${counted(rounds, 'round')}: what differs from round to round is not decided below ${ROUNDS_MIN}`,
       )
   }
   return warnings
@@ -217,7 +218,7 @@ export function comparisonText(comparison: Comparison, all: boolean): string {
 }
 
 const headText = (letter: string, { name, machine, startedAt, commit, rounds }: RunHead): string =>
-  `${letter}: ${name}, ${startedAt.slice(0, 10)}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}, ${rounds} rounds; ${machine}`
+  `${letter}: ${name}, ${startedAt.slice(0, 10)}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}, ${counted(rounds, 'round')}; ${machine}`
 
 function conclusionsText({ of, conclusions, concluded }: Comparison): string {
   if (concluded === 0) return ''

@@ -257,6 +257,19 @@ const WORK_HEAD = [
   'verdict',
 ]
 
+const ARM_FIGURES = ['cpuNsPerByte', 'copiedStack', 'copiedIpcKernel', 'syscallsPerMb', 'p50Us'] as const
+
+/** The main figures of the arms, narrow enough for a terminal. */
+export const armsTable = ({ arms }: CopiesResult): ResultTable => ({
+  caption: 'arms: medians, and copies of each byte',
+  head: ['', 'Gbit/s (range)', 'CPU ns/B', 'stack copies', 'IPC copies', 'I/O calls/MB', 'round trip µs'],
+  rows: arms.map(arm => [
+    armName(arm.id),
+    arm.figures.gbitPerSecond ? cellOf(arm.figures.gbitPerSecond) : 'missing',
+    ...ARM_FIGURES.map(name => (name in arm.figures ? medianCell(arm, name) : '')),
+  ]),
+})
+
 /** One table for each of the user's arms. */
 export function beforeAndAfter(result: CopiesResult): ResultTable[] {
   const loads = [

@@ -1,7 +1,7 @@
 /** Renders the report of `putnext bench copies` for a terminal. */
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { moduleCost } from '../copies/module-cost.ts'
-import { beforeAndAfter, missingTexts, workFigures } from './copies-figures.ts'
+import { armsTable, beforeAndAfter, missingTexts, workFigures } from './copies-figures.ts'
 import { openingOf, SLOWDOWNS_TITLE, slowdownsOf } from './copies-opening.ts'
 import { runOf } from './run.ts'
 import { ratioCell, runText, textTable } from './tables.ts'
@@ -16,13 +16,13 @@ export function copiesText(result: CopiesResult): string {
     return [label, ratioCell(ratio), bar.padEnd(BAR_CHARACTERS)]
   })
   const run = runOf(result)
-  const scenarios = run.scenarios.filter(({ name }) => !result.workloads?.some(one => one.name === name))
+  const scenarios = run.scenarios.filter(({ name }) => name === 'modules' || name === 'calls')
   const tables = [...workFigures(result).flatMap(figure => figure.tables), ...beforeAndAfter(result)]
   // The user's own results come last, where the terminal stops.
   const parts = [
     openingOf(result).join('\n'),
     SLOWDOWNS_TITLE + textTable({ head: ['', '', ''], rows }),
-    runText({ ...run, scenarios }),
+    runText({ ...run, scenarios }, [armsTable(result)]),
     missingTexts(result).join('\n'),
     ...tables.map(table => `${table.caption}\n${textTable(table)}`),
     moduleCost(result),

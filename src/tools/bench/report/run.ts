@@ -5,7 +5,7 @@ import { armName } from '../copies/copies-steps.ts'
 import type { BenchFigure } from '../harness/figures.ts'
 import type { MachineInfo } from '../harness/machine.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
-import type { SuiteReport } from '../harness/scenario-run.ts'
+import type { ScenarioReport, SuiteReport } from '../harness/scenario-run.ts'
 import type { Ratio, Summary } from '../harness/statistics.ts'
 import type { ModulesReport } from '../modules/modules.ts'
 import type { UdpReport } from '../udp/udp.ts'
@@ -16,14 +16,7 @@ import type { BenchReport } from './saved.ts'
 export interface ScenarioTable {
   readonly name: string
   readonly title: string
-  readonly arms: readonly {
-    readonly name: string
-    readonly title: string
-    /** Non-numeric results by name, shown as the last columns. */
-    readonly words?: Readonly<Record<string, string>>
-  }[]
-  /** Figures that are shown; all by default. */
-  readonly columns?: readonly string[]
+  readonly arms: readonly Omit<ScenarioReport['arms'][number], 'figures'>[]
 }
 
 /** The ratio of one arm to another. */
@@ -210,16 +203,6 @@ function udpRatios(against: 'ceiling' | 'lingering', of: Ratios): Compared[] {
   ]
 }
 
-/** The columns that fit a terminal's width. */
-const COPIES_COLUMNS = [
-  'gbitPerSecond',
-  'cpuNsPerByte',
-  'copiedStack',
-  'copiedIpcKernel',
-  'syscallsPerMb',
-  'p50Us',
-]
-
 const sizeName = (bytes: number): string => `${bytes} bytes`
 
 function ofCopies(result: CopiesResult, nameOf: typeof armName): RunSummary & Pick<BenchRun, 'requirements'> {
@@ -254,7 +237,7 @@ function ofCopies(result: CopiesResult, nameOf: typeof armName): RunSummary & Pi
   return {
     setting: `messages of ${main}; ${where}`,
     scenarios: [
-      { name: main, title: 'arms', arms: namesOf(arms), columns: COPIES_COLUMNS },
+      { name: main, title: 'arms', arms: namesOf(arms) },
       ...workloads.map(work => ({ ...work, arms: namesOf(work.arms) })),
       ...prices.scenarios,
     ],

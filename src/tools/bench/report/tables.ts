@@ -1,4 +1,5 @@
 /** Tables of figures: made once, written as plain text, as Markdown, or by `report/page.ts` as HTML. */
+import { counted } from '../../../stack/base/counted.ts'
 import { figureName, roundsOf } from '../harness/figures.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
 import { type Ratio, ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
@@ -37,8 +38,8 @@ export const verdictText = (verdict: string): string => (verdict === 'unclear' ?
  */
 export function scenarioTable(
   { figures }: Pick<BenchRun, 'figures'>,
-  { name, title, arms, columns }: ScenarioTable,
-  only = columns,
+  { name, title, arms }: ScenarioTable,
+  only?: readonly string[],
 ): ResultTable {
   const has = (figure: string, arm?: string): boolean =>
     figures.some(
@@ -102,17 +103,18 @@ export function markdownTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>
   return [line(head), line(rule), ...rows.map(row => line(row.map(plain)))].join('\n')
 }
 
-/** The human-readable report that a command prints. */
-export function runText(run: BenchRun): string {
+/** The human-readable report that a command prints. @param first - tables before those of the scenarios */
+export function runText(run: BenchRun, first: readonly ResultTable[] = []): string {
   const { machine, rounds, seconds, setting, scenarios, requirements } = run
   const ratios = run.ratios.filter(({ name }) => !requirements.some(one => one.name === name))
   const { processor, processors, kernel, node, putnext, load } = machine
   const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))
   const head =
     `${processor}, ${processors} processors, Linux ${kernel}, Node ${node}, putnext ${putnext}, load ${load.toFixed(1)}\n` +
-    `${rounds}${most > rounds ? ` to ${most}` : ''} rounds, loads of ${seconds} s; medians and ranges; ${setting}` +
+    `${most > rounds ? `${rounds} to ` : ''}${counted(most, 'round')}, loads of ${seconds} s; medians and ranges; ${setting}` +
     (most < ROUNDS_MIN ? '' : '\nRatios and limits have the 95 % confidence interval of their median.')
   const tables = [
+    ...first,
     ...scenarios.map(scenario => scenarioTable(run, scenario)),
     ...(ratios.length === 0 ? [] : [ratiosTable(ratios)]),
     requirementsTable(requirements),

@@ -10,30 +10,22 @@ import type { AnyDriver } from '../../../stack/streams/module.ts'
 import { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopiesByPlace, type CopiesPerDatagram, copiesPerDatagram } from '../harness/copy-counts.ts'
-import { type Arm, measure } from '../harness/harness.ts'
+import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
-import { describeMachine, type MachineInfo, warningsOf } from '../harness/machine.ts'
-import { type BenchRequirement, byMedian, once } from '../harness/requirements.ts'
+import { describeMachine, warningsOf } from '../harness/machine.ts'
+import { byMedian, once } from '../harness/requirements.ts'
+import { measure } from '../harness/rounds.ts'
 import { quantile, type Summary, summarizeSamples } from '../harness/statistics.ts'
-import type { UdpPlan } from './udp-report.ts'
+import type { UdpPlan, UdpReportBase } from './udp-report.ts'
 
-export interface UdpInprocReport {
-  readonly kind: 'udp'
+export interface UdpInprocReport extends UdpReportBase {
   readonly mode: 'inproc'
-  readonly machine: MachineInfo
-  readonly rounds: number
-  readonly seconds: number
-  readonly bytes: number
-  readonly window: number
-  readonly family: 4 | 6
   /** Datagram round trips per second. */
   readonly windowPerSecond: Summary
   readonly pingpongP50Us: Summary
   readonly pingpongP99Us: Summary
   readonly copies: readonly CopiesPerDatagram[]
   readonly heap: readonly HeapGrowth[]
-  readonly requirements: readonly BenchRequirement[]
-  readonly warnings: readonly string[]
 }
 
 const ECHO_PORT = 7
@@ -180,7 +172,7 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
       ],
       warnings: [
         'in one process, over a wire: no kernel, no device, and no ceiling to compare with',
-        ...warningsOf(machine, rounds, []),
+        ...warningsOf(machine, rounds, figures),
       ],
     }
   } finally {

@@ -8,14 +8,7 @@ import { type MachineInfo, warningsOf } from '../harness/machine.ts'
 import type { PingResult } from '../harness/peers.ts'
 import type { OnProgress } from '../harness/progress.ts'
 import { type BenchRequirement, byMedian, once } from '../harness/requirements.ts'
-import { starvedWarning } from '../harness/scenario-run.ts'
-import {
-  compareCommon,
-  intervalOf,
-  type Ratio,
-  type Summary,
-  summarizeSamples,
-} from '../harness/statistics.ts'
+import { compareCommon, type Ratio, type Summary, summarizeSamples } from '../harness/statistics.ts'
 
 const CANDIDATES = ['ceiling', 'lingering', 'node', 'kernel', 'gvisor', 'lwip'] as const
 type CandidateName = (typeof CANDIDATES)[number]
@@ -58,15 +51,17 @@ export interface Ratios {
   readonly pingpongP50: Ratio
 }
 
-export interface UdpNamespaceReport {
+/** The fields that both modes report. */
+export interface UdpReportBase extends Pick<UdpPlan, 'rounds' | 'seconds' | 'bytes' | 'window' | 'family'> {
   readonly kind: 'udp'
-  readonly mode: 'namespaces'
   readonly machine: MachineInfo
-  readonly rounds: number
-  readonly seconds: number
-  readonly bytes: number
-  readonly window: number
-  readonly family: 4 | 6
+  readonly requirements: readonly BenchRequirement[]
+  /** Reasons why the figures may be unreliable. */
+  readonly warnings: readonly string[]
+}
+
+export interface UdpNamespaceReport extends UdpReportBase {
+  readonly mode: 'namespaces'
   readonly candidates: readonly CandidateReport[]
   /** The node's values divided by those of the minimal C program, which is the upper bound. */
   readonly ratios: Ratios
@@ -80,9 +75,6 @@ export interface UdpNamespaceReport {
   readonly steady: readonly NodeCount[]
   /** Results of `ping -f`. Empty if iputils ping(8) is not installed. */
   readonly pings: readonly PingResult[]
-  readonly requirements: readonly BenchRequirement[]
-  /** Reasons why the figures may be unreliable. */
-  readonly warnings: readonly string[]
 }
 
 type UdpDemand = Demand & { readonly name: string; readonly against: string }
@@ -117,9 +109,6 @@ export const UDP_DEMANDS: readonly UdpDemand[] = [
     demand('pingpongP99Us', rival, { atMost: 1 }),
   ]),
 ]
-
-/** Narrows a summary to its median's interval: many rounds always have outliers. */
-const likely = ({ samples }: Summary): Summary => summarizeSamples(intervalOf(samples) ?? samples)
 
 /** Counts that accompany the figures. */
 interface Counted extends Pick<UdpNamespaceReport, 'counted' | 'steady' | 'pings'> {}
@@ -159,10 +148,6 @@ export function reportOf(
     const unit = 'atLeast' in one.limit ? 'times its rate' : 'times its time'
     return { comparison: { ...one, ratio: ratio! }, requirement: { ...requirement, name: one.name, unit } }
   })
-  const spreads = candidates.flatMap((one): [string, Summary][] => [
-    [`${one.title}, window`, likely(one.windowPerSecond)],
-    [`${one.title}, ping-pong`, likely(one.pingpongP50Us)],
-  ])
   return {
     kind: 'udp',
     mode: 'namespaces',
@@ -184,8 +169,7 @@ export function reportOf(
       ...requirementsOf([...counted.window, ...counted.pingpong, ...steady], steady, pings),
     ],
     warnings: [
-      ...warningsOf(machine, rounds, spreads),
-      ...figures.flatMap(starvedWarning),
+      ...warningsOf(machine, rounds, figures),
       ...absent,
       ...candidates
         .filter(({ wrong }) => wrong > 0)

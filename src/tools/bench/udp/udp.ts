@@ -4,7 +4,7 @@
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import { copiesPerDatagram } from '../harness/copy-counts.ts'
-import { type Arm, type ArmProcess, type MeasureOptions, measure } from '../harness/harness.ts'
+import type { Arm, ArmProcess } from '../harness/harness.ts'
 import { heapGrowth } from '../harness/heap.ts'
 import { describeMachine } from '../harness/machine.ts'
 import {
@@ -22,8 +22,8 @@ import {
   TUN,
 } from '../harness/peers.ts'
 import { NodeProcess, PeerProcess } from '../harness/processes.ts'
-import type { OnProgress } from '../harness/progress.ts'
 import { findRivals, RIVAL_ARGUMENTS } from '../harness/rivals.ts'
+import { type MeasureOptions, measure, type RoundOptions } from '../harness/rounds.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
 import { runInproc, type UdpInprocReport } from './udp-inproc.ts'
@@ -31,13 +31,7 @@ import { type NodeCount, reportOf, UDP_DEMANDS, type UdpNamespaceReport, type Ud
 
 export type UdpReport = UdpNamespaceReport | UdpInprocReport
 
-export interface UdpBenchOptions {
-  /** Number of rounds. Default: 5. Fewer are inconclusive. */
-  readonly rounds?: number
-  /** Most time for further rounds while a limit is undecided, in seconds. Default: 0. */
-  readonly decideSeconds?: number
-  /** Duration of each load. Default: 0.25, and 3 with `inproc`. */
-  readonly seconds?: number
+export interface UdpBenchOptions extends RoundOptions {
   /** Measure two stacks in this process, without a device, the kernel or the C baseline. */
   readonly inproc?: boolean
   /** Size of each datagram, 8 to 1,400; 64 by default. */
@@ -50,8 +44,6 @@ export interface UdpBenchOptions {
   readonly pings?: number
   /** Path of a CLI entry file to run instead of this package's. */
   readonly program?: string
-  readonly signal?: AbortSignal
-  readonly onProgress?: OnProgress
 }
 
 const PORT = 7

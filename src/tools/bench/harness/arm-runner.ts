@@ -1,0 +1,86 @@
+/** Starts, loads and stops arms, and collects their figures. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { type BenchFigure, isStarved } from './figures.ts'
+import type { Arm, ArmSetup, LoadTimes, ScenarioTiming } from './harness.ts'
+
+/** Longest warm-up of processes that were kept from an earlier round, as a part of the load. V8 has compiled by then. */
+const KEPT_WARMUP_SHARE = 0.3
+
+/** One arm in one round. */
+export interface ArmTurn {
+  readonly scenario: ScenarioTiming & { readonly name: string }
+  readonly arm: Arm
+  readonly round: number
+}
+
+export class ArmRunner {
+  private readonly options: LoadTimes
+  private readonly found = new Map<string, BenchFigure & { readonly rounds: number[] }>()
+  private readonly running = new Set<ArmSetup>()
+  private readonly failedNames = new Set<string>()
+
+  constructor(options: LoadTimes) {
+    this.options = options
+  }
+
+  get figures(): BenchFigure[] {
+    return [...this.found.values()].filter(({ arm }) => !this.failedNames.has(arm))
+  }
+
+  async start(arm: ArmSetup): Promise<void> {
+    this.running.add(arm)
+    for (const part of arm.parts) await this.attempt(arm, () => part.start())
+    await this.attempt(arm, async () => arm.begin?.(this.options))
+  }
+
+  /** Runs the turns side by side. */
+  async step(turns: readonly ArmTurn[]): Promise<void> {
+    // All processes are up before a load begins: a start takes a whole processor.
+    for (const { arm } of turns) if (!this.running.has(arm)) await this.start(arm)
+    await Promise.all(turns.map(turn => this.attempt(turn.arm, () => this.load(turn))))
+  }
+
+  /** Stops all processes, so that pending waits on them fail. `endAll` awaits their exit. */
+  interrupt(): void {
+    for (const { parts } of this.running) for (const part of parts) void part.stop()
+  }
+
+  async endAll(): Promise<void> {
+    for (const arm of [...this.running].reverse()) await this.end(arm)
+  }
+
+  private async end(arm: ArmSetup): Promise<void> {
+    for (const part of [...arm.parts].reverse()) await part.stop()
+    this.running.delete(arm)
+  }
+
+  private async load({ scenario, arm, round }: ArmTurn): Promise<void> {
+    const { options, found } = this
+    const { name, seconds = options.seconds, keep = false } = scenario
+    const longest = keep && round > 0 ? KEPT_WARMUP_SHARE * Math.min(1, seconds) : Infinity
+    const warmupSeconds = Math.min(options.warmupSeconds, longest)
+    const given = await arm.run({ seconds, warmupSeconds, signal: options.signal }, round)
+    for (const [figure, value] of Object.entries(given)) {
+      const key = `${name}/${arm.name}/${figure}`
+      if (!found.has(key)) found.set(key, { scenario: name, arm: arm.name, figure, rounds: [] })
+      const { rounds } = found.get(key)!
+      while (rounds.length < round) rounds.push(Number.NaN)
+      rounds.push(isStarved(figure, value) ? Number.NaN : value)
+    }
+    if (!keep) await this.end(arm)
+  }
+
+  private async attempt(arm: ArmSetup, work: () => Promise<void>): Promise<void> {
+    try {
+      this.options.signal?.throwIfAborted()
+      if (!this.failedNames.has(arm.name)) await work()
+    } catch (error) {
+      // Ctrl-C also ends the arms' processes. Do not report that as their failure.
+      this.options.signal?.throwIfAborted()
+      if (arm.failed === undefined || !(error instanceof StackError)) throw error
+      this.failedNames.add(arm.name)
+      arm.failed(error)
+      for (const one of this.running) if (one.name === arm.name) await this.end(one)
+    }
+  }
+}
