@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { judgeDemand } from './demands.ts'
+import { judgeDemand, undecidedArms } from './demands.ts'
 import {
   compare,
+  compareCommon,
   fitLine,
   intervalOf,
   judge,
@@ -49,6 +50,7 @@ describe('bench/statistics', () => {
     expect(judge([0.7, 0.7, 0.7, 0.8], limit)).toBe('unclear')
     expect(judge([0.7, 0.7, Number.NaN, 0.8, 0.9], limit)).toBe('unclear')
     expect(judge([1.3, 1.2, 1.1, 1, 1], { atMost: 1.3 })).toBe('held')
+    expect(judge([0.6], limit, 1)).toBe('held')
     expect(judge([0], { atMost: 0 }, 1)).toBe('held')
     expect(judge([1], { atMost: 0 }, 1)).toBe('missed')
   })
@@ -76,6 +78,21 @@ describe('bench/statistics', () => {
       max: 2,
       interval: null,
     })
+  })
+
+  it('pairs the first rounds if one candidate went on, and reads a saved null as missing', () => {
+    expect(compareCommon(JSON.parse('[2, null, 6, 50]'), [1, 2, 3]).samples).toEqual([2, Number.NaN, 2])
+  })
+
+  it("a demand has the median of the ratios to the other arm's figure, and needs no more rounds once missed", () => {
+    const figures = [
+      { scenario: 's', arm: 'a', figure: 'ours', rounds: [1, 2, 9, 12, 5] },
+      { scenario: 's', arm: 'b', figure: 'theirs', rounds: [1, 2, 3, 4, 5] },
+    ]
+    const demand = { arm: 'a', figure: 'ours', against: 'b', theirFigure: 'theirs', limit: { atLeast: 4 } }
+    expect(judgeDemand('s', demand, figures).requirement).toMatchObject({ measured: 1, verdict: 'missed' })
+    expect(undecidedArms('s', [demand], figures)).toEqual([])
+    expect(undecidedArms('s', [{ ...demand, limit: { atLeast: 2 } }], figures)).toEqual(['a', 'b'])
   })
 
   it('one failure in many rounds misses a limit of 0', () => {
