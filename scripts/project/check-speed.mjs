@@ -69,7 +69,8 @@ for (const [at, { command }] of chosen.entries()) {
   say(`[${at + 1}/${chosen.length}] putnext bench ${command}`)
   if (!waitForQuiet(bench, WAIT_MS)) say('the machine stays busy; measuring anyway')
   try {
-    const figures = await judgeFigures(bench, count => takePairs(command, count))
+    let pairs = 0
+    const figures = await judgeFigures(bench, () => takePair(command, pairs++))
     compared += figures.length
     report(figures)
   } catch (error) {
@@ -82,21 +83,17 @@ for (const fault of faults) say(`FAILED: ${fault}`)
 if (faults.length > 0) process.exitCode = 1
 else say(`figures compared with ${version}: ${compared}; none has fallen by a tenth`)
 
-/** @param {string} command @param {number} count @returns {Promise<import('./speed-falls.mjs').RunPair[]>} */
-async function takePairs(command, count) {
+/** @param {string} command @param {number} number @returns {Promise<import('./speed-falls.mjs').RunPair>} */
+async function takePair(command, number) {
   const run = async (/** @type {string} */ root) => {
     const { code, json, fault } = await runBench(root, command, { limitMs: ROUND_MS, signal, isSilent: true })
     if (root === RELEASE && code === EXIT_USAGE) throw new NewScenario()
     if (fault !== null) throw new Error(`${root === RELEASE ? version : 'the checkout'}: ${fault}`)
     return bench.runOf(bench.reportIn(JSON.parse(json), command))
   }
-  const pairs = []
-  while (pairs.length < count) {
-    // Each goes first equally often.
-    if (pairs.length % 2 === 0) pairs.push({ before: await run(RELEASE), now: await run('.') })
-    else pairs.push({ now: await run('.'), before: await run(RELEASE) })
-  }
-  return pairs
+  // They take turns at going first.
+  if (number % 2 === 0) return { before: await run(RELEASE), now: await run('.') }
+  return { now: await run('.'), before: await run(RELEASE) }
 }
 
 /** @param {readonly import('./speed-falls.mjs').FigureVerdict[]} figures */

@@ -85,7 +85,7 @@ export function count(folder, work, share = 1) {
       `--callgrind-out-file=${out}`,
       ...[process.execPath, ...NODE_FLAGS, here('count-work.mjs'), folder, work, `${share}`],
     ])
-    warnOfDeoptimized(trace, work)
+    warnOfDeoptimized(trace, `${work} of ${folder}`)
     const [small, large] = [readCounts(`${out}.2`), readCounts(`${out}.3`)]
     const units = WORK[work].units * share
     return {

@@ -62,16 +62,34 @@ function changesOf(bench, pairs) {
   )
 }
 
+/** True if the rest of the first pairs cannot move the median across the line. @param {FigureChange} change */
+function hasMajority({ shares }) {
+  const low = shares.filter(share => share <= SUSPECT_SHARE).length
+  return Math.max(low, shares.length - low) > FIRST_PAIRS / 2
+}
+
+/** @param {FigureChange} change */
+const cannotFall = ({ shares }) => shares.filter(share => share >= 1).length > DECIDING_PAIRS - WORSE_PAIRS
+
 /**
- * The deciding pairs are new ones, because the first ones may have been chosen for their bad luck.
+ * The deciding pairs are new ones, because the first ones may have been chosen for their bad luck. Pairs that could not
+ * change whether a figure fell are left out.
  * @param {Bench} bench
- * @param {(count: number) => Promise<RunPair[]>} takePairs measures so many pairs
+ * @param {() => Promise<RunPair>} takePair
  * @returns {Promise<FigureVerdict[]>}
  */
-export async function judgeFigures(bench, takePairs) {
-  const first = changesOf(bench, await takePairs(FIRST_PAIRS))
-  const isSuspect = (/** @type {FigureChange} */ { share }) => share <= SUSPECT_SHARE
-  const deciding = first.some(isSuspect) ? changesOf(bench, await takePairs(DECIDING_PAIRS)) : []
+export async function judgeFigures(bench, takePair) {
+  /** @param {number} most @param {(change: FigureChange) => boolean} isSettled */
+  const measure = async (most, isSettled) => {
+    const pairs = [await takePair()]
+    while (pairs.length < most && !changesOf(bench, pairs).every(isSettled)) pairs.push(await takePair())
+    return changesOf(bench, pairs)
+  }
+  const first = await measure(FIRST_PAIRS, hasMajority)
+  const suspects = first.filter(({ share }) => share <= SUSPECT_SHARE)
+  const isSuspect = (/** @type {FigureChange} */ { name }) => suspects.some(one => one.name === name)
+  const deciding =
+    suspects.length > 0 ? await measure(DECIDING_PAIRS, one => !isSuspect(one) || cannotFall(one)) : []
   return first.map(change => {
     if (!isSuspect(change)) return { ...change, verdict: 'holds' }
     const again = deciding.find(({ name }) => name === change.name)

@@ -26,7 +26,7 @@ async function judged(arm: string, figure: string, factors: readonly number[], f
     )
     return { before, now: { ...before, figures } }
   }
-  const all = await judgeFigures(bench, async count => Array.from({ length: count }, next))
+  const all = await judgeFigures(bench, async () => next())
   return [
     ...all.filter(({ verdict }) => verdict !== 'holds').map(({ name, verdict }) => `${name} ${verdict}`),
     pairs,
@@ -34,42 +34,52 @@ async function judged(arm: string, figure: string, factors: readonly number[], f
 }
 
 const send = (...factors: number[]) => judged('node', 'send Gbit/s', factors)
-const five = (factor: number): number[] => Array(5).fill(factor)
+const three = (factor: number): number[] => Array(3).fill(factor)
 
 it('fails a rate that falls by a tenth, and no smaller fall', async () => {
-  expect(await send(0.89)).toEqual([`${SEND} fell`, 15])
-  expect(await send(0.91)).toEqual([15])
-  expect(await send(1)).toEqual([5])
-  expect(await send(2)).toEqual([5])
-  expect(await send(Number.NaN)).toEqual([`${SEND} fell`, 15])
-  expect(await send(0)).toEqual([`${SEND} fell`, 15])
+  expect(await send(0.89)).toEqual([`${SEND} fell`, 13])
+  expect(await send(0.91)).toEqual([13])
+  expect(await send(1)).toEqual([3])
+  expect(await send(2)).toEqual([3])
+  expect(await send(Number.NaN)).toEqual([`${SEND} fell`, 13])
+  expect(await send(0)).toEqual([`${SEND} fell`, 13])
 })
 
 it('fails a time that grows, in each kind of report', async () => {
   expect(await judged('node', 'ping-pong p50 µs', [1.2])).toEqual([
     'tcp bulk: node, ping-pong p50 µs fell',
-    15,
+    13,
   ])
-  expect(await judged('node', 'ping-pong p50 µs', [0.5])).toEqual([5])
+  expect(await judged('node', 'ping-pong p50 µs', [0.5])).toEqual([3])
   expect((await judged('node', 'pingpongP50Us', [1.2], 'udp'))[0]).toMatch(/^udp .* fell$/)
   expect((await judged('each module', 'nanoseconds', [1.2], 'modules'))[0]).toMatch(/^modules .* fell$/)
 })
 
 it('guards figures with a limit of their own, but not those of C', async () => {
-  expect(await judged('node', 'connections/s', [0.8])).toEqual(['tcp churn: node, connections/s fell', 15])
-  expect(await judged('ceiling', 'send Gbit/s', [0.5])).toEqual([5])
+  expect(await judged('node', 'connections/s', [0.8])).toEqual(['tcp churn: node, connections/s fell', 13])
+  expect(await judged('ceiling', 'send Gbit/s', [0.5])).toEqual([3])
 })
 
 it('does not fail for noise', async () => {
   expect(await send(0.1, 0.1, 1)).toEqual([5])
-  expect(await send(...five(0.5), 1)).toEqual([15])
-  expect(await send(...five(0.5), 1.3, 1.2, 0.7)).toEqual([`${SEND} unclear`, 15])
-  expect(await send(...five(0.5), 1.3, 0.7)).toEqual([`${SEND} fell`, 15])
+  expect(await send(...three(0.5), 1)).toEqual([5])
+  expect(await send(...three(0.5), ...three(0.7), 1.3, 1.2)).toEqual([`${SEND} unclear`, 8])
+  expect(await send(...three(0.5), 1.3, 0.7)).toEqual([`${SEND} fell`, 13])
+})
+
+it('fails whenever all 15 pairs would, wherever the lucky ones come', async () => {
+  for (let first = 0; first < 32; first++) {
+    const shares = [0, 1, 2, 3, 4].map(bit => ((first >> bit) & 1 ? 1.2 : 0.7))
+    const third = shares.flatMap((share, at) => (share < 1 ? [at] : []))[2]
+    const deciding = Array.from({ length: 10 }, (_, at) => (at === first % 10 ? 1.2 : 0.7))
+    const verdicts = await send(...shares.slice(0, (third ?? 4) + 1), ...deciding)
+    expect(verdicts.includes(`${SEND} fell`)).toBe(third !== undefined)
+  }
 })
 
 it('leaves out a figure that the release lacks', async () => {
   const pair = { before: saved('wire-tcp'), now: saved('tcp-bulk-churn') }
-  expect(await judgeFigures(bench, async count => Array(count).fill(pair))).toEqual([])
+  expect(await judgeFigures(bench, async () => pair)).toEqual([])
 })
 
 it('takes one round of one scenario at a time', () => {
