@@ -20,7 +20,8 @@ const WORSE_PAIRS = 9
 
 /** Our own figures that have a limit, by name. @param {Bench} bench @param {Run} run */
 function guardedFigures(bench, { kind, figures, ratios, requirements }) {
-  const guarded = figures.filter(
+  const ours = figures.filter(({ arm }) => arm !== 'ceiling')
+  const guarded = ours.filter(
     ({ scenario, arm, figure }) =>
       ratios.some(one => one.scenario === scenario && one.arm === arm && one.figure === figure) ||
       requirements.some(({ name }) => name === `${scenario}: ${arm}, ${figure}`) ||
@@ -31,6 +32,13 @@ function guardedFigures(bench, { kind, figures, ratios, requirements }) {
   )
 }
 
+/** A checkout that starves has fallen. Beside a release that starves, it holds. @param {number} before @param {number} now @param {boolean} isRate */
+function shareOf(before, now, isRate) {
+  if (!(now > 0)) return 0
+  if (!(before > 0)) return 1
+  return isRate ? now / before : before / now
+}
+
 /**
  * Leaves out figures that a run lacks, and counts that reach 0: their own limits decide.
  * @param {Bench} bench @param {readonly RunPair[]} pairs @returns {FigureChange[]}
@@ -38,24 +46,23 @@ function guardedFigures(bench, { kind, figures, ratios, requirements }) {
 function changesOf(bench, pairs) {
   return [...guardedFigures(bench, /** @type {RunPair} */ (pairs[0]).now)].flatMap(
     ([name, { scenario, arm, figure }]) => {
-      // A checkout that starves has fallen.
       const valuesOf = (/** @type {keyof RunPair} */ side) =>
-        pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [0]) || 0)
+        pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [0]))
       const [before, now] = [valuesOf('before'), valuesOf('now')]
       const { better } = bench.figureInfo(figure)
       const isRate = better === 'more'
-      if (better === null || !before.every(value => value > 0) || !(isRate || now.every(value => value > 0)))
-        return []
-      const { medianOfRatios, samples } = isRate
-        ? bench.compareCommon(now, before)
-        : bench.compareCommon(before, now)
+      const isLeftOut = isRate
+        ? before.every(value => value === 0)
+        : [...before, ...now].some(value => value <= 0)
+      if (better === null || isLeftOut) return []
+      const shares = now.map((value, at) => shareOf(before[at] ?? 0, value, isRate))
       return [
         {
           name,
           before: bench.median(before),
           now: bench.median(now),
-          share: medianOfRatios,
-          shares: [...samples],
+          share: bench.median(shares),
+          shares,
         },
       ]
     },
@@ -81,7 +88,7 @@ const cannotFall = ({ shares }) => shares.filter(share => share >= 1).length > D
 export async function judgeFigures(bench, takePair) {
   /** @param {number} most @param {(change: FigureChange) => boolean} isSettled */
   const measure = async (most, isSettled) => {
-    const pairs = [await takePair()]
+    const pairs = [await takePair(), await takePair()]
     while (pairs.length < most && !changesOf(bench, pairs).every(isSettled)) pairs.push(await takePair())
     return changesOf(bench, pairs)
   }

@@ -77,6 +77,30 @@ it('fails whenever all 15 pairs would, wherever the lucky ones come', async () =
   }
 })
 
+it('fails a time that starves', async () => {
+  expect((await judged('node', 'ping-pong p50 µs', [Number.NaN]))[0]).toMatch(/p50 µs fell$/)
+})
+
+it('still finds a fall after one round of the release has starved, and none in the ceiling', async () => {
+  const run = saved('tcp-bulk-churn')
+  const ratios = [...run.ratios, ...run.ratios.map(one => ({ ...one, arm: 'ceiling' }))]
+  const sending = (rate: number): BenchRun => ({
+    ...run,
+    ratios,
+    figures: run.figures.map(one => (one.figure === 'send Gbit/s' ? { ...one, rounds: [rate] } : one)),
+  })
+  let pairs = 0
+  const all = await judgeFigures(bench, async () => ({
+    before: sending(++pairs === 2 ? 0 : 10),
+    now: sending(5),
+  }))
+  expect(all.filter(({ verdict }) => verdict === 'fell').map(({ name }) => name)).toEqual([SEND])
+})
+
+it.each(['honest connections', '% of its twin'])('more is better for %s', figure => {
+  expect(bench.figureInfo(figure).better).toBe('more')
+})
+
 it('leaves out a figure that the release lacks', async () => {
   const pair = { before: saved('wire-tcp'), now: saved('tcp-bulk-churn') }
   expect(await judgeFigures(bench, async () => pair)).toEqual([])
