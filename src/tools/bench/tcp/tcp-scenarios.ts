@@ -99,6 +99,7 @@ export const SCENARIOS: readonly TcpScenario[] = [
     keep: true,
     title: 'the same without offload: every packet of 1500 bytes by itself',
     demands: [
+      against(RECEIVE, 'node', 'ceiling', { atLeast: 0.9 }),
       against(SEND, 'node', 'ceiling', { atLeast: 0.9 }),
       ...TRUE_CEILING,
       ...aheadOf('gvisor', 1, 1),
