@@ -15,7 +15,8 @@
 #define WINDOW_SCALE 10
 #define STALL_SECONDS 0.05
 // Data is acknowledged once so much has come, or after such a pause.
-#define ACK_BYTES (256u << 10)
+#define ACK_BYTES (2u << 20)
+#define PLAIN_ACK_BYTES (256u << 10)
 #define ACK_PAUSE_SECONDS 20e-6
 // Rest after the device has run dry of bulk data. Reading on the heels of the sender slows it down.
 #define REST_SECONDS 100e-6
@@ -160,7 +161,7 @@ static void input(struct end *e, const uint8_t *ip, size_t bytes) {
       memcpy(payload, tcp + header, length);
       emit(e, e->snd_nxt, PSH | ACK, length);
       e->snd_nxt = e->snd_max = e->snd_nxt + (uint32_t)length;
-    } else if (e->rcv_nxt - e->rcv_acked >= ACK_BYTES) emit(e, e->snd_nxt, ACK, 0);
+    } else if (e->rcv_nxt - e->rcv_acked >= (e->offload ? ACK_BYTES : PLAIN_ACK_BYTES)) emit(e, e->snd_nxt, ACK, 0);
   } else if (length > 0) emit(e, e->snd_nxt, ACK, 0);
   if ((tcp[13] & FIN) != 0 && sequence + length == e->rcv_nxt) {
     e->rcv_nxt++;
