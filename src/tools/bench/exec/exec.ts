@@ -119,6 +119,13 @@ function scenarios(host: PeerSite, state: string): Measured[] {
       arms: arms(unread).filter(({ name }) => sendsOneStream(name)),
     },
     {
+      name: 'first',
+      title: "one download in a relay's first second, and later",
+      seconds: 1,
+      demands: [demand('first Gbit/s', { atLeast: 1 }, 'slirp4netns'), demand('% of later', { atLeast: 85 })],
+      arms: arms(first),
+    },
+    {
       name: 'start',
       title: 'a whole run of `true`; from the start until a program has its first answer',
       demands: [demand('run ms', { atMost: 2.5 }, 'node')],
@@ -153,6 +160,14 @@ async function bytesCopied(state: string): Promise<number> {
   const control = resolveNode('bench', { PUTNEXT_STATE_DIR: state })
   const { stack, edge } = copiesByPlace(await new ControlClient(control).metrics())
   return stack.bytes + edge.bytes
+}
+
+const first: RelayLoad = async (inside, times) => {
+  const args = ['receive', SERVER, PORT.source]
+  const rate = async (warmupSeconds: number): Promise<number> =>
+    (await runPeer(inside, 'tcp-load', args, { ...times, warmupSeconds }))['gbitPerSecond']!
+  const [fresh, later] = [await rate(0), await rate(times.warmupSeconds)]
+  return { 'first Gbit/s': fresh, 'later Gbit/s': later, '% of later': (100 * fresh) / later }
 }
 
 const turns: RelayLoad = async (inside, times) => {

@@ -69,7 +69,7 @@ export const FIGURES = {
 /** Infers from a figure's name whether more or less is better. */
 function betterOf(name: string): Better {
   if (/^(their|heap|lost|SYNs sent)|^busy/.test(name)) return null
-  return /[a-z]\/s\b|index|^held|^honest|of its twin/i.test(name) ? 'more' : 'less'
+  return /[a-z]\/s\b|index|^held|^honest|^% of (its twin|later)/i.test(name) ? 'more' : 'less'
 }
 
 export const figureInfo = (figure: string): FigureInfo =>

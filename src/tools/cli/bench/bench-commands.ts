@@ -104,7 +104,7 @@ const benchExec: CommandSpec = {
   summary: 'the network of "putnext exec", compared with slirp4netns and pasta',
   description:
     'A program and its servers in a closed namespace, candidates in turn each round. A peer that is not installed is left out. ' +
-    'Scenarios: bulk, turns (round trips and connections), unread (an echo beside 100 unread downloads), start. Needs root and bash.',
+    'Scenarios: bulk, turns (round trips and connections), unread (an echo beside 100 unread downloads), first (a download in the first second), start. Needs root and bash.',
   arguments: [SCENARIOS],
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('0.5'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench exec', text: 'about two minutes, as root' }],
