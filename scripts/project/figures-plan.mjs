@@ -54,7 +54,7 @@ export const PLAN = [
     minutes: 2.9,
     needs: ['libtirpc', 'grpc'],
   },
-  { save: 'mapreduce', command: 'mapreduce --rounds 5', minutes: 1.2, needs: ['mawk'] },
+  { save: 'mapreduce', command: 'mapreduce --rounds 5 --decide 60', minutes: 1.2, needs: ['mawk'] },
   {
     save: 'store',
     command: 'store commits renewals together --rounds 5 --seconds 0.3 --decide 30',

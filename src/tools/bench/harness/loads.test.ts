@@ -37,6 +37,17 @@ describe('bench/loads', () => {
     expect((await turns(soon, { seconds: 0, warmupSeconds: 0, isTrial: false })).p50Us).toBeNaN()
   })
 
+  it.each([
+    [400, Number.NaN],
+    [100, 10],
+  ])('a second of calls in flight that take %d ms has the rate %d', async (ms, rate) => {
+    let nowMs = 0
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+    onTestFinished(() => clock.mockRestore())
+    const call = async (): Promise<number> => (nowMs += ms)
+    expect((await flight(call, 1, { seconds: 1, warmupSeconds: 0 })).perSecond).toBe(rate)
+  })
+
   it('tells the bytes of results', async () => {
     let calls = 0
     const call = async (): Promise<number> => {

@@ -103,14 +103,10 @@ export async function turns(call: OneCall, times: LoadSeconds): Promise<TurnsRes
 }
 
 /** Runs `inFlight` callers, each calling again as soon as it gets a reply. @throws any error from a call */
-export async function flight(
-  call: OneCall,
-  inFlight: number,
-  { seconds, warmupSeconds }: LoadSeconds,
-): Promise<FlightResult> {
+export async function flight(call: OneCall, inFlight: number, times: LoadSeconds): Promise<FlightResult> {
   const first = performance.now()
-  const begin = first + warmupSeconds * 1_000
-  const end = begin + seconds * 1_000
+  const begin = first + times.warmupSeconds * 1_000
+  const end = begin + times.seconds * 1_000
   let [calls, bytes, startedAt, now] = [0, 0, first, 0]
   let isWarm = false
   const caller = async (): Promise<void> => {
@@ -129,7 +125,10 @@ export async function flight(
   }
   await Promise.all(Array.from({ length: inFlight }, caller))
   const took = (performance.now() - startedAt) / 1_000
-  return { perSecond: calls / took, gbitPerSecond: (bytes * 8e-9) / took }
+  return unlessStarved(
+    { calls, seconds: took, perSecond: calls / took, gbitPerSecond: (bytes * 8e-9) / took },
+    times,
+  )
 }
 
 /** Times a plain function call, in batches long enough for the clock. The JIT must not optimize the call away. */

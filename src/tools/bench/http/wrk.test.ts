@@ -12,7 +12,10 @@ Transfer/sec:      2.97MB
 `
 
 describe('bench/wrk', () => {
-  it('reads the rate', () => expect(parseWrk(told(''))).toBe(18_412.07))
+  it('reads the count and the rate, also of a load that starved', () => {
+    expect(parseWrk(told(''))).toEqual({ calls: 18_503, perSecond: 18_412.07 })
+    expect(parseWrk(told('', '0.00').replace('18503', '0'))).toEqual({ calls: 0, perSecond: 0 })
+  })
 
   it.each([
     ['  Socket errors: connect 0, read 3, write 0, timeout 0\n', 'read 3'],
@@ -21,8 +24,8 @@ describe('bench/wrk', () => {
     expect(() => parseWrk(told(line))).toThrow(why)
   })
 
-  it('nor is one of nothing, nor another text', () => {
-    expect(() => parseWrk(told('', '0.00'))).toThrow('wrk: ')
+  it('refuses another text', () => {
+    expect(() => parseWrk('unable to connect')).toThrow('wrk: unable to connect')
     expect(() => parseWrk('')).toThrow('it said nothing')
   })
 })

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { StackError } from '../../../stack/base/errors.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
+import { unlessStarved } from '../harness/loads.ts'
 import { type PeerSite, spawnIn } from '../harness/peers.ts'
 
 /** How long before the end of a load wrk gets its signal, in ms. */
@@ -29,7 +30,8 @@ export async function runWrk(
   // In parts, since V8 drops compiled code when the first connections end.
   for (let left = warmupSeconds; left > 0; left--) await wrkOutput(place, args, Math.min(1, left), signal)
   // A cold server may answer nothing in a part of a second.
-  return parseWrk(await wrkOutput(place, args, warmupSeconds > 0 ? seconds : Math.ceil(seconds), signal))
+  const text = await wrkOutput(place, args, warmupSeconds > 0 ? seconds : Math.ceil(seconds), signal)
+  return unlessStarved(parseWrk(text), { seconds, warmupSeconds }).perSecond
 }
 
 /** wrk accepts only whole seconds. But once it has printed a line, SIGINT makes it report at the next tenth. */
@@ -58,9 +60,10 @@ async function wrkOutput(
 }
 
 /** @param text - the output of wrk @throws StackError `ERR_HOST` if requests failed, or the text is not wrk output */
-export function parseWrk(text: string): number {
+export function parseWrk(text: string): { calls: number; perSecond: number } {
+  const calls = Number(/(\d+) requests in /.exec(text)?.[1])
   const perSecond = Number(/^Requests\/sec:\s+([\d.]+)$/m.exec(text)?.[1])
   const failed = /^\s*(?:Socket errors|Non-2xx or 3xx responses):.*$/m.exec(text)?.[0].trim()
-  if (failed === undefined && perSecond > 0) return perSecond
+  if (failed === undefined && perSecond >= 0) return { calls, perSecond }
   throw new StackError('ERR_HOST', `wrk: ${failed ?? (text.trim().slice(-500) || 'it said nothing')}`)
 }

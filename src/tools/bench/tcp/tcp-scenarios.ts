@@ -159,7 +159,10 @@ export const SCENARIOS: readonly TcpScenario[] = [
     name: 'churn',
     keep: true,
     title: 'connections opened and closed, one after the other on each of 64',
-    demands: [against('connections/s', 'node', 'ceiling', { atLeast: 0.9 })],
+    demands: [
+      against('connections/s', 'node', 'ceiling', { atLeast: 0.9 }),
+      against('connections/s', 'ceiling', 'node', { atLeast: 0.95 }),
+    ],
     arms: site => [warmed(churnArm(site, 'node')), churnArm(site, 'kernel'), churnArm(site, 'ceiling')],
   },
   {

@@ -1,7 +1,13 @@
 /** Runs dnsperf(1), the standard load generator for DNS servers. */
 import { StackError } from '../../../../stack/base/errors.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
-import { type LoadTimes, outputIn, PATIENCE_MS, type PeerSite } from '../../../bench/harness/index.ts'
+import {
+  type LoadTimes,
+  outputIn,
+  PATIENCE_MS,
+  type PeerSite,
+  unlessStarved,
+} from '../../../bench/harness/index.ts'
 
 /** @throws StackError `ERR_NOT_FOUND`, with installation instructions, if dnsperf is missing */
 export function requireDnsperf(): void {
@@ -19,16 +25,18 @@ export async function runDnsperf(
   { seconds, signal }: Pick<LoadTimes, 'seconds' | 'signal'>,
 ): Promise<number> {
   const args = ['-s', server, '-d', queries, '-l', String(seconds)]
-  return parseDnsperf(await outputIn(place, 'dnsperf', args, seconds * 1_000 + PATIENCE_MS, signal))
+  const text = await outputIn(place, 'dnsperf', args, seconds * 1_000 + PATIENCE_MS, signal)
+  return unlessStarved(parseDnsperf(text), { seconds, warmupSeconds: 0 }).perSecond
 }
 
 /**
  * @param text - the output of dnsperf
  * @throws StackError `ERR_HOST` if a query got an unexpected answer, or the text is not dnsperf output
  */
-export function parseDnsperf(text: string): number {
+export function parseDnsperf(text: string): { calls: number; perSecond: number } {
+  const calls = Number(/Queries completed:\s+(\d+)/.exec(text)?.[1])
   const perSecond = Number(/^\s*Queries per second:\s+([\d.]+)$/m.exec(text)?.[1])
   const codes = /^\s*Response codes:[ \t]*(.*)$/m.exec(text)?.[1] ?? ''
-  if (perSecond > 0 && /^NOERROR \d+ \(100\.00%\)$/.test(codes)) return perSecond
+  if (calls === 0 || /^NOERROR \d+ \(100\.00%\)$/.test(codes)) return { calls, perSecond }
   throw new StackError('ERR_HOST', `dnsperf: ${codes || text.trim().slice(-500) || 'it said nothing'}`)
 }
