@@ -10,7 +10,7 @@
 //                                                   to the end and answers with 16 hexadecimal digits, see digest_one
 //
 // --bytes of each write, --connections at a time, --source the first of the addresses to come from, one for each
-// 25,000 connections.
+// 25,000 connections. With --whole, "receive" is woken only for a whole buffer.
 #include "peer.h"
 
 #include <arpa/inet.h>
@@ -36,11 +36,12 @@ struct options {
   double seconds, warmup;
   size_t bytes;
   unsigned connections;
+  bool whole;
 };
 
 _Noreturn static void usage(void) {
   fprintf(stderr, "usage: tcp-load send|receive|pingpong|churn|pipeline|hold|sink|source|echo|digest ADDRESS PORT [--seconds S] [--warmup S] "
-                  "[--bytes N] [--connections N] [--source ADDRESS]\n");
+                  "[--bytes N] [--connections N] [--source ADDRESS] [--whole]\n");
   exit(2);
 }
 
@@ -95,6 +96,7 @@ static int bulk(const struct options *o) {
   struct addrinfo *to = resolve(o->address, o->port);
   char *buffer = memory_for(o->bytes);
   int fd = dial(to);
+  if (o->whole) set_int(fd, SOL_SOCKET, SO_RCVLOWAT, (int)o->bytes);
   double begin = now_seconds() + o->warmup, start = 0, t = 0, cpu = 0;
   int64_t bytes = 0, before = 0, calls = 0;
   while (!stopped) {
@@ -419,7 +421,7 @@ static int serve(const struct options *o) {
 
 int main(int argc, char **argv) {
   static const struct option names[] = {{"seconds", 1, NULL, 's'},     {"warmup", 1, NULL, 'w'},   {"bytes", 1, NULL, 'b'},
-                                        {"connections", 1, NULL, 'c'}, {"source", 1, NULL, 'a'},
+                                        {"connections", 1, NULL, 'c'}, {"source", 1, NULL, 'a'},   {"whole", 0, NULL, 'o'},
                                         {NULL, 0, NULL, 0}};
   struct options o = {.seconds = 3, .warmup = 0.5, .bytes = WRITE_BYTES, .connections = 64};
   for (int name; (name = getopt_long(argc, argv, "", names, NULL)) != -1;) {
@@ -428,6 +430,7 @@ int main(int argc, char **argv) {
     else if (name == 'b') o.bytes = (size_t)number_argument("--bytes", optarg, 1, 64 << 20);
     else if (name == 'c') o.connections = (unsigned)number_argument("--connections", optarg, 1, 1e6);
     else if (name == 'a') o.source = optarg;
+    else if (name == 'o') o.whole = true;
     else usage();
   }
   if (argc - optind != 3) usage();

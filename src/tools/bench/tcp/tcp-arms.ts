@@ -37,11 +37,13 @@ async function bulkLoads(
   place: PeerSite,
   address: string,
   times: LoadTimes,
+  offload = true,
 ): Promise<Record<string, number>> {
-  const load = (mode: string, port: number) =>
-    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, address, String(port)], times)
+  const load = (mode: string, port: number, ...flags: string[]) =>
+    runPeer(atEnd(place, 'near'), 'tcp-load', [mode, address, String(port), ...flags], times)
   const into = await load('send', PORT_DISCARD)
-  const outOf = await load('receive', PORT_CHARGEN)
+  // A reader that keeps up is woken for each large segment, and then the host's wake-ups decide the rate.
+  const outOf = await load('receive', PORT_CHARGEN, ...(offload ? ['--whole'] : []))
   const turns = await load('pingpong', PORT_ECHO)
   return {
     'receive Gbit/s': into['gbitPerSecond']!,
@@ -70,7 +72,7 @@ export function ceilingArm(site: BenchSite, offload: boolean): Arm {
     name: 'ceiling',
     title: 'C on a TUN device',
     parts: [tunTcp(site, place, ...(offload ? [] : ['--no-offload']))],
-    run: times => bulkLoads(place, FAR, times),
+    run: times => bulkLoads(place, FAR, times, offload),
   }
 }
 
@@ -78,7 +80,7 @@ export function rivalArm(site: BenchSite, { name, title }: RivalStack, offload: 
   const place = atEnd(devicePlace(site, offload ? name : `plain${name}`), 'far')
   const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...RIVAL_ARGUMENTS]
   const peer = new PeerProcess(place, `tun-${name}`, args, () => site.bringUp(place, `${NEAR}/24`))
-  return { name, title, parts: [peer], run: times => bulkLoads(place, FAR, times) }
+  return { name, title, parts: [peer], run: times => bulkLoads(place, FAR, times, offload) }
 }
 
 /** Our node with its small services, as `putnext node run` starts it. */
@@ -110,7 +112,7 @@ export const NODE = { name: 'node', title: 'Putnext node' } as const
 
 export function nodeArm(site: BenchSite, offload: boolean): Arm {
   const { place, node } = makeNode(site, offload ? 'node' : 'plainnode', offload)
-  return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times) }
+  return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times, offload) }
 }
 
 /** One stream in each direction. A `fresh` node is started anew for each, and measured from its first byte. */
