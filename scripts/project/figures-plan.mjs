@@ -12,18 +12,23 @@
 
 /** @type {readonly Measurement[]} */
 export const PLAN = [
-  { save: 'tcp', command: 'tcp bulk plain pair --rounds 10 --decide 40', minutes: 4.8, needs: ['iperf3'] },
-  { save: 'churn-tcp', command: 'tcp churn first --rounds 5 --decide 20', minutes: 1.6 },
-  { save: 'udp', command: 'udp --rounds 10 --decide 40', minutes: 1.9, needs: ['ping'] },
+  {
+    save: 'tcp',
+    command: 'tcp bulk plain pair --rounds 15 --seconds 0.1 --decide 45',
+    minutes: 4.8,
+    needs: ['iperf3'],
+  },
+  { save: 'churn-tcp', command: 'tcp churn first --rounds 5 --decide 60', minutes: 1.6 },
+  { save: 'udp', command: 'udp --rounds 20 --seconds 0.1 --decide 60', minutes: 1.9, needs: ['ping'] },
   {
     save: 'http',
-    command: 'http http1 express http2 grpc --rounds 10 --decide 30',
+    command: 'http http1 express http2 grpc --rounds 20 --seconds 0.1 --decide 60',
     minutes: 3.3,
     needs: ['express', 'wrk', 'grpc'],
   },
   {
     save: 'processors',
-    command: 'processors --rounds 10 --seconds 0.3 --decide 25',
+    command: 'processors --rounds 10 --seconds 0.3 --decide 45',
     minutes: 1.3,
     needs: ['wrk', 'express'],
   },
@@ -50,27 +55,27 @@ export const PLAN = [
   },
   {
     save: 'rpc',
-    command: 'rpc turns flight blobs --rounds 10 --seconds 0.25 --decide 25',
+    command: 'rpc turns flight blobs --rounds 10 --seconds 0.1 --decide 45',
     minutes: 2.9,
     needs: ['libtirpc', 'grpc'],
   },
   { save: 'mapreduce', command: 'mapreduce --rounds 5 --decide 60', minutes: 1.2, needs: ['mawk'] },
   {
     save: 'store',
-    command: 'store commits renewals together --rounds 5 --seconds 0.3 --decide 30',
+    command: 'store commits renewals together --rounds 5 --seconds 0.2 --decide 45',
     minutes: 1.7,
     needs: ['disk', 'sqlite'],
   },
   {
     save: 'tls',
-    command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.3 --decide 25',
+    command: 'tls bulk handshakes turns flight --rounds 5 --seconds 0.2 --decide 45',
     minutes: 1.9,
   },
-  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --decide 20', minutes: 1.4 },
+  { save: 'wire-tcp', command: 'tcp wire flood --rounds 5 --seconds 0.1 --decide 45', minutes: 1.4 },
   { save: 'nfs', command: 'nfs --rounds 5 --decide 40', minutes: 1.5, needs: ['nfs-cp', 'ganesha.nfsd'] },
   {
     save: 'names',
-    command: 'names queries watchers --rounds 10 --seconds 0.25 --decide 20',
+    command: 'names queries watchers --rounds 10 --seconds 0.25 --decide 45',
     minutes: 0.5,
     needs: ['dnsperf', 'dnsmasq'],
   },
@@ -84,7 +89,7 @@ export const PLAN = [
   { save: 'link', command: 'link --rounds 5 --decide 20', minutes: 1.4 },
   {
     save: 'exec',
-    command: 'exec --rounds 10 --seconds 0.25 --decide 25',
+    command: 'exec --rounds 5 --seconds 0.1 --decide 60',
     minutes: 2.2,
     needs: ['slirp4netns', 'pasta'],
   },
@@ -108,9 +113,12 @@ export const PLAN = [
   ].map(one => ({ ...one, extra: true, unguarded: true })),
 ]
 
-/** @param {string} command @returns {string} the same with one round */
+/** @param {string} command @returns {string} the same with one round, whose loads are too long for a trial */
 export const inOneRound = command =>
-  command.replace(/--rounds \d+/, '--rounds 1').replace(/ --decide \d+/, '')
+  command
+    .replace(/--rounds \d+/, '--rounds 1')
+    .replace(/ --decide \d+/, '')
+    .replace(/--seconds 0\.[12]\b/, '--seconds 0.25')
 
 /** @param {string} command @returns {string[]} a command for each scenario that it names; itself if it names none */
 export function byScenario(command) {

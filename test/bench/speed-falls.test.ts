@@ -113,3 +113,7 @@ it('takes one round of one scenario at a time', () => {
   ])
   expect(byScenario('udp --rounds 5')).toEqual(['udp --rounds 5'])
 })
+
+it('lengthens the loads of a single round, which would otherwise run without a warm-up', () => {
+  expect(inOneRound('udp --rounds 20 --seconds 0.1 --decide 60')).toBe('udp --rounds 1 --seconds 0.25')
+})

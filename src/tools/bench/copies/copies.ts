@@ -165,7 +165,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       })
     // Start the user's arms first, so that one that passes no data is reported at once.
     const shared = arms.toSorted((one, other) => Number(isUsers(other.name)) - Number(isUsers(one.name)))
-    const figures = await measure(scenariosOf(arms, plan, rounds < ROUNDS_MIN), {
+    const figures = await measure(scenariosOf(arms, plan), {
       rounds,
       seconds: plan.seconds,
       warmupSeconds: plan.warmupSeconds,
@@ -351,11 +351,11 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   return { ...transfer, name: id, title: armName(id), begin, startSeconds, failed }
 }
 
-function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan, isTrial: boolean): PlannedScenario[] {
+function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScenario[] {
   const each = (some: readonly RunningArm[], load: (arm: RunningArm, times: LoadTimes) => Promise<Figures>) =>
     some.map((arm): Arm => {
       const { name, title, failed } = arm
-      return { name, title, failed, parts: [], run: times => load(arm, { ...times, isTrial }) }
+      return { name, title, failed, parts: [], run: times => load(arm, times) }
     })
   const senders = arms.filter(({ send }) => send !== undefined)
   const messages = (bytes: number): PlannedScenario => {

@@ -59,7 +59,8 @@ export class ArmRunner {
     const { name, seconds = options.seconds, keep = false } = scenario
     const longest = keep && round > 0 ? KEPT_WARMUP_SHARE * Math.min(1, seconds) : Infinity
     const warmupSeconds = Math.min(options.warmupSeconds, longest)
-    const given = await arm.run({ seconds, warmupSeconds, signal: options.signal }, round)
+    const { isTrial, signal } = options
+    const given = await arm.run({ seconds, warmupSeconds, isTrial, signal }, round)
     for (const [figure, value] of Object.entries(given)) {
       const key = `${name}/${arm.name}/${figure}`
       if (!found.has(key)) found.set(key, { scenario: name, arm: arm.name, figure, rounds: [] })

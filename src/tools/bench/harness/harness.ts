@@ -1,10 +1,13 @@
 /** The arms that a benchmark compares, and the times of their loads. */
 import type { StackError } from '../../../stack/base/errors.ts'
-import { type LoadSeconds, TRIAL_SECONDS } from './loads.ts'
+import type { LoadSeconds } from './loads.ts'
 
 export interface LoadTimes extends LoadSeconds {
   readonly signal: AbortSignal | undefined
 }
+
+/** The times without the signal, for another process. */
+export const timesOf = ({ signal: _, ...times }: LoadTimes): LoadSeconds => times
 
 /** Time that a process may take beyond the duration of its load, in ms. */
 export const PATIENCE_MS = 15_000
@@ -40,8 +43,8 @@ export type ArmSetup = Omit<Arm, 'run'>
 /** Returns the arm with a warm-up load after each start. Real nodes run for weeks, and V8 compiles in the first seconds. */
 export const warmed = (arm: Arm, warmupSeconds = 3): Arm => ({
   ...arm,
-  begin: async ({ seconds }) => {
-    if (seconds > TRIAL_SECONDS) await arm.run({ seconds: 0.1, warmupSeconds, signal: undefined }, 0)
+  begin: async ({ isTrial }) => {
+    if (!isTrial) await arm.run({ seconds: 0.1, warmupSeconds, signal: undefined }, 0)
   },
 })
 

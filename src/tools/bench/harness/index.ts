@@ -1,5 +1,13 @@
 /** The tools with which a benchmark sets up, runs and sums up its arms. */
-export { type Arm, type ArmProcess, type LoadTimes, limitMsOf, PATIENCE_MS, warmed } from './harness.ts'
+export {
+  type Arm,
+  type ArmProcess,
+  type LoadTimes,
+  limitMsOf,
+  PATIENCE_MS,
+  timesOf,
+  warmed,
+} from './harness.ts'
 export { unlessStarved } from './loads.ts'
 export {
   ensurePair,

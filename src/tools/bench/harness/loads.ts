@@ -5,8 +5,8 @@ import { quantile } from './statistics.ts'
 export interface LoadSeconds {
   readonly seconds: number
   readonly warmupSeconds: number
-  /** The load only tries a benchmark out, so any result will do. Default: true up to {@link TRIAL_SECONDS}. */
-  readonly isTrial?: boolean
+  /** The load only tries a benchmark out, so it gets no long warm-up, and any result will do. */
+  readonly isTrial?: boolean | undefined
 }
 
 export interface TurnsResult {
@@ -29,7 +29,7 @@ export interface Calls {
   end(): void
 }
 
-/** Longest load that only tries a benchmark out, in seconds. It gets no long warm-up. */
+/** Longest load of a trial, in seconds. Such a load is a trial unless it says otherwise. */
 export const TRIAL_SECONDS = 0.2
 const SAMPLES_MIN = 6
 const SAMPLES_MAX = 1_000_000

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { Arm, ScenarioTiming } from './harness.ts'
+import { type Arm, type ScenarioTiming, warmed } from './harness.ts'
 import { measure } from './rounds.ts'
 
 /** Measures two rounds of scenarios with the given arms. @returns all starts, loads with their warm-ups, and stops */
@@ -36,6 +36,28 @@ it('runs the arms that mostly wait side by side, once all have started, and neve
   expect(await eventsOf(['a', waits], ['b', {}], ['c', waits])).toBe(
     '+b b2 -b +b b2 -b +a +c a2 c2 -a -c +a +c a2 c2 -a -c',
   )
+})
+
+it.each([
+  [1, 0.1, ['trial']],
+  [1, 0.25, ['warm-up', 'load']],
+  [5, 0.1, ['warm-up', 'load']],
+])('%d rounds of %d s begin with %j', async (rounds, seconds, expected) => {
+  const loads: string[] = []
+  const run: Arm['run'] = async ({ warmupSeconds, isTrial }) => {
+    loads.push(warmupSeconds > 0 ? 'warm-up' : isTrial ? 'trial' : 'load')
+    return {}
+  }
+  const times = {
+    rounds,
+    seconds,
+    warmupSeconds: 0,
+    stepSeconds: 1,
+    signal: undefined,
+    onProgress: undefined,
+  }
+  await measure([{ name: 's', arms: [warmed({ name: 'a', title: '', parts: [], run })] }], times)
+  expect(loads.slice(0, 2)).toEqual(expected)
 })
 
 /** Measures arms whose rates are given by round, each against the first. @returns their rounds */

@@ -3,6 +3,7 @@ import { ArmRunner, type ArmTurn } from './arm-runner.ts'
 import { type Demand, undecidedArms } from './demands.ts'
 import type { BenchFigure } from './figures.ts'
 import type { Arm, ArmSetup, LoadTimes, ScenarioTiming } from './harness.ts'
+import { TRIAL_SECONDS } from './loads.ts'
 import { BenchProgress, type OnProgress, type PlannedStep, timeText } from './progress.ts'
 import { ROUNDS_MIN, rotated } from './statistics.ts'
 
@@ -67,7 +68,8 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
   const lateMs = Math.max(LATE_MS_MIN, LATE_FACTOR * plans.flat().reduce((sum, { ms }) => sum + ms, 0))
   let furtherMs = 0
   const progress = new BenchProgress(plans.flat(), lateMs, onProgress, () => performance.now() - furtherMs)
-  const runner = new ArmRunner(options)
+  const isTrial = options.rounds < ROUNDS_MIN && options.seconds <= TRIAL_SECONDS
+  const runner = new ArmRunner({ ...options, isTrial })
   const interrupt = (): void => runner.interrupt()
   signal?.addEventListener('abort', interrupt, { once: true })
   try {

@@ -3,7 +3,7 @@
  * sockets. The client uses kernel sockets. Needs root and a TUN device.
  */
 import { createRequire } from 'node:module'
-import { type Arm, type LoadTimes, limitMsOf } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, timesOf } from '../harness/harness.ts'
 import type { FlightResult } from '../harness/loads.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../harness/network.ts'
 import { atEnd } from '../harness/peers.ts'
@@ -50,10 +50,8 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   const client = new EndProcess(left, { calls: { kind, address: null } })
   const load = async (inFlight: number, times: LoadTimes): Promise<number> => {
     if (usesWrk(kind)) return runWrk(atEnd(left, 'near'), `http://${address}:${PORT_CALLS}/`, inFlight, times)
-    const { seconds, warmupSeconds } = times
-    const question = { ask: 'flight', address, inFlight, seconds, warmupSeconds } as const
-    const limitMs = limitMsOf({ seconds, warmupSeconds })
-    return (await client.ask<FlightResult>(question, limitMs)).perSecond
+    const question = { ask: 'flight', address, inFlight, ...timesOf(times) } as const
+    return (await client.ask<FlightResult>(question, limitMsOf(times))).perSecond
   }
   return {
     name,

@@ -24,14 +24,14 @@ export async function runWrk(
   place: PeerSite,
   url: string,
   connections: number,
-  { seconds, warmupSeconds, signal }: LoadTimes,
+  { seconds, warmupSeconds, isTrial, signal }: LoadTimes,
 ): Promise<number> {
   const args = ['-t', '1', '-c', String(connections), url]
   // In parts, since V8 drops compiled code when the first connections end.
   for (let left = warmupSeconds; left > 0; left--) await wrkOutput(place, args, Math.min(1, left), signal)
   // A cold server may answer nothing in a part of a second.
   const text = await wrkOutput(place, args, warmupSeconds > 0 ? seconds : Math.ceil(seconds), signal)
-  return unlessStarved(parseWrk(text), { seconds, warmupSeconds }).perSecond
+  return unlessStarved(parseWrk(text), { seconds, warmupSeconds, isTrial }).perSecond
 }
 
 /** wrk accepts only whole seconds. But once it has printed a line, SIGINT makes it report at the next tenth. */

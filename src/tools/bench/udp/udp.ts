@@ -52,7 +52,8 @@ const FAR_PREFIXES = [`${FAR}/24`, `${FAR_V6}/64`] as const
 const WARMUP_SECONDS = 0.1
 
 /** Duration of each of the node's two loads before its first round. V8 compiles in the first seconds. */
-const startSeconds = ({ seconds }: UdpPlan): number => Math.min(3, 8 * seconds)
+const startSeconds = ({ rounds, seconds }: UdpPlan): number =>
+  rounds < ROUNDS_MIN ? Math.min(3, 8 * seconds) : 3
 
 /**
  * Duration of a load that shows the heap's growth. Compiled code comes and goes, and only a million datagrams make that
@@ -182,9 +183,9 @@ type Mode = 'window' | 'pingpong'
 /** Runs `udp-load` against an echo service. */
 const loadOf =
   (place: PeerSite, { family, bytes, window, signal }: UdpPlan) =>
-  (mode: Mode, seconds: number, warmupSeconds: number): Promise<Record<string, number>> => {
+  (mode: Mode, seconds: number, warmupSeconds: number, isTrial?: boolean) => {
     const args = [mode, family === 4 ? FAR : FAR_V6, String(PORT), `--bytes=${bytes}`, `--window=${window}`]
-    return runPeer(atEnd(place, 'near'), 'udp-load', args, { seconds, warmupSeconds, signal })
+    return runPeer(atEnd(place, 'near'), 'udp-load', args, { seconds, warmupSeconds, isTrial, signal })
   }
 
 interface Inside {
@@ -209,9 +210,9 @@ function echoArm(
     // The first query allocates on the heap, which must not be charged to the datagrams.
     await inside.node.totals()
   }
-  const run: Arm['run'] = async ({ seconds, warmupSeconds }) => {
+  const run: Arm['run'] = async ({ seconds, warmupSeconds, isTrial }) => {
     const under = (mode: Mode) => {
-      const loading = () => load(mode, seconds, warmupSeconds)
+      const loading = () => load(mode, seconds, warmupSeconds, isTrial)
       return inside === undefined ? loading() : counting(inside.node, loading, inside.counted[mode])
     }
     const inWindow = await under('window')

@@ -117,8 +117,8 @@ function queriesArm(site: BenchSite, name: string, title: string, { client }: En
       const end = performance.now() + READY_MS
       for (;;)
         try {
-          await rate(RETRY_MS / 1_000)
-          return
+          if ((await rate(RETRY_MS / 1_000)) > 0) return
+          throw new StackError('ERR_HOST', `${title} answers no query`)
         } catch (error) {
           if (!(error instanceof StackError) || performance.now() > end) throw error
           await delay(RETRY_MS)

@@ -16,6 +16,7 @@ import {
   RIGHT_KERNEL,
   RIGHT_STACK,
   runPeer,
+  timesOf,
 } from '../../../bench/harness/index.ts'
 import { HOUR, pairArm } from '../../../bench/tcp/tcp-arms.ts'
 import type { RpcEndOptions, RpcLoad, RpcQuestion } from './rpc-end.ts'
@@ -52,8 +53,8 @@ export function callsArm(
     return new MeasuringProcess<RpcQuestion>(pair[side], 'bench/rpc-end.js', options)
   }
   const [server, client] = [endAt('right'), endAt('left')]
-  const ask = <T>(inFlight: number, { seconds, warmupSeconds }: LoadTimes): Promise<T> =>
-    client.ask<T>({ ask: load, inFlight, seconds, warmupSeconds }, limitMsOf({ seconds, warmupSeconds }))
+  const ask = <T>(inFlight: number, times: LoadTimes): Promise<T> =>
+    client.ask<T>({ ask: load, inFlight, ...timesOf(times) }, limitMsOf(times))
   /** Sums the copies of client and server. */
   const copies = async (): Promise<EndCopies> => {
     const [a, b] = await Promise.all([client, server].map(end => end.ask<EndCopies>({ ask: 'copies' })))

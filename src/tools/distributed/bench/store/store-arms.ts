@@ -15,6 +15,7 @@ import {
   peerPath,
   RIGHT_STACK,
   runPeer,
+  timesOf,
   warmed,
 } from '../../../bench/harness/index.ts'
 import type { OpenCost } from './store-end.ts'
@@ -45,8 +46,6 @@ const TOGETHER_WARMUP_SECONDS = 15
 const LONG_MS = 300_000
 
 type Figures = Readonly<Record<string, number>>
-
-const timesOf = ({ seconds, warmupSeconds }: LoadTimes) => ({ seconds, warmupSeconds })
 
 /** The arm whose clients run in the store's own process. */
 export function commitsArm(site: BenchSite): Arm {

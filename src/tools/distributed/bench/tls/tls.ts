@@ -26,6 +26,7 @@ import {
   runScenarios,
   type ScenarioOptions,
   type SuiteReport,
+  timesOf,
 } from '../../../bench/harness/index.ts'
 import { during, gbitOf } from '../../../bench/tcp/tcp-arms.ts'
 import { IN_FLIGHT, P50, P99, RATE } from '../rpc/rpc-arms.ts'
@@ -120,7 +121,6 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
 
 function loadOf(load: TlsLoad, client: TlsProcess, server: TlsProcess): Arm['run'] {
   return async times => {
-    const { seconds, warmupSeconds } = times
     if (load === 'bulk') {
       await client.ask({ ask: 'flood' })
       const [window, limitMs] = during(times)
@@ -132,7 +132,7 @@ function loadOf(load: TlsLoad, client: TlsProcess, server: TlsProcess): Arm['run
     }
     const inFlight = load === 'handshakes' ? HANDSHAKES_IN_FLIGHT : IN_FLIGHT
     const result = await client.ask<FlightResult & TurnsResult>(
-      { ask: load, inFlight, seconds, warmupSeconds },
+      { ask: load, inFlight, ...timesOf(times) },
       limitMsOf(times),
     )
     if (load === 'turns') return { [P50]: result.p50Us, [P99]: result.p99Us }
