@@ -24,6 +24,8 @@ const SERVER = '198.51.100.1'
 /** Ports of the servers. `brief` is a sink with a small buffer, which it fills for each connection. */
 const PORT = { sink: '5009', source: '5019', echo: '5007', brief: '5010' }
 const UNTIL_STOPPED = '--seconds=86400'
+/** Time in which unread downloads fill their buffers, and so still take the processors. */
+const FILL_SECONDS = 0.3
 
 type Figures = Record<string, number>
 /** @param state - directory of Putnext's control socket */
@@ -178,8 +180,9 @@ const turns: RelayLoad = async (inside, times) => {
 
 const unread: RelayLoad = async (inside, times) => {
   const args = ['pipeline', SERVER, PORT.echo, '--connections=1', '--bytes=65536']
+  const warmupSeconds = Math.max(times.warmupSeconds, FILL_SECONDS)
   const echo = async (): Promise<number> =>
-    (await runPeer(inside, 'tcp-load', args, times))['bytesPerSecond']! / 1e6
+    (await runPeer(inside, 'tcp-load', args, { ...times, warmupSeconds }))['bytesPerSecond']! / 1e6
   const downloads = new PeerProcess(inside, 'tcp-load', [
     'hold',
     SERVER,
