@@ -24,6 +24,7 @@
 #include <sys/socket.h>
 
 #define WRITE_BYTES (256 << 10)
+#define BUFFER_OFFSET 2048
 #define SAMPLES_MAX (4u << 20)
 #define PER_SOURCE 25000
 #define EVENTS 256
@@ -76,11 +77,12 @@ static int dial(const struct addrinfo *to) {
   exit(1);
 }
 
+// Begins in the middle of a page. AMD's "rep movsb" is several times slower if the target lies a few bytes further into its page
+// than the source, and the kernel's send buffer can slip by so much from a page's start.
 static void *memory_for(size_t bytes) {
-  void *memory = aligned_alloc(4096, (bytes + 4095) & ~(size_t)4095);
+  char *memory = aligned_alloc(4096, (BUFFER_OFFSET + bytes + 4095) & ~(size_t)4095);
   if (memory == NULL) fail("memory");
-  memset(memory, 'x', bytes);
-  return memory;
+  return memset(memory + BUFFER_OFFSET, 'x', bytes);
 }
 
 static int64_t unsent(int fd) {
@@ -396,7 +398,7 @@ static void *serve_one(void *argument) {
     if (n > 0 && strcmp(serving->mode, "echo") == 0) n = send(fd, buffer, (size_t)n, MSG_NOSIGNAL);
   }
   close(fd);
-  free(buffer);
+  free(buffer - BUFFER_OFFSET);
   return NULL;
 }
 
