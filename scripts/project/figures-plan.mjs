@@ -35,7 +35,7 @@ export const PLAN = [
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 2, unguarded: true },
   {
     save: 'members-store',
-    command: 'store members --rounds 5 --seconds 0.5 --decide 60',
+    command: 'store members --rounds 5 --seconds 0.25 --decide 120',
     minutes: 3,
     needs: ['disk', 'etcd'],
   },
@@ -55,7 +55,7 @@ export const PLAN = [
   },
   {
     save: 'rpc',
-    command: 'rpc turns flight blobs --rounds 10 --seconds 0.1 --decide 45',
+    command: 'rpc turns flight blobs --rounds 15 --seconds 0.1 --decide 45',
     minutes: 2.9,
     needs: ['libtirpc', 'grpc'],
   },

@@ -46,14 +46,16 @@ if (isServer && host !== null) await serveRpc(host)
 if (isServer && kind === 'grpc') await serveGrpc(address, PORT_RPC)
 if (isServer && kind === 'frames') await serveFrames(address, PORT_RPC)
 
+/** Serves all rounds: V8 drops compiled code when the first connections end. */
+let client: Calls | undefined
+
 answerQuestions(async (question: RpcQuestion): Promise<unknown> => {
   if (question.ask === 'copies') {
     const copies = host?.runtime.arena.copies
     return { stack: copies?.stack.bytes ?? 0, edge: copies?.edge.bytes ?? 0 }
   }
   if (kind === 'local') return localTurns(question)
-  const { call, end } = await open(question.ask === 'blobs')
-  return (
-    question.ask === 'turns' ? turns(call, question) : flight(call, question.inFlight, question)
-  ).finally(end)
+  client ??= await open(question.ask === 'blobs')
+  const { call } = client
+  return question.ask === 'turns' ? turns(call, question) : flight(call, question.inFlight, question)
 })
