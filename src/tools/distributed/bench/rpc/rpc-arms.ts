@@ -74,8 +74,10 @@ export function callsArm(
         : {}),
     }
   }
-  const run = async (times: LoadTimes): Promise<Figures> => {
-    if (load === 'blobs') return blobs(times)
+  const run = async (given: LoadTimes, round: number): Promise<Figures> => {
+    if (load === 'blobs') return blobs(given)
+    // After its first rest, a stack needs about two seconds of calls to regain its speed.
+    const times = round === 1 && !given.isTrial ? { ...given, warmupSeconds: 2.5 } : given
     if (load === 'flight') return { [RATE]: (await ask<FlightResult>(IN_FLIGHT, times)).perSecond }
     const { p50Us, p99Us } = await ask<TurnsResult>(1, times)
     return { [P50]: p50Us, [P99]: p99Us }

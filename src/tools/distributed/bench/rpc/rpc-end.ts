@@ -46,7 +46,7 @@ if (isServer && host !== null) await serveRpc(host)
 if (isServer && kind === 'grpc') await serveGrpc(address, PORT_RPC)
 if (isServer && kind === 'frames') await serveFrames(address, PORT_RPC)
 
-/** Serves all rounds: V8 drops compiled code when the first connections end. */
+/** Serves all rounds, so that none of them times a new connection. */
 let client: Calls | undefined
 
 answerQuestions(async (question: RpcQuestion): Promise<unknown> => {
