@@ -89,7 +89,7 @@ export const PLAN = [
   { save: 'link', command: 'link --rounds 5 --decide 20', minutes: 1.8 },
   {
     save: 'exec',
-    command: 'exec --rounds 5 --seconds 0.1 --decide 60',
+    command: 'exec --rounds 5 --seconds 0.25 --decide 90',
     minutes: 3.5,
     needs: ['slirp4netns', 'pasta'],
   },

@@ -119,7 +119,7 @@ export function nodeArm(site: BenchSite, offload: boolean): Arm {
 export function agedArm(site: BenchSite, name: 'fresh' | 'warm'): Arm {
   const { place, node } = makeNode(site, name)
   const rate = async (mode: string, port: number, times: LoadTimes): Promise<number> => {
-    const load = runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port)], times)
+    const load = runPeer(atEnd(place, 'near'), 'tcp-load', [mode, FAR, String(port), '--whole'], times)
     return (await load)['gbitPerSecond']!
   }
   const restart = async (): Promise<void> => {

@@ -65,13 +65,13 @@ function commitsArm(
   ask: 'members' | 'grpc' | 'etcd',
   counts: readonly number[] = CLIENTS,
 ): Arm {
-  const perSecond = async (clients: number, seconds: number, warmupSeconds = 0): Promise<number> => {
-    const question = { ask, ...place, clients, seconds, warmupSeconds } as StoreQuestion
+  const perSecond = async (clients: number, seconds: number, warmupSeconds = 0, isTrial = true) => {
+    const question = { ask, ...place, clients, seconds, warmupSeconds, isTrial } as StoreQuestion
     return (await caller.ask<FlightResult>(question, limitMsOf({ seconds, warmupSeconds }) + READY_MS))
       .perSecond
   }
   const run = async (
-    { seconds, warmupSeconds }: LoadTimes,
+    { seconds, warmupSeconds, isTrial }: LoadTimes,
     round: number,
   ): Promise<Record<string, number>> => {
     if (round === 0) {
@@ -81,7 +81,7 @@ function commitsArm(
     }
     const figures: Record<string, number> = {}
     for (const clients of counts)
-      figures[commitsBy(clients)] = await perSecond(clients, seconds, warmupSeconds)
+      figures[commitsBy(clients)] = await perSecond(clients, seconds, warmupSeconds, isTrial)
     return figures
   }
   return takingTurns([...members, caller], { name, title, run })

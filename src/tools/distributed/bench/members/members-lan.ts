@@ -36,9 +36,9 @@ async function commits(
   addresses: readonly string[],
   times: LoadTimes,
 ): Promise<number> {
-  const { seconds, warmupSeconds } = times
+  const { seconds, warmupSeconds, isTrial } = times
   const limitMs = limitMsOf({ seconds, warmupSeconds }) + READY_MS
-  const question = { ask: 'members', addresses, clients: CLIENTS, seconds, warmupSeconds } as const
+  const question = { ask: 'members', addresses, clients: CLIENTS, seconds, warmupSeconds, isTrial } as const
   return (await caller.ask<FlightResult>(question, limitMs)).perSecond
 }
 

@@ -22,11 +22,11 @@ export async function runDnsperf(
   place: PeerSite,
   server: string,
   queries: string,
-  { seconds, signal }: Pick<LoadTimes, 'seconds' | 'signal'>,
+  { seconds, isTrial, signal }: Omit<LoadTimes, 'warmupSeconds'>,
 ): Promise<number> {
   const args = ['-s', server, '-d', queries, '-l', String(seconds)]
   const text = await outputIn(place, 'dnsperf', args, seconds * 1_000 + PATIENCE_MS, signal)
-  return unlessStarved(parseDnsperf(text), { seconds, warmupSeconds: 0 }).perSecond
+  return unlessStarved(parseDnsperf(text), { seconds, warmupSeconds: 0, isTrial }).perSecond
 }
 
 /**

@@ -107,8 +107,8 @@ export const hasDnsmasq = (): boolean => findProgram(['dnsmasq']) !== null
 function queriesArm(site: BenchSite, name: string, title: string, { client }: Ends, server: ArmProcess): Arm {
   const file = join(site.directory, 'queries')
   writeFileSync(file, services.map(service => `${service}.${DOMAIN} A\n`).join(''))
-  const rate = (seconds: number, signal?: AbortSignal): Promise<number> =>
-    runDnsperf(client, SERVER, file, { seconds, signal })
+  const rate = (seconds: number, signal?: AbortSignal, isTrial = true): Promise<number> =>
+    runDnsperf(client, SERVER, file, { seconds, isTrial, signal })
   return {
     name,
     title,
@@ -124,9 +124,9 @@ function queriesArm(site: BenchSite, name: string, title: string, { client }: En
           await delay(RETRY_MS)
         }
     },
-    run: async ({ seconds, signal, warmupSeconds }: LoadTimes) => {
+    run: async ({ seconds, signal, warmupSeconds, isTrial }: LoadTimes) => {
       if (warmupSeconds > 0) await rate(warmupSeconds, signal)
-      return { [QUERIES]: await rate(seconds, signal) }
+      return { [QUERIES]: await rate(seconds, signal, isTrial) }
     },
   }
 }

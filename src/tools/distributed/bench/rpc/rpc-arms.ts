@@ -74,16 +74,20 @@ export function callsArm(
         : {}),
     }
   }
-  const run = async (given: LoadTimes, round: number): Promise<Figures> => {
-    if (load === 'blobs') return blobs(given)
-    // After its first rest, a stack needs about two seconds of calls to regain its speed.
-    const times = round === 1 && !given.isTrial ? { ...given, warmupSeconds: 2.5 } : given
+  const run = async (times: LoadTimes): Promise<Figures> => {
+    if (load === 'blobs') return blobs(times)
     if (load === 'flight') return { [RATE]: (await ask<FlightResult>(IN_FLIGHT, times)).perSecond }
     const { p50Us, p99Us } = await ask<TurnsResult>(1, times)
     return { [P50]: p50Us, [P99]: p99Us }
   }
-  return { name, title, parts: [server, client], run }
+  return { name, title, parts: [server, client], run: load === 'blobs' ? run : warmedAgain(run) }
 }
+
+/** After its first rest, a stack needs about two seconds of calls to regain its speed. */
+export const warmedAgain =
+  (run: Arm['run']): Arm['run'] =>
+  (times, round) =>
+    run(round === 1 && !times.isTrial ? { ...times, warmupSeconds: 2.5 } : times, round)
 
 /** Whether `rpc-load` could be built. */
 export const hasLibtirpc = (): boolean => existsSync(peerPath('rpc-load'))

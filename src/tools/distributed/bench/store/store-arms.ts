@@ -18,6 +18,7 @@ import {
   timesOf,
   warmed,
 } from '../../../bench/harness/index.ts'
+import { warmedAgain } from '../rpc/rpc-arms.ts'
 import type { OpenCost } from './store-end.ts'
 import type { HoldResult } from './store-leases.ts'
 import { StoreProcess } from './store-process.ts'
@@ -95,7 +96,7 @@ export function renewalsArm(site: BenchSite): Arm {
     } as const
     return { [RENEWALS]: (await caller.ask<FlightResult>(question, limitMsOf(times))).perSecond }
   }
-  return { name: 'store', title: 'lease renewals', parts, run }
+  return { name: 'store', title: 'lease renewals', parts, run: warmedAgain(run) }
 }
 
 /** @param name - `floor` skips the protocol and measures only its unavoidable round trips and disk syncs */

@@ -139,8 +139,14 @@ async function local(): Promise<LocalStore> {
   return opened
 }
 
+const connect = (address: string): Promise<RpcClient> =>
+  RpcClient.connect(host!, { address, port: STORE_PORT, transport: 'tcp' })
+
+/** Serves all rounds, like the connection of the null calls that renewals are compared with. */
+let renewer: RpcClient | undefined
+
 async function connected<T>(address: string, act: (rpc: RpcClient) => Promise<T>): Promise<T> {
-  const rpc = await RpcClient.connect(host!, { address, port: STORE_PORT, transport: 'tcp' })
+  const rpc = await connect(address)
   try {
     return await act(rpc)
   } finally {
@@ -181,7 +187,8 @@ async function answer(question: StoreQuestion): Promise<unknown> {
     case 'gets':
       return turns(getter((await local()).client, question.keys), question)
     case 'renewals':
-      return connected(question.address, async rpc => flight(await renewal(rpc), question.inFlight, question))
+      renewer ??= await connect(question.address)
+      return flight(await renewal(renewer), question.inFlight, question)
     case 'together':
       return connected(question.own, here =>
         connected(question.address, async rpc => turns(await commitTurn(rpc, here, question), question)),
