@@ -40,6 +40,8 @@ export interface ScenarioOptions extends RoundOptions {
 export interface ScenarioReport {
   readonly name: string
   readonly title: string
+  /** Duration of its loads, if that is fixed. */
+  readonly seconds?: number
   readonly arms: readonly {
     readonly name: string
     readonly title: string
@@ -141,7 +143,7 @@ export async function reportScenarios(
 export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly Arm[] }
 
 function reportOf(
-  { name, title, demands, arms }: Measured,
+  { name, title, seconds, demands, arms }: Measured,
   all: readonly BenchFigure[],
 ): { report: ScenarioReport; requirements: readonly BenchRequirement[]; missing: readonly string[] } {
   const figures = all.filter(({ scenario }) => scenario === name)
@@ -153,6 +155,7 @@ function reportOf(
     report: {
       name,
       title,
+      ...(seconds !== undefined && { seconds }),
       arms: arms.map(arm => ({
         name: arm.name,
         title: arm.title,

@@ -78,6 +78,9 @@ export const bench =
     out.progressDone()
     out.report(report, () => (isCopies(report) ? copiesText(report) : runText(runOf(report))))
     for (const warning of report.warnings) out.warn(warning)
+    for (const { name, seconds } of 'scenarios' in report ? report.scenarios : [])
+      if (seconds !== undefined && seconds !== (args.number('seconds') ?? seconds))
+        out.warn(`--seconds does not apply to ${name}, whose loads take ${seconds} s`)
     if (file !== undefined) out.note(`report: ${file}`)
     const isShort = report.requirements.some(({ verdict }) => verdict === 'missed')
     return isShort && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE

@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest'
+import { runLine } from '../../../../test/support/cli/run-line.ts'
+import { reportScenarios, type ScenarioOptions } from '../../bench/harness/scenario-run.ts'
+import { COMMANDS, GROUPS } from '../commands.ts'
+import { bench } from './bench.ts'
+
+const arms = [{ name: 'one', title: 'one', parts: [], run: async () => ({ calls: 1 }) }]
+const SCENARIOS = [
+  { name: 'free', title: 'free', demands: [], arms },
+  { name: 'fixed', title: 'fixed', demands: [], arms, seconds: 8 },
+]
+const run = (options: ScenarioOptions) =>
+  reportScenarios('tcp', SCENARIOS, '', 1, { rounds: 1, seconds: 1, warmupSeconds: 0, ...options })
+
+it.each([
+  [['--seconds', '2'], ['--seconds does not apply to fixed, whose loads take 8 s']],
+  [['--seconds', '8'], []],
+  [[], []],
+])('a scenario of fixed length warns only if another is asked for: %j', async (words, warnings) => {
+  const commands = COMMANDS.map(command => ({ ...command, load: async () => bench(async () => ({ run })) }))
+  const { code, stderr } = await runLine({ commands, groups: GROUPS }, ['bench', 'tcp', ...words])
+  expect(code).toBe(0)
+  expect(stderr.match(/--seconds does not.*/g) ?? []).toEqual(warnings)
+})
