@@ -32,7 +32,7 @@ export const peerPath = (name: PeerProgram): string => `${PACKAGE_ROOT}build/pee
 
 /**
  * Compiles the peers if a source is newer, and reports progress if that will be slow.
- * @throws StackError `ERR_NOT_FOUND` if the peers are missing and cannot be built
+ * @throws StackError `ERR_NOT_FOUND` if a peer is missing and cannot be built, or its newer source does not compile
  */
 export async function buildPeers(onProgress?: OnProgress): Promise<void> {
   if (!PEERS.every(name => existsSync(peerPath(name))))
@@ -41,7 +41,8 @@ export async function buildPeers(onProgress?: OnProgress): Promise<void> {
     await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`)
   } catch (cause) {
     const { stderr = '' } = cause as { stderr?: string }
-    if (PEERS.every(name => existsSync(peerPath(name)))) return
+    if (PEERS.every(name => existsSync(peerPath(name)) && !stderr.includes(`${name} does not compile`)))
+      return
     throw new StackError('ERR_NOT_FOUND', `the measuring peers cannot be built: ${stderr.trim() || cause}`, {
       cause,
       hint: `${BUILD_SCRIPT} needs a C compiler`,
