@@ -10,7 +10,8 @@
 //                                                   to the end and answers with 16 hexadecimal digits, see digest_one
 //
 // --bytes of each write, --connections at a time, --source the first of the addresses to come from, one for each
-// 25,000 connections. With --whole, "receive" is woken only for a whole buffer.
+// 25,000 connections. With --whole, "receive" is woken only for a whole buffer. --streams: "send" or "receive" on so many
+// connections, with one rate for all.
 #include "peer.h"
 
 #include <arpa/inet.h>
@@ -26,6 +27,7 @@
 #define WRITE_BYTES (256 << 10)
 #define BUFFER_OFFSET 2048
 #define SAMPLES_MAX (4u << 20)
+#define STREAMS_MAX 64
 #define PER_SOURCE 25000
 #define EVENTS 256
 // Fewer than fit in the queue of a device (500 packets) and in the backlog of a listener (511).
@@ -36,13 +38,13 @@ struct options {
   const char *mode, *address, *port, *source;
   double seconds, warmup;
   size_t bytes;
-  unsigned connections;
+  unsigned connections, streams;
   bool whole;
 };
 
 _Noreturn static void usage(void) {
   fprintf(stderr, "usage: tcp-load send|receive|pingpong|churn|pipeline|hold|sink|source|echo|digest ADDRESS PORT [--seconds S] [--warmup S] "
-                  "[--bytes N] [--connections N] [--source ADDRESS] [--whole]\n");
+                  "[--bytes N] [--connections N] [--source ADDRESS] [--whole] [--streams N]\n");
   exit(2);
 }
 
@@ -55,10 +57,14 @@ static struct addrinfo *resolve(const char *address, const char *port) {
 
 static void set_int(int fd, int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); }
 
-// Ends with a reset, so that the kernel keeps nothing of it.
-static void hard_close(int fd) {
+// After a reset, the kernel keeps nothing of a connection.
+static void reset_on_close(int fd) {
   struct linger now = {1, 0};
   setsockopt(fd, SOL_SOCKET, SO_LINGER, &now, sizeof now);
+}
+
+static void hard_close(int fd) {
+  reset_on_close(fd);
   close(fd);
 }
 
@@ -93,6 +99,11 @@ static int64_t unsent(int fd) {
 
 // ---- send, receive
 
+static int starved(const struct options *o) {
+  printf("{\"mode\":\"%s\",\"bytes\":null,\"seconds\":null,\"gbitPerSecond\":null,\"cpu\":null,\"calls\":null}\n", o->mode);
+  return 0;
+}
+
 static int bulk(const struct options *o) {
   bool sending = strcmp(o->mode, "send") == 0;
   struct addrinfo *to = resolve(o->address, o->port);
@@ -115,9 +126,8 @@ static int bulk(const struct options *o) {
     if (start > 0 && t - start >= o->seconds && (!sending || bytes + before > unsent(fd))) break;
   }
   if (stopped && (sending ? bytes + before - unsent(fd) : bytes) <= 0) {
-    printf("{\"mode\":\"%s\",\"bytes\":null,\"seconds\":null,\"gbitPerSecond\":null,\"cpu\":null,\"calls\":null}\n", o->mode);
     hard_close(fd);
-    return 0;
+    return starved(o);
   }
   if (start == 0) {
     printf("{\"error\":\"the connection ended before the measurement began\"}\n");
@@ -131,6 +141,69 @@ static int bulk(const struct options *o) {
          o->mode, (long long)bytes, t - start, (double)bytes * 8e-9 / (t - start), (cpu_seconds() - cpu) / (t - start), (long long)calls,
          info.tcpi_total_retrans, info.tcpi_rtt);
   hard_close(fd);
+  return 0;
+}
+
+static struct stream {
+  int fd;
+  bool sending;
+  size_t size;
+  _Atomic int64_t bytes, calls;
+  _Atomic bool ended;
+} streams[STREAMS_MAX];
+
+static void *run_stream(void *argument) {
+  struct stream *s = argument;
+  char *buffer = memory_for(s->size);
+  for (ssize_t n; (n = s->sending ? write(s->fd, buffer, s->size) : read(s->fd, buffer, s->size)) > 0; s->calls++) s->bytes += n;
+  s->ended = true;
+  return NULL;
+}
+
+struct total {
+  double at;
+  int64_t bytes, calls;
+  bool ended;
+};
+
+static struct total total_after(double seconds, unsigned count) {
+  for (double end = now_seconds() + seconds, left = seconds; left > 0 && !stopped; left = end - now_seconds())
+    usleep((useconds_t)((left < 0.1 ? left : 0.1) * 1e6));
+  struct total total = {0};
+  for (struct stream *s = streams; s < streams + count; s++) {
+    total.bytes += s->bytes - unsent(s->fd);
+    total.calls += s->calls;
+    total.ended |= s->ended;
+  }
+  total.at = now_seconds();
+  return total;
+}
+
+// All streams are counted over one span. With a span for each, one that stalls would be timed later, with the path to itself.
+static int several(const struct options *o) {
+  struct addrinfo *to = resolve(o->address, o->port);
+  for (struct stream *s = streams; s < streams + o->streams; s++) {
+    s->fd = dial(to);
+    s->sending = strcmp(o->mode, "send") == 0;
+    s->size = o->bytes;
+    reset_on_close(s->fd);
+    if (o->whole) set_int(s->fd, SOL_SOCKET, SO_RCVLOWAT, (int)o->bytes);
+  }
+  for (unsigned i = 0; i < o->streams; i++) {
+    pthread_t thread;
+    if ((errno = pthread_create(&thread, NULL, run_stream, &streams[i]))) fail("pthread_create");
+  }
+  struct total first = total_after(o->warmup, o->streams), last;
+  do last = total_after(o->seconds, o->streams);
+  while (last.bytes <= first.bytes && !last.ended && !stopped);
+  if (last.ended && !stopped) {
+    printf("{\"error\":\"a connection ended during the measurement\"}\n");
+    return 1;
+  }
+  int64_t bytes = last.bytes - first.bytes;
+  if (bytes <= 0) return starved(o);
+  printf("{\"mode\":\"%s\",\"bytes\":%lld,\"seconds\":%.3f,\"gbitPerSecond\":%.3f,\"calls\":%lld}\n", o->mode, (long long)bytes,
+         last.at - first.at, (double)bytes * 8e-9 / (last.at - first.at), (long long)(last.calls - first.calls));
   return 0;
 }
 
@@ -424,13 +497,14 @@ static int serve(const struct options *o) {
 int main(int argc, char **argv) {
   static const struct option names[] = {{"seconds", 1, NULL, 's'},     {"warmup", 1, NULL, 'w'},   {"bytes", 1, NULL, 'b'},
                                         {"connections", 1, NULL, 'c'}, {"source", 1, NULL, 'a'},   {"whole", 0, NULL, 'o'},
-                                        {NULL, 0, NULL, 0}};
+                                        {"streams", 1, NULL, 'n'},     {NULL, 0, NULL, 0}};
   struct options o = {.seconds = 3, .warmup = 0.5, .bytes = WRITE_BYTES, .connections = 64};
   for (int name; (name = getopt_long(argc, argv, "", names, NULL)) != -1;) {
     if (name == 's') o.seconds = number_argument("--seconds", optarg, 0.01, 86400);
     else if (name == 'w') o.warmup = number_argument("--warmup", optarg, 0, 3600);
     else if (name == 'b') o.bytes = (size_t)number_argument("--bytes", optarg, 1, 64 << 20);
     else if (name == 'c') o.connections = (unsigned)number_argument("--connections", optarg, 1, 1e6);
+    else if (name == 'n') o.streams = (unsigned)number_argument("--streams", optarg, 1, STREAMS_MAX);
     else if (name == 'a') o.source = optarg;
     else if (name == 'o') o.whole = true;
     else usage();
@@ -441,7 +515,7 @@ int main(int argc, char **argv) {
   o.port = argv[optind + 2];
   bound_life(o.seconds + o.warmup);
   signal(SIGPIPE, SIG_IGN);
-  if (strcmp(o.mode, "send") == 0 || strcmp(o.mode, "receive") == 0) return bulk(&o);
+  if (strcmp(o.mode, "send") == 0 || strcmp(o.mode, "receive") == 0) return o.streams > 1 ? several(&o) : bulk(&o);
   if (strcmp(o.mode, "pingpong") == 0) return pingpong(&o);
   if (strcmp(o.mode, "churn") == 0) return churn(&o);
   if (strcmp(o.mode, "pipeline") == 0) return pipeline(&o);

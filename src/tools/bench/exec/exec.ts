@@ -143,10 +143,9 @@ function scenarios(host: PeerSite, state: string): Measured[] {
 const sendsOneStream = (relay: string): boolean => relay !== 'pasta'
 
 const bulk: RelayLoad = async (inside, times, relay, state) => {
-  const rate = async (way: 'send' | 'receive', length: number): Promise<number> => {
-    const args = [way, SERVER, way === 'send' ? PORT.sink : PORT.source]
-    const streams = await Promise.all(Array.from({ length }, () => runPeer(inside, 'tcp-load', args, times)))
-    return streams.reduce((sum, stream) => sum + stream['gbitPerSecond']!, 0)
+  const rate = async (way: 'send' | 'receive', streams: number): Promise<number> => {
+    const args = [way, SERVER, way === 'send' ? PORT.sink : PORT.source, `--streams=${streams}`]
+    return (await runPeer(inside, 'tcp-load', args, times))['gbitPerSecond']!
   }
   return {
     ...(sendsOneStream(relay) && { 'send Gbit/s': await rate('send', 1) }),

@@ -1,6 +1,8 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
+import { createReadStream } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { pipeline } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
@@ -103,6 +105,39 @@ describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
       udp.close()
       tcp.close()
     }
+  })
+
+  /** Receives on three streams. @param serve - gets the server's sockets, in the order of their arrival */
+  async function receiveThree(serve: (socket: Socket, number: number) => void) {
+    const accepted: Socket[] = []
+    const server = createServer(socket =>
+      serve(
+        socket.on('error', () => {}),
+        accepted.push(socket),
+      ),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const args = ['receive', '127.0.0.1', String((server.address() as AddressInfo).port), '--streams=3']
+    try {
+      return await runPeer(place, 'tcp-load', args, { seconds: 0.05, warmupSeconds: 0, signal: undefined })
+    } finally {
+      for (const socket of accepted) socket.destroy()
+      server.close()
+    }
+  }
+
+  it('several streams have one rate, also if some of them stall', async () => {
+    const { bytes, gbitPerSecond } = await receiveThree((socket, number) => {
+      if (number === 3) pipeline(createReadStream('/dev/zero'), socket, () => {})
+    })
+    expect(bytes).toBeGreaterThan(0)
+    expect(gbitPerSecond).not.toBeNaN()
+  })
+
+  it('a stream that ends among several is an error, not a lower rate', async () => {
+    await expect(receiveThree((socket, number) => number === 2 && socket.end())).rejects.toThrow(
+      'a connection ended during the measurement',
+    )
   })
 
   it('a load that is aborted ends at once', async () => {

@@ -83,7 +83,7 @@ export function callsArm(
   return { name, title, parts: [server, client], run: load === 'blobs' ? run : warmedAgain(run) }
 }
 
-/** After its first rest, a stack needs about two seconds of calls to regain its speed. */
+/** The first rest brings a bare ACK, for which V8 has to compile TCP again. */
 export const warmedAgain =
   (run: Arm['run']): Arm['run'] =>
   (times, round) =>
