@@ -41,11 +41,13 @@ export async function buildPeers(onProgress?: OnProgress): Promise<void> {
     await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`)
   } catch (cause) {
     const { stderr = '' } = cause as { stderr?: string }
-    if (PEERS.every(name => existsSync(peerPath(name)) && !stderr.includes(`${name} does not compile`)))
-      return
+    const isBroken = stderr.includes('does not compile')
+    if (!isBroken && PEERS.every(name => existsSync(peerPath(name)))) return
     throw new StackError('ERR_NOT_FOUND', `the measuring peers cannot be built: ${stderr.trim() || cause}`, {
       cause,
-      hint: `${BUILD_SCRIPT} needs a C compiler`,
+      hint: isBroken
+        ? 'mend what the compiler reports, or name another in CC'
+        : `${BUILD_SCRIPT} needs a C compiler`,
     })
   }
 }
