@@ -1,4 +1,4 @@
-/** What becomes of an old binary when `scripts/build-peers` cannot replace it. */
+/** `scripts/build-peers` removes an old binary after a compile error, and keeps it if there is no compiler. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { utimes, writeFile } from 'node:fs/promises'
