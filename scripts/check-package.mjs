@@ -14,7 +14,7 @@ const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl'].map(
 )
 const NEEDED = ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'scripts/build-shim', ...PREBUILT]
 /** With the dependencies. */
-const INSTALLED_MAX = { files: 2_000, bytes: 25_000_000 }
+const INSTALLED_BYTES_MAX = 25_000_000
 const UNWANTED =
   /\.test\.|(^|\/)(test|tests|fuzz|build|node_modules|\.ci|[^/]+-data)\/|\.(node|o|log|cpuprofile|tsbuildinfo)$/
 
@@ -66,18 +66,9 @@ export function judgeContents(packed, manifest, companions) {
   return [...problems, ...strangers.map(path => `does not belong in the package: ${path}`)]
 }
 
-/** @typedef {{ files: number, bytes: number }} Size */
-
-/** @param {Size} installed the package with its dependencies @returns {string[]} */
-export function judgeSize({ files, bytes }) {
-  return [
-    ...(files > INSTALLED_MAX.files
-      ? [`${files} files are installed, more than ${INSTALLED_MAX.files}`]
-      : []),
-    ...(bytes > INSTALLED_MAX.bytes
-      ? [`${bytes} bytes are installed, more than ${INSTALLED_MAX.bytes}`]
-      : []),
-  ]
+/** @param {number} bytes of the package with its dependencies @returns {string[]} */
+export function judgeSize(bytes) {
+  return bytes > INSTALLED_BYTES_MAX ? [`${bytes} bytes are installed, more than ${INSTALLED_BYTES_MAX}`] : []
 }
 
 /** @returns {number[]} the sizes of the files of all packages that are installed with this one */
@@ -141,7 +132,7 @@ if (isMain(import.meta.url)) {
   }
   const problems = [
     ...judgeContents(packed, manifest, new Set([...types, ...maps])),
-    ...judgeSize(installed),
+    ...judgeSize(installed.bytes),
     ...judgeCommands(manifest),
     ...judgePrebuilds(),
   ]

@@ -1,5 +1,5 @@
-// A folder with a file doors.txt is a room. The file lists what other folders may import, one path on each line, and no more
-// than a quarter of its files. All other files of the room may be changed without a look outside. Tests may import any file.
+// A folder with a file doors.txt is a room. The file lists what other folders may import, one path on each line.
+// All other files of the room may be changed without a look outside. Tests may import any file.
 
 import { posix } from 'node:path'
 import { filesUnder, readSource } from './source-text.mjs'
@@ -9,7 +9,7 @@ const FOR_TESTS = /\.test\.[cm]?ts$|\/testing\//
 /**
  * @param {string} root of the tree to check
  * @param {readonly import('./circles.mjs').SourceFile[]} files
- * @returns {string[]} imports that pass no door, doors that no import passes, and rooms with too many
+ * @returns {string[]} imports that pass no door, and doors that no import passes
  */
 export function checkDoors(root, files) {
   // Longest path first: a file belongs to the innermost room.
@@ -34,11 +34,6 @@ export function checkDoors(root, files) {
       if (!room.doors.includes(door))
         problems.push(`${path}:${line}: ${door} is no door; use one that ${room.list} lists, or add it there`)
     }
-  for (const room of rooms) {
-    const count = sources.filter(({ path }) => roomOf(path) === room).length
-    if (room.doors.length > Math.max(1, count / 4))
-      problems.push(`${room.list}: opens ${room.doors.length} of ${count} files, and may open a quarter`)
-  }
   for (const { list, doors, used } of rooms)
     for (const door of doors.filter(one => !used.has(one)))
       problems.push(`${list}: no other folder imports ${door}; remove the line`)

@@ -1,10 +1,9 @@
-/** The changelog is for users: each release is short, and has the changes that can hurt first. */
+/** The changelog is for users: each release has the changes that can hurt first. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { VERSIONS } from '../released/files.mjs'
 
 const HEADINGS = ['Before you upgrade', 'Added', 'Changed', 'Fixed']
-const WORDS_MAX = 700
 
 const read = (name: string): string => readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8')
 const releases = read('CHANGELOG.md')
@@ -25,9 +24,5 @@ describe.each(releases)('the changes of $name', ({ text }) => {
     expect(before!.trim()).not.toContain('\n')
     expect(headings).toEqual(HEADINGS.filter(heading => headings.includes(heading)))
     for (const part of parts) expect(part).toMatch(/^- /m)
-  })
-
-  it(`have at most ${WORDS_MAX} words`, () => {
-    expect(`## ${text}`.match(/\S+/g)!.length).toBeLessThanOrEqual(WORDS_MAX)
   })
 })

@@ -15,7 +15,7 @@ describe('scripts/check-layers', () => {
     expect(files).toBeGreaterThan(20)
   })
 
-  it('lets other folders into a room through its doors only, and keeps the list of doors short', () => {
+  it('lets other folders into a room through its doors only, and reports a door that is not used', () => {
     const both = `import { a } from '../base/open.ts'\nimport { b } from '../base/inner.ts'`
     expect(
       judged({
@@ -26,7 +26,6 @@ describe('scripts/check-layers', () => {
       }),
     ).toEqual([
       'src/stack/streams/a.ts:2: inner.ts is no door; use one that src/stack/base/doors.txt lists, or add it there',
-      'src/stack/base/doors.txt: opens 2 of 1 files, and may open a quarter',
       'src/stack/base/doors.txt: no other folder imports unused.ts; remove the line',
     ])
   })

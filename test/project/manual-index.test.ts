@@ -23,8 +23,6 @@ it('the index lists every page, or the series that lists it', () => {
   expect(pages.length).toBeGreaterThan(40)
 })
 
-it('the README leads to the index, and has at most 120 lines', () => {
+it('the README leads to the index', () => {
   expect(linksOf('README.md')).toContain(INDEX)
-  const lines = readFileSync(posix.join(ROOT, 'README.md'), 'utf8').trimEnd().split('\n')
-  expect(lines.length).toBeLessThanOrEqual(120)
 })

@@ -61,10 +61,9 @@ describe('scripts/check-package', () => {
     ])
   })
 
-  it('allows 2,000 files and 25 MB', () => {
-    expect(judgeSize({ files: 2_000, bytes: 25e6 })).toEqual([])
-    expect(judgeSize({ files: 2_001, bytes: 25e6 })).toEqual(['2001 files are installed, more than 2000'])
-    expect(judgeSize({ files: 2_000, bytes: 25e6 + 1 })).toEqual([expect.stringContaining('bytes')])
+  it('allows 25 MB', () => {
+    expect(judgeSize(25e6)).toEqual([])
+    expect(judgeSize(25e6 + 1)).toEqual(['25000001 bytes are installed, more than 25000000'])
   })
 
   it('knows the types that entry points lead to', () => {

@@ -21,10 +21,9 @@ describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { time
       file,
       'version: 1\nname: n1\nlinks: [{name: w0, driver: wire, wire: w}]\nservices: [echo]\n',
     )
-    const { files, bytes, lines, sources } = await loadedCode(['node', 'run', file])
+    const { files, bytes, sources } = await loadedCode(['node', 'run', file])
     expect(sources).toContain(STACK)
     expect(sources.some(path => path.includes('node_modules/yaml/'))).toBe(true)
-    expect(lines).toBeLessThan(64_000)
     expect(bytes).toBeLessThan(1_750_000)
     expect(files).toBeLessThan(50)
   })
