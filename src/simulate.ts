@@ -9,7 +9,7 @@ export type { DrawOptions, SeedResult, Sim, SimHost, SimulateOptions } from './l
 
 /**
  * Runs a test of unchanged Node.js programs in virtual time, once for each seed.
- * @experimental It depends on undocumented parts of Node, and may change in any release.
+ * It relies on undocumented parts of Node, but its interface is kept like any other.
  */
 export const simulate: Simulate = simulator(
   (topology, entries) => headerLine(outlineOf(topology)) + entryLines(entries),

@@ -23,6 +23,12 @@ const RELEASES = [
     date: '2026-12-26T18:03:30Z',
     mayFall: {},
   },
+  {
+    version: '0.4.0',
+    commit: 'd5a5bc87b9ccccd88e87aa96865e0e47fd356d7f',
+    date: '2026-12-29T23:37:08Z',
+    mayFall: {},
+  },
 ]
 
 export const LAST_RELEASE = /** @type {Release} */ (RELEASES.at(-1))

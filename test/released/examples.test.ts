@@ -23,10 +23,11 @@ const WHOLE = scratchFolder('examples')
 const textOf = (path: string): string => readFileSync(join(HERE, path), 'utf8')
 const isLab = (path: string): boolean => /^nodes:/m.test(textOf(path))
 const namesCode = (path: string): boolean => /\b(?:modules|own|app):/.test(textOf(path))
-const FILES = storedFiles('examples', /\.yaml$/)
+/** alerts.yaml is a file of Prometheus. */
+const FILES = storedFiles('examples', /(?<!\balerts)\.yaml$/)
 /** This lab shows that a module is refused if it was changed after signing. */
-const ALTERED = '0.3.0/examples/labs/attacks/6-signed-module.yaml'
-const WITH_CODE = FILES.filter(path => namesCode(path) && path !== ALTERED)
+const ALTERED = FILES.filter(path => basename(path) === '6-signed-module.yaml')
+const WITH_CODE = FILES.filter(path => namesCode(path) && !ALTERED.includes(path))
 
 /** labs/switch.yaml names two installed packages: one that "module new" wrote, and one with the example cipher. */
 async function installModules(): Promise<void> {
@@ -68,13 +69,15 @@ describe.skipIf(NOT_BUILT !== '')(titled('released examples', NOT_BUILT), () => 
     const [first, ...name] = path.split('/')
     const command = isLab(path) ? ['lab', 'up'] : ['node', 'run']
     for (const version of VERSIONS.slice(VERSIONS.indexOf(first!))) {
+      // From here on, the releases have a newer file, with a test of its own.
+      if (version !== first && FILES.includes(join(version, ...name))) break
       const answer = await run(MAIN, ...command, '--dry-run', '--json', join(WHOLE, version, ...name))
       expect(JSON.parse(answer), version).toMatchObject({ ok: true })
     }
   })
 
-  it('the lab with an altered module is refused for that reason', async () => {
-    await expect(run(MAIN, 'lab', 'up', '--dry-run', join(WHOLE, ALTERED))).rejects.toThrow(
+  it.each(ALTERED)('%s is refused for its altered module', async path => {
+    await expect(run(MAIN, 'lab', 'up', '--dry-run', join(WHOLE, path))).rejects.toThrow(
       /size-guard\.mjs was changed after signing/,
     )
   })

@@ -9,15 +9,17 @@ import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'
-import { copyExamples, storedFiles, VERSIONS } from './files.mjs'
+import { copyExamples, storedFiles } from './files.mjs'
 import { NOT_BUILT, ROOT, run, scratchFolder } from './today.ts'
 
 const FOLDER = scratchFolder('stubs')
 
-/** The releases in which the calculator or its stubs changed. */
-const CALCULATORS = [
-  ...new Set(storedFiles('examples/rpc/calculator', /\.ts$/).map(path => path.split('/')[0]!)),
+/** The releases in which the programs, stubs or definitions in a folder of examples changed. */
+const changedIn = (folder: string): string[] => [
+  ...new Set(storedFiles(folder, /\.(ts|x|json)$/).map(path => path.split('/')[0]!)),
 ]
+const VERSIONS = changedIn('examples/rpc')
+const CALCULATORS = changedIn('examples/rpc/calculator')
 
 /** The names that a generated file exports, by a declaration or in a list. */
 function exportedNames(text: string): string[] {
