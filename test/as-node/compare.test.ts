@@ -1,0 +1,64 @@
+/**
+ * Each probe must observe on our sockets what it observes on the kernel's, in all four ways to use them.
+ * `PROBES=PATTERN` runs only the probes whose titles match, and prints what they observe on the kernel.
+ */
+import { readFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { type Difference, PROBES, runsHere, WAYS, type Way } from './probe.ts'
+import { type ProbeReport, runProbes } from './ways.ts'
+
+const pattern = process.env['PROBES']
+const chosen = PROBES.filter(({ title }) => new RegExp(pattern ?? '').test(title))
+const titles = chosen.filter(runsHere).map(({ title }) => title)
+const runs = new Map<string, Promise<Map<string, ProbeReport>>>()
+
+async function reportOf(way: Way | 'kernel', title: string): Promise<ProbeReport> {
+  if (!runs.has(way)) runs.set(way, runProbes(way, titles))
+  return (await runs.get(way)!).get(title)!
+}
+
+function expected(kernel: unknown, difference: Difference | undefined): object {
+  if (difference?.threw !== undefined) return { threw: difference.threw, detail: expect.any(String) }
+  const value = difference?.value === undefined ? kernel : difference.value
+  return { value: typeof value === 'function' ? value(structuredClone(kernel)) : value }
+}
+
+describe('on the kernel', () => {
+  for (const probe of chosen)
+    it.skipIf(!runsHere(probe))(probe.title, async () => {
+      const { outcome } = await reportOf('kernel', probe.title)
+      if (pattern) process.stdout.write(`${probe.title}: ${JSON.stringify(outcome)}\n`)
+      expect(outcome).toEqual({ value: expect.anything() })
+      const { value } = outcome as { value: { with?: unknown; without?: unknown } }
+      if (value.with !== undefined) expect(value.with, 'the option has no effect').not.toEqual(value.without)
+    })
+
+  it.skipIf(pattern)("the use of the kernel's sockets is noticed", async () => {
+    const reports = await Promise.all(titles.map(title => reportOf('kernel', title)))
+    expect(reports.flatMap(report => report.kernelCalls)).toEqual(
+      expect.arrayContaining(['tcp bind', 'tcp connect']),
+    )
+  })
+})
+
+describe.each(WAYS)('%s', way => {
+  for (const probe of chosen)
+    it.skipIf(!runsHere(probe))(probe.title, async () => {
+      const [kernel, ours] = [await reportOf('kernel', probe.title), await reportOf(way, probe.title)]
+      const difference = probe.differences?.find(({ ways }) => ways.includes(way))
+      expect(ours.outcome).toEqual(expected(kernel.outcome.value, difference))
+      if (!difference?.usesKernel) expect(ours.kernelCalls, "calls on the kernel's sockets").toEqual([])
+    })
+})
+
+it('docs/divergence.md gives the reason for each difference', () => {
+  const text = readFileSync(new URL('../../docs/divergence.md', import.meta.url), 'utf8')
+  const rows = text.slice(text.indexOf('\n## node:')).split('\n')
+  const withReason = rows.filter(row => /^\|.+\|.+\|.*\w.*\|$/.test(row))
+  const missing = chosen.flatMap(({ title, differences = [] }) =>
+    differences
+      .filter(({ documented }) => !documented || !withReason.some(row => row.includes(documented)))
+      .map(({ documented }) => `${title}: ${documented}`),
+  )
+  expect(missing).toEqual([])
+})

@@ -1,0 +1,41 @@
+/** The probes, as the tests see them. They are plain JavaScript, since they use more of Node than our types have. */
+
+export const WAYS = ['putnext/net', 'services.app', 'putnext run', 'simulate'] as const
+export type Way = (typeof WAYS)[number]
+
+/** Names by their owner, separated by spaces: `{ 'net.Server': 'listen on:drop', net: 'connect' }`. */
+export type Names = Readonly<Record<string, string>>
+
+/** A result that differs from the kernel's on purpose. */
+export interface Difference {
+  readonly ways: readonly Way[]
+  /** Words of the row in docs/divergence.md that gives the reason. */
+  readonly documented: string
+  /** The exact result, or a function that makes it from the kernel's. */
+  readonly value?: unknown
+  /** Code of the error that ends the probe. */
+  readonly threw?: string
+  /** True if the way leaves these sockets to the kernel. */
+  readonly usesKernel?: boolean
+}
+
+export interface Probe {
+  readonly title: string
+  readonly covers: Names
+  /** First release with the feature, for each line that got it late: '22.19 24.5'. Later lines all have it. */
+  readonly since?: string
+  /** First line of Node without the feature. */
+  readonly before?: number
+  readonly differences?: readonly Difference[]
+  readonly run: (tools: object) => Promise<unknown>
+}
+
+const index = new URL('probes/index.mjs', import.meta.url).href
+export const PROBES: readonly Probe[] = [...(await import(index)).PROBES.values()]
+
+export function runsHere({ since = '0', before = Infinity }: Probe): boolean {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+  const firsts = since.split(' ').map(release => release.split('.').map(Number))
+  const isLater = firsts.every(([line]) => major > line!)
+  return major < before && (isLater || firsts.some(([line, first = 0]) => major === line && minor >= first))
+}

@@ -1,0 +1,18 @@
+// Runs the probes on one simulated host. A refusal ends a simulation, so the remaining probes get a new one.
+import { simulate } from 'putnext/simulate'
+import { report, TITLES } from './job.mjs'
+import { thrown } from './run-probe.mjs'
+
+const left = [...TITLES]
+while (left.length > 0) {
+  // After a failure, `simulate` may run its function again to see whether the failure repeats.
+  const outcomes = []
+  const failure = await simulate({ directory: import.meta.dirname, record: false }, async sim => {
+    const host = await sim.host('probes', './simulated-host.mjs')
+    while (outcomes.length < left.length)
+      outcomes.push(structuredClone(await host.run(({ run }) => run(left[outcomes.length]))))
+  }).then(() => null, thrown)
+  for (const outcome of outcomes) report(left.shift(), outcome)
+  if (failure !== null && left.length > 0) report(left.shift(), failure)
+}
+process.exit(0)
