@@ -23,6 +23,14 @@ function twoProcessors() {
 }
 
 describe('the ports of several processors', () => {
+  it.each(['tcp', 'udp'] as const)('programs share a %s port if all of them set reusePort', protocol => {
+    const take = twoProcessors()
+    take(0, { protocol, reusePort: true })
+    expect(() => take(1, { protocol, owner: OTHER })).toThrow('another program has')
+    expect(() => take(1, { protocol, owner: OTHER, reuses: true })).toThrow('another program has')
+    expect(take(1, { protocol, owner: OTHER, reusePort: true }).port).toBe(80)
+  })
+
   it('an ephemeral UDP port and a claim exclude each other until they end', () => {
     const memory = makePortMemory()
     const [first, second] = [new PortTable(memory, 0), new PortTable(memory, 1)]

@@ -30,6 +30,7 @@ const ROW_WORDS = 6
 
 const REUSES = 1
 const ONLY_HOLDS = 2
+const REUSE_PORT = 4
 const UDP = 1 << 16
 const ANY_ADDRESS = 0
 
@@ -100,7 +101,8 @@ export class PortTable implements PortClaims {
     const { words } = this
     const protocol = claim.protocol === 'udp' ? UDP : 0
     const address = addressWord(claim.address)
-    const flags = (claim.reuses ? REUSES : 0) | (claim.onlyHolds ? ONLY_HOLDS : 0)
+    const flags =
+      (claim.reuses ? REUSES : 0) | (claim.reusePort ? REUSE_PORT : 0) | (claim.onlyHolds ? ONLY_HOLDS : 0)
     let owner = ownerWord(claim.owner)
     const { ordinal, port: wanted } =
       claim.port === 0 && !claim.owner.isAlone ? this.anyPort(owner) : { ordinal: 0, port: claim.port }
@@ -123,7 +125,7 @@ export class PortTable implements PortClaims {
   private excludes(row: number, owner: number, flags: number): boolean {
     const { words } = this
     const its = words[row + FLAGS]!
-    if (words[row + OWNER] === owner || (its & flags & REUSES) !== 0) return false
+    if (words[row + OWNER] === owner || (its & flags & (REUSES | REUSE_PORT)) !== 0) return false
     return words[row + PROCESSOR] !== this.processor || ((its | flags) & ONLY_HOLDS) !== 0
   }
 

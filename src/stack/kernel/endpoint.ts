@@ -36,6 +36,7 @@ import { DatagramOutbox } from './datagram-outbox.ts'
 import { errnoOf, indicationOf, kernelError } from './errors.ts'
 import type { HostAddress } from './host-addresses.ts'
 import { LocalLines } from './local-lines.ts'
+import { reusePortOption } from './reuse-port.ts'
 import type { KernelSockets } from './sockets.ts'
 import { readUdpSettings } from './udp-options.ts'
 
@@ -91,6 +92,7 @@ export class KernelEndpoint implements DatagramEnd {
       createSocket({
         type: this.family === 4 ? 'udp4' : 'udp6',
         reuseAddr,
+        ...reusePortOption(options.reusePort),
         ipv6Only: options.ipv6Only === true,
         lookup: lookup as never,
       }),

@@ -15,6 +15,7 @@ import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
 import type { ListenOrder } from '../transport/socket-requests.ts'
 import { kernelError } from './errors.ts'
+import { reusePortOption } from './reuse-port.ts'
 import type { KernelSockets } from './sockets.ts'
 import { nodeName, socketName } from './tcp-options.ts'
 
@@ -32,6 +33,7 @@ export class KernelListening implements ListeningEnd {
 
   constructor(q: AnyQueue, sockets: KernelSockets, request: ListenOrder) {
     const { loop } = sockets
+    const reusePort = reusePortOption(request.reusePort)
     this.q = q
     this.sockets = sockets
     this.settings = request.settings
@@ -50,6 +52,7 @@ export class KernelListening implements ListeningEnd {
         port: request.port,
         backlog: this.backlog,
         ipv6Only: request.ipv6Only,
+        ...reusePort,
         exclusive: true,
       }),
     )

@@ -96,7 +96,9 @@ export class UdpHandle extends ClosedHandle {
         name: 'dgram',
         options: {
           family: this.family,
-          reuseAddress: options.reuseAddr === true || options.reusePort === true,
+          reuseAddress: options.reuseAddr === true,
+          // A node of an earlier version refuses the field.
+          ...(options.reusePort ? { reusePort: true } : {}),
           ipv6Only: options.ipv6Only === true,
           receiveBytes: this.receiveBytes,
         },

@@ -17,7 +17,7 @@ export interface SocketOptions {
   readonly type: SocketType
   readonly reuseAddr?: boolean
   readonly ipv6Only?: boolean
-  /** Behaves like `reuseAddr` here: the socket bound last receives the datagrams. */
+  /** Lets sockets that all set it have one address and port. Each sender's datagrams go to one of them. */
   readonly reusePort?: boolean
   readonly recvBufferSize?: number
   readonly sendBufferSize?: number

@@ -83,6 +83,7 @@ export class TcpListener {
       address: options.address,
       port: options.port,
       owner: claims.opener,
+      reusePort: options.reusePort === true,
     } as const
     const unclaim = claims.take(claim, port => {
       listener = open({ ...options, port })

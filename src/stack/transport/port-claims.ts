@@ -25,6 +25,8 @@ export interface PortClaim {
   readonly owner: PortOwner
   /** UDP: other sockets that say so too may have the port. */
   readonly reuses?: boolean
+  /** Other sockets with `reusePort` may have the port. */
+  readonly reusePort?: boolean
   /** No socket has the port yet, so the claim also counts on its own processor. */
   readonly onlyHolds?: boolean
 }

@@ -27,6 +27,7 @@ export interface ListenOrder {
   readonly port: number
   readonly backlog: number
   readonly ipv6Only: boolean
+  readonly reusePort: boolean
   readonly settings: ConnectionSettings
 }
 
@@ -52,6 +53,7 @@ export function readListen(options: unknown, read: RequestReader): ListenOrder {
     port: port === undefined ? 0 : integer('listen', 'port', port, 0, 65_535),
     backlog: backlog === undefined ? BACKLOG : integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1),
     ipv6Only: given['ipv6Only'] === true,
+    reusePort: given['reusePort'] === true,
     settings: read.settings(settings, CONNECTION_SETTINGS),
   }
 }

@@ -27,6 +27,8 @@ export interface TcpListenOptions {
   readonly backlog?: number
   readonly ipv6Only?: boolean
   readonly reuseAddress?: boolean
+  /** Lets listeners that all set it have one address and port. A hash of the client's address and port picks one. */
+  readonly reusePort?: boolean
   /** Initial settings of accepted connections. */
   readonly settings?: Partial<ConnectionSettings>
   /** Name of a user's transport that the stack has loaded. Default: `tcp`. */
@@ -34,4 +36,12 @@ export interface TcpListenOptions {
 }
 
 export const CONNECT_FIELDS = ['address', 'port', 'localAddress', 'localPort', 'reuseAddress', 'settings']
-export const LISTEN_FIELDS = ['address', 'port', 'backlog', 'ipv6Only', 'reuseAddress', 'settings']
+export const LISTEN_FIELDS = [
+  'address',
+  'port',
+  'backlog',
+  'ipv6Only',
+  'reuseAddress',
+  'reusePort',
+  'settings',
+]

@@ -29,6 +29,8 @@ export interface EndpointOptions extends EndpointSettings {
   /** Address family. Default: 6, which covers both families unless `ipv6Only`. */
   readonly family?: 4 | 6
   readonly reuseAddress?: boolean
+  /** Lets endpoints that all set it have one address and port. A hash of the sender's address and port picks one. */
+  readonly reusePort?: boolean
   readonly ipv6Only?: boolean
   /** Binds at once. */
   readonly bind?: { readonly address?: string; readonly port?: number }
@@ -51,7 +53,7 @@ export const SETTINGS = [
   'receiveBytes',
 ] as const
 
-const OPEN_OPTIONS = ['family', 'reuseAddress', 'ipv6Only', 'bind', 'connect', ...SETTINGS]
+const OPEN_OPTIONS = ['family', 'reuseAddress', 'reusePort', 'ipv6Only', 'bind', 'connect', ...SETTINGS]
 
 /** Validates an endpoint's open options, except for its settings. @throws StackError `ERR_BAD_ARGUMENT` */
 export function readOpen(options: unknown): EndpointOptions & { readonly family: 4 | 6 } {
@@ -59,5 +61,12 @@ export function readOpen(options: unknown): EndpointOptions & { readonly family:
   const family = given['family'] === undefined ? 6 : integer('udp', 'family', given['family'], 4, 6)
   if (family === 5) throw new StackError('ERR_BAD_ARGUMENT', 'udp: family is 4 or 6')
   const reuseAddress = flag(given, 'reuseAddress', false)
-  return { ...given, family: family as 4 | 6, reuseAddress, ipv6Only: flag(given, 'ipv6Only', false) }
+  const reusePort = flag(given, 'reusePort', false)
+  return {
+    ...given,
+    family: family as 4 | 6,
+    reuseAddress,
+    reusePort,
+    ipv6Only: flag(given, 'ipv6Only', false),
+  }
 }

@@ -153,7 +153,7 @@ export class ScriptSocket {
         // Linux queues one more connection than the backlog.
         backlog: Math.max(1, backlog + 1),
         ipv6Only: this.ipv6Only,
-        reuseAddress: this.reusePort,
+        reusePort: this.reusePort,
         settings: this.settings,
       }),
     )

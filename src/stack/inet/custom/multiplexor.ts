@@ -214,6 +214,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
 
   listen(q: AnyQueue, options: unknown): CustomListening {
     const order = readListen(options, this)
+    if (order.reusePort)
+      throw new StackError('ERR_NOT_SUPPORTED', `listen: ${this.definition.name} does not support reusePort`)
     const address = isUnspecified(order.address) ? order.address : this.ownAddress(order.address)
     if (this.listeners.size >= LISTENERS_MAX)
       throw new StackError('ERR_NO_BUFFERS', `${this.definition.name} has ${LISTENERS_MAX} listeners`)

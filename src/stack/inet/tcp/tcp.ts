@@ -115,7 +115,7 @@ export class Tcp {
     this.keys = new SequenceKeys(secret)
     const seed = random.int32()
     this.connections = new ConnectionTable(seed)
-    this.listeners = new ListenerTable()
+    this.listeners = new ListenerTable(seed)
     this.halfOpen = new HalfOpenTable(this.settings.synBacklog, seed)
     this.timeWait = new TimeWaitTable(this.settings.timeWaitMax, seed)
     this.wheel = new TimerWheel<Tcb>()

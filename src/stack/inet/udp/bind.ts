@@ -59,8 +59,11 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     clearLocal(e)
     throw error
   }
+  // Sharing a port by chance would take datagrams from an unrelated endpoint.
   const taken = (tried: number): boolean =>
-    !isInShare(udp.portShare, tried) || udp.demux.conflicts(e, tried) || !claimEphemeral(udp, e, tried)
+    !isInShare(udp.portShare, tried) ||
+    (e.reusePort ? udp.demux.has(tried) : udp.demux.conflicts(e, tried)) ||
+    !claimEphemeral(udp, e, tried)
   e.port = port === 0 ? chooseEphemeral(udp.runtime.identity, udp.ports, taken) : port
   if (e.port === 0) {
     clearLocal(e)

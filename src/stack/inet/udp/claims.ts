@@ -17,7 +17,14 @@ export function claim(udp: Udp, e: UdpState, local: IpAddress | null, port: numb
   const known = claimed.get(e)
   if (known === undefined) return
   const address = local === null ? undefined : formatAddress(local)
-  const wanted = { protocol: 'udp', address, port, owner: known.owner, reuses: e.reuseAddress } as const
+  const wanted = {
+    protocol: 'udp',
+    address,
+    port,
+    owner: known.owner,
+    reuses: e.reuseAddress,
+    reusePort: e.reusePort,
+  } as const
   const end = portClaimsOf(udp.runtime)!.take(wanted, () => port)
   known.end?.()
   known.end = end

@@ -1,7 +1,9 @@
 /**
  * Finds the endpoint for a datagram: an exact connected match, else one bound to the address, else a wildcard. As in
- * Linux, ties go to IPv4-only before dual-stack, then to the most recently bound. Lookups do not allocate.
+ * Linux, ties go to IPv4-only before dual-stack, then to the most recently bound. Endpoints with `reusePort` share
+ * their senders. Lookups do not allocate.
  */
+import { chooseSharer, flowHash } from '../../transport/reuse-port.ts'
 import { FAMILY, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type UdpState } from './endpoint.ts'
 import { isWanted } from './group-match.ts'
@@ -57,6 +59,15 @@ export class Demux {
       best = e
       bestScore = score
     }
+    if (best?.reusePort === true)
+      best = chooseSharer(
+        best,
+        scoreOf,
+        words,
+        at,
+        v4,
+        flowHash(this.seed, words, at, words[at + REMOTE_PORT]!),
+      )
     return this.divert === null ? best : this.divert(best, words, at)
   }
 
@@ -102,6 +113,11 @@ export class Demux {
 
   private hashOf(e: UdpState): number {
     return this.hash(e.remote0, e.remote1, e.remote3, e.remotePort, e.port)
+  }
+
+  /** Whether any endpoint is bound to `port`. */
+  has(port: number): boolean {
+    return this.pages[port >>> 8]![port & 0xff] !== null
   }
 
   /** Whether `e`, bound to `port`, would conflict with another endpoint. */
@@ -188,11 +204,11 @@ function scoreOf(e: UdpState, words: Int32Array, at: number, v4: boolean): numbe
 }
 
 /**
- * Whether two endpoints conflict on a port: their families and addresses overlap, and at least one lacks
- * `reuseAddress`.
+ * Whether two endpoints conflict on a port: their families and addresses overlap, and they have neither
+ * `reuseAddress` nor `reusePort` in common.
  */
 function inTheWay(a: UdpState, b: UdpState): boolean {
-  if (a === b || (a.reuseAddress && b.reuseAddress)) return false
+  if (a === b || (a.reuseAddress && b.reuseAddress) || (a.reusePort && b.reusePort)) return false
   const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
   if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
   const both6 = a.accept6 !== ACCEPT_NONE && b.accept6 !== ACCEPT_NONE

@@ -34,6 +34,7 @@ export class UdpState implements DatagramEnd {
   /** Address family. 6 also accepts IPv4, as v4-mapped addresses, unless `ipv6Only` is set. */
   readonly family: 4 | 6
   reuseAddress: boolean
+  reusePort = false
   readonly ipv6Only: boolean
 
   /** Whether ICMP errors are delivered although the endpoint is not connected, as with IP_RECVERR. */

@@ -219,6 +219,38 @@ describe('inet/udp/input', () => {
     t.finish()
   })
 
+  it('endpoints with reusePort share the senders, and each sender stays with one', () => {
+    const t = makeUdpTest()
+    const wildcard = t.open({ bind: { port: 7 }, reusePort: true })
+    const sharers = [0, 1, 2].map(() => t.open({ bind: { port: 7, address: '10.0.0.2' }, reusePort: true }))
+    const round = (): number[][] => {
+      for (let fromPort = 1; fromPort <= 60; fromPort++) t.receive({ port: 7, fromPort, data: 'x' })
+      return sharers.map(stream => {
+        const ports: number[] = []
+        for (let mp = stream.getmsg(); mp !== null; mp = stream.getmsg()) {
+          ports.push(field(mp, REMOTE_PORT))
+          freemsg(mp)
+        }
+        return ports
+      })
+    }
+    const first = round()
+    expect(first.map(ports => ports.length > 8)).toEqual([true, true, true])
+    expect(round()).toEqual(first)
+    sharers.pop()!.close()
+    expect([round().flat().length, wildcard.getmsg()]).toEqual([60, null])
+    t.finish()
+  })
+
+  it('reusePort and reuseAddress do not share a port with each other', () => {
+    const t = makeUdpTest()
+    t.open({ bind: { port: 7 }, reusePort: true })
+    t.open({ bind: { port: 8 }, reuseAddress: true })
+    expect(() => t.open({ bind: { port: 7 }, reuseAddress: true })).toThrow('another endpoint has')
+    expect(() => t.open({ bind: { port: 8 }, reusePort: true })).toThrow('another endpoint has')
+    t.finish()
+  })
+
   it('a datagram to many reaches every endpoint that takes it, as messages of their own', () => {
     const t = makeUdpTest()
     const everyone = address('255.255.255.255')

@@ -123,6 +123,7 @@ function describeAll(udp: Udp): object[] {
 function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState {
   const given = readOpen(options)
   const e = new UdpState(q, given.family, given.reuseAddress === true, given.ipv6Only === true)
+  e.reusePort = given.reusePort === true
   noteOwner(udp, e)
   try {
     applyOptions(udp, e, given as never)

@@ -111,6 +111,7 @@ export class SharedListeners {
         address: options.address,
         port: local.port,
         owner,
+        reusePort: options.reusePort === true,
         onlyHolds: true,
       } as const
       return { local, release: claims.take(claim, port => port) }

@@ -33,7 +33,7 @@ export function timeWaitIn(tcp: Tcp, index: number, seg: Segment): void {
   const timestamps = (own[index + TW_FLAGS]! & TW_TIMESTAMPS) !== 0
   const age = timestamps && seg.hasTimestamps ? (seg.tsValue - own[index + TW_TS_RECENT]!) | 0 : 0
   if ((control & (SYN | ACK | FIN)) === SYN) {
-    const listener = tcp.listeners.find(seg.words, seg.at, seg.ports >>> 16)
+    const listener = tcp.listeners.find(seg.words, seg.at, seg.ports >>> 16, seg.ports & 0xffff)
     // RFC 6191 §2, RFC 9293 §3.6.1: accept a SYN only if it is newer than anything the old connection can have sent.
     const newer = age > 0 || (age === 0 && ((seg.seq - rcvNxt) | 0) > 0)
     if (newer && listener !== null) {

@@ -196,8 +196,11 @@ export function halfOpenIn(tcp: Tcp, index: number, seg: Segment): void {
 
 /** The listener that the record came from, if it still listens. */
 function listenerOf(tcp: Tcp, index: number, seg: Segment): Listener | null {
-  const listener = tcp.listeners.find(seg.words, seg.at, seg.ports >>> 16)
-  return listener !== null && listener.id === tcp.halfOpen.words[index + HO_LISTENER] ? listener : null
+  const listener = tcp.listeners.find(seg.words, seg.at, seg.ports >>> 16, seg.ports & 0xffff)
+  const id = tcp.halfOpen.words[index + HO_LISTENER]!
+  // The choice among listeners that share a port changes when one of them opens or closes.
+  if (listener?.reusePort === true) return tcp.listeners.withId(seg.ports >>> 16, id)
+  return listener?.id === id ? listener : null
 }
 
 /** Handles a retransmitted SYN: our SYN-ACK was lost or is still in flight. */

@@ -94,6 +94,8 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
   for (let i = 0; i < count; i++) {
     listener.port = portFirst + ((from + i) % count)
     if (!isInShare(tcp.portShare, listener.port) || tcp.portShare.isClaimed?.(listener.port)) continue
+    // Sharing a port by chance would take clients from an unrelated server.
+    if (listener.reusePort && tcp.listeners.has(listener.port)) continue
     if (!tcp.listeners.conflicts(listener)) return listener.port
   }
   return 0

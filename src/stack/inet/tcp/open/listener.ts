@@ -29,6 +29,8 @@ export interface ListenRequest {
   readonly ipv6Only?: boolean
   /** Lets two listeners share an address and port if both set it. The newer one gets the connections. */
   readonly reuseAddress?: boolean
+  /** Lets listeners share an address and port if all set it. A hash of the flow picks one for each connection. */
+  readonly reusePort?: boolean
   /** Settings of the connections that come from this listener. */
   readonly settings?: ConnectionSettings
   /** Opaque object owned by the module. Only its identity matters. */
@@ -50,6 +52,7 @@ export class Listener implements ConnectionUser {
   readonly family: 4 | 6
   readonly ipv6Only: boolean
   readonly reuseAddress: boolean
+  readonly reusePort: boolean
   readonly backlog: number
   /** Settings for its replies, and for connections that arrive from now on. */
   settings: ConnectionSettings
@@ -86,6 +89,7 @@ export class Listener implements ConnectionUser {
     this.family = family
     this.ipv6Only = request.ipv6Only ?? false
     this.reuseAddress = request.reuseAddress ?? false
+    this.reusePort = request.reusePort ?? false
     this.backlog = Math.min(BACKLOG_MAX, Math.max(1, request.backlog ?? BACKLOG_DEFAULT))
     this.settings = settings
     this.user = request.user ?? null

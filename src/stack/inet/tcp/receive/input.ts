@@ -201,7 +201,7 @@ function dispatch(tcp: Tcp, seg: Segment): void {
   if (half >= 0) return halfOpenIn(tcp, half, seg)
   const waiting = tcp.timeWait.find(words, at, ports)
   if (waiting >= 0) return timeWaitIn(tcp, waiting, seg)
-  const listener = tcp.listeners.find(words, at, ports >>> 16)
+  const listener = tcp.listeners.find(words, at, ports >>> 16, ports & 0xffff)
   if (listener !== null) return listenIn(tcp, listener, seg)
   closedIn(tcp, seg, tcp.connectionDefaults)
 }

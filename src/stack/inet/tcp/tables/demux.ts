@@ -1,9 +1,10 @@
 /**
  * Finds the connection or listener for a segment, without allocating. Connections are hashed by their whole tuple.
  * Listeners are found by port, in Linux's order: a specific address before a wildcard, then IPv4-only before
- * dual-stack, then the newest.
+ * dual-stack, then the newest. Listeners with `reusePort` share their clients.
  */
 import { MAPPED_WORD } from '../../../base/address.ts'
+import { chooseSharer, flowHash } from '../../../transport/reuse-port.ts'
 import { FAMILY, LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import { ACCEPT_ANY, ACCEPT_EXACT, ACCEPT_NONE, type Listener } from '../open/listener.ts'
 import type { Tcb } from '../tcb.ts'
@@ -207,8 +208,19 @@ export class ListenerTable {
   divert: ((found: Listener | null, words: Int32Array, at: number, port: number) => Listener | null) | null =
     null
 
-  /** The listener for the control block's local address. @param at - index of its first word */
-  find(words: Int32Array, at: number, port: number): Listener | null {
+  private readonly seed: number
+
+  /** @param seed - random, so that a client cannot aim at one of the listeners that share a port */
+  constructor(seed = 0) {
+    this.seed = seed
+  }
+
+  /**
+   * The listener for the control block's local address.
+   * @param at - index of its first word
+   * @param remotePort - matters only for the choice among listeners with `reusePort`
+   */
+  find(words: Int32Array, at: number, port: number, remotePort = 0): Listener | null {
     const v4 = words[at + FAMILY] === 4
     let best: Listener | null = null
     let bestScore = 0
@@ -218,6 +230,8 @@ export class ListenerTable {
       best = l
       bestScore = score
     }
+    if (best?.reusePort === true)
+      best = chooseSharer(best, scoreOf, words, at, v4, flowHash(this.seed, words, at, remotePort))
     return this.divert === null ? best : this.divert(best, words, at, port)
   }
 
@@ -300,7 +314,7 @@ function isLocal(l: Listener, words: Int32Array, at: number): boolean {
 }
 
 function inTheWay(a: Listener, b: Listener): boolean {
-  if (a === b || (a.reuseAddress && b.reuseAddress)) return false
+  if (a === b || (a.reuseAddress && b.reuseAddress) || (a.reusePort && b.reusePort)) return false
   const both4 = a.accept4 !== ACCEPT_NONE && b.accept4 !== ACCEPT_NONE
   if (both4 && (a.accept4 === ACCEPT_ANY || b.accept4 === ACCEPT_ANY || a.local3 === b.local3)) return true
   const both6 = a.accept6 !== ACCEPT_NONE && b.accept6 !== ACCEPT_NONE
