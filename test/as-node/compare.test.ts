@@ -2,9 +2,8 @@
  * Each probe must observe on our sockets what it observes on the kernel's, in all four ways to use them.
  * `PROBES=PATTERN` runs only the probes whose titles match, and prints what they observe on the kernel.
  */
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { type Difference, PROBES, runsHere, WAYS, type Way } from './probe.ts'
+import { type Difference, isDocumented, PROBES, runsHere, WAYS, type Way } from './probe.ts'
 import { type ProbeReport, runProbes } from './ways.ts'
 
 const pattern = process.env['PROBES']
@@ -52,13 +51,8 @@ describe.each(WAYS)('%s', way => {
 })
 
 it('docs/divergence.md gives the reason for each difference', () => {
-  const text = readFileSync(new URL('../../docs/divergence.md', import.meta.url), 'utf8')
-  const rows = text.slice(text.indexOf('\n## node:')).split('\n')
-  const withReason = rows.filter(row => /^\|.+\|.+\|.*\w.*\|$/.test(row))
   const missing = chosen.flatMap(({ title, differences = [] }) =>
-    differences
-      .filter(({ documented }) => !documented || !withReason.some(row => row.includes(documented)))
-      .map(({ documented }) => `${title}: ${documented}`),
+    differences.filter(each => !isDocumented(each.documented)).map(each => `${title}: ${each.documented}`),
   )
   expect(missing).toEqual([])
 })

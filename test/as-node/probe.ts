@@ -1,4 +1,5 @@
 /** The probes, as the tests see them. They are plain JavaScript, since they use more of Node than our types have. */
+import { readFileSync } from 'node:fs'
 
 export const WAYS = ['putnext/net', 'services.app', 'putnext run', 'simulate'] as const
 export type Way = (typeof WAYS)[number]
@@ -27,7 +28,8 @@ export interface Probe {
   /** First line of Node without the feature. */
   readonly before?: number
   readonly differences?: readonly Difference[]
-  readonly run: (tools: object) => Promise<unknown>
+  /** Source of the probe's function, and of the declarations in its file that the function uses. */
+  readonly source: string
 }
 
 const index = new URL('probes/index.mjs', import.meta.url).href
@@ -39,3 +41,12 @@ export function runsHere({ since = '0', before = Infinity }: Probe): boolean {
   const isLater = firsts.every(([line]) => major > line!)
   return major < before && (isLater || firsts.some(([line, first = 0]) => major === line && minor >= first))
 }
+
+const DIVERGENCE = readFileSync(new URL('../../docs/divergence.md', import.meta.url), 'utf8')
+const ROWS_WITH_REASON = DIVERGENCE.slice(DIVERGENCE.indexOf('\n## node:'))
+  .split('\n')
+  .filter(row => /^\|.+\|.+\|.*\w.*\|$/.test(row))
+
+/** Whether docs/divergence.md has these words in a row on Node's modules that gives a reason. */
+export const isDocumented = (words = ''): boolean =>
+  words !== '' && ROWS_WITH_REASON.some(row => row.includes(words))

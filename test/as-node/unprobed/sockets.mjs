@@ -1,0 +1,2 @@
+// Names of net, dgram and dns that no probe compares.
+export default []
