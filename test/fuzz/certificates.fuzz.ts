@@ -1,5 +1,6 @@
 /** Certificates, requests, revocation lists, keys and PEM; recorded handshakes; packets for the module "integrity". */
 
+import { deflateSync } from 'node:zlib'
 import { certificatesPem, parseCertificates } from '../../src/distributed/trust/certificates/certificate.ts'
 import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
 import { keyPem, parseKey } from '../../src/distributed/trust/certificates/keys.ts'
@@ -77,6 +78,7 @@ const hex = (text: string): Buffer => Buffer.from(text, 'hex')
 const record = (type: string, ...body: Uint8Array[]): Buffer =>
   Buffer.concat([hex('160303'), vector(2, hex(type), vector(3, ...body))])
 const HELLO = Buffer.concat([hex('0303'), Buffer.alloc(33)])
+const CHAIN = vector(3, vector(3, leaf.der))
 const HANDSHAKES = [
   record(
     '01',
@@ -94,6 +96,7 @@ const HANDSHAKES = [
     record('0c', hex('03001d')),
     hex('15030300020228'),
   ]),
+  record('19', hex('0001'), vector(3, CHAIN).subarray(0, 3), vector(3, deflateSync(CHAIN))),
 ]
 const KEY_LOG = [`SERVER_HANDSHAKE_TRAFFIC_SECRET 00 ${'ab'.repeat(32)}`]
 

@@ -27,9 +27,11 @@ const TAG_BYTES = 16
 const WIRE_BYTES = 21
 
 const MESSAGES: Readonly<Record<number, string>> = {
+  0: 'HelloRequest',
   1: 'ClientHello',
   2: 'ServerHello',
   4: 'NewSessionTicket',
+  5: 'EndOfEarlyData',
   8: 'EncryptedExtensions',
   11: 'Certificate',
   12: 'ServerKeyExchange',
@@ -38,7 +40,9 @@ const MESSAGES: Readonly<Record<number, string>> = {
   15: 'CertificateVerify',
   16: 'ClientKeyExchange',
   20: 'Finished',
+  22: 'CertificateStatus',
   24: 'KeyUpdate',
+  25: 'CompressedCertificate',
 }
 
 /** The cipher suites of TLS 1.3: cipher, hash, bytes of the key. */

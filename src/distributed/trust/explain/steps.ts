@@ -2,6 +2,7 @@
 import { type Certificate, holderOf, parseCertificate } from '../certificates/certificate.ts'
 import { CHAIN_LENGTH_MAX } from '../certificates/chain.ts'
 import { printable } from '../certificates/names.ts'
+import { decompressCertificate } from './compression.ts'
 import { helloFields, TlsFields, type TlsMessage, type TlsSide } from './records.ts'
 
 export interface HandshakeStep {
@@ -28,12 +29,29 @@ const TLS_1_3 = 0x0304
 /** The start of the random number that marks a HelloRetryRequest (RFC 8446 §4.1.3). */
 const RETRY = 'cf21ad74e59a6111'
 const GROUPS: Readonly<Record<number, string>> = {
+  22: 'secp256k1',
   23: 'P-256',
   24: 'P-384',
   25: 'P-521',
+  26: 'brainpoolP256r1',
+  27: 'brainpoolP384r1',
+  28: 'brainpoolP512r1',
   29: 'X25519',
   30: 'X448',
+  31: 'brainpoolP256r1tls13',
+  32: 'brainpoolP384r1tls13',
+  33: 'brainpoolP512r1tls13',
+  256: 'ffdhe2048',
+  257: 'ffdhe3072',
+  258: 'ffdhe4096',
+  259: 'ffdhe6144',
+  260: 'ffdhe8192',
+  512: 'MLKEM512',
+  513: 'MLKEM768',
+  514: 'MLKEM1024',
+  4587: 'SecP256r1MLKEM768',
   4588: 'X25519MLKEM768',
+  4589: 'SecP384r1MLKEM1024',
 }
 const ALERTS: Readonly<Record<number, string>> = {
   40: 'the handshake failed: no cipher in common, or a certificate is missing',
@@ -59,6 +77,15 @@ function protocolsIn(extensions: Map<number, TlsFields>): string {
   const names: string[] = []
   while (!list.isAtEnd) names.push(textOf(list.vector(1)))
   return names.join(', ')
+}
+
+/** A client may send keys of several groups, and the server chooses one. */
+function keySharesIn(extensions: Map<number, TlsFields>): string[] {
+  const list = new TlsFields(extensions.get(KEY_SHARE)?.vector(2) ?? Buffer.alloc(0))
+  const texts: string[] = []
+  while (!list.isAtEnd)
+    texts.push(`Sends the public half of a new ${groupName(list.number(2))} key: ${brief(list.vector(2))}`)
+  return texts
 }
 
 class Narrator {
@@ -88,6 +115,8 @@ class Narrator {
         return 'Asks the client to prove its identity, too.'
       case 'Certificate':
         return this.certificate(from, fields)
+      case 'CompressedCertificate':
+        return this.compressedCertificate(from, body)
       case 'CertificateVerify':
         return `Signs all messages so far with ${key}. This is the proof: a copied certificate is of no use without that key.`
       case 'ServerKeyExchange':
@@ -123,13 +152,10 @@ class Narrator {
     const extensions = fields.extensions()
     const name = extensions.get(SERVER_NAME)?.vector(2).subarray(3)
     const protocols = protocolsIn(extensions)
-    const shares = new TlsFields(extensions.get(KEY_SHARE)?.vector(2) ?? Buffer.alloc(0))
     return [
       `Offers ${suites} cipher suites${protocols === '' ? '' : ` and the protocols ${protocols}`}.`,
       ...(name === undefined ? [] : [`Asks for the server ${textOf(name)}.`]),
-      ...(shares.isAtEnd
-        ? []
-        : [`Sends the public half of a new ${groupName(shares.number(2))} key: ${brief(shares.vector(2))}`]),
+      ...keySharesIn(extensions),
     ].join(' ')
   }
 
@@ -143,10 +169,21 @@ class Narrator {
     this.group = groupName(share.number(2))
     if (body.toString('hex', 2, 10) === RETRY)
       return `Asks the client to begin again with a ${this.group} key.`
+    if (this.group.includes('MLKEM'))
+      return (
+        `Chooses TLS 1.3, and answers the client's ${this.group} key: ${brief(share.vector(2))} ` +
+        'The answer holds a new secret that only the private half of that key can open. It resists quantum computers.'
+      )
     return (
       `Chooses TLS 1.3, and sends the public half of its own new ${this.group} key: ${brief(share.vector(2))} ` +
       "Each side combines its private half with the other's public half, and both get the same secret."
     )
+  }
+
+  private compressedCertificate(from: TlsSide, body: Buffer): string {
+    const { algorithm, message } = decompressCertificate(body)
+    if (message === null) return `Sends a chain that is compressed with ${algorithm}, and cannot be unpacked.`
+    return `${this.certificate(from, new TlsFields(message))} The message is compressed with ${algorithm}.`
   }
 
   private certificate(from: TlsSide, fields: TlsFields): string {

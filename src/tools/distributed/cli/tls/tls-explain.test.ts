@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { type AddressInfo, createServer as createPlainServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createServer, type TlsOptions } from 'node:tls'
+import tls, { createServer, type TlsOptions } from 'node:tls'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
 import { TestAuthority } from '../../../../../test/support/trust.ts'
@@ -56,10 +56,32 @@ describe('putnext tls explain', () => {
         },
       })
       const hellos = 'ClientHello ServerHello ClientHello ServerHello'
-      const proof = 'Certificate CertificateVerify Finished'
+      const proof = '(Compressed)?Certificate CertificateVerify Finished'
       expect(told.steps.map(({ message }: { message: string }) => message).join(' ')).toMatch(
-        `${hellos} EncryptedExtensions CertificateRequest ${proof} ${proof}`,
+        new RegExp(`${hellos} EncryptedExtensions CertificateRequest ${proof} ${proof}`),
       )
+    },
+  )
+
+  it.for(['zlib', 'brotli', 'zstd'])(
+    "reads the client's certificate if %s compresses it",
+    async (name, { skip }) => {
+      const { getCertificateCompressionAlgorithms } = tls as {
+        getCertificateCompressionAlgorithms?: () => string[]
+      }
+      if (!getCertificateCompressionAlgorithms?.().includes(name)) skip(`this Node's TLS has no ${name}`)
+      const server = await nodesOwnServer({ certificateCompression: [name] } as TlsOptions)
+      const { steps, ...told } = await explain(`${server} ${AS_ALICE}`)
+      expect(told).toMatchObject({
+        code: 0,
+        isTrusted: true,
+        server: { name: 'n1' },
+        client: { name: 'alice' },
+      })
+      const text = expect.stringContaining(`compressed with ${name}`)
+      expect(
+        steps.filter(({ message }: { message: string }) => message === 'CompressedCertificate'),
+      ).toMatchObject([{ from: 'client', text }])
     },
   )
 
