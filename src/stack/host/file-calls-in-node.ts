@@ -2,6 +2,7 @@
  * The subset of `file-calls` that Node can do without the shim: no other identities, handles, special files or locks.
  */
 import fs from 'node:fs'
+import { utimesSeconds } from './file-times.ts'
 
 type Call = (numbers: readonly number[], name: string, data: string, pieces: readonly Uint8Array[]) => unknown
 
@@ -13,14 +14,13 @@ const below = (fd: number | undefined, name: string): Buffer =>
 const pathOf = (fd?: number): Buffer => fs.readlinkSync(itself(fd), 'buffer')
 
 /**
- * Converts a timestamp to seconds for Node. Nanosecond values of 10^9 or more mean "now" or "unchanged". Adds 0.4 µs
- * because Node truncates to microseconds.
+ * Converts a timestamp to seconds for Node, as text: it takes a negative number for "now". Nanosecond values of 10^9 or more
+ * mean "now" or "unchanged".
  */
-function secondsOf(seconds: number, nanoseconds: number, beforeMs: number): string {
-  const special = nanoseconds % 2 === 1 ? Date.now() : beforeMs
-  return ((nanoseconds < 1e9 ? seconds + Math.floor(nanoseconds / 1e3) / 1e6 : special / 1e3) + 4e-7).toFixed(
-    7,
-  )
+function secondsOf(seconds: number, nanoseconds: number, beforeNs: bigint): string {
+  if (nanoseconds < 1e9) return String(utimesSeconds(seconds, nanoseconds))
+  const ns = nanoseconds % 2 === 1 ? BigInt(Date.now()) * 1_000_000n : beforeNs
+  return String(utimesSeconds(Number(ns / 1_000_000_000n), Number(ns % 1_000_000_000n)))
 }
 
 const CALLS: Readonly<Record<string, Call>> = {
@@ -35,11 +35,11 @@ const CALLS: Readonly<Record<string, Call>> = {
   chown: ([fd, uid = -1, gid = -1]) => fs.chownSync(itself(fd), uid, gid),
   chmod: ([fd, mode = 0]) => fs.chmodSync(itself(fd), mode),
   setTimes: ([fd = -1, accessed = 0, accessedNs = 0, modified = 0, modifiedNs = 0]) => {
-    const { atimeMs, mtimeMs } = fs.fstatSync(fd)
+    const { atimeNs, mtimeNs } = fs.fstatSync(fd, { bigint: true })
     fs.utimesSync(
       itself(fd),
-      secondsOf(accessed, accessedNs, atimeMs),
-      secondsOf(modified, modifiedNs, mtimeMs),
+      secondsOf(accessed, accessedNs, atimeNs),
+      secondsOf(modified, modifiedNs, mtimeNs),
     )
   },
   truncate: ([fd = -1, size]) => fs.ftruncateSync(fd, size),

@@ -15,6 +15,7 @@ import {
   unlink,
 } from 'node:fs/promises'
 import { StackError } from '../../../stack/base/errors.ts'
+import { utimesSeconds } from '../../../stack/host/file-times.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { nfsTimeOf } from '../nfs/attributes.ts'
 import { betweenHoles, dataAfter } from '../nfs/holes.ts'
@@ -181,9 +182,7 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 }
 
-/** Converts a time to seconds, plus a small margin because Node truncates to whole microseconds. */
-const secondsOf = ({ seconds, nseconds }: Nfstime3): number =>
-  seconds + Math.floor(nseconds / 1_000) / 1_000_000 + 0.000_000_4
+const secondsOf = ({ seconds, nseconds }: Nfstime3): number => utimesSeconds(seconds, nseconds)
 
 const statsAt = (place: string): Promise<BigIntStats | null> =>
   explained(place, stat(raw(place), BIG)).catch(error => {
