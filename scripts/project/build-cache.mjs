@@ -1,7 +1,7 @@
-// Writes build/code-cache: the files of dist/ as scripts, with the bytecode of all their functions.
+// Writes build/code-cache/VERSION for this Node: the files of dist/ as scripts, with the bytecode of all their functions.
 // src/tools/cli/cached-start.ts reads it. Lines stay where they are, so stack traces are the same.
 
-import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { dirname, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -75,8 +75,7 @@ function bytecodeOf(script, path) {
 
 /** @param {string} root of the package, ending in a slash */
 export function buildCache(root) {
-  const cache = join(root, 'build/code-cache')
-  rmSync(cache, { recursive: true, force: true })
+  const cache = join(root, 'build/code-cache', process.version)
   for (const file of filesUnder(root, 'dist', /\.js$/)) {
     const path = join(root, file)
     const code = readFileSync(path, 'utf8')

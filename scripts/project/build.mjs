@@ -11,13 +11,16 @@ Replaces dist/ with the compiled code, its source maps, the page of "putnext vie
 It also writes build/code-cache, from which the command starts faster with this version of Node.
 It does not check types: "npm run check" does.
 
-  --if-changed   do nothing if dist/ was built from the same sources
+  --if-changed   if dist/ was built from the same sources, only add a missing cache for this version of Node
   --no-types     leave out the declarations, which take most of the time and which no running program needs
 `
 
 const root = fileURLToPath(new URL('../../', import.meta.url))
 /** Holds the hash of the sources, and whether there are declarations. It is written last. */
 const STAMP = `${root}dist/.built-from`
+const CODE_CACHE = `${root}build/code-cache`
+
+const cacheCode = () => import('./build-cache.mjs').then(({ buildCache }) => buildCache(root))
 
 /** The hash of the names and contents of all that dist/ is made from. */
 function hashSources() {
@@ -36,9 +39,12 @@ function hashSources() {
 /** @param {{ ifChanged: boolean, withTypes: boolean }} options @returns {Promise<number>} the exit code */
 async function build({ ifChanged, withTypes }) {
   const stamp = hashSources() + (withTypes ? ' with types' : '')
-  if (ifChanged && existsSync(STAMP) && readFileSync(STAMP, 'utf8').startsWith(stamp)) return 0
+  if (ifChanged && existsSync(STAMP) && readFileSync(STAMP, 'utf8').startsWith(stamp)) {
+    if (!existsSync(`${CODE_CACHE}/${process.version}`)) await cacheCode()
+    return 0
+  }
   console.error('build: compiling TypeScript to dist/')
-  rmSync(`${root}dist`, { recursive: true, force: true })
+  for (const folder of [`${root}dist`, CODE_CACHE]) rmSync(folder, { recursive: true, force: true })
   const results = await Promise.allSettled([
     withTypes && import('./build-types.mjs').then(({ buildTypes }) => buildTypes(root)),
     import('./build-code.mjs').then(({ buildCode }) => buildCode(root)),
@@ -48,8 +54,7 @@ async function build({ ifChanged, withTypes }) {
   const failures = results.filter(result => result.status === 'rejected')
   for (const { reason } of failures) console.error(`build: ${reason.message}`)
   if (failures.length > 0) return 1
-  const { buildCache } = await import('./build-cache.mjs')
-  buildCache(root)
+  await cacheCode()
   writeFileSync(STAMP, stamp)
   return 0
 }

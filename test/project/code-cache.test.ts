@@ -81,7 +81,7 @@ it('a file that has changed is imported, even if it is as long as before', () =>
 })
 
 it('an entry that is cut off, or no cache at all, changes no result', () => {
-  const entry = at('build/code-cache/chunks/a.js.bin')
+  const entry = at(`build/code-cache/${process.version}/chunks/a.js.bin`)
   const whole = readFileSync(entry)
   for (const bytes of [0, 400, whole.length - 100]) {
     writeFileSync(entry, whole.subarray(0, bytes))

@@ -26,7 +26,7 @@ const { pathToFileURL } = process.getBuiltinModule('node:url')
 const { Script } = process.getBuiltinModule('node:vm')
 
 const DIST = join(import.meta.dirname, '..')
-const CACHE = join(DIST, '../build/code-cache')
+const CACHE = join(DIST, '../build/code-cache', process.version)
 const loading = new Map<string, Promise<unknown>>()
 /** The exports of the chunks that have run, by URL. */
 const evaluated = new Map<string, Exports>()
