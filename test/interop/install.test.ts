@@ -32,11 +32,18 @@ const installed = (command: string): string =>
 const cannot = ['npm', 'git'].filter(command => installed(command) === '').map(name => `no ${name}`)
 const reason = missing('shim', 'namespaces', 'tun') || cannot.join(', ')
 
+/**
+ * Variables that vitest and `npm run` set. Those with which the machine reaches its registry stay: NODE_EXTRA_CA_CERTS, and npm's
+ * settings for it.
+ */
+const OF_THE_TEST_RUN =
+  /^(VITEST|NODE_(ENV|OPTIONS|PATH)$|npm_(?!config_(registry|ca|cafile|strict_ssl|(https_|no)?proxy)$))/
+
 let directory = ''
 /** No vitest around what a user starts, and no compiler: `CC` names one that is not there. */
 const environment = (): NodeJS.ProcessEnv => {
   const env: NodeJS.ProcessEnv = { ...process.env, PUTNEXT_STATE_DIR: join(directory, 'state'), CC: 'none' }
-  for (const name of Object.keys(env)) if (/^(VITEST|NODE_|npm_)/.test(name)) delete env[name]
+  for (const name of Object.keys(env)) if (OF_THE_TEST_RUN.test(name)) delete env[name]
   return { ...env, npm_config_cache: join(directory, 'cache') }
 }
 

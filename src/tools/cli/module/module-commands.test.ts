@@ -33,7 +33,10 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
       code: 0,
       stdout: 'hop/hop.mjs\nhop/hop.test.mjs\nhop/package.json\nhop/README.md\n',
     })
-    const test = spawnSync(process.execPath, ['--test'], { cwd: join(directory, 'hop'), encoding: 'utf8' })
+    const test = spawnSync(process.execPath, ['--test', '--test-reporter=tap'], {
+      cwd: join(directory, 'hop'),
+      encoding: 'utf8',
+    })
     expect(test.stdout).toMatch(/^# fail 0$/m)
     expect(test.stdout).toContain('drops every third packet on its way up')
     const checked = putnext('module', 'check', 'hop/hop.mjs')
