@@ -1,76 +1,78 @@
-// Checks two things on every version of Node that Putnext supports: the tests of the sockets and of putnext/simulate
-// pass, since Node's inner parts differ, and a simulated lab gives one trace. scripts/install-peers brings the versions;
-// one that is not there is skipped by name.
+// The stage "nodes". On each pinned version of Node but this one, it runs the tests that touch Node's internals, and
+// checks that a simulated lab gives the same trace. A version that is not installed is a failure.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 import { COUNTED } from './stages.mjs'
-import { sumOf } from './test-verdict.mjs'
-
-const VERSIONS = [22, 24, 26]
-/** Versions that run the tests of the sockets. All other stages run on the oldest that is supported. */
-const WITH_TESTS = process.env['PUTNEXT_TEST_SIZE'] === 'release' ? VERSIONS : VERSIONS.slice(-1)
-const TESTS = [
-  'src/stack/socket',
-  'src/stack/kernel',
-  ...(WITH_TESTS === VERSIONS ? ['src/distributed/trust/tls'] : []),
-]
-/** Tests for every version. The long ones that depend least on Node wait for a release check. */
-const SIMULATE = ['src/lab/simulate', 'test/simulate']
-const LEFT_OUT =
-  WITH_TESTS === VERSIONS
-    ? []
-    : ['guide', 'known-bugs', 'repeat'].map(name => `test/simulate/${name}.test.ts`)
-const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit']
-const LAB = ['dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
+import { INTERNALS, testFilesOf } from './test-files.mjs'
+import { readShortRun } from './test-rest.mjs'
+import { findLeftOut, sumOf } from './test-verdict.mjs'
 
 /** @typedef {import('./vitest-counts.mjs').Counts} Counts */
 
-const NONE = sumOf([])
+const VITEST = ['node', 'node_modules/vitest/vitest.mjs', 'run']
+const LAB = ['node', 'dist/cli/main.js', 'lab', 'up', '--mode', 'sim', 'docs/examples/labs/storm.yaml']
+const IS_REST = process.env['PUTNEXT_TEST_DONE'] !== undefined
 
-/** @param {string} node @returns {string} what a simulated lab did, as one line with the hash of its packets */
-function simulate(node) {
-  const { status, stdout, stderr } = spawnSync(node, LAB, { encoding: 'utf8' })
+/** @param {number} major @param {readonly string[]} command */
+const onNode = (major, command) => ['scripts/on-node', String(major), ...command]
+
+/** @param {string} name @param {readonly string[]} again @returns {Counts} */
+const failure = (name, again) => ({ ...sumOf([]), failures: [{ name, again: again.join(' ') }] })
+
+/** @param {readonly string[]} command @param {import('node:child_process').SpawnSyncOptions} [options] */
+const run = ([program = '', ...args], options) => spawnSync(program, args, { ...options, encoding: 'utf8' })
+
+/** @param {readonly string[]} command @returns {string} what the lab did, as one line with the hash of its packets */
+function traceOf(command) {
+  const { status, stdout, stderr } = run(command)
   const trace = /^\d+ packets in .*$/m.exec(stdout)
   return status === 0 && trace !== null ? trace[0] : `failed: ${stdout}${stderr}`
 }
 
-/** @param {string} node @param {string} expected @returns {Counts} */
-function compareTrace(node, expected) {
-  const trace = simulate(node)
-  console.log(`${node} ${LAB.join(' ')}\n  ${trace}`)
-  if (trace === expected && !trace.startsWith('failed')) return { ...NONE, passed: 1 }
-  const name = `${LAB.at(-1)} gives "${trace}", and on Node ${process.versions.node} "${expected}"`
-  return { ...NONE, failures: [{ name, again: `${node} ${LAB.join(' ')}` }] }
+/** @param {number} major @param {string} expected @returns {Counts} */
+function compareTrace(major, expected) {
+  const command = onNode(major, LAB)
+  const trace = traceOf(command)
+  console.log(`${command.join(' ')}\n  ${trace}`)
+  if (trace === expected && !trace.startsWith('failed')) return { ...sumOf([]), passed: 1 }
+  return failure(`${LAB.at(-1)} gives "${trace}", and on Node ${THIS_NODE} "${expected}"`, command)
 }
 
-/** @param {string} node @param {string[]} tests @param {string} path of the counts @returns {Counts} */
-function runTests(node, tests, path) {
+/** @param {number} major @returns {Counts} */
+function runTests(major) {
+  const done = IS_REST ? (readShortRun(major)?.files.map(({ name }) => name) ?? []) : []
+  const files = testFilesOf('.').filter(
+    file => INTERNALS.some(start => file.startsWith(start)) && !done.includes(file),
+  )
+  const path = resolve(`build/test/node-${major}.json`)
   rmSync(path, { force: true })
-  const env = { ...process.env, PUTNEXT_TEST_COUNTS: path, PUTNEXT_TEST_DONE: JSON.stringify(LEFT_OUT) }
-  const { status } = spawnSync(node, [...VITEST, ...COUNTED, ...tests], { stdio: 'inherit', env })
+  const env = { ...process.env, PUTNEXT_TEST_COUNTS: path, PUTNEXT_TEST_DONE: '[]' }
+  const { status } = run(onNode(major, [...VITEST, ...COUNTED, ...files]), { stdio: 'inherit', env })
   /** @type {Counts} */
   const counts = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : sumOf([])
   if (status !== 0 && counts.failures.length === 0)
-    counts.failures.push({
-      name: `vitest ended with ${status}`,
-      again: [node, ...VITEST, ...tests].join(' '),
-    })
+    return sumOf([counts, failure(`vitest ended with ${status}`, onNode(major, [...VITEST, ...files]))])
+  counts.failures.push(
+    ...findLeftOut(files, { ...counts, files: counts.files.filter(({ node }) => node === major) }),
+  )
   return counts
 }
 
-const expected = simulate(process.execPath)
-const all = VERSIONS.flatMap(version => {
-  const node = `build/peers/node_modules/node-${version}/bin/node`
-  const tests = WITH_TESTS.includes(version) ? [...SIMULATE, ...TESTS] : SIMULATE
-  if (existsSync(node))
-    return [compareTrace(node, expected), runTests(node, tests, resolve(`build/test/node-${version}.json`))]
-  const name = `the tests of the sockets and the simulations on Node ${version}`
-  return [{ ...NONE, skipped: [{ name, reason: 'scripts/install-peers brings it' }] }]
-})
-// The files are timed and counted where they run on this Node.
-const counts = { ...sumOf(all), files: [] }
+/** @param {number} major @param {string} trace that of this Node @returns {Counts} */
+function checkOn(major, trace) {
+  // This also writes the code cache of that Node.
+  const setup = onNode(major, ['scripts/setup'])
+  const { status, stderr } = run(setup)
+  if (status !== 0) return failure(`Node ${major}: ${stderr.trim()}`, setup)
+  return sumOf([compareTrace(major, trace), runTests(major)])
+}
+
+const trace = traceOf(LAB)
+const others = [...PINNED_NODES.keys()].filter(major => major !== THIS_NODE)
+const counts = sumOf(others.map(major => checkOn(major, trace)))
 if (process.env['PUTNEXT_TEST_COUNTS'])
   writeFileSync(process.env['PUTNEXT_TEST_COUNTS'], JSON.stringify(counts, null, 2))
 if (counts.failures.length > 0) process.exitCode = 1

@@ -44,6 +44,15 @@ export const SETUP = {
   usesRegistry: true,
 }
 
+/** @type {Stage} The longer runs wait for it too: the peers may have been installed with another version of Node. */
+export const ADDONS = {
+  name: 'addons',
+  title: "the peers' addons, for this version of Node",
+  command: ['scripts/install-peers', '--addons'],
+  from: 'all',
+  usesRegistry: true,
+}
+
 /** @param {Size} size @returns {Stage[]} the stages of all sizes, as a run of this size has them */
 export const stagesAt = size => [
   {
@@ -99,7 +108,7 @@ export const stagesAt = size => [
   },
   {
     name: 'nodes',
-    title: 'simulations on Node 22, 24 and 26; sockets on 26, with --release on all',
+    title: 'sockets, TLS, simulations and loaders on the other pinned versions of Node',
     command: [node, 'scripts/project/on-nodes.mjs'],
     from: 'all',
     counts: true,

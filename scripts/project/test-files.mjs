@@ -1,6 +1,11 @@
 // Which test files run how. `scripts/test --all` runs every file; these lists only say where and in which order.
 
 import { readdirSync, readFileSync } from 'node:fs'
+import { filesUnder } from './source-text.mjs'
+
+/** @param {string} root of the clone @returns {string[]} */
+export const testFilesOf = root =>
+  ['src', 'test'].flatMap(folder => filesUnder(root, folder, /\.test\.[cm]?[jt]sx?$/))
 
 /** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
 export const CAMPAIGNS = [
@@ -27,6 +32,38 @@ export const CORE = [
   'test/ipc',
   'test/net',
   'test/tcp',
+]
+
+/** Starts of the paths of the tests that touch Node's internals. They run on every pinned version of Node. */
+export const INTERNALS = [
+  // Sockets, and programs on a node's stack
+  'src/stack/ipc/',
+  'src/stack/kernel/',
+  'src/stack/socket/',
+  'src/tools/cli/node/try-start.',
+  'src/tools/cli/run/',
+  'test/as-node/',
+  'test/interop/outlives-node.',
+  'test/interop/program-names.',
+  'test/interop/unchanged-programs.',
+  'test/ipc/',
+  'test/net/',
+  'test/processors-programs.',
+  // TLS
+  'src/distributed/parts/trust/lab-tls.',
+  'src/distributed/trust/explain/',
+  'src/distributed/trust/tls/',
+  'src/tools/distributed/cli/tls/',
+  'test/rpc/tls',
+  // putnext/simulate
+  'src/lab/simulate/',
+  'test/simulate/',
+  // Loaders
+  'src/distributed/trust/signatures/memory-import.',
+  'src/node/modules/',
+  'test/project/code-cache.',
+  // Node's versions truncate the times of files differently
+  'src/stack/host/file-times.',
 ]
 
 /** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */

@@ -3,17 +3,29 @@
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { THIS_NODE } from './pinned-nodes.mjs'
 import { FOLDER } from './test-stage.mjs'
+import { sumOf } from './test-verdict.mjs'
 
 /**
  * @typedef {import('./test-stage.mjs').Outcome} Outcome
- * @typedef {object} Done
+ * @typedef {import('./vitest-counts.mjs').Counts} Counts
+ * @typedef {object} ShortRun
  * @property {string[]} stages those without tests, which are the same in a run of any size
- * @property {import('./vitest-counts.mjs').Counts['files']} files those that ran all their cases and seeds
+ * @property {Counts['files']} files
+ * @property {Counts['skipped']} skipped
  * @property {string[]} secondTries the tests that needed one
+ * @property {boolean} isOnce it had the seeds and the peers of --all, so that none of its files need run again
  */
 
-const RECORD = `${FOLDER}/short-run.json`
+/** CI sets this for plain scripts/test and for the --rest after it. */
+export const IS_ONCE = process.env['PUTNEXT_TEST_ONCE'] === '1'
+
+/** @type {ShortRun} */
+export const NOTHING_DONE = { stages: [], files: [], skipped: [], secondTries: [], isOnce: false }
+
+/** @param {number} major version of Node */
+const recordOf = major => `${FOLDER}/short-run-${major}.json`
 
 /** @returns {string | null} a hash of the commit and of all changes since; null outside git */
 export function treeState() {
@@ -28,23 +40,29 @@ export function treeState() {
   }
 }
 
-export const forgetDone = () => rmSync(RECORD, { force: true })
+export const forgetShortRun = () => rmSync(recordOf(THIS_NODE), { force: true })
 
 /** @param {string | null} tree its state before the run @param {readonly Outcome[]} outcomes of a green run */
-export function keepDone(tree, outcomes) {
+export function keepShortRun(tree, outcomes) {
   const stages = outcomes.filter(({ stage }) => !stage.counts).map(({ stage }) => stage.name)
-  const files = outcomes
-    .flatMap(({ counts }) => counts.files)
-    .filter(({ name, isWhole }) => isWhole && !/\bseedsOf\(/.test(readFileSync(name, 'utf8')))
+  const { files, skipped } = sumOf(outcomes.map(({ counts }) => counts))
   const secondTries = outcomes.flatMap(outcome => outcome.secondTries ?? [])
-  writeFileSync(RECORD, JSON.stringify({ version: 2, tree, stages, files, secondTries }))
+  /** @type {ShortRun} */
+  const run = { stages, files, skipped, secondTries, isOnce: IS_ONCE }
+  writeFileSync(recordOf(THIS_NODE), JSON.stringify({ tree, run }))
 }
 
-/** @type {Done} */
-export const NOTHING_DONE = { stages: [], files: [], secondTries: [] }
+/** @param {number} major @returns {ShortRun | null} null unless plain scripts/test has passed on exactly these files */
+export function readShortRun(major) {
+  const record = existsSync(recordOf(major)) ? JSON.parse(readFileSync(recordOf(major), 'utf8')) : null
+  return record?.tree && record.tree === treeState() ? record.run : null
+}
 
-/** @returns {Done} nothing, unless plain scripts/test has passed on exactly these files */
-export function readDone() {
-  const record = existsSync(RECORD) ? JSON.parse(readFileSync(RECORD, 'utf8')) : null
-  return record?.version === 2 && record.tree !== null && record.tree === treeState() ? record : NOTHING_DONE
+/** @param {ShortRun} run @returns {ShortRun} without the files that lack seeds, or cases that new peers may let run */
+export function finishedPartOf(run) {
+  if (run.isOnce) return run
+  const files = run.files.filter(
+    ({ name, isWhole }) => isWhole && !/\bseedsOf\(/.test(readFileSync(name, 'utf8')),
+  )
+  return { ...run, files, skipped: [] }
 }

@@ -4,12 +4,28 @@ import { randomInt } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { filesUnder } from './source-text.mjs'
-import { COUNTED, SETUP, SIZES, stagesAt } from './stages.mjs'
-import { forgetDone, keepDone, NOTHING_DONE, readDone, treeState } from './test-rest.mjs'
+import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
+import { ADDONS, COUNTED, SETUP, SIZES, stagesAt } from './stages.mjs'
+import { testFilesOf } from './test-files.mjs'
+import {
+  finishedPartOf,
+  forgetShortRun,
+  IS_ONCE,
+  keepShortRun,
+  NOTHING_DONE,
+  readShortRun,
+  treeState,
+} from './test-rest.mjs'
 import { endStages, logOf, printLog, runStage, runStages } from './test-stage.mjs'
 import { findDoubled, keepTimes, keptTimes, TIMES } from './test-times.mjs'
-import { closingLines, findLeftOut, hasPassedAgain, secondTriesOf, sumOf } from './test-verdict.mjs'
+import {
+  closingLines,
+  findLeftOut,
+  findRunTwice,
+  hasPassedAgain,
+  secondTriesOf,
+  sumOf,
+} from './test-verdict.mjs'
 
 /**
  * @typedef {import('./stages.mjs').Size} Size
@@ -44,9 +60,10 @@ Without an option: lint, types, the short tests, a few seeds of the short campai
 and npm, no root, and changes nothing outside the clone and temporary folders.
 
   --all          every test file and case, with a quarter of the seeds. Needs root and scripts/install-peers
-  --rest         the part of --all that plain scripts/test has not just run on the same files. CI runs both
-  --release      the check before a release: all seeds and new ones, all planted mistakes, all versions of Node,
-                 boots in QEMU, 200 nodes, speed. Takes hours, and needs scripts/install-peers --release
+  --rest         the part of --all that plain scripts/test has not just run on the same files and the same Node. With
+                 PUTNEXT_TEST_ONCE=1 for both, as in CI, the first takes the seeds of --all, and no file may run twice
+  --release      the check before a release: all seeds and new ones, all planted mistakes, boots in QEMU,
+                 200 nodes, speed. Takes hours, and needs scripts/install-peers --release
   --keep-times   write the time of each file to ${TIMES}; later runs name a file whose time has doubled
   --help         this text
 
@@ -81,13 +98,13 @@ function choose({ size, names }, done) {
   )
 }
 
-/** Passes the request on to vitest and to the tests. @param {Size} size @param {readonly string[]} doneFiles */
+/** Passes the request on to vitest and to the tests. @param {Size} size @param {readonly string[] | null} doneFiles those that --rest leaves out */
 function setEnvironment(size, doneFiles) {
   const temporary = mkdtempSync(join(tmpdir(), 'npm-'))
   process.once('exit', () => rmSync(temporary, { recursive: true, force: true }))
   Object.assign(process.env, {
     PUTNEXT_TEST_SIZE: size,
-    PUTNEXT_TEST_DONE: JSON.stringify(doneFiles),
+    ...(doneFiles && { PUTNEXT_TEST_DONE: JSON.stringify(doneFiles) }),
     npm_config_update_notifier: 'false',
   })
   // npm would leave its cache and its logs in the user's home.
@@ -119,19 +136,33 @@ async function tryTimeoutsAgain(outcome) {
   return { ...outcome, secondTries, counts: { ...counts, failures: [] } }
 }
 
-/** @param {readonly Outcome[]} outcomes @param {import('./test-rest.mjs').Done} before @returns {Outcome} */
-function checkEveryFile(outcomes, { files: done, secondTries }) {
-  const { files, skipped } = sumOf(outcomes.map(({ counts }) => counts))
-  const all = ['src', 'test'].flatMap(folder => filesUnder('.', folder, /\.test\.[cm]?[jt]sx?$/))
-  const failures = findLeftOut(all, { files: [...files, ...done], skipped })
-  const idle = files.filter(file => file.passed === 0).length
-  const title = `${all.length} test files: plain scripts/test had ${done.length}, and in ${idle} no case passed`
-  const passed = done.reduce((sum, file) => sum + file.passed, 0)
+/** @param {readonly Outcome[]} outcomes @returns {import('./vitest-counts.mjs').Counts['files']} those run on this Node */
+const filesOf = outcomes =>
+  outcomes.flatMap(({ counts }) => counts.files).filter(({ node }) => node === THIS_NODE)
+
+/** @param {readonly Outcome[]} outcomes @returns {import('./test-verdict.mjs').Failure[]} */
+function checkRunOnce(outcomes) {
+  if (readShortRun(THIS_NODE) === null)
+    return [{ name: 'plain scripts/test has not passed on these files and this Node', again: '.ci/run' }]
+  const before = [...PINNED_NODES.keys()].flatMap(major => readShortRun(major)?.files ?? [])
+  return findRunTwice([...before, ...outcomes.flatMap(({ counts }) => counts.files)])
+}
+
+/** @param {readonly Outcome[]} outcomes @param {import('./test-rest.mjs').ShortRun} done @returns {Outcome} */
+function checkEveryFile(outcomes, done) {
+  const files = filesOf(outcomes)
+  const skipped = [...done.skipped, ...outcomes.flatMap(({ counts }) => counts.skipped)]
+  const all = testFilesOf('.')
+  const failures = findLeftOut(all, { files: [...files, ...done.files], skipped })
+  if (IS_ONCE) failures.push(...checkRunOnce(outcomes))
+  const idle = [...files, ...done.files].filter(file => file.passed === 0).length
+  const title = `${all.length} test files: plain scripts/test had ${done.files.length}, and in ${idle} no case passed`
+  const passed = done.files.reduce((sum, file) => sum + file.passed, 0)
   return {
     stage: { name: 'files', title, command: [], from: 'all', counts: true },
     seconds: 0,
-    secondTries,
-    counts: { passed, failures, skipped: [], files: [] },
+    secondTries: done.secondTries,
+    counts: { passed, failures, skipped: done.skipped, files: [] },
   }
 }
 
@@ -144,7 +175,8 @@ function sumUp(outcomes) {
   /** @param {string} name @param {string} state @param {number} took @param {string} title */
   const line = (name, state, took, title) =>
     console.log(`${name.padEnd(9)} ${state.padEnd(6)} ${took.toFixed(1).padStart(7)} s  ${title}`.trimEnd())
-  const { files, skipped } = sumOf(outcomes.map(({ counts }) => counts))
+  const { skipped } = sumOf(outcomes.map(({ counts }) => counts))
+  const files = filesOf(outcomes)
   for (const { name, reason } of skipped) console.log(`skipped: ${name} (${reason})`)
   for (const { name, seconds } of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST))
     console.log(`slow: ${seconds.toFixed(1)} s ${name}`)
@@ -169,18 +201,16 @@ function sumUp(outcomes) {
 /** @param {Request} request @returns {Promise<boolean>} whether the run is green */
 async function test(request) {
   const { size, names, isRest, keepsTimes } = request
-  const done = isRest ? readDone() : NOTHING_DONE
+  const done = finishedPartOf((isRest && readShortRun(THIS_NODE)) || NOTHING_DONE)
   const isWholeShort = size === 'short' && names.length === 0
   const tree = isWholeShort ? treeState() : null
-  if (isWholeShort) forgetDone()
-  setEnvironment(
-    size,
-    done.files.map(({ name }) => name),
-  )
+  if (isWholeShort) forgetShortRun()
+  setEnvironment(size, isRest ? done.files.map(({ name }) => name) : null)
   const setup = await runStage(SETUP, true)
   const outcomes = [setup]
   // After a failed setup every other stage would fail too, and hide why.
   if (!hasFailed(setup)) {
+    if (size !== 'short') outcomes.push(await runStage(ADDONS, true))
     for (const outcome of await runStages(choose(request, done.stages))) {
       if (hasFailed(outcome)) printLog(outcome.stage)
       outcomes.push(await tryTimeoutsAgain(outcome))
@@ -188,9 +218,9 @@ async function test(request) {
     if (size !== 'short' && names.length === 0) outcomes.push(checkEveryFile(outcomes, done))
   }
   sumUp(outcomes)
-  if (keepsTimes) keepTimes([...done.files, ...outcomes.flatMap(({ counts }) => counts.files)])
+  if (keepsTimes) keepTimes([...done.files, ...filesOf(outcomes)])
   const isGreen = !outcomes.some(hasFailed)
-  if (isGreen && isWholeShort) keepDone(tree, outcomes)
+  if (isGreen && isWholeShort) keepShortRun(tree, outcomes)
   return isGreen
 }
 

@@ -60,6 +60,13 @@ export function findLeftOut(all, { files, skipped }) {
     }))
 }
 
+/** @param {Counts['files']} files those of all runs @returns {Failure[]} the files that ran twice on one version of Node */
+export function findRunTwice(files) {
+  const runs = files.map(({ name, node }) => `${name} ran twice on Node ${node}`)
+  const twice = new Set(runs.filter((run, at) => runs.indexOf(run) < at))
+  return [...twice].map(name => ({ name, again: '.ci/run' }))
+}
+
 /** @param {readonly Counts[]} all @returns {Counts} */
 export const sumOf = all => ({
   passed: all.reduce((sum, { passed }) => sum + passed, 0),

@@ -3,6 +3,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { relative } from 'node:path'
+import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 import { isTimeout, sumOf } from './test-verdict.mjs'
 
 /**
@@ -10,12 +11,13 @@ import { isTimeout, sumOf } from './test-verdict.mjs'
  * @property {number} passed
  * @property {{ name: string, again: string, why?: string, isTimeout?: boolean }[]} failures each with the command that repeats it
  * @property {{ name: string, reason: string }[]} skipped
- * @property {{ name: string, seconds: number, passed: number, isWhole: boolean }[]} files whole if every case passed
+ * @property {{ name: string, node: number, seconds: number, passed: number, isWhole: boolean }[]} files
+ * each with the major version of Node that ran it; whole if every case passed
  */
 
-/** A Node that scripts/install-peers brought is named; any other is the one that everybody has. */
-const node = relative('', process.execPath)
-const VITEST = node.startsWith('..') ? 'npx vitest run' : `${node} node_modules/vitest/vitest.mjs run`
+/** A command that repeats a failure names the Node, if it is a pinned one. */
+const IS_PINNED = PINNED_NODES.get(THIS_NODE) === process.versions.node
+const VITEST = `${IS_PINNED ? `scripts/on-node ${THIS_NODE} ` : ''}npx vitest run`
 
 /** Characters of a failure's message that the last lines repeat. */
 const WHY_MAX = 300
@@ -49,7 +51,7 @@ function countFile(module) {
   const { duration, collectDuration } = module.diagnostic()
   const isWhole = counts.failures.length + counts.skipped.length === 0
   const seconds = (duration + collectDuration) / 1_000
-  return { ...counts, files: [{ name: file, seconds, passed: counts.passed, isWhole }] }
+  return { ...counts, files: [{ name: file, node: THIS_NODE, seconds, passed: counts.passed, isWhole }] }
 }
 
 /** Shaped like a Reporter of vitest 4. */

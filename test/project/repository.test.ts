@@ -7,7 +7,7 @@ import { ROOT } from './tree.ts'
 
 const PROGRAMS = [
   '.ci/run',
-  ...['setup', 'test', 'demo', 'fuzz', 'build-shim', 'install-peers', 'figures'].map(
+  ...['setup', 'test', 'demo', 'fuzz', 'build-shim', 'install-peers', 'on-node', 'figures'].map(
     name => `scripts/${name}`,
   ),
 ]
@@ -71,11 +71,15 @@ describe('the repository', () => {
     if (text.startsWith('#!/usr/bin/env bash')) expect(text).toMatch(/^set -e?uo pipefail$/m)
   })
 
-  it('runs in CI what a developer runs, and then all the rest with the peers', () => {
-    expect(readFileSync(join(ROOT, '.ci/run'), 'utf8').match(/^(exec )?scripts\/.*/gm)).toEqual([
-      'scripts/test',
-      'scripts/install-peers --yes',
-      'exec scripts/test --rest',
+  it("runs in CI the README's commands on two versions of Node, and then all the rest", () => {
+    const commands = readFileSync(join(ROOT, '.ci/run'), 'utf8').match(/^(exec |export |scripts\/).*/gm)
+    expect(commands?.filter(line => !/setup|install-peers/.test(line))).toEqual([
+      'scripts/on-node 24 scripts/demo',
+      'scripts/on-node 24 scripts/test',
+      'export PUTNEXT_TEST_ONCE=1',
+      'scripts/on-node 20 scripts/demo',
+      'scripts/on-node 20 scripts/test',
+      'exec scripts/on-node 20 scripts/test --rest',
     ])
   })
 

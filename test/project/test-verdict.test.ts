@@ -4,9 +4,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { COUNTED, SETUP } from '../../scripts/project/stages.mjs'
+import { finishedPartOf, NOTHING_DONE } from '../../scripts/project/test-rest.mjs'
 import {
   closingLines,
   findLeftOut,
+  findRunTwice,
   hasPassedAgain,
   secondTriesOf,
   sumOf,
@@ -88,6 +90,24 @@ describe('a run of tests', () => {
   it('fails if a file did not run, or keeps all its cases for a release', () => {
     const all = ['right', 'lacks', 'held', 'forgotten'].map(name => `${name}.test.js`)
     expect(findLeftOut(all, counts).map(({ name }) => name.split('.')[0])).toEqual(['held', 'forgotten'])
+  })
+
+  it('fails if a file ran twice on one version of Node', () => {
+    const file = counts.files[0]!
+    expect(findRunTwice([...counts.files, { ...file, node: 99 }])).toEqual([])
+    expect(findRunTwice([...counts.files, file, file]).map(({ name }) => name)).toEqual([
+      `${file.name} ran twice on Node ${process.versions.node.split('.')[0]}`,
+    ])
+  })
+
+  it('leaves a file with a skipped case to --rest, unless the first run had all peers', () => {
+    const files = counts.files.filter(({ name }) => name === 'lacks.test.js')
+    const run = { ...NOTHING_DONE, files, skipped: counts.skipped }
+    expect(finishedPartOf(run)).toMatchObject({ files: [], skipped: [] })
+    expect(finishedPartOf({ ...run, isOnce: true })).toMatchObject({
+      files: [{ passed: 0 }],
+      skipped: counts.skipped,
+    })
   })
 })
 

@@ -5,6 +5,9 @@
 const SIZE = process.env['PUTNEXT_TEST_SIZE'] ?? 'all'
 const IS_RELEASE = SIZE === 'release'
 
+/** In CI, plain `scripts/test` takes the seeds of `--all`, so that its files need not run again. */
+const HAS_FEW_SEEDS = SIZE === 'short' && process.env['PUTNEXT_TEST_ONCE'] !== '1'
+
 /** Number of seeds of a campaign in plain `scripts/test`. */
 const FEW_SEEDS = 2
 
@@ -25,7 +28,7 @@ export const sized = (usual: number, atRelease: number): number => (IS_RELEASE ?
  * @returns the seeds of this run, from 1 on
  */
 export function seedsOf(count: number, few = FEW_SEEDS): number[] {
-  const fixed = range(1, SIZE === 'short' ? Math.min(few, repeats(count)) : repeats(count))
+  const fixed = range(1, HAS_FEW_SEEDS ? Math.min(few, repeats(count)) : repeats(count))
   return IS_RELEASE && NEW_SEED > 0 ? [...fixed, ...range(NEW_SEED, Math.ceil(count / 10))] : fixed
 }
 

@@ -14,8 +14,8 @@ export type OptionalPackage =
 /** The install script. It exists only in a clone, not in the published package. */
 const INSTALLER = 'scripts/install-peers'
 
-/** Where `scripts/install-peers` puts the packages in a clone. */
-const PEERS_URL = pathToFileURL(`${PACKAGE_ROOT}build/peers/package.json`)
+/** Where `scripts/install-peers` puts the packages in a clone, compiled for this line of Node. */
+const PEERS_URL = pathToFileURL(`${PACKAGE_ROOT}build/peers/addons/${process.versions.modules}/package.json`)
 
 /**
  * Loads an optional native package: from the project that uses Putnext, or else from `build/peers` of a clone.
