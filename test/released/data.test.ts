@@ -12,9 +12,14 @@ const SETS = storedFiles('data', /read\.mjs$/).map(dirname)
 const linesOf = (text: string): unknown[] =>
   text.split('\n').map(line => (line.startsWith('{') ? JSON.parse(line) : line))
 
-it('only recordings, which have a test of their own, lack a read.mjs', () => {
+it('only the sets that recordings.test.ts and formats.test.ts open lack a read.mjs', () => {
   const written = storedFiles('data', /write\.mjs$/).map(dirname)
-  expect(written.filter(set => !existsSync(join(HERE, set, 'read.mjs')))).toEqual(['0.3.0/data/recordings'])
+  expect(written.filter(set => !existsSync(join(HERE, set, 'read.mjs')))).toEqual([
+    '0.3.0/data/recordings',
+    '0.4.0/data/arms',
+    '0.4.0/data/recordings',
+    '0.4.0/data/rules',
+  ])
 })
 
 describe.skipIf(NOT_BUILT !== '')(titled('released data', NOT_BUILT), () => {

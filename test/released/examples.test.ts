@@ -1,5 +1,5 @@
 /** The programs, node files and lab files of every release work unchanged. */
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
@@ -28,6 +28,8 @@ const FILES = storedFiles('examples', /(?<!\balerts)\.yaml$/)
 /** This lab shows that a module is refused if it was changed after signing. */
 const ALTERED = FILES.filter(path => basename(path) === '6-signed-module.yaml')
 const WITH_CODE = FILES.filter(path => namesCode(path) && !ALTERED.includes(path))
+/** With the templates of "module new --kind". A lab loads each cipher.mjs, and formats.test.ts loads arm.ts. */
+const MODULES = storedFiles('examples/modules', /(?<!\bcipher|\barm|\.spec)\.(ts|mjs)$/)
 
 /** labs/switch.yaml names two installed packages: one that "module new" wrote, and one with the example cipher. */
 async function installModules(): Promise<void> {
@@ -80,6 +82,26 @@ describe.skipIf(NOT_BUILT !== '')(titled('released examples', NOT_BUILT), () => 
     await expect(run(MAIN, 'lab', 'up', '--dry-run', join(WHOLE, path))).rejects.toThrow(
       /size-guard\.mjs was changed after signing/,
     )
+  })
+
+  it('a node loads the modules of 0.4.0', async () => {
+    const file = join(WHOLE, 'all-modules.yaml')
+    const modules = MODULES.filter(path => path.startsWith('0.4.0/')).map(path => `./${path}`)
+    expect(modules).toHaveLength(8)
+    writeFileSync(file, JSON.stringify({ version: 1, name: 'all', modules }))
+    expect(JSON.parse(await run(MAIN, 'node', 'run', '--dry-run', '--json', file))).toMatchObject({
+      ok: true,
+    })
+  })
+
+  it('the modules that the manual no longer has keep the rules', async () => {
+    // The tests of the manual check those that it still has.
+    for (const path of MODULES) {
+      const today = join(ROOT, 'docs', path.slice(path.indexOf('/')))
+      if (existsSync(today) && readFileSync(today, 'utf8') === textOf(path)) continue
+      const answer = await run(MAIN, 'module', 'check', '--timeout', '2m', '--json', join(WHOLE, path))
+      expect(JSON.parse(answer), path).toMatchObject({ ok: true })
+    }
   })
 
   it('a lab of namespaces passes all checks of "lab up"', async () => {

@@ -5,6 +5,7 @@
 // First add it to scripts/project/releases.mjs, and give each format that is new or has changed a set of data: a folder
 // VERSION/data/SET with a write.mjs, which fills the current folder, and a read.mjs, which prints all that it holds.
 // Both run here with the clone's build, and leave written.tar.gz and read.txt. With SET, only those are recorded again.
+// A set that no command prints has no read.mjs, and a test of its own.
 
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'

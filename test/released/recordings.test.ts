@@ -7,9 +7,16 @@ import type { TimelineEntry } from '../../src/node/watch/entries.ts'
 import { recordingFeed } from '../../src/tools/view/recording-feed.ts'
 import { HERE, inTemporaryFolder, unpack } from './files.mjs'
 
-it.each(['lab.jsonl', 'lab.jsonl.gz'])('%s of 0.3.0 gives its outline and every entry', name =>
+const IN_ALL = ['counts', 'fault', 'mark', 'packet']
+
+it.each([
+  ['0.3.0', 'lab.jsonl', ['finding', 'plumbing']],
+  ['0.3.0', 'lab.jsonl.gz', ['finding', 'plumbing']],
+  ['0.4.0', 'lab.jsonl.gz', ['connection', 'finding', 'plumbing', 'queue']],
+  ['0.4.0', 'simulated.jsonl.gz', ['connection']],
+])('%s: %s gives its outline and every entry', (version, name, otherTypes) =>
   inTemporaryFolder(async folder => {
-    await unpack(join(HERE, '0.3.0/data/recordings/written.tar.gz'), folder)
+    await unpack(join(HERE, version, 'data/recordings/written.tar.gz'), folder)
     const bytes = readFileSync(join(folder, name))
     const text = (name.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString()
     const [header, ...written] = text
@@ -25,7 +32,6 @@ it.each(['lab.jsonl', 'lab.jsonl.gz'])('%s of 0.3.0 gives its outline and every 
     expect(warnings).toEqual([])
     expect(feed.outline).toMatchObject(header.outline)
     expect(entries).toMatchObject(written)
-    const types = new Set(entries.map(({ type }) => type))
-    expect([...types].sort()).toEqual(['counts', 'fault', 'finding', 'mark', 'packet', 'plumbing'])
+    expect(new Set(entries.map(({ type }) => type))).toEqual(new Set([...IN_ALL, ...otherTypes]))
   }),
 )

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { ControlPort } from 'putnext/node'
 
 const MAIN = fileURLToPath(new URL('dist/cli/main.js', import.meta.resolve('putnext/package.json')))
+const COMMAND = fileURLToPath(new URL('command.mjs', import.meta.url))
 
 process.env.PUTNEXT_STATE_DIR = resolve('state')
 process.env.PUTNEXT_TICKET_DIR = 'none'
@@ -16,7 +17,8 @@ process.on('SIGTERM', () => process.exit(1))
 /** Runs a command line, which is cut at spaces. */
 function run(line, stdin) {
   return new Promise(settle => {
-    const child = execFile(process.execPath, [MAIN, ...line.split(' ')], (error, stdout) =>
+    const env = { ...process.env, NODE_OPTIONS: '' }
+    const child = execFile(process.execPath, [COMMAND, ...line.split(' ')], { env }, (error, stdout) =>
       settle({ error, stdout }),
     )
     // A command that reads no input may have ended already.

@@ -1,0 +1,99 @@
+/** The lists of rules and the arms of 0.4.0. Their commands need a network or a minute, so this calls their readers. */
+import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { isAllowed, parseRule } from '../../src/node/gateway/rules.ts'
+import { openRulesFile, readAllowed } from '../../src/node/gateway/rules-file.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { loadArms } from '../../src/tools/bench/copies/arm-file.ts'
+import { COMMANDS, GROUPS } from '../../src/tools/cli/commands.ts'
+import { runLine } from '../support/cli/run-line.ts'
+import { HERE, inTemporaryFolder, unpack } from './files.mjs'
+import { NOT_BUILT, scratchFolder } from './today.ts'
+
+const archiveOf = (set: string): string => join(HERE, '0.4.0/data', set, 'written.tar.gz')
+
+const withSet = (set: string, use: (folder: string) => Promise<void> | void): Promise<void> =>
+  inTemporaryFolder(async folder => {
+    await unpack(archiveOf(set), folder)
+    await use(folder)
+  })
+
+describe.each([
+  { name: 'putnext-allow.txt', hasOwnRules: false },
+  { name: 'own.txt', hasOwnRules: true },
+])('the list $name', ({ name, hasOwnRules }) => {
+  it('allows its destinations, and no others', () =>
+    withSet('rules', folder => {
+      const rules = readAllowed([join(folder, name)]).map(rule => parseRule(rule))
+      const allows = (address: string, port: number, ...names: string[]): boolean =>
+        isAllowed(rules, { protocol: 'tcp', address, port, names })
+      const shared = '198.51.100.9'
+
+      expect(allows(shared, 80, 'shop.example')).toBe(true)
+      expect(allows(shared, 8080, 'api.example')).toBe(true)
+      expect(allows('198.51.100.1', 81)).toBe(true)
+      expect(allows('2001:db8::1', 82)).toBe(true)
+      expect(allows(shared, 443, 'a.example.org')).toBe(hasOwnRules)
+      expect(isAllowed(rules, { protocol: 'udp', address: '10.1.2.3', port: 5009, names: [] })).toBe(
+        hasOwnRules,
+      )
+
+      expect(allows(shared, 80, 'api.example')).toBe(false)
+      expect(allows(shared, 80, 'ads.example')).toBe(false)
+      expect(allows(shared, 81)).toBe(false)
+      expect(allows('10.1.2.3', 5009)).toBe(false)
+    }))
+
+  it('keeps its text, and gains only the rules that it lacks', () =>
+    withSet('rules', folder => {
+      const file = join(folder, name)
+      const before = readFileSync(file, 'utf8')
+      expect(openRulesFile(file)(['api.example:8080', 'new.example:80'])).toBe(1)
+      expect(readFileSync(file, 'utf8')).toBe(`${before}new.example:80${hasOwnRules ? '\r\n' : '\n'}`)
+    }))
+})
+
+it.skipIf(NOT_BUILT !== '')(titled('the files of arms describe the same arms', NOT_BUILT), async () => {
+  const folder = scratchFolder('arms')
+  mkdirSync(folder, { recursive: true })
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  await unpack(archiveOf('arms'), folder)
+  const modules = (...names: string[]) => names.map(name => ({ info: { name } }))
+  expect(await loadArms([join(folder, 'arm.ts'), join(folder, 'all-keys.mjs')])).toMatchObject([
+    {
+      name: 'private',
+      read: 'messages',
+      write: 'messages',
+      steps: { mtu: 1_500, offload: 'segmentation' },
+      connection: modules('private-copy'),
+      link: [],
+    },
+    {
+      name: 'all-keys',
+      against: 'private',
+      read: 'copy',
+      write: 'owned',
+      steps: { mtu: 9_000, offload: 'checksum' },
+      connection: modules('pass'),
+      link: [...modules('impair'), { info: { name: 'pass' }, options: { unused: 1 } }],
+    },
+  ])
+})
+
+it('a result with those arms can be compared, arm by arm', () =>
+  withSet('arms', async folder => {
+    const file = join(folder, 'result.json')
+    const line = ['bench', 'compare', '--json', file, file]
+    const { code, stdout, stderr } = await runLine({ commands: COMMANDS, groups: GROUPS }, line)
+    expect(code, stderr).toBe(0)
+    const rows: { name: string; a: { median: number } }[] = JSON.parse(stdout).result.rows
+    const medianOf = (wanted: string): number | undefined =>
+      rows.find(({ name }) => name === wanted)?.a.median
+    // Both arms copy only the data that they receive.
+    for (const arm of ['private', 'all-keys']) {
+      expect(medianOf(`file-1: ${arm}, copied in user space, bytes per byte`)).toBe(0)
+      expect(medianOf(`parse-1: ${arm}, copied in user space, bytes per byte`)).toBe(1)
+    }
+    expect(medianOf('65536 bytes: private, throughput, Gbit/s')).toBeCloseTo(4.744, 3)
+  }))
