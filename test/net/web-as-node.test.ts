@@ -51,7 +51,8 @@ const scenarios: Record<string, Scenario> = {
   'an agent makes a connection for a program that asks it to': async ({ net, agent }, log) => {
     const server = net.createServer(socket => socket.end('hello'))
     const port = await listen(log, server)
-    const create = agent().createConnection as unknown as typeof net.createConnection
+    const made = agent()
+    const create = made.createConnection.bind(made) as unknown as typeof net.createConnection
     const client = create(port, '127.0.0.1', () => log.add('client', 'connect'))
     log.add('client', await text(client))
     await stop(server)

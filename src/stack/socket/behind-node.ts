@@ -12,8 +12,14 @@ import { isOnKernel } from '../base/on-kernel.ts'
 import { createSocket, dgramOn } from './dgram.ts'
 import { coded } from './errors.ts'
 import type { SocketHost } from './host.ts'
-import { connect, connectTls, Server, Socket, serve } from './net.ts'
 import { readCall } from './net-arguments.ts'
+import type { NodeServer } from './net-served.ts'
+import { LISTEN, SERVE, Server } from './net-server.ts'
+import { connect, Socket } from './net-socket.ts'
+import { isOnStack } from './net-socket-handle.ts'
+import { type WrapHandle, wrapOnStack } from './net-tls.ts'
+import { isBoundSocket } from './net-types.ts'
+import { agentHoldsConnect } from './net-version.ts'
 
 type Call = (this: never, ...args: never[]) => unknown
 type Options = Readonly<Record<string, unknown>>
@@ -29,20 +35,26 @@ interface SocketRoutes {
 
 const NodeSocket = net.Socket
 let isTaken = false
+/** The methods `_listen2` that a routed `listen` gave to servers. */
+const routedListens = new WeakSet<object>()
 
 /** Node passes arguments that it has read already as a list. */
 const optionsOf = (args: readonly unknown[]): Options =>
   readCall<Options>(Array.isArray(args[0]) ? args[0] : args).options
 
-export const isForKernel = ({ path, fd, handle, _handle }: Options): boolean =>
-  isOnKernel() || Boolean(path || handle || _handle) || (typeof fd === 'number' && fd >= 0)
+export function isForKernel(options: Options): boolean {
+  const { path, fd, handle, _handle } = options
+  if (isOnKernel() || isBoundSocket(options)) return true
+  if (isOnStack({ _handle: handle })) return false
+  return Boolean(path || handle || _handle) || (typeof fd === 'number' && fd >= 0)
+}
 
 /** True for a server or socket of any stack, also of another copy of Putnext. */
 const overrides = (object: object, base: object, method: string): boolean =>
   Reflect.get(object, method) !== Reflect.get(base, method)
 
 /**
- * @param onServer - called with each of the program's servers when it first listens
+ * @param onServer - called with the listener of a program's server, each time that it listens
  * @returns a function that gives Node's modules their sockets back
  * @throws StackError `ERR_ALREADY` if another stack is behind them
  */
@@ -65,6 +77,9 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
     set,
   })
   set(dgram, 'Socket', dgramOn(host).Socket)
+  set(net, 'Stream', net.Socket)
+  const Bound = Reflect.get(net, 'BoundSocket') as (new (options?: Options) => object) | undefined
+  if (Bound !== undefined) set(net, 'BoundSocket', new Proxy(Bound, { construct: bindPathOnly }))
   syncBuiltinESMExports()
   return () => {
     for (const step of undo.splice(0)) step()
@@ -73,23 +88,46 @@ export function putBehindNode(host: SocketHost, onServer: (server: Server) => vo
   }
 }
 
+/** A `net.BoundSocket` with a port would take it on the machine's network. */
+function bindPathOnly(
+  Bound: new (options?: Options) => object,
+  [options]: [Options?],
+  target: NewableFunction,
+): object {
+  if (isForKernel({ ...options })) return Reflect.construct(Bound, [options], target)
+  throw coded(
+    Error,
+    'ENOTSUP',
+    'in "services.app" net.BoundSocket cannot bind a port: pass the port to listen()',
+  )
+}
+
 /** Replaces the functions of Node that open sockets. */
 export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): void {
   /** @param ours - returns undefined for a call that is the kernel's */
-  const replace = (object: object, key: string, ours: (args: never[], self: never) => unknown): void => {
+  const replace = (
+    object: object,
+    key: string,
+    ours: (args: never[], self: never, nodes: never) => unknown,
+  ): void => {
     const nodes = Reflect.get(object, key) as Call
     set(object, key, function (this: never, ...args: never[]) {
-      return ours(args, this) ?? nodes.apply(this, args)
+      return ours(args, this, nodes as never) ?? nodes.apply(this, args)
     })
   }
 
-  replace(net.Server.prototype, 'listen', (args, server: net.Server) => {
+  replace(net.Server.prototype, 'listen', (args, server: NodeServer, listen: net.Server['listen']) => {
+    if (server.listening) return undefined
+    // Each call chooses anew between the stack and the kernel.
+    if (routedListens.has(server._listen2)) Reflect.deleteProperty(server, '_listen2')
     const host = !overrides(server, net.Server.prototype, '_listen2') && hostOf(optionsOf(args))
     if (!host) return undefined
-    const listener = new Server(host, { blockList: Reflect.get(server, 'blockList') })
-    if (Reflect.get(server, '_unref') === true) listener.unref()
+    const listener = new Server(host)
     onServer?.(listener)
-    return serve(server, listener).listen(...(args as []))
+    listener[SERVE](server, true)
+    routedListens.add(server._listen2)
+    listener[LISTEN](server, listen, args)
+    return server
   })
   const open = (args: never[]): Socket | undefined => {
     const host = hostOf(optionsOf(args))
@@ -97,25 +135,26 @@ export function routeSockets({ hostOf, onServer, refuse, set }: SocketRoutes): v
   }
   replace(net, 'connect', open)
   replace(net, 'createConnection', open)
-  replace(http.Agent.prototype, 'createConnection', open)
-  replace(tls, 'connect', args => connectSecurely(hostOf, args))
+  if (agentHoldsConnect) replace(http.Agent.prototype, 'createConnection', open)
+  replace(tls.TLSSocket.prototype, '_wrapHandle', ([, handle], socket: tls.TLSSocket, wrap: WrapHandle) => {
+    const { pipe } = Reflect.get(socket, '_tlsOptions') as Options
+    const host = handle || pipe ? undefined : hostOf({})
+    return host && wrapOnStack(host, socket, wrap)
+  })
   replace(dgram, 'createSocket', args => {
     const host = hostOf({})
     return host && createSocket(host, ...(args as [never]))
   })
   set(net, 'Socket', socketClass(hostOf))
   replace(NodeSocket.prototype, 'connect', (args, socket: net.Socket) => {
-    if (!hostOf(optionsOf(args)) || overrides(socket, NodeSocket.prototype, '_writeGeneric')) return undefined
+    if (
+      !hostOf(optionsOf(args)) ||
+      isOnStack(socket) ||
+      overrides(socket, NodeSocket.prototype, '_writeGeneric')
+    )
+      return undefined
     return socket.destroy(refuse('only net.connect, tls.connect and new net.Socket() connect'))
   })
-}
-
-function connectSecurely(hostOf: SocketRoutes['hostOf'], args: unknown[]): tls.TLSSocket | undefined {
-  const { options: first, callback } = readCall<Options>(args)
-  const more = args.slice(1).find(arg => typeof arg === 'object' && arg !== null)
-  const options: Options = { ...first, ...more }
-  const host = options['socket'] ? undefined : hostOf(options)
-  return host && connectTls(host, options, (callback ?? undefined) as (() => void) | undefined)
 }
 
 /** Node's own classes call `net.Socket` without `new`, and programs ask it with `instanceof`; both stay as they are. */

@@ -20,6 +20,8 @@ export interface HostedProgram {
   run<T>(work: () => T): T
   /** Replaces `setImmediate` for one of the scheduler's `programEvents`. */
   later(event: () => void): void
+  /** Replaces `outsideCallbacks` likewise. */
+  outside(event: () => void): void
   /** Returns a function that runs `callback` in a later turn, in the current async context. */
   bind<A extends unknown[]>(callback: (...args: A) => void): (...args: A) => void
 }

@@ -130,11 +130,10 @@ describe('socket/net: addresses', () => {
     const server = createServer(host, { blockList }, () => expect.unreachable())
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
-    const dropped = once(server, 'drop')
+    server.on('drop', () => expect.unreachable())
     const unwanted = connect(host, server.address()!.port, '127.0.0.1')
     unwanted.on('error', () => {}).resume()
-    expect((await dropped)[0]).toMatchObject({ remoteAddress: '127.0.0.1', remotePort: unwanted.localPort })
-    if (!unwanted.closed) await once(unwanted, 'close')
+    await once(unwanted, 'close')
     await new Promise(resolve => server.close(resolve))
   })
 

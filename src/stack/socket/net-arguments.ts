@@ -41,6 +41,12 @@ export const changed = <Options extends object>(options: Options, changes: Parti
   ...changes,
 })
 
+/** Makes a socket's options from those of an HTTP request, whose `path` is the URL's. */
+export function fromRequest<Options extends object>(options: Options): Options {
+  const { host, hostname, port, path, socketPath } = options as Record<string, unknown>
+  return { ...options, host: hostname || host, path: socketPath || (port == null ? path : undefined) }
+}
+
 /** @throws RangeError `ERR_SOCKET_BAD_PORT` */
 export function checkPortRange(value: unknown, name = 'Port'): number {
   const isNumber = typeof value === 'number' || (typeof value === 'string' && value.trim() !== '')

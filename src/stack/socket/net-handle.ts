@@ -10,6 +10,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import { type HostedProgram, type Keepalive, keepaliveOf, type SocketHost } from './host.ts'
 import { takeChunk } from './net-inbox.ts'
 import { Outbox, type WriteChunk } from './net-outbox.ts'
+import { outsideCallbacks } from './outside-callbacks.ts'
 import type { TcpConnection } from './tcp-endpoint.ts'
 
 /** The receiver of a handle's events. */
@@ -25,6 +26,8 @@ export interface HandleOwner {
    * @returns false to stop reading; null to use {@link data} instead
    */
   take(connection: TcpConnection): boolean | null
+  /** Whether the waiting data may cause several callbacks, so that it has to be read outside Node's callbacks. */
+  readsOutside(connection: TcpConnection): boolean
   ended(): void
   /** @param code - an errno name */
   readFailed(code: string): void
@@ -116,6 +119,11 @@ export class TcpHandle extends AsyncResource {
     return this.reading
   }
 
+  /** Whether a read would find data, the end or an error. */
+  get hasPendingRead(): boolean {
+    return this.ended || this.over || this.connection.stream.topNow.first !== null
+  }
+
   /** Bytes of the current write that the connection has not accepted yet. */
   get waitingBytes(): number {
     return this.outbox.waitingBytes
@@ -142,18 +150,21 @@ export class TcpHandle extends AsyncResource {
 
   /** Delivers one event. Called only by the event loop. */
   step(): void {
-    const { scheduler } = this.runtime
     this.due = false
-    scheduler.beginEvent()
+    this.runtime.scheduler.beginEvent()
     try {
       if (this.owner !== null) this.runInAsyncScope(this.next, this)
     } finally {
-      if (this.owner !== null) {
-        this.hold()
-        if (this.isDue()) this.wake()
-      }
-      scheduler.endEvent()
+      this.endEvent()
     }
+  }
+
+  private endEvent(): void {
+    if (this.owner !== null) {
+      this.hold()
+      if (this.isDue()) this.wake()
+    }
+    this.runtime.scheduler.endEvent()
   }
 
   private isDue(): boolean {
@@ -172,7 +183,7 @@ export class TcpHandle extends AsyncResource {
       return this.writeOn(writeDone)
     }
     this.readFirst = false
-    if (mayRead) return this.read()
+    if (mayRead) return this.owner!.readsOutside(this.connection) ? this.readOutside() : this.read()
     if (this.wantsRoom && this.writable && writeDone === null) return this.reportRoom()
     if (reading && this.ended) return this.end()
     if (this.over) this.fail()
@@ -183,6 +194,26 @@ export class TcpHandle extends AsyncResource {
     this.connecting = false
     if (this.connected) this.owner!.connected(null)
     else this.owner!.connected(this.error)
+  }
+
+  /** The handle stays due until then, so that no other event overtakes the data. */
+  private readOutside(): void {
+    const { scheduler } = this.runtime
+    const outside = this.program?.outside ?? outsideCallbacks
+    this.due = true
+    scheduler.programEvents++
+    outside(() => {
+      scheduler.beginEvent()
+      // Counts as pending meanwhile, so that the answers leave together, and not from the ticks between callbacks.
+      scheduler.programEvents++
+      try {
+        if (this.owner !== null && this.reading) this.read()
+      } finally {
+        scheduler.programEvents--
+        this.due = false
+        this.endEvent()
+      }
+    })
   }
 
   private read(): void {

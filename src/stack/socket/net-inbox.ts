@@ -43,3 +43,17 @@ export function takeChunk(connection: TcpConnection, most: number): Buffer | nul
   connection.stream.runtime.watcher?.copied(connection.stream, size)
   return chunk
 }
+
+const CR = 13
+const LF = 10
+
+/** Whether the received data is one head of HTTP/1 in one block, with nothing after its empty line. */
+export function isLoneHead(connection: TcpConnection): boolean {
+  const mp = connection.stream.topNow.first
+  if (mp === null || mp.next !== null || mp.cont !== null) return false
+  const { bytes, rptr, wptr } = mp
+  // The empty line is CR LF CR LF, so it cannot end within four bytes after a printable one.
+  for (let at = rptr + 3; at < wptr; at += bytes[at]! > CR ? 4 : 1)
+    if (bytes[at] === LF && bytes[at - 2] === LF) return at === wptr - 1
+  return false
+}

@@ -1,135 +1,63 @@
 /** Servers of our stack: Node's own `net.Server`, with a {@link ListenerHandle} in place of libuv's handle. */
-import { AsyncResource } from 'node:async_hooks'
 import { channel } from 'node:diagnostics_channel'
-import net, { type BlockList } from 'node:net'
-import { errnoNameOf, systemError } from './errors.ts'
-import { keepaliveOf, onTransportOf, type SocketHost } from './host.ts'
-import { lookupIn } from './lookup.ts'
+import dns from 'node:dns'
+import net, { type LookupFunction } from 'node:net'
+import { errnoNameOf } from './errors.ts'
+import { onTransportOf, type SocketHost } from './host.ts'
+import { lookupOf } from './lookup.ts'
 import { changed, countOf, isPath, readCall } from './net-arguments.ts'
 import { descriptorError, listenError } from './net-errors.ts'
+import { ListenerHandle } from './net-listener-handle.ts'
+import { type NodeServer, Served } from './net-served.ts'
 import { acceptSocket, type Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
-import { infoOf, type ServerOptions } from './net-types.ts'
+import { checkBlockList, infoOf, isBoundSocket, type ServerOptions } from './net-types.ts'
 import { zeroAdmitsNone } from './net-version.ts'
-import { ClosedHandle } from './node-handle.ts'
 import { type TcpConnection, TcpListener, type TcpListenOptions } from './tcp-endpoint.ts'
+import { whileReplaced } from './while-replaced.ts'
 
 const serverSockets = channel('net.server.socket')
+const listenErrors = channel('tracing:net.server.listen:error')
 /** The method that opens a server's listener. A subclass can add options there. */
 export const OPEN_LISTENER: unique symbol = Symbol('openListener')
+/** The method that hands a server's connections to a server of Node. */
+export const SERVE: unique symbol = Symbol('serve')
+/** The method that runs `listen` of a server, or of the one that it serves. */
+export const LISTEN: unique symbol = Symbol('listen')
 
-/** The methods that node:net calls on a listening handle. It reports each connection in its own turn, as libuv does. */
-class ListenerHandle extends ClosedHandle {
-  private readonly scope = new AsyncResource('TCPSERVERWRAP')
-  private readonly host: SocketHost
-  private readonly server: net.Server
-  private readonly listener: TcpListener
-  private readonly take: (connection: TcpConnection) => void
-  private isClosed = false
-  private holdsRef = false
-  /** Whether a turn of the event loop is scheduled. */
-  private due = false
+/** libuv's flags for binding a TCP handle. */
+const IPV6_ONLY = 1
+const REUSE_PORT = 2
 
-  constructor(host: SocketHost, server: net.Server, listener: TcpListener, take: ListenerHandle['take']) {
-    super()
-    this.host = host
-    this.server = server
-    this.listener = listener
-    this.take = take
-    listener.stream.release()
-    listener.onConnection = () => this.wake()
-    host.program?.handles.add(this)
+type Listen2 = Parameters<NodeServer['_listen2']>
+
+const NodeServerClass = net.Server as unknown as new (options?: unknown, listener?: unknown) => NodeServer
+const nodeListen2 = (net.Server.prototype as NodeServer)._listen2
+
+/** Stands in for `dns.lookup`, which `listen` calls with or without options. */
+const lookupOn =
+  (host: SocketHost) =>
+  (name: string, ...rest: unknown[]): void => {
+    const callback = rest.pop() as Parameters<LookupFunction>[2]
+    const [options = {}] = rest as [dns.LookupOptions?]
+    lookupOf(host)(name, options, (error, found, family = 4) =>
+      callback(
+        error,
+        options.all && typeof found === 'string' ? [{ address: found, family }] : found,
+        family,
+      ),
+    )
   }
 
-  private wake(): void {
-    if (this.due) return
-    this.due = true
-    this.host.runtime.scheduler.programEvents++
-    const later = this.host.program?.later ?? setImmediate
-    later(() => this.acceptNext())
-  }
-
-  private acceptNext(): void {
-    this.due = false
-    this.host.runtime.scheduler.eventDue()
-    if (this.isClosed) return
-    let connection: TcpConnection | null
-    try {
-      connection = this.listener.accept()
-    } catch (error) {
-      // An autopushed module refused this connection. Report the error, and go on accepting.
-      this.wake()
-      return this.report(systemError(errnoNameOf(error), 'accept', undefined, undefined, error))
-    }
-    if (connection === null) return
-    // Schedule the next accept first, so that it happens even if a listener of the program throws.
-    this.wake()
-    this.scope.runInAsyncScope(this.take, undefined, connection)
-  }
-
-  report(error: Error): void {
-    this.scope.runInAsyncScope(() => this.server.emit('error', error))
-  }
-
-  /** The listener is open already. */
-  listen(): number {
-    return 0
-  }
-
-  getsockname(out: object): number {
-    Object.assign(out, infoOf(this.listener.local, false))
-    return 0
-  }
-
-  close(): void {
-    this.isClosed = true
-    this.listener.close()
-    this.unref()
-    this.host.program?.handles.delete(this)
-  }
-
-  waitsFor(): string | null {
-    return this.holdsRef ? `a connection to port ${this.listener.local.port}` : null
-  }
-
-  ref(): void {
-    if (!this.holdsRef) keepaliveOf(this.host)?.ref()
-    this.holdsRef = true
-  }
-
-  unref(): void {
-    if (this.holdsRef) keepaliveOf(this.host)?.unref()
-    this.holdsRef = false
-  }
+function isFull({ maxConnections: most, _connections: count }: NodeServer): boolean {
+  return (zeroAdmitsNone ? most != null : Boolean(most)) && count >= most
 }
 
-/** `net.Server` with the members that its published types lack. The same from Node 20 to 26. */
-interface NodeServer extends net.Server {
-  _handle: ListenerHandle | null
-  _connections: number
-  _unref: boolean
-  allowHalfOpen: boolean
-  pauseOnConnect: boolean
-  noDelay: boolean
-  keepAlive: boolean
-  /** Seconds. */
-  keepAliveInitialDelay: number
-  highWaterMark: number
-  /** The address that the server listens on; null if it is not listening. */
-  address(): net.AddressInfo | null
-  getConnections(callback: (error: Error | null, count: number) => void): this
-  /** Called by `listen` after checking its arguments. Creates a libuv handle unless the server already has a handle. */
-  _listen2(address: string | null, port: number, family: number, backlog: number): void
-  _emitCloseIfDrained(): void
-}
-
-const NodeServer = net.Server as unknown as new (options: unknown, listener: unknown) => NodeServer
-
-export class Server extends NodeServer {
+export class Server extends NodeServerClass {
   readonly #host: SocketHost
-  readonly #blockList: BlockList | undefined
-  /** The options of the latest `listen`; null after `close`. Used to detect the stale lookup of an earlier `listen`. */
-  #asked: net.ListenOptions | null = null
+  #served: Served | null = null
+  /** Whether the program chose this server's `highWaterMark`, which then counts before that of a served server. */
+  #hasOwnMark: boolean
 
   /** @throws TypeError with Node's codes for options that are wrong */
   constructor(
@@ -140,7 +68,23 @@ export class Server extends NodeServer {
     checkStack(host, 'Server')
     super(options, listener)
     this.#host = host
-    this.#blockList = typeof options === 'object' ? options?.blockList : undefined
+    const { blockList, highWaterMark } = (typeof options === 'object' && options) || {}
+    if (blockList) this.blockList = checkBlockList(blockList)
+    this.#hasOwnMark = highWaterMark !== undefined
+  }
+
+  /** @param takesListen - whether {@link LISTEN} will be called for that server */
+  [SERVE](other: net.Server, takesListen: boolean): void {
+    const server = other as NodeServer
+    this.#served = new Served(server, this)
+    if (takesListen) server._listen2 = (...args) => this.#listen2(server, ...args)
+    this.on('connection', socket => server.emit('connection', Object.assign(socket, { server })))
+    for (const event of ['error', 'drop'] as const)
+      this.on(event, (...args: unknown[]) => server.emit(event, ...args))
+    if (!this.listening) return
+    this.#served.opened()
+    // HTTP servers start tracking their connections on this event.
+    announce(server)
   }
 
   override listen(port?: number, host?: string, backlog?: number, listener?: () => void): this
@@ -153,58 +97,85 @@ export class Server extends NodeServer {
   override listen(handle: unknown, backlog?: number, listener?: () => void): this
   override listen(handle: unknown, listener?: () => void): this
   override listen(...args: readonly unknown[]): this {
+    this[LISTEN](this, super.listen, args)
+    return this
+  }
+
+  /** Runs Node's `listen`, which reads all options and ends in `_listen2`. */
+  [LISTEN](server: net.Server, listen: net.Server['listen'], args: readonly unknown[]): void {
     const { options, callback } = readCall<Record<string, unknown>>(args)
     for (const name of ['_handle', 'handle'])
       if (options[name]) throw descriptorError(`options.${name}`, options[name])
     const { fd, path, port } = options
     if (typeof fd === 'number' && fd >= 0) throw descriptorError('options.fd', fd)
-    const isAnyPort =
-      args.length === 0 || typeof args[0] === 'function' || (port == null && 'port' in options)
-    const isValid = isAnyPort || typeof port === 'number' || typeof port === 'string' || isPath(path)
-    // Let Node throw the error, with the original arguments, since its message shows them.
-    if (!isValid || this.listening) return super.listen(...(args as [unknown]))
-    this.#asked = changed(options, {})
-    // Otherwise Node would ask the host's resolver for the name, and a cluster's primary for a socket of the kernel.
-    const forNode = changed(options, { ...(isAnyPort && { port: 0 }), host: undefined, exclusive: true })
-    return super.listen(forNode, countOf(args[1]) || countOf(args[2]) || 0, callback as () => void)
+    if (isBoundSocket(options)) throw descriptorError('options', options)
+    // Only the latest call counts, also if an earlier one of this server still looks up its host.
+    if (server !== this) this._listeningId++
+    const isAnyPort = args.length === 0 || typeof args[0] === 'function'
+    // A cluster's worker would ask its primary for a socket of the kernel.
+    const isShared = (isAnyPort || 'port' in options || isPath(path)) && isClusterWorker()
+    const exclusive = { ...(isAnyPort && { port: port ?? 0 }), exclusive: true }
+    const forNode = isShared
+      ? [changed(options, exclusive), countOf(args[1]) || countOf(args[2]) || 0, callback]
+      : args
+    whileReplaced(
+      dns,
+      'lookup',
+      () => lookupOn(this.#host),
+      () => Reflect.apply(listen, server, forNode),
+    )
   }
 
-  override _listen2(path: string | null, port: number, _family: number, backlog: number): void {
-    const given = this._handle
-    this._handle = null
-    if (given !== null) throw descriptorError('options', given)
-    if (path !== null) return this.#refuse(listenError('ENOTSUP', path, -1))
-    const asked = this.#asked!
-    const options = { port, ...(backlog > 0 ? { backlog: Number(backlog) } : {}) }
-    if (!asked.host) return this.#open({ ...options, address: '::', ipv6Only: false })
-    const find = this.#host.lookup ?? lookupIn(this.#host.hosts)
-    find(asked.host, {}, (error: Error | null, address: unknown, family?: number) => {
-      if (asked !== this.#asked) return
-      const only = family === 6 ? { ipv6Only: asked.ipv6Only === true } : {}
-      if (error) this.emit('error', error)
-      else this.#open({ ...options, address: address as string, ...only })
-    })
+  override _listen2(...args: Listen2): void {
+    this.#listen2(this, ...args)
   }
 
-  #open(options: TcpListenOptions & { readonly address: string; readonly port: number }): void {
-    const { address, port } = options
+  /** @param caller - the server whose `listen` was called */
+  #listen2(caller: NodeServer, ...[given, port, family, backlog, , flags = 0]: Listen2): void {
+    const address = given ?? '::'
+    // Node has put a handle of libuv there, which `listen` was given.
+    if (given === null && port === -1) {
+      const { _handle: handle } = caller
+      caller._handle = null
+      throw descriptorError('options', handle)
+    }
+    const refuse = (error: Error): void => {
+      listenErrors.publish({ server: caller, error })
+      process.nextTick(() => this.emit('error', error))
+    }
+    if (port === -1 || (flags & ~(IPV6_ONLY | REUSE_PORT)) !== 0)
+      return refuse(listenError('ENOTSUP', address, port))
     const errorOf = (cause: unknown): Error => listenError(errnoNameOf(cause), address, port, cause)
     let listener: TcpListener
     try {
-      listener = this[OPEN_LISTENER](options)
+      listener = this[OPEN_LISTENER]({
+        address,
+        port,
+        ...(backlog > 0 && { backlog: Number(backlog) }),
+        ...((given === null || family === 6) && { ipv6Only: (flags & IPV6_ONLY) !== 0 }),
+        ...((flags & REUSE_PORT) !== 0 && { reusePort: true }),
+      })
     } catch (error) {
-      return this.#refuse(errorOf(error))
+      return refuse(errorOf(error))
     }
     const handle = new ListenerHandle(this.#host, this, listener, connection =>
       this.#take(connection, listener.local.family === 6),
     )
     this._handle = handle
     if (!this._unref) handle.ref()
-    const opened = (error: unknown): void => {
-      if (error !== null) process.nextTick(() => this.#fail(handle, errorOf(error)))
-      else if (this._handle === handle) super._listen2(address, port, listener.local.family, 0)
+    this.#served?.opened()
+    const down = (error: unknown): void => process.nextTick(() => this.#fail(handle, errorOf(error), true))
+    const opened = (cause: unknown): void => {
+      if (this._handle !== handle) return
+      if (cause !== null) {
+        const error = errorOf(cause)
+        listenErrors.publish({ server: caller, error })
+        return process.nextTick(() => this.#fail(handle, error, false))
+      }
+      for (const server of [this, this.#served?.server])
+        if (server === caller) nodeListen2.call(caller, address, port, listener.local.family, 0)
+        else if (server !== undefined) announce(server)
     }
-    const down = (error: unknown): void => process.nextTick(() => this.#fail(handle, errorOf(error)))
     listener.onDown = this.#host.program?.bind(down) ?? down
     // If the stack is in another process, the listener opens asynchronously.
     if (listener.isOpen) opened(null)
@@ -219,38 +190,46 @@ export class Server extends NodeServer {
   }
 
   /** The listener did not open, or has broken. */
-  #fail(handle: ListenerHandle, error: Error): void {
+  #fail(handle: ListenerHandle, error: Error, wasOpen: boolean): void {
     if (this._handle !== handle) return
     this._handle = null
     handle.close()
+    this.#served?.closed()
     handle.report(error)
+    if (!wasOpen) return
     this._emitCloseIfDrained()
+    this.#served?.server._emitCloseIfDrained()
   }
 
-  #refuse(error: Error): void {
-    process.nextTick(() => this.emit('error', error))
+  override _emitCloseIfDrained(): void {
+    super._emitCloseIfDrained()
+    this.#served?.drained()
   }
 
   /**
    * Creates the socket for an accepted connection. Replaces Node's `onconnection`, which would make a plain
-   * `net.Socket`.
+   * `net.Socket`. Like that, it reads the settings anew each time.
    */
   #take(connection: TcpConnection, mapped: boolean): void {
-    const { address, family } = connection.remote
-    const isBlocked = this.#blockList?.check(address, `ipv${family}`) === true
-    const isLimited = zeroAdmitsNone ? this.maxConnections != null : Boolean(this.maxConnections)
-    const isFull = isLimited && this._connections >= this.maxConnections
-    if (isBlocked || isFull) return this.#drop(connection, mapped)
+    const other = this.#served?.server ?? this
+    if (isFull(this) || isFull(other)) return this.#drop(connection, mapped)
+    if (this.blockList || other.blockList) {
+      const { address, family } = infoOf(connection.remote, mapped)
+      const isBlocked = ({ blockList }: NodeServer) =>
+        blockList?.check(address, family.toLowerCase() as net.IPVersion)
+      if (isBlocked(this) || isBlocked(other)) return connection.close()
+    }
     const socket = acceptSocket(this.#host, connection, {
-      allowHalfOpen: this.allowHalfOpen,
-      highWaterMark: this.highWaterMark,
-      paused: this.pauseOnConnect,
-      noDelay: this.noDelay,
-      keepAlive: this.keepAlive,
-      keepIdleSeconds: this.keepAliveInitialDelay,
+      allowHalfOpen: this.allowHalfOpen || other.allowHalfOpen,
+      highWaterMark: this.#hasOwnMark ? this.highWaterMark : other.highWaterMark,
+      paused: this.pauseOnConnect || other.pauseOnConnect,
+      noDelay: this.noDelay || other.noDelay,
+      keepAlive: this.keepAlive || other.keepAlive,
+      keepIdleSeconds: this.keepAliveInitialDelay || other.keepAliveInitialDelay,
       mapped,
     })
     this._connections++
+    this.#served?.count()
     socket.server = this
     socket._server = this
     this.emit('connection', socket)
@@ -271,9 +250,13 @@ export class Server extends NodeServer {
       remoteFamily: remote.family,
     })
   }
-
-  override close(callback?: (error?: Error) => void): this {
-    this.#asked = null
-    return super.close(callback)
-  }
 }
+
+/** Emits `listening` as Node does: in a tick, unless the server was closed meanwhile. */
+function announce(server: NodeServer): void {
+  process.nextTick(() => server._handle !== null && server.emit('listening'))
+}
+
+/** Node's `listen` loads this module anyway. */
+const isClusterWorker = (): boolean =>
+  (process.getBuiltinModule('node:cluster') as { isWorker?: boolean }).isWorker === true

@@ -12,8 +12,10 @@ import { errnoNameOf, systemError } from './errors.ts'
 import { onTransportOf, type SocketHost } from './host.ts'
 import { blockedError } from './net-errors.ts'
 import { type HandleOwner, LATER, TcpHandle } from './net-handle.ts'
+import { isLoneHead } from './net-inbox.ts'
 import { extendJsStream, hasHttp2Session, JsStream } from './net-stream-base.ts'
 import { infoOf, nextBuffer, type OnRead } from './net-types.ts'
+import { outsideCallbacks } from './outside-callbacks.ts'
 import { TcpConnection } from './tcp-endpoint.ts'
 import { sealOrAbort } from './trusted.ts'
 
@@ -56,6 +58,17 @@ interface ConnectRequest {
 export interface HandleSocket extends Socket {
   /** Restarts the idle timer. */
   _unrefTimer(): void
+  /** The HTTP server's parser. */
+  parser?: { readonly incoming: { readonly complete: boolean } | null } | null
+}
+
+/** Node's usual receiver of a handle's data. An agent sets another while the socket is idle. */
+let usualOnread: JsStream['onread'] | undefined
+
+/** Whether a socket, or the TLS of it, is on a stack. */
+export function isOnStack(socket: object): boolean {
+  const { _handle: handle } = socket as { _handle?: { _parent?: object } | null }
+  return (handle?._parent ?? handle) instanceof NetSocketHandle
 }
 
 /** Called by the C++ side in place of Node's own `onread`, once the stream has no consumer. */
@@ -101,6 +114,12 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   #isHttp2: boolean | null = null
   /** The C++ side has read since it last wrote. */
   #owesAnswer = false
+  /** The socket is a TLS socket, whose writes and idle time are not those of the connection. */
+  #isBelowTls = false
+  /** The C++ side is being given data. */
+  #isFeeding = false
+  /** A write of HTTP/2 that was accepted meanwhile. */
+  #accepted: object | null = null
   /** Callback of a shutdown that waits for the C++ side's pending write. */
   #shutdownDone: (() => void) | null = null
 
@@ -123,6 +142,20 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
       return handle
     }
     return root.runInAsyncScope(() => host.program?.run(make) ?? make())
+  }
+
+  /** Creates the handle of a TLS socket that opens its own connection. */
+  static belowTls(host: SocketHost, socket: Socket): NetSocketHandle {
+    const handle = new NetSocketHandle(host)
+    handle.socket = socket as HandleSocket
+    handle.#isBelowTls = true
+    handle.#isHttp2 = false
+    return handle
+  }
+
+  /** Restarts the socket's idle timer. */
+  #touch(): void {
+    if (!this.#isBelowTls) this.socket._unrefTimer()
   }
 
   #use(connection: TcpConnection, connecting: boolean): void {
@@ -149,7 +182,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     this.#request = request
     this.#mapped = isIP(address) === 6
     if (port === undefined) {
-      process.nextTick(() => request.oncomplete(statusOf('ENOTSUP'), this, request, false, false))
+      process.nextTick(() => this.#complete(request, statusOf('ENOTSUP')))
       return 0
     }
     if (this.blockList?.check(address, this.#mapped ? 'ipv6' : 'ipv4'))
@@ -189,7 +222,17 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const status = error === null ? 0 : this.#refuse(errnoNameOf(error), error)
     this.#request = null
     this.hasConnected = error === null
-    request.oncomplete(status, this, request, true, true)
+    this.#complete(request, status)
+  }
+
+  /** The handle as Node knows it, which is that of TLS if the socket opened its own connection. */
+  get #known(): JsStream | null {
+    return this.#isBelowTls ? (Reflect.get(this.socket, '_handle') as JsStream | null) : this
+  }
+
+  #complete(request: ConnectRequest, status: number): void {
+    const known = this.#known
+    if (known) request.oncomplete(status, known, request, true, true)
   }
 
   // ---- reading
@@ -199,6 +242,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   override set onread(callback: JsStream['onread']) {
+    usualOnread ??= callback
     this.#onread = callback
   }
 
@@ -227,6 +271,23 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return 0
   }
 
+  /** An agent asks this before it reuses an idle socket. */
+  hasPendingRead(): boolean {
+    return this.tcp?.hasPendingRead === true
+  }
+
+  /** Whether data and its end have to pass the C++ side. */
+  get #isDiverted(): boolean {
+    return this.isConsumed || this.#onread !== usualOnread
+  }
+
+  readsOutside(connection: TcpConnection): boolean {
+    if (!this.isConsumed || this.onMessages !== null) return false
+    const { parser } = this.socket
+    // The HTTP parser runs no ticks within a request that has no body.
+    return !parser || parser.incoming?.complete === false || !isLoneHead(connection)
+  }
+
   /** Node calls this with the first buffer of the `onread` option. */
   useUserBuffer(buffer: Uint8Array): void {
     this.userBuffer!.buffer = buffer
@@ -238,25 +299,25 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   /** Bypasses `readBuffer`, which would copy the data a second time. */
   data(data: Buffer): boolean {
-    this.socket._unrefTimer()
+    this.#touch()
     return this.socket.push(data)
   }
 
   take(connection: TcpConnection): boolean | null {
-    const { onMessages, userBuffer, isConsumed, socket } = this
+    const { onMessages, userBuffer } = this
+    const isDiverted = this.#isDiverted
     if (onMessages !== null) {
-      socket._unrefTimer()
+      this.#touch()
       onMessages()
       return true
     }
-    const buffer = isConsumed ? piece : userBuffer?.buffer
+    const buffer = isDiverted ? piece : userBuffer?.buffer
     if (!buffer) return null
     const size = connection.fill(buffer, 0, buffer.length)
     if (size === 0) return true
-    socket._unrefTimer()
-    if (isConsumed) {
-      this.#owesAnswer = true
-      this.readBuffer(startOfPiece(size))
+    this.#touch()
+    if (isDiverted) {
+      this.#feed(startOfPiece(size))
       return true
     }
     const goesOn = userBuffer!.callback(size, buffer) !== false
@@ -264,16 +325,38 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return goesOn
   }
 
+  /**
+   * Gives data to the C++ side, or completes a write of it. Ticks may run before its call of `onwrite` has returned, so
+   * the writes that HTTP/2 makes meanwhile are completed here.
+   */
+  #feed(data: Uint8Array | null): void {
+    this.#isFeeding = true
+    try {
+      if (data !== null) {
+        this.#owesAnswer = true
+        this.readBuffer(data)
+      }
+      for (let request = this.#accepted; request !== null; request = this.#accepted) {
+        this.#accepted = null
+        this.finishWrite(request, 0)
+      }
+    } finally {
+      this.#isFeeding = false
+    }
+  }
+
   ended(): void {
     const { socket } = this
-    socket._unrefTimer()
-    if (this.isConsumed) return this.emitEOF()
+    this.#touch()
+    if (this.#isDiverted) return this.emitEOF()
     socket.push(null)
     socket.read(0)
   }
 
   readFailed(code: string): void {
-    this.socket.destroy(systemError(code, 'read'))
+    // The receiver that an agent gives an idle socket closes it without an error. JavaScript cannot pass it one.
+    const isIdle = this.#known?.onread?.name === 'freeSocketOnReadGuard'
+    this.socket.destroy(isIdle ? undefined : systemError(code, 'read'))
   }
 
   room(): void {
@@ -299,10 +382,10 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     if (tcp === null) return statusOf('EPIPE')
     // Node sends its next write only after the previous one has completed.
     if (this.#isWriting) return statusOf('EBUSY')
-    if (socket.writableLength > 0) return this.#writeBehind(request, chunks)
+    if (!this.#isBelowTls && socket.writableLength > 0) return this.#writeBehind(request, chunks)
     let bytes = 0
     for (const chunk of chunks) bytes += chunk.length
-    socket._unrefTimer()
+    this.#touch()
     const { scheduler } = this.#host.runtime
     this.#isHttp2 ??= hasHttp2Session(socket)
     scheduler.expectsMore = this.#isHttp2 && this.#owesAnswer && bytes <= PART_BYTES
@@ -310,7 +393,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
     scheduler.expectsMore = false
     // As on the kernel's sockets, HTTP/2 goes on at once, and TLS after an immediate.
-    if (answer === null && this.#isHttp2) process.nextTick(finishWrite, this, request)
+    if (answer === null && this.#isHttp2 && this.#isFeeding) this.#accepted = request
+    else if (answer === null && this.#isHttp2) process.nextTick(finishWrite, this, request)
     else if (answer === null) this.#later(() => this.finishWrite(request, 0))
     else if (answer !== LATER) return statusOf(answer)
     else {
@@ -322,13 +406,23 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   #written(request: object, code: string | null): void {
     const finish = (): void => this.finishWrite(request, statusOf(code))
-    this.#isWriting = false
+    this.#isWriting = code === null
     this.lastWaiting = 0
-    this.socket._unrefTimer()
+    this.#touch()
     // If the socket is destroyed, delay the failure until `close`. The layer above already has the socket's error, and
     // must not get this failed write as a second one.
     if (code !== null && this.socket.destroyed) this.socket.once('close', finish)
-    else finish()
+    else if (code !== null) finish()
+    // HTTP/2 now parses the frames that it held back during the write.
+    else
+      return this.#later(() => this.#completeWrite(request), this.#host.program?.outside ?? outsideCallbacks)
+    this.#shutdownNow()
+  }
+
+  #completeWrite(request: object): void {
+    this.#isWriting = false
+    this.#accepted = request
+    this.#feed(null)
     this.#shutdownNow()
   }
 
@@ -356,10 +450,12 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   /** Runs `action` in its own event loop turn, before the stack waits for the next packet. */
-  #later(action: () => void): void {
+  #later(
+    action: () => void,
+    later: (event: () => void) => unknown = this.#host.program?.later ?? setImmediate,
+  ): void {
     const { scheduler } = this.#host.runtime
     scheduler.programEvents++
-    const later = this.#host.program?.later ?? setImmediate
     later(() => {
       scheduler.eventDue()
       action()
@@ -410,8 +506,9 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return this.#set({ trafficClass })
   }
 
+  /** As on Linux, TCP keeps the two bits of ECN to itself. */
   getTypeOfService(): number {
-    return this.#settings?.trafficClass ?? 0
+    return (this.#settings?.trafficClass ?? 0) & ~3
   }
 
   #set(settings: Partial<ConnectionSettings>): number {

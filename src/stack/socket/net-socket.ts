@@ -54,9 +54,6 @@ interface NodeSocket extends HandleSocket {
 
 const NodeSocket = net.Socket as unknown as new (options?: SocketOptions) => NodeSocket
 
-/** Key of the TLS socket that uses a socket exclusively, and receives its errors. */
-export const SECURE: unique symbol = Symbol('secure')
-
 export class Socket extends NodeSocket {
   readonly #host: SocketHost
   readonly #onread: OnRead | null
@@ -66,8 +63,7 @@ export class Socket extends NodeSocket {
   #timerMs = 0
   /** The callback of the pending write. */
   #writeDone: Done | null = null
-  readonly #onWritten = (code: string | null): void => this.#written(code);
-  [SECURE]: net.Socket | null = null
+  readonly #onWritten = (code: string | null): void => this.#written(code)
 
   /** @throws TypeError with Node's codes for invalid options, or for a kernel descriptor or handle */
   constructor(host: SocketHost, options?: SocketOptions) {
@@ -285,13 +281,27 @@ export class Socket extends NodeSocket {
     const handle = this._handle
     const isOpening = this.#connecting !== null && handle?.hasConnected === false
     const reported = isOpening ? this.#connecting!.failed(this, handle, error) : error
-    if (reported === null) return this
-    // Destroy the TLS socket, which then destroys this one. Otherwise TLS would close without an error, since it did
-    // not create this socket.
-    if (this[SECURE]?.destroyed === false) this[SECURE].destroy(reported)
-    else super.destroy(reported)
-    return this
+    return reported === null ? this : super.destroy(reported)
   }
+}
+
+/** Arguments of node:net's `connect`, with the options of {@link Socket}. */
+export type ConnectArguments =
+  | [options: net.NetConnectOpts & SocketOptions & Pick<ConnectOptions, 'serverName'>, listener?: () => void]
+  | [port: number, host?: string, listener?: () => void]
+  | [port: number, listener?: () => void]
+  | [path: string, listener?: () => void]
+
+/**
+ * Creates a socket on a stack and connects it, like `net.connect`.
+ * @throws TypeError `ERR_INVALID_ARG_TYPE` if the first argument is not a stack, and for invalid options as in Node
+ */
+export function connect(host: SocketHost, ...args: ConnectArguments): Socket {
+  checkStack(host, 'connect')
+  const { options } = readCall<net.NetConnectOpts & SocketOptions>(args)
+  const socket = new Socket(host, options)
+  if (options.timeout) socket.setTimeout(options.timeout)
+  return (socket.connect as (...all: readonly unknown[]) => Socket)(...args)
 }
 
 /** Socket options of node:net that refer to kernel objects. */

@@ -1,5 +1,5 @@
 /** Argument and result types of stream sockets, beyond those they share with node:net. */
-import {
+import net, {
   type AddressInfo,
   BlockList,
   type OnReadOpts,
@@ -9,6 +9,8 @@ import {
 import { isUint8Array } from 'node:util/types'
 import type { SocketName } from '../transport/names.ts'
 import { argumentTypeError } from './errors.ts'
+
+const { BoundSocket } = net as { BoundSocket?: new () => object }
 
 /** Options of {@link Socket}, including the undocumented ones of node:net that programs use. */
 export interface SocketOptions extends Omit<SocketConstructorOpts, 'fd'> {
@@ -88,3 +90,7 @@ export function nextBuffer(onread: OnRead): void {
   const next = onread.next()
   if (isUint8Array(next)) onread.buffer = next
 }
+
+/** Whether a value is a `net.BoundSocket`, which newer versions of Node have. */
+export const isBoundSocket = (value: unknown): boolean =>
+  BoundSocket !== undefined && value instanceof BoundSocket

@@ -6,10 +6,8 @@
 import net from 'node:net'
 import { boundClass } from './bound-class.ts'
 import type { SocketHost } from './host.ts'
-import { readCall } from './net-arguments.ts'
-import type { ConnectOptions } from './net-connect.ts'
 import { Server } from './net-server.ts'
-import { Socket } from './net-socket.ts'
+import { type ConnectArguments, connect, Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import type { ServerOptions, SocketOptions } from './net-types.ts'
 
@@ -18,29 +16,12 @@ export type { Hosts, Keepalive, keepaliveOf, SocketHost } from './host.ts'
 export * from './net-agent.ts'
 export * from './net-serve.ts'
 export { Server } from './net-server.ts'
-export { peerOf, Socket } from './net-socket.ts'
+export { type ConnectArguments, connect, peerOf, Socket } from './net-socket.ts'
+export { connectTls } from './net-tls.ts'
 export type { ServerOptions, SocketOptions } from './net-types.ts'
+export * from './net-undici.ts'
 export * from './tcp-endpoint.ts'
 export { connectTrusted } from './trusted.ts'
-
-/** Arguments of node:net's `connect`, with the options of {@link Socket}. */
-export type ConnectArguments =
-  | [options: net.NetConnectOpts & SocketOptions & Pick<ConnectOptions, 'serverName'>, listener?: () => void]
-  | [port: number, host?: string, listener?: () => void]
-  | [port: number, listener?: () => void]
-  | [path: string, listener?: () => void]
-
-/**
- * Creates a socket on a stack and connects it, like `net.connect`.
- * @throws TypeError `ERR_INVALID_ARG_TYPE` if the first argument is not a stack, and for invalid options as in Node
- */
-export function connect(host: SocketHost, ...args: ConnectArguments): Socket {
-  checkStack(host, 'connect')
-  const { options } = readCall<net.NetConnectOpts & SocketOptions>(args)
-  const socket = new Socket(host, options)
-  if (options.timeout) socket.setTimeout(options.timeout)
-  return (socket.connect as (...all: readonly unknown[]) => Socket)(...args)
-}
 
 /** Alias of `connect`. */
 export const createConnection = connect

@@ -2,6 +2,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { HostedProgram, ProgramHandle, SocketHost } from '../../../stack/socket/host.ts'
+import { outsideCallbacks } from '../../../stack/socket/outside-callbacks.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type Life, outsideLives, perLife } from '../life.ts'
 
@@ -50,6 +51,7 @@ function programOf(life: Life, { scheduler, ends }: Runtime): HostedProgram {
     },
     run: work => life.run(work),
     later: event => outsideLives(() => setImmediate(deliver, event)),
+    outside: event => outsideLives(() => outsideCallbacks(() => outsideLives(() => deliver(event)))),
     bind(callback) {
       const scope = new AsyncResource('UDPWRAP')
       return (...args) => life.isDead || scope.runInAsyncScope(() => setImmediate(() => callback(...args)))

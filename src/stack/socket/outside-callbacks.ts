@@ -1,0 +1,102 @@
+/**
+ * Runs code as libuv runs a read: outside any of Node's callbacks. Node runs ticks and promises whenever its outermost
+ * callback returns. So only from here do they run between the callbacks that one read causes, such as those for the
+ * frames of HTTP/2.
+ */
+import { AsyncResource, executionAsyncId, executionAsyncResource } from 'node:async_hooks'
+import { EventEmitter } from 'node:events'
+import { closeKey, closeNewHandle } from './node-handle.ts'
+import { whileReplaced } from './while-replaced.ts'
+
+type Call = (this: unknown, ...args: unknown[]) => unknown
+
+let waiting: (() => void)[] = []
+/** Number of guarded calls on the call stack; -1 while no action runs. */
+let depth = -1
+
+/**
+ * Runs `action` at the end of this pass of the event loop. It must not call Node's C++ side from within an async
+ * scope: Node checks that none is open when it runs ticks.
+ */
+export function outsideCallbacks(action: () => void): void {
+  // Node reads a closed handle's callback before it enters it, so a getter runs outside.
+  if (waiting.push(action) === 1) Object.defineProperty(closeNewHandle(), closeKey(), ON_CLOSE)
+}
+
+const nothing = (): void => {}
+
+const ON_CLOSE = {
+  get(): () => void {
+    const actions = waiting
+    waiting = []
+    depth = 0
+    whileReplaced(process, 'nextTick', guardTicks, () =>
+      whileReplaced(EventEmitter.prototype, 'emit', guardEvents, () => {
+        for (const action of actions) runGuarded(action)
+      }),
+    )
+    depth = -1
+    return nothing
+  },
+}
+
+/**
+ * Makes an exception an uncaught one. With our JavaScript below the C++ side, V8 would not report it, and the C++
+ * side's next callback would discard it. So ticks and events are guarded while actions run.
+ */
+function report(error: unknown): void {
+  queueMicrotask(() => {
+    throw error
+  })
+}
+
+function runGuarded(action: Call, ...args: unknown[]): void {
+  try {
+    action(...args)
+  } catch (error) {
+    report(error)
+  }
+}
+
+function runTick(callback: Call, args: unknown[]): void {
+  if (depth < 0) return void callback(...args)
+  depth++
+  runGuarded(callback, ...args)
+  depth--
+}
+
+/** A program may keep a function that it got meanwhile, so each original has one replacement, which stays right. */
+function cached(make: (original: Call) => Call): (original: Call) => Call {
+  const made = new WeakMap<Call, Call>()
+  return original => made.get(original) ?? made.set(original, make(original)).get(original)!
+}
+
+const guardTicks = cached(
+  nextTick =>
+    (callback, ...args) =>
+      typeof callback === 'function' ? nextTick(runTick, callback, args) : nextTick(callback),
+)
+
+const guardEvents = cached(
+  emit =>
+    function (...args) {
+      if (depth !== 0) return emit.apply(this, args)
+      depth++
+      try {
+        return emit.apply(this, args)
+      } catch (error) {
+        if (isMicrotask()) throw error
+        report(error)
+        return true
+      } finally {
+        depth--
+      }
+    },
+)
+
+/** In a microtask the caller is the program, which may catch the exception. V8 reports it otherwise. */
+function isMicrotask(): boolean {
+  if (executionAsyncId() === 0) return true
+  const resource = executionAsyncResource()
+  return resource instanceof Promise || resource instanceof AsyncResource
+}
