@@ -31,6 +31,9 @@ for (const type of ['A', 'AAAA', 'MX', 'SRV', 'CNAME', 'NS']) {
 }
 await tell('TTL', promisify(dns.resolve4)('www.lab.example', { ttl: true }))
 await tell('reverse', dnsPromises.reverse('10.77.1.80'))
+await tell('name of an address', dnsPromises.lookupService('10.77.1.80', 22))
+await tell('name in the hosts file', dnsPromises.lookupService('10.9.9.9', 65_000))
+await tell('address without a name', dnsPromises.lookupService('10.77.1.81', 22))
 await tell('unknown', dnsPromises.resolve4('nobody.lab.example'))
 // More than a datagram takes: the answer comes by TCP.
 const text = await dnsPromises.resolveTxt('long.lab.example')

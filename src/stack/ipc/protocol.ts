@@ -107,6 +107,10 @@ export interface PortListenOptions extends TcpListenOptions {
   readonly joins?: boolean
   /** Gets no connections, and only keeps the listener open. */
   readonly onlyHolds?: boolean
+  /** Does not listen, and only keeps the port from being chosen as a free one. */
+  readonly onlyBinds?: boolean
+  /** With `reusePort`: tells the listeners at one address and port apart, so that `joins` finds the right one. */
+  readonly listenerName?: string
 }
 
 export interface Hello {

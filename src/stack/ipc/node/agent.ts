@@ -38,7 +38,7 @@ import {
 import { IpcConnection } from './connection.ts'
 import { IpcEndpoint } from './endpoint.ts'
 import { IpcHold, IpcListener } from './listener.ts'
-import type { SharedListeners } from './shared-listener.ts'
+import { bindPort, type SharedListeners } from './shared-listener.ts'
 import type { IpcStream, LingerHome, StreamAgent } from './stream.ts'
 
 /** The owner of an agent. */
@@ -245,7 +245,11 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     // As in `node:cluster`, the instances' n-th listeners on any port have the same one.
     const nth = !this.owner.isAlone && options.port === 0 ? ` ${++this.anyPorts}` : ''
     const owner = { ...this.owner, name: this.owner.name + nth, joins: joins === true }
-    const held = onlyHolds === true ? listeners.hold(runtime, options, owner) : null
+    const held = options.onlyBinds
+      ? bindPort(runtime, options, owner)
+      : onlyHolds === true
+        ? listeners.hold(runtime, options, owner)
+        : null
     if (held !== null) {
       this.sendText(id, NAMES, 0, { local: held.local })
       return this.add(id, new IpcHold(this, id, held.release))

@@ -1,10 +1,11 @@
 /** The listeners that programs have on a node. Several programs may share one, as processes share a descriptor. */
 
 import { formatAddress, parseAddress } from '../../base/address.ts'
-import { type TcpConnection, TcpListener, type TcpListenOptions } from '../../socket/tcp-endpoint.ts'
+import { type TcpConnection, TcpListener } from '../../socket/tcp-endpoint.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { SocketName } from '../../transport/names.ts'
 import { openAs, type PortOwner, portClaimsOf } from '../../transport/port-claims.ts'
+import type { PortListenOptions } from '../protocol.ts'
 
 /** One program's use of a listener. */
 export interface ListenerMember {
@@ -13,6 +14,12 @@ export interface ListenerMember {
   take(connection: TcpConnection): void
   /** The stack is gone. */
   down(error: Error): void
+}
+
+/** A port that a program keeps without accepting on it. */
+interface KeptPort {
+  readonly local: SocketName
+  release(): void
 }
 
 /** Distributes connections to its members round-robin, and closes when the last one leaves. */
@@ -75,7 +82,7 @@ export class SharedListeners {
    * Uses the listener at this address and port, if there is one and the owner joins it, or another of its instances has it.
    * @throws StackError as `TcpListener.open`
    */
-  open(runtime: Runtime, options: TcpListenOptions, owner: PortOwner): SharedListener {
+  open(runtime: Runtime, options: PortListenOptions, owner: PortOwner): SharedListener {
     const { byName } = this
     const ownKey = (port: number): string => `${keyOf({ ...options, port })} ${owner.name}`
     const known = byName.get(owner.joins ? keyOf(options) : owner.isAlone ? '' : ownKey(options.port))
@@ -95,11 +102,7 @@ export class SharedListeners {
    * @returns null if the node has one processor, or the owner joins a listener of this one
    * @throws StackError as `TcpListener.open`
    */
-  hold(
-    runtime: Runtime,
-    options: TcpListenOptions,
-    owner: PortOwner,
-  ): { local: SocketName; release(): void } | null {
+  hold(runtime: Runtime, options: PortListenOptions, owner: PortOwner): KeptPort | null {
     const claims = portClaimsOf(runtime)
     if (claims === null || (owner.joins && this.byName.has(keyOf(options)))) return null
     // A listener checks the options, and chooses the port.
@@ -121,11 +124,20 @@ export class SharedListeners {
   }
 }
 
-/** An attached program is no service of the node: under `trust` it brings its own TLS. */
-const listen = (runtime: Runtime, options: TcpListenOptions, owner: PortOwner): TcpListener =>
-  openAs(runtime, owner, () => TcpListener.open(runtime, { ...options, service: null }))
+/** @param options - with `onlyBinds` @throws StackError as `TcpListener.open` */
+export function bindPort(runtime: Runtime, options: PortListenOptions, owner: PortOwner): KeptPort {
+  const listener = listen(runtime, options, owner)
+  return { local: listener.local, release: () => listener.close() }
+}
 
-function keyOf({ address, port, transport = 'tcp' }: TcpListenOptions): string {
+/** An attached program is no service of the node: under `trust` it brings its own TLS. */
+const listen = (
+  runtime: Runtime,
+  { listenerName: _, ...options }: PortListenOptions,
+  owner: PortOwner,
+): TcpListener => openAs(runtime, owner, () => TcpListener.open(runtime, { ...options, service: null }))
+
+function keyOf({ address, port, transport = 'tcp', listenerName = '' }: PortListenOptions): string {
   const parsed = typeof address === 'string' ? parseAddress(address) : null
-  return `${transport} ${parsed === null ? address : formatAddress(parsed)} ${port}`
+  return `${transport} ${parsed === null ? address : formatAddress(parsed)} ${port} ${listenerName}`
 }

@@ -2,7 +2,7 @@
 import { ChildProcess } from 'node:child_process'
 import { syncBuiltinESMExports } from 'node:module'
 import threads, { type WorkerOptions } from 'node:worker_threads'
-import { dropsPreload, withPreload } from './environment.ts'
+import { dropsPreload, hasPermissionModel, PERMISSION_REFUSAL, withPreload } from './environment.ts'
 import { bindingOf, type SpawnOptions } from './node-handles.ts'
 import { warn } from './say.ts'
 
@@ -37,7 +37,7 @@ export function leadChildren(onChild: (child: ChildProcess) => void): void {
     const env = complete(Object.fromEntries(options.envPairs.map(splitPair)))
     options.envPairs = Object.entries(env).map(([name, value]) => `${name}=${value}`)
     const advice =
-      hasWarned || !env['PUTNEXT_PORT'] || !Array.isArray(options.args) ? null : dropsPreload(options.args)
+      hasWarned || !env['PUTNEXT_PORT'] || !Array.isArray(options.args) ? null : adviceOn(options.args)
     if (advice !== null) warn(advice)
     hasWarned ||= advice !== null
     return env['PUTNEXT_PORT'] === own['PUTNEXT_PORT']
@@ -70,6 +70,9 @@ export function leadChildren(onChild: (child: ChildProcess) => void): void {
   })
   syncBuiltinESMExports()
 }
+
+const adviceOn = (words: readonly string[]): string | null =>
+  hasPermissionModel(words) ? PERMISSION_REFUSAL : dropsPreload(words)
 
 const isOnNode = (env: Environment): boolean =>
   'PUTNEXT_PORT' in env && withPreload(env['NODE_OPTIONS']) === env['NODE_OPTIONS']

@@ -11,11 +11,14 @@ import { Socket } from '../../socket/net-socket.ts'
 import { onOrderlyEnd } from '../../socket/relaying.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, post } from './answers.ts'
-import type { AddressAndPort, Connect } from './messages.ts'
+import type { AddressAndPort, Connect, KeepAliveArguments } from './messages.ts'
 import { NearEnd } from './near-end.ts'
 
 /** Sockets have `setTypeOfService` from Node 24 on. A program that calls it runs on the same Node. */
-type FarEnd = kernelNet.Socket & { setTypeOfService?(value: number): unknown }
+type FarEnd = kernelNet.Socket & {
+  setTypeOfService?(value: number): unknown
+  setKeepAlive(...args: KeepAliveArguments): unknown
+}
 
 const HALF_OPEN = { allowHalfOpen: true }
 

@@ -13,6 +13,7 @@ import {
   type Setting,
   UDP_IPV6ONLY,
   UDP_REUSEADDR,
+  UDP_REUSEPORT,
   type UdpOption,
 } from './messages.ts'
 
@@ -170,6 +171,7 @@ async function open(client: IpcClient, id: number, bound: Bound): Promise<Progra
   const socket = new ProgramSocket(client, {
     type: family === 4 ? 'udp4' : 'udp6',
     reuseAddr: (flags & UDP_REUSEADDR) !== 0,
+    reusePort: (flags & UDP_REUSEPORT) !== 0,
     ipv6Only: (flags & UDP_IPV6ONLY) !== 0,
   })
   socket.on('message', (data, { address, port }) => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { dropsPreload, withPreload } from './environment.ts'
+import { dropsPreload, hasPermissionModel, withPreload } from './environment.ts'
 
 describe('the preload in NODE_OPTIONS', () => {
   it('is added once, behind the options that are there', () => {
@@ -21,5 +21,15 @@ describe('the preload in NODE_OPTIONS', () => {
     [false, 'grep', 'NODE_OPTIONS=', 'package.json'],
   ])('warns: %s, of %s %s %s', (warns, ...words) => {
     expect(dropsPreload(words) !== null).toBe(warns)
+  })
+
+  it.each([
+    [true, '/usr/bin/node --permission app.js'],
+    [true, 'node --allow-fs-read /srv --experimental-permission'],
+    [false, 'node app.js --permission'],
+    [false, 'node -- --permission'],
+    [false, 'chmod --permission'],
+  ])('finds the permission model: %s, in %s', (has, line) => {
+    expect(hasPermissionModel(line.split(' '))).toBe(has)
   })
 })

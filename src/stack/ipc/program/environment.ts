@@ -10,6 +10,9 @@ const SHELLS_AND_ENV = /^((ba|da|z|k|a)?sh|env)$/
 const SETS_OPTIONS = /(^|[\s;&|(])NODE_OPTIONS=/
 const KEEPS_OPTIONS = /\$\{?NODE_OPTIONS|cross-env/
 const CLEARS_OPTIONS = /\benv\s+(-i|-|--ignore-environment|-u\s*NODE_OPTIONS)\s|\bunset\s+NODE_OPTIONS\b/
+const PERMISSION_OPTION = /^--(experimental-)?permission(-audit)?$/
+/** The usual options of Node whose value may be the next word. */
+const TAKES_VALUE = /^(-[epr]|--eval|--print|--require|--import|--allow-fs-(read|write))$/
 
 /** @param options - a value of NODE_OPTIONS */
 export function withPreload(options: unknown): string {
@@ -24,6 +27,19 @@ export function dropsPreload(words: readonly string[]): string | null {
   const isKept = KEEPS_OPTIONS.test(line) || ANY_PRELOAD.test(line)
   if (!CLEARS_OPTIONS.test(line) && (!SETS_OPTIONS.test(line) || isKept)) return null
   return 'a command replaces NODE_OPTIONS, so Node programs in it use the kernel\'s sockets, not the node\'s. Write NODE_OPTIONS="$NODE_OPTIONS ..." there'
+}
+
+/** The permission model disables `process.binding`, the only way to the handles of Node's sockets. */
+export const PERMISSION_REFUSAL =
+  "a program under Node's permission model cannot use a node's sockets. Run it without --permission"
+
+/** Detects a `node` command with the permission model. Node may not even let it read the preload, which would say so. */
+export function hasPermissionModel([program, ...words]: readonly string[]): boolean {
+  if (!/^node(js)?$/.test(basename(String(program)))) return false
+  const isOption = (word: string, i: number): boolean =>
+    word.startsWith('-') || TAKES_VALUE.test(words[i - 1] ?? '')
+  const end = words.findIndex((word, i) => word === '--' || !isOption(String(word), i))
+  return words.slice(0, end < 0 ? undefined : end).some(word => PERMISSION_OPTION.test(word))
 }
 
 /**

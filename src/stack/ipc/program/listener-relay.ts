@@ -2,7 +2,6 @@
 import { OPEN_LISTENER, Server } from '../../socket/net-classes.ts'
 import { TcpListener, type TcpListenOptions } from '../../socket/tcp-endpoint.ts'
 import type { IpcClient } from '../interface.ts'
-import type { PortListenOptions } from '../protocol.ts'
 import { codeOf } from './answers.ts'
 import type { ConnectionRelay } from './connection-relay.ts'
 import type { AddressAndPort, Listen } from './messages.ts'
@@ -18,10 +17,7 @@ class ProgramServer extends Server {
   }
 
   override [OPEN_LISTENER](options: TcpListenOptions): TcpListener {
-    const { joins, onlyHolds } = this.#order
-    // Nodes of earlier releases refuse these fields, so they are sent only when needed.
-    const all: PortListenOptions = joins || onlyHolds ? { ...options, joins, onlyHolds } : options
-    return TcpListener.open(this.#client.runtime, all)
+    return TcpListener.open(this.#client.runtime, { ...options, ...this.#order.sharing })
   }
 }
 
@@ -54,10 +50,10 @@ export class ListenerRelay {
     const at = { ...order.at, port: server.address()!.port }
     this.all.set(order.id, { order: { ...order, at }, server })
     // After a restart of the node, any process that shares the listener may be the first to open it.
-    if (order.onlyHolds)
+    if (order.sharing.onlyHolds)
       for (const each of this.all.values())
         if (each.order.at.address === at.address && each.order.at.port === at.port)
-          each.order = { ...each.order, joins: true }
+          each.order = { ...each.order, sharing: { ...each.order.sharing, joins: true } }
     return at.port
   }
 

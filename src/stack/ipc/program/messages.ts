@@ -1,6 +1,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Hosts } from '../../socket/host.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
+import type { PortListenOptions } from '../protocol.ts'
 
 /**
  * Messages between a program's thread and its relay. The relay is another thread of the same process, attached to the
@@ -40,8 +41,10 @@ export interface DatagramState {
   readonly settings: readonly Setting[]
 }
 
+/** The `flags` of a UDP socket. */
 export const UDP_IPV6ONLY = 1
 export const UDP_REUSEADDR = 4
+export const UDP_REUSEPORT = 64
 
 /** Word offsets in a UDP socket's shared memory: the cost of datagrams queued for the program, and its limit. */
 export const QUEUED = 0
@@ -55,9 +58,11 @@ export interface Listen {
   readonly at: AddressAndPort
   readonly isOnly6: boolean
   readonly backlog: number
-  /** See `PortListenOptions`. */
-  readonly joins: boolean
-  readonly onlyHolds: boolean
+  /** Only the options that are set, because nodes of earlier releases refuse those that they do not know. */
+  readonly sharing: Pick<
+    PortListenOptions,
+    'joins' | 'onlyHolds' | 'onlyBinds' | 'reusePort' | 'listenerName'
+  >
 }
 
 export interface Connect {
@@ -76,16 +81,25 @@ export interface Send {
   readonly to: AddressAndPort | null
 }
 
+/** The arguments of `socket.setKeepAlive`. Node has the last two from version 24 on. */
+export type KeepAliveArguments = [
+  isOn: boolean,
+  delayMs: number,
+  intervalMs?: number | undefined,
+  count?: number | undefined,
+]
+
+/** A name server, and the address from which to query it. */
+export interface NameServerPath extends AddressAndPort {
+  readonly localAddress?: string
+}
+
 /** A one-way message from the program's thread. Each socket has a unique id. */
 export type RelayOrder =
   | Connect
   | Send
-  | {
-      readonly kind: 'noDelay' | 'keepAlive'
-      readonly id: number
-      readonly isOn: boolean
-      readonly delayMs: number
-    }
+  | { readonly kind: 'noDelay'; readonly id: number; readonly isOn: boolean }
+  | { readonly kind: 'keepAlive'; readonly id: number; readonly args: KeepAliveArguments }
   | { readonly kind: 'typeOfService'; readonly id: number; readonly value: number }
   /** `give` reports that the program's end of this connection was passed to another process. */
   | { readonly kind: 'close' | 'give'; readonly id: number }
@@ -107,7 +121,7 @@ export type RelayQuestion =
   /** `onlyConfigured` is AI_ADDRCONFIG of getaddrinfo(3). */
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
   /** Asks for a port on this host's loopback that forwards to a name server. */
-  | { readonly kind: 'askServer'; readonly server: AddressAndPort }
+  | { readonly kind: 'askServer'; readonly server: NameServerPath }
   /** The program is exiting. `taken` counts the connections that the program was notified of. */
   | { readonly kind: 'end'; readonly taken: number }
   | { readonly kind: 'links' | 'names' }

@@ -8,10 +8,10 @@ import { createSocket, type DatagramSocket } from '../../socket/index.ts'
 import { netOn } from '../../socket/net.ts'
 import { relay } from '../../socket/relaying.ts'
 import type { IpcClient } from '../interface.ts'
-import type { AddressAndPort } from './messages.ts'
+import type { NameServerPath } from './messages.ts'
 
 const LOOPBACK = '127.0.0.1'
-/** Maximum name servers per program. */
+/** Maximum name servers per program. A server counts once for each local address. */
 const SERVERS_MAX = 64
 /** Maximum resolver sockets waiting for one server. The oldest is evicted. */
 const ASKERS_MAX = 64
@@ -32,8 +32,8 @@ export class NameRelay {
   private readonly ports = new Map<string, Promise<number>>()
 
   /** @returns the kernel loopback port that forwards to this server */
-  portTo(server: AddressAndPort): Promise<number> {
-    const key = `${server.address} ${server.port}`
+  portTo(server: NameServerPath): Promise<number> {
+    const key = `${server.address} ${server.port} ${server.localAddress}`
     let port = this.ports.get(key)
     if (port === undefined) {
       if (this.ports.size >= SERVERS_MAX)
@@ -44,7 +44,7 @@ export class NameRelay {
     return port
   }
 
-  private async open(server: AddressAndPort): Promise<number> {
+  private async open(server: NameServerPath): Promise<number> {
     for (let tries = 1; ; tries++) {
       const datagrams = kernelDgram.createSocket('udp4')
       const port = await new Promise<number>((resolve, reject) => {
@@ -64,7 +64,7 @@ export class NameRelay {
     }
   }
 
-  private relayDatagrams(own: kernelDgram.Socket, server: AddressAndPort): void {
+  private relayDatagrams(own: kernelDgram.Socket, server: NameServerPath): void {
     const askers = new Map<number, DatagramSocket>()
     const askerAt = (client: IpcClient, port: number): DatagramSocket => {
       const known = askers.get(port)
@@ -79,6 +79,7 @@ export class NameRelay {
       const late = setTimeout(end, ASKER_MS)
       asker.on('message', answer => own.send(answer, port, LOOPBACK))
       asker.on('error', end)
+      if (server.localAddress !== undefined) asker.bind(0, server.localAddress)
       asker.connect(server.port, server.address)
       askers.set(port, asker)
       for (const [oldest, each] of askers) {
@@ -102,10 +103,11 @@ export class NameRelay {
     })
   }
 
-  private relayStreams(own: kernelNet.Server, server: AddressAndPort): void {
+  private relayStreams(own: kernelNet.Server, server: NameServerPath): void {
     own.on('connection', near => {
       if (this.client === null) return void near.resetAndDestroy()
-      void relay(near, netOn(this.client).connect({ host: server.address, port: server.port }))
+      const { address: host, ...rest } = server
+      void relay(near, netOn(this.client).connect({ host, ...rest }))
     })
   }
 }

@@ -7,8 +7,14 @@ import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
 import { addressesOfHost } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
-import { type AddressAndPort, type LookupConfig, NO_NAMES } from './messages.ts'
-import { bindingOf, type Cares, type ResolverHandle, type ServerWords } from './node-handles.ts'
+import { type LookupConfig, type NameServerPath, NO_NAMES } from './messages.ts'
+import {
+  bindingOf,
+  type Cares,
+  canonicalAddress,
+  type ResolverHandle,
+  type ServerWords,
+} from './node-handles.ts'
 
 const DNS_PORT = 53
 /** Timeout per server in ms, and number of tries, as in the C library. */
@@ -34,6 +40,7 @@ export function leadNames(link: RelayLink): void {
   const names = new NodeNames(link)
   leadQueries(own, names, leadServers(own, names, link))
   leadLookups(cares, names, link)
+  leadReverseLookups(cares, names)
 }
 
 /** The node's lookup settings, as last heard. */
@@ -59,8 +66,21 @@ class NodeNames {
 
   known(name: string, family: number): readonly string[] {
     const own = addressesOfHost(this.config().hosts, name)
-    const found = own.length > 0 ? own : hostsIn(HOSTS_FILE, name)
+    const found =
+      own.length > 0
+        ? own
+        : hostsFile().flatMap(line =>
+            line.names.some(each => each.toLowerCase() === name) ? [line.address] : [],
+          )
     return found.filter(address => family === 0 || isIP(address) === family)
+  }
+
+  /** The first name of an address in the hosts tables. */
+  knownAt(address: string): string | undefined {
+    const { hosts } = this.config()
+    const isIt = (each: string): boolean => canonicalAddress(each) === canonicalAddress(address)
+    const own = Object.keys(hosts).find(name => hosts[name]!.some(isIt))
+    return own ?? hostsFile().find(line => isIt(line.address))?.names[0]
   }
 }
 
@@ -71,13 +91,14 @@ interface Servers {
 }
 
 function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
-  const { getServers, setServers } = own
+  const { getServers, setServers, setLocalAddress } = own
   /** Servers that the program chose itself. */
   const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
+  const localAddresses = new WeakMap<ResolverHandle, readonly string[]>()
   const applied = new WeakMap<ResolverHandle, string>()
   const ports = new Map<string, number>()
 
-  const portTo = (server: AddressAndPort): number => {
+  const portTo = (server: NameServerPath): number => {
     const key = JSON.stringify(server)
     const known = ports.get(key)
     if (known !== undefined) return known
@@ -93,9 +114,18 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
     const servers = serversOf(resolver)
     const key = JSON.stringify(servers)
     if (servers.length === 0 || applied.get(resolver) === key) return 0
-    const near = servers.map(([, address, port]) => portTo({ address, port: port || DNS_PORT }))
+    const near = servers.map(([family, address, port]) => {
+      const localAddress = localAddresses.get(resolver)?.find(each => isIP(each) === family)
+      return portTo({
+        address,
+        port: port || DNS_PORT,
+        ...(localAddress === undefined ? {} : { localAddress }),
+      })
+    })
     const wrong = near.find(port => port < 0)
     if (wrong !== undefined) return wrong
+    // The resolver's own socket only talks to the relay, over the kernel's loopback.
+    setLocalAddress.call(resolver, '0.0.0.0', '::')
     const status = setServers.call(
       resolver,
       near.map(port => [4, '127.0.0.1', port]),
@@ -113,6 +143,12 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
       else if (status !== 0) chosen.set(this, before!)
       return status
     },
+    setLocalAddress(this: ResolverHandle, first: string, second?: string) {
+      // Node checks the arguments, and uses them itself as long as it asks the host's name servers.
+      setLocalAddress.call(this, first, second)
+      localAddresses.set(this, second === undefined ? [first] : [first, second])
+      if (applied.has(this)) applied.set(this, 'outdated')
+    },
     getServers(this: ResolverHandle) {
       const servers = serversOf(this)
       if (servers.length === 0 && !chosen.has(this)) return getServers.call(this)
@@ -123,8 +159,9 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
     of: serversOf,
     prepare(resolver) {
       const wrong = apply(resolver)
-      // Fail instead of falling back to the host's own name servers.
-      return applied.has(resolver) ? 0 : wrong
+      // While queries are pending (a positive status), the resolver keeps its former servers. Otherwise fail, instead of
+      // falling back to the host's own name servers or to another local address.
+      return applied.has(resolver) && wrong > 0 ? 0 : wrong
     },
   }
 }
@@ -146,16 +183,20 @@ function leadQueries(own: ResolverHandle, names: NodeNames, servers: Servers): v
   }
 }
 
+const ask = (
+  cares: Cares,
+  resolver: ResolverHandle,
+  method: 'queryA' | 'queryAaaa' | 'getHostByAddr',
+  name: string,
+): Promise<Found> =>
+  new Promise(resolve => {
+    const request = new cares.QueryReqWrap()
+    request.oncomplete = (error, found) => resolve(error === null || error === 0 ? found! : String(error))
+    if (resolver[method](request, name) !== 0) resolve('EBADNAME')
+  })
+
 function leadLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
-  const { getaddrinfo, QueryReqWrap } = cares
-  const ask = (resolver: ResolverHandle, name: string, family: 4 | 6): Promise<Found> =>
-    new Promise(resolve => {
-      const request = new QueryReqWrap()
-      request.oncomplete = (error, addresses) =>
-        resolve(error === null || error === 0 ? addresses! : String(error))
-      const status = resolver[family === 4 ? 'queryA' : 'queryAaaa'](request, name)
-      if (status !== 0) resolve('EBADNAME')
-    })
+  const { getaddrinfo } = cares
 
   /** @returns addresses, or a `getaddrinfo` error code */
   const find = async (name: string, family: number): Promise<readonly string[] | number> => {
@@ -165,7 +206,9 @@ function leadLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
     const families = family === 0 ? ([4, 6] as const) : [family as 4 | 6]
     let failure = EAI_NONAME
     for (const whole of candidates(name, search)) {
-      const answers = await Promise.all(families.map(each => ask(resolver, whole, each)))
+      const answers = await Promise.all(
+        families.map(each => ask(cares, resolver, each === 4 ? 'queryA' : 'queryAaaa', whole)),
+      )
       const found = answers.flatMap(answer => (typeof answer === 'string' ? [] : answer))
       if (found.length > 0) return found
       if (answers.some(answer => typeof answer === 'string' && !UNKNOWN.includes(answer))) failure = EAI_AGAIN
@@ -198,6 +241,34 @@ function leadLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
   }
 }
 
+/** `dns.lookupService` tries the same sources as `dns.lookup`. */
+function leadReverseLookups(cares: Cares, names: NodeNames): void {
+  const { getnameinfo } = cares
+  /** The C library names a port only together with an address, and knows the loopback's without a name server. */
+  const serviceAt = (port: number): Promise<string> =>
+    new Promise(resolve => {
+      const request = new cares.GetNameInfoReqWrap()
+      request.oncomplete = (_error, _name, service) => resolve(service ?? String(port))
+      getnameinfo.call(cares, request, '127.0.0.1', port)
+    })
+
+  cares.getnameinfo = (request, address, port) => {
+    names.refresh()
+    const known = names.knownAt(address)
+    if (known === undefined && names.config().dns.servers.length === 0)
+      return getnameinfo.call(cares, request, address, port)
+    const asking = known === undefined ? ask(cares, newResolver(), 'getHostByAddr', address) : [known]
+    void Promise.all([asking, serviceAt(port)]).then(([found, service]) =>
+      process.nextTick(() => {
+        if (typeof found === 'string') request.oncomplete(UNKNOWN.includes(found) ? EAI_NONAME : EAI_AGAIN)
+        else if (found.length === 0) request.oncomplete(EAI_NONAME)
+        else request.oncomplete(null, found[0], service)
+      }),
+    )
+    return 0
+  }
+}
+
 /** Loads `node:dns` late, because it captures parts of its binding on load, and we must have replaced them first. */
 function newResolver(): ResolverHandle {
   const { Resolver } = createRequire(import.meta.url)('node:dns') as typeof import('node:dns')
@@ -224,15 +295,15 @@ function inOrder(addresses: readonly string[], order: number | boolean): string[
   return addresses.toSorted((a, b) => Number(isIP(b) === first) - Number(isIP(a) === first))
 }
 
-function hostsIn(file: string, name: string): string[] {
+function hostsFile(): { address: string; names: string[] }[] {
   let text: string
   try {
-    text = readFileSync(file, 'utf8')
+    text = readFileSync(HOSTS_FILE, 'utf8')
   } catch {
     return []
   }
   return text.split('\n').flatMap(line => {
     const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/)
-    return isIP(address) !== 0 && names.some(each => each.toLowerCase() === name) ? [address] : []
+    return isIP(address) === 0 ? [] : [{ address, names }]
   })
 }

@@ -32,7 +32,7 @@ export interface NodeTcpHandle extends NodeHandle {
   readonly bytesRead: number
   /** Takes over a descriptor. */
   open(fd: number): number
-  bind(address: string, port: number): number
+  bind(address: string, port: number, flags?: number): number
   bind6(address: string, port: number, flags: number): number
   listen(backlog: number): number
   connect(request: NodeConnectRequest, address: string, port: number): number
@@ -40,7 +40,7 @@ export interface NodeTcpHandle extends NodeHandle {
   getsockname(out: NameOut): number
   getpeername(out: NameOut): number
   setNoDelay(isOn: boolean): number
-  setKeepAlive(isOn: boolean, delaySeconds: number): number
+  setKeepAlive(isOn: boolean, delaySeconds: number, intervalSeconds?: number, count?: number): number
   /** Available from Node 24 on. */
   setTypeOfService?(value: number): number
   getTypeOfService?(): number
@@ -79,6 +79,9 @@ export type ServerWords = readonly [4 | 6, string, number]
 export interface ResolverHandle {
   queryA(request: QueryRequest, name: string): number
   queryAaaa(request: QueryRequest, name: string): number
+  getHostByAddr(request: QueryRequest, address: string): number
+  /** Takes an address of each family, in any order. @throws TypeError */
+  setLocalAddress(first: string, second?: string): void
   /** @returns 0, or an error code */
   setServers(servers: readonly ServerWords[]): number
   getServers(): [string, number][]
@@ -89,7 +92,16 @@ interface LookupRequest {
   oncomplete(error: number | null, addresses?: string[]): void
 }
 
+/** A request of `dns.lookupService`. */
+interface ReverseRequest {
+  oncomplete(error: number | null, name?: string, service?: string): void
+}
+
 export interface Cares {
+  readonly GetNameInfoReqWrap: new () => ReverseRequest
+  getnameinfo(request: ReverseRequest, address: string, port: number): number
+  /** Drops the zone. @returns undefined if the text is no address */
+  canonicalizeIP(text: string): string | undefined
   readonly ChannelWrap: { readonly prototype: ResolverHandle }
   readonly QueryReqWrap: new () => QueryRequest
   getaddrinfo(
@@ -121,6 +133,10 @@ interface Bindings {
 /** `process.binding` is the only way to the classes that Node's modules use. */
 export const bindingOf = <K extends keyof Bindings>(name: K): Bindings[K] =>
   (process as unknown as { binding(name: K): Bindings[K] }).binding(name)
+
+/** An address as the kernel would report it: `::1` for `0:0::01`. */
+export const canonicalAddress = (text: string): string =>
+  text.includes('%') ? text : (bindingOf('cares_wrap').canonicalizeIP(text) ?? text)
 
 export function fillName({ address, port }: AddressAndPort, out: NameOut): number {
   out.address = address

@@ -114,7 +114,7 @@ class Relay {
       case 'noDelay':
         return void this.connections.get(order.id)?.setNoDelay(order.isOn)
       case 'keepAlive':
-        return void this.connections.get(order.id)?.setKeepAlive(order.isOn, order.delayMs)
+        return void this.connections.get(order.id)?.setKeepAlive(...order.args)
       case 'typeOfService':
         return void this.connections.get(order.id)?.setTypeOfService?.(order.value)
       case 'close':

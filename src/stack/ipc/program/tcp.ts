@@ -3,11 +3,13 @@
  * instead of a kernel TCP socket. So `net`, `tls`, `http`, `http2` and everything built on them work unchanged.
  */
 import { AsyncResource } from 'node:async_hooks'
+import { threadId } from 'node:worker_threads'
 import { ERRNO } from '../../host/host-error.ts'
 import type { RelayLink } from './link.ts'
-import type { AddressAndPort, News } from './messages.ts'
+import type { AddressAndPort, Listen, News } from './messages.ts'
 import {
   bindingOf,
+  canonicalAddress,
   fillName,
   type HandleMethods,
   type NameOut,
@@ -23,6 +25,10 @@ class State {
   local: AddressAndPort | null = null
   remote: AddressAndPort | null = null
   isOnly6 = false
+  /** With `reusePort`: the name by which the node tells this socket from the others on its port. */
+  listenerName: string | null = null
+  /** Id under which the node keeps the port, from the first question for it until `listen` or `connect`; or null. */
+  bindingId: number | null = null
   isListening = false
   typeOfService = 0
   /**
@@ -58,12 +64,16 @@ export interface Ends {
 export interface SharedServer {
   readonly at: AddressAndPort
   readonly isOnly6: boolean
+  readonly listenerName: string | null
   /** False if the sender could not bind the port, in which case `listen` fails in the receiver too. */
   readonly isOpen: boolean
 }
 
 const DEFAULT_BACKLOG = 511
 const UV_TCP_IPV6ONLY = 1
+const UV_TCP_REUSEPORT = 2
+/** The bits of the type of service that TCP keeps for itself. */
+const ECN_BITS = 3
 
 export function leadTcp(link: RelayLink): TcpPart {
   const tcp = new TcpPart(link)
@@ -73,7 +83,7 @@ export function leadTcp(link: RelayLink): TcpPart {
     ...addressMethods(tcp),
     setTypeOfService(value: number) {
       const state = tcp.stateOf(this)
-      state.typeOfService = value
+      state.typeOfService = value & ~ECN_BITS
       link.post({ kind: 'typeOfService', id: state.id, value })
       return 0
     },
@@ -81,11 +91,17 @@ export function leadTcp(link: RelayLink): TcpPart {
       return tcp.stateOf(this).typeOfService
     },
     setNoDelay(isOn: boolean) {
-      link.post({ kind: 'noDelay', id: tcp.stateOf(this).id, isOn: Boolean(isOn), delayMs: 0 })
+      link.post({ kind: 'noDelay', id: tcp.stateOf(this).id, isOn: Boolean(isOn) })
       return 0
     },
-    setKeepAlive(isOn: boolean, seconds: number) {
-      link.post({ kind: 'keepAlive', id: tcp.stateOf(this).id, isOn, delayMs: seconds * 1_000 })
+    setKeepAlive(isOn: boolean, delaySeconds: number, intervalSeconds?: number, count?: unknown) {
+      const intervalMs = intervalSeconds === undefined ? undefined : intervalSeconds * 1_000
+      const probes = typeof count === 'number' ? count : undefined
+      link.post({
+        kind: 'keepAlive',
+        id: tcp.stateOf(this).id,
+        args: [isOn, delaySeconds * 1_000, intervalMs, probes],
+      })
       return 0
     },
     reset(done?: () => void) {
@@ -116,16 +132,22 @@ export function leadTcp(link: RelayLink): TcpPart {
   return tcp
 }
 
+/** Only records the address: most sockets listen or connect next, and the node checks it then. */
+function bind(state: State, address: string, port: number, flags: number): number {
+  // A flag that a later Node adds is refused, since ignoring it would change what the socket does.
+  if ((flags & ~(UV_TCP_IPV6ONLY | UV_TCP_REUSEPORT)) !== 0) return -ERRNO.ENOTSUP
+  state.local = { address: canonicalAddress(address), port }
+  state.isOnly6 = (flags & UV_TCP_IPV6ONLY) !== 0
+  state.listenerName = (flags & UV_TCP_REUSEPORT) === 0 ? null : `${process.pid} ${threadId} ${state.id}`
+  return 0
+}
+
 const addressMethods = (tcp: TcpPart): HandleMethods<NodeTcpHandle> => ({
-  bind(address: string, port: number) {
-    tcp.stateOf(this).local = { address, port }
-    return 0
+  bind(address: string, port: number, flags = 0) {
+    return bind(tcp.stateOf(this), address, port, flags & ~UV_TCP_IPV6ONLY)
   },
-  bind6(address: string, port: number, flags: number) {
-    const state = tcp.stateOf(this)
-    state.local = { address, port }
-    state.isOnly6 = (flags & UV_TCP_IPV6ONLY) !== 0
-    return 0
+  bind6(address: string, port: number, flags = 0) {
+    return bind(tcp.stateOf(this), address, port, flags)
   },
   listen(backlog: number) {
     return tcp.listen(this, backlog)
@@ -137,8 +159,8 @@ const addressMethods = (tcp: TcpPart): HandleMethods<NodeTcpHandle> => ({
     return tcp.connect(this, request, { address, port }, 6)
   },
   getsockname(out: NameOut) {
-    const { local } = tcp.stateOf(this)
-    return local === null ? -ERRNO.EBADF : fillName(local, out)
+    const state = tcp.stateOf(this)
+    return state.local === null ? -ERRNO.EBADF : tcp.bindOnNode(state) || fillName(state.local, out)
   },
   getpeername(out: NameOut) {
     const { remote } = tcp.stateOf(this)
@@ -199,6 +221,7 @@ export class TcpPart {
   private finish(state: State, status: number): void {
     const { done } = state
     state.done = null
+    this.unbind(state)
     done?.(status)
     this.hold(state, false)
   }
@@ -206,30 +229,52 @@ export class TcpPart {
   listen(handle: NodeTcpHandle, backlog: number): number {
     const state = this.stateOf(handle)
     if (state.isListening) return 0
-    const status = this.openPort(
-      state,
-      state.id,
-      backlog || DEFAULT_BACKLOG,
-      state.reservation !== null,
-      false,
-    )
+    const status = this.openPort(state, state.id, state.reservation === null ? {} : { joins: true }, backlog)
+    this.unbind(state)
     if (status !== 0) return status
     state.isListening = true
     this.hold(state, true)
     return 0
   }
 
-  private openPort(state: State, id: number, backlog: number, joins: boolean, onlyHolds: boolean): number {
+  /**
+   * Gives a socket that is only bound its port, as `net.BoundSocket` needs it. Like libuv, this reports a port in use
+   * when the socket's name is asked for.
+   */
+  bindOnNode(state: State): number {
+    const hasPort = state.isListening || state.remote !== null || state.reservation !== null
+    if (hasPort || state.bindingId !== null) return 0
+    const id = this.link.newId()
+    const status = this.openPort(state, id, { onlyBinds: true })
+    if (status === 0) state.bindingId = id
+    // A node of an earlier release cannot only bind. It checks a given port at `listen` or `connect`.
+    return status === -ERRNO.EINVAL && state.local?.port ? 0 : status
+  }
+
+  private unbind(state: State): void {
+    if (state.bindingId !== null) this.link.post({ kind: 'close', id: state.bindingId })
+    state.bindingId = null
+  }
+
+  private openPort(state: State, id: number, use: Listen['sharing'], backlog = 0): number {
     const at = state.local ?? { address: '::', port: 0 }
-    const { isOnly6 } = state
-    const { status, value } = this.link.ask({ kind: 'listen', id, at, isOnly6, backlog, joins, onlyHolds })
+    const { isOnly6, listenerName } = state
+    const sharing = listenerName === null ? use : { ...use, reusePort: true, listenerName }
+    const { status, value } = this.link.ask({
+      kind: 'listen',
+      id,
+      at,
+      isOnly6,
+      backlog: backlog || DEFAULT_BACKLOG,
+      sharing,
+    })
     if (value !== null) state.local = { ...at, port: value }
     return status
   }
 
   private reserve(state: State, joins: boolean): void {
     const id = this.link.newId()
-    if (this.openPort(state, id, DEFAULT_BACKLOG, joins, true) === 0) state.reservation = { id, users: 1 }
+    if (this.openPort(state, id, { joins, onlyHolds: true }) === 0) state.reservation = { id, users: 1 }
   }
 
   private release(reservation: Reservation | null): void {
@@ -242,6 +287,7 @@ export class TcpPart {
     if (state === undefined || !this.handles.delete(state.id)) return
     // An established connection needs no order: the relay sees its descriptor close.
     if (state.isListening || state.done !== null) this.link.post({ kind: 'close', id: state.id })
+    this.unbind(state)
     this.release(state.reservation)
     this.hold(state, false)
   }
@@ -316,15 +362,15 @@ export class TcpPart {
     const state = this.states.get(handle as NodeTcpHandle)
     if (!state?.local || state.remote !== null || !this.handles.has(state.id)) return null
     if (state.reservation === null) this.reserve(state, state.isListening)
-    const { local, isOnly6, reservation } = state
+    const { local, isOnly6, listenerName, reservation } = state
     if (reservation !== null) reservation.users++
-    const server = { at: local, isOnly6, isOpen: reservation !== null }
+    const server = { at: local, isOnly6, listenerName, isOpen: reservation !== null }
     return { server, done: () => this.release(reservation) }
   }
 
-  adopt({ at, isOnly6, isOpen }: SharedServer): NodeTcpHandle {
+  adopt({ at, isOnly6, listenerName = null, isOpen }: SharedServer): NodeTcpHandle {
     const handle = new this.binding.TCP(this.binding.constants.SERVER)
-    const state = Object.assign(this.begin(handle), { local: at, isOnly6 })
+    const state = Object.assign(this.begin(handle), { local: at, isOnly6, listenerName })
     if (isOpen) this.reserve(state, true)
     return handle
   }

@@ -12,12 +12,15 @@ import {
   QUEUED_MAX,
   queuedCost,
   type Send,
+  UDP_IPV6ONLY,
   UDP_OPTIONS,
   UDP_REUSEADDR,
+  UDP_REUSEPORT,
   type UdpOption,
 } from './messages.ts'
 import {
   bindingOf,
+  canonicalAddress,
   fillName,
   type NameOut,
   type NodeUdpHandle,
@@ -64,6 +67,8 @@ const BUFFER_BYTES = 212_992
 const RECEIVE_BYTES_MIN = 2_304
 const SEND_BYTES_MIN = 4_608
 const BUFFER_BYTES_MAX = 64 * 1024 * 1024
+/** A flag that a later Node adds is refused, since ignoring it would change what the socket does. */
+const KNOWN_FLAGS = UDP_IPV6ONLY | UDP_REUSEADDR | UDP_REUSEPORT
 const INT_MAX = 0x7fff_ffff
 const GROUPS: ReadonlySet<UdpOption> = new Set(GROUP_OPTIONS)
 /** Added to the length that a send returns, to signal to Node that the datagram was sent synchronously. */
@@ -198,7 +203,8 @@ export class UdpPart {
    * number.
    */
   bind(handle: NodeUdpHandle, address: string, port: unknown, flags: number, family: FamilyNumber): number {
-    const at = { address, port: Number(port) & 0xffff }
+    if ((flags & ~KNOWN_FLAGS) !== 0) return -ERRNO.ENOTSUP
+    const at = { address: canonicalAddress(address), port: Number(port) & 0xffff }
     return this.open(handle, { at, family, flags, peer: null, settings: [] })
   }
 

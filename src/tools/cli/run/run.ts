@@ -8,8 +8,15 @@ import { execInNode, kernelAdvice } from '../../../lab/netns/exec.ts'
 import { runInLab } from '../../../lab/netns/privileges.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
 import { portPathBeside } from '../../../node/control/state-dir.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
-import { clusterEnvironment, dropsPreload, withPreload } from '../../../stack/ipc/program/environment.ts'
+import {
+  clusterEnvironment,
+  dropsPreload,
+  hasPermissionModel,
+  PERMISSION_REFUSAL,
+  withPreload,
+} from '../../../stack/ipc/program/environment.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -21,6 +28,7 @@ export const run: CommandRun = async invocation => {
   const node = args.required('NODE')
   if (args.rest.length === 0)
     throw new UsageError('the command is missing', `write: putnext run ${node} -- node app.js`)
+  if (hasPermissionModel(args.rest)) throw new StackError('ERR_NOT_SUPPORTED', PERMISSION_REFUSAL)
   const client = nodeClient(invocation)
   const lab = labOf(client.path)
   const again = lab === null ? null : runInLab(lab, signal)

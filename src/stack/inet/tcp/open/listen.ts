@@ -96,7 +96,7 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
     if (!isInShare(tcp.portShare, listener.port) || tcp.portShare.isClaimed?.(listener.port)) continue
     // Sharing a port by chance would take clients from an unrelated server.
     if (listener.reusePort && tcp.listeners.has(listener.port)) continue
-    if (!tcp.listeners.conflicts(listener)) return listener.port
+    if (!tcp.listeners.conflicts(listener, true)) return listener.port
   }
   return 0
 }

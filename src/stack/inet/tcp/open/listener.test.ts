@@ -73,6 +73,18 @@ describe('inet/tcp/listener', () => {
     t.finish()
   })
 
+  it('a port that is only bound refuses clients and is not free, but can be asked for by its number', () => {
+    const t = makeTcpTest({ settings: { portFirst: 40_000, portLast: 40_000 } })
+    t.listen({ onlyBinds: true })
+    new Peer(t).syn()
+    expect(t.takeOne().flags).toBe('RA')
+    const { port } = t.listen({ port: 0, onlyBinds: true })
+    expect(attempt(t, { port: 0 })).toBe('ERR_ADDR_IN_USE')
+    expect(attempt(t, { port })).toBe('none')
+    expect(attempt(t, { port, onlyBinds: true })).toBe('ERR_ADDR_IN_USE')
+    t.finish()
+  })
+
   it('Linux: what is reset in line keeps its place and its data, is counted, and is accepted with its reason', () => {
     const t = makeTcpTest()
     const listener = t.listen({ backlog: 2 })

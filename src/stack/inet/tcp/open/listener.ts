@@ -31,6 +31,11 @@ export interface ListenRequest {
   readonly reuseAddress?: boolean
   /** Lets listeners share an address and port if all set it. A hash of the flow picks one for each connection. */
   readonly reusePort?: boolean
+  /**
+   * Accepts nothing, and only keeps the port from being chosen as a free one. As after bind(2) with SO_REUSEADDR, a
+   * listener or connection that asks for the port by its number gets it.
+   */
+  readonly onlyBinds?: boolean
   /** Settings of the connections that come from this listener. */
   readonly settings?: ConnectionSettings
   /** Opaque object owned by the module. Only its identity matters. */
@@ -53,6 +58,7 @@ export class Listener implements ConnectionUser {
   readonly ipv6Only: boolean
   readonly reuseAddress: boolean
   readonly reusePort: boolean
+  readonly onlyBinds: boolean
   readonly backlog: number
   /** Settings for its replies, and for connections that arrive from now on. */
   settings: ConnectionSettings
@@ -90,6 +96,7 @@ export class Listener implements ConnectionUser {
     this.ipv6Only = request.ipv6Only ?? false
     this.reuseAddress = request.reuseAddress ?? false
     this.reusePort = request.reusePort ?? false
+    this.onlyBinds = request.onlyBinds ?? false
     this.backlog = Math.min(BACKLOG_MAX, Math.max(1, request.backlog ?? BACKLOG_DEFAULT))
     this.settings = settings
     this.user = request.user ?? null

@@ -49,7 +49,7 @@ export function connectRequest(
 }
 
 export function listenRequest(transport: TcpTransport, options: unknown): ListenRequest {
-  const given = fields('listen', options, LISTEN_FIELDS)
+  const given = fields('listen', options, [...LISTEN_FIELDS, 'onlyBinds'])
   const { address, backlog } = given
   return {
     address:
@@ -57,6 +57,7 @@ export function listenRequest(transport: TcpTransport, options: unknown): Listen
     port: portOf('listen', 'port', given['port']),
     ...(backlog === undefined ? {} : { backlog: integer('listen', 'backlog', backlog, 0, 2 ** 31 - 1) }),
     ipv6Only: given['ipv6Only'] === true,
+    onlyBinds: given['onlyBinds'] === true,
     reusePort: given['reusePort'] === true,
     reuseAddress: given['reuseAddress'] === true,
     settings: settingsOf(transport, given['settings'], transport.tcp.connectionDefaults),

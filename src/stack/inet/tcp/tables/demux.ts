@@ -274,14 +274,15 @@ export class ListenerTable {
   /**
    * Whether `l` would share an address and port with another listener, unless both allow sharing. Set its port and
    * address first.
+   * @param isAnyPort - true if `l` did not ask for this port
    */
-  conflicts(l: Listener): boolean {
+  conflicts(l: Listener, isAnyPort = false): boolean {
     for (
       let other: Listener | null = this.byPort.get(l.port) ?? null;
       other !== null;
       other = other.nextOnPort
     )
-      if (inTheWay(l, other)) return true
+      if (other.onlyBinds ? isAnyPort : inTheWay(l, other)) return true
     return false
   }
 
@@ -299,7 +300,7 @@ export class ListenerTable {
 /** Scores how well a listener matches a segment's local address. 0 means no match. */
 function scoreOf(l: Listener, words: Int32Array, at: number, v4: boolean): number {
   const accept = v4 ? l.accept4 : l.accept6
-  if (accept === ACCEPT_NONE) return 0
+  if (accept === ACCEPT_NONE || l.onlyBinds) return 0
   if (accept === ACCEPT_EXACT && !isLocal(l, words, at)) return 0
   return (accept === ACCEPT_EXACT ? 4 : 0) + (v4 && l.family === 4 ? 2 : 1)
 }
