@@ -44,6 +44,7 @@ export const INTERNALS = [
   'src/tools/cli/run/',
   'test/as-node/',
   'test/interop/outlives-node.',
+  'test/interop/program-handles.',
   'test/interop/program-names.',
   'test/interop/unchanged-programs.',
   'test/ipc/',

@@ -60,15 +60,3 @@ export function isDnsName(name: string): boolean {
   const isEach = labels.every(label => /^[!-[\]-~]{1,63}$/.test(label))
   return isEach && name.length < NAME_BYTES_MAX - 1
 }
-
-const V6_WORDS = 8
-
-/** The name for a PTR query of an address. */
-export function reverseName(words: readonly number[], family: 4 | 6): string {
-  if (family === 4) {
-    const word = words[3]!
-    return `${word & 255}.${(word >>> 8) & 255}.${(word >>> 16) & 255}.${word >>> 24}.in-addr.arpa`
-  }
-  const hex = words.map(word => (word >>> 0).toString(16).padStart(V6_WORDS, '0')).join('')
-  return `${[...hex].reverse().join('.')}.ip6.arpa`
-}

@@ -10,4 +10,4 @@ export {
   TYPE,
   UDP_BYTES,
 } from './constants.ts'
-export { isDnsName, readName, reverseName } from './names-text.ts'
+export { isDnsName, readName } from './names-text.ts'

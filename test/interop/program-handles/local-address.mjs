@@ -50,6 +50,7 @@ await report({
   foreign6: () => query('::1', ['2001:db8::77']),
   sameFamily: () => query(HERE, ['127.0.0.2', '127.0.0.3']),
   noAddress: () => query(HERE, ['nowhere']),
+  foreignSource: () => once(net.connect({ host: HERE, port: 9, localAddress: '192.0.2.77' }), 'connect'),
   async portInUse() {
     const { port } = (await serve({ host: HERE, port: 0 })).address()
     return once(net.connect({ host: HERE, port, localAddress: HERE, localPort: port }), 'connect')

@@ -5,7 +5,8 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
-import { addressesOfHost } from '../../base/hosts.ts'
+import { parseAddress } from '../../base/address.ts'
+import { addressesOfHost, reverseName } from '../../base/hosts.ts'
 import type { RelayLink } from './link.ts'
 import { type LookupConfig, type NameServerPath, NO_NAMES } from './messages.ts'
 import {
@@ -90,15 +91,10 @@ interface Servers {
   prepare(resolver: ResolverHandle): number
 }
 
-function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
-  const { getServers, setServers, setLocalAddress } = own
-  /** Servers that the program chose itself. */
-  const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
-  const localAddresses = new WeakMap<ResolverHandle, readonly string[]>()
-  const applied = new WeakMap<ResolverHandle, string>()
+/** @returns a function that gives the loopback port at which the relay forwards to a server, or a negative errno */
+function relayPorts(link: RelayLink): (server: NameServerPath) => number {
   const ports = new Map<string, number>()
-
-  const portTo = (server: NameServerPath): number => {
+  return server => {
     const key = JSON.stringify(server)
     const known = ports.get(key)
     if (known !== undefined) return known
@@ -106,6 +102,16 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
     if (port !== null) ports.set(key, port)
     return port ?? status
   }
+}
+
+function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
+  const { getServers, setServers, setLocalAddress } = own
+  /** Servers that the program chose itself. */
+  const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
+  const localAddresses = new WeakMap<ResolverHandle, readonly string[]>()
+  const applied = new WeakMap<ResolverHandle, string>()
+  const portTo = relayPorts(link)
+
   const serversOf = (resolver: ResolverHandle): readonly ServerWords[] =>
     chosen.get(resolver) ??
     names.config().dns.servers.map(server => [isIP(server) as 4 | 6, server, DNS_PORT])
@@ -138,6 +144,7 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
     setServers(this: ResolverHandle, servers: readonly ServerWords[]) {
       const before = chosen.get(this)
       chosen.set(this, servers)
+      if (servers.length === 0) applied.delete(this)
       const status = servers.length === 0 ? setServers.call(this, servers) : apply(this)
       if (status !== 0 && before === undefined) chosen.delete(this)
       else if (status !== 0) chosen.set(this, before!)
@@ -186,7 +193,7 @@ function leadQueries(own: ResolverHandle, names: NodeNames, servers: Servers): v
 const ask = (
   cares: Cares,
   resolver: ResolverHandle,
-  method: 'queryA' | 'queryAaaa' | 'getHostByAddr',
+  method: 'queryA' | 'queryAaaa' | 'queryPtr',
   name: string,
 ): Promise<Found> =>
   new Promise(resolve => {
@@ -241,6 +248,11 @@ function leadLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
   }
 }
 
+function pointerName(address: string): string {
+  const { words, family } = parseAddress(canonicalAddress(address.replace(/%.*/, '')))!
+  return reverseName(words, family)
+}
+
 /** `dns.lookupService` tries the same sources as `dns.lookup`. */
 function leadReverseLookups(cares: Cares, names: NodeNames): void {
   const { getnameinfo } = cares
@@ -257,7 +269,7 @@ function leadReverseLookups(cares: Cares, names: NodeNames): void {
     const known = names.knownAt(address)
     if (known === undefined && names.config().dns.servers.length === 0)
       return getnameinfo.call(cares, request, address, port)
-    const asking = known === undefined ? ask(cares, newResolver(), 'getHostByAddr', address) : [known]
+    const asking = known === undefined ? ask(cares, newResolver(), 'queryPtr', pointerName(address)) : [known]
     void Promise.all([asking, serviceAt(port)]).then(([found, service]) =>
       process.nextTick(() => {
         if (typeof found === 'string') request.oncomplete(UNKNOWN.includes(found) ? EAI_NONAME : EAI_AGAIN)

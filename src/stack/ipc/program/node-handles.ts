@@ -79,7 +79,7 @@ export type ServerWords = readonly [4 | 6, string, number]
 export interface ResolverHandle {
   queryA(request: QueryRequest, name: string): number
   queryAaaa(request: QueryRequest, name: string): number
-  getHostByAddr(request: QueryRequest, address: string): number
+  queryPtr(request: QueryRequest, name: string): number
   /** Takes an address of each family, in any order. @throws TypeError */
   setLocalAddress(first: string, second?: string): void
   /** @returns 0, or an error code */
@@ -126,6 +126,7 @@ interface Bindings {
     readonly TCP: new (type: number) => NodeTcpHandle
     readonly constants: { readonly SOCKET: number; readonly SERVER: number }
   }
+  readonly stream_wrap: { readonly streamBaseState: Int32Array; readonly kReadBytesOrError: number }
   readonly spawn_sync: { spawn(options: SpawnOptions): unknown }
   readonly udp_wrap: { readonly UDP: new () => NodeUdpHandle }
 }
@@ -151,9 +152,21 @@ export function hiddenField(object: object, description: string): unknown {
   return symbol === undefined ? undefined : (object as Record<symbol, unknown>)[symbol]
 }
 
-/** The socket of `node:net` or `node:tls` that a handle belongs to. */
-export const ownerOf = (handle: object): { destroy(error: Error): void } | undefined =>
-  hiddenField(handle, 'owner_symbol') as ReturnType<typeof ownerOf>
+/** The socket of `node:net` or `node:tls` that a handle belongs to. Its own handle may be TLS's, on top of that one. */
+interface HandleOwner {
+  readonly _handle: { onread(): void } | null
+}
+
+/**
+ * Reports a failed read as libuv does, so that the current reader decides what follows: an agent, for one, drops an
+ * idle socket without an error.
+ * @param status - a negative errno
+ */
+export function failRead(handle: object, status: number): void {
+  const { streamBaseState, kReadBytesOrError } = bindingOf('stream_wrap')
+  streamBaseState[kReadBytesOrError] = status
+  ;(hiddenField(handle, 'owner_symbol') as HandleOwner | undefined)?._handle?.onread()
+}
 
 /** @param code - an errno name @returns its number as in libuv: negative */
 export const uvStatus = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)

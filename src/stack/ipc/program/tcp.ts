@@ -10,12 +10,12 @@ import type { AddressAndPort, Listen, News } from './messages.ts'
 import {
   bindingOf,
   canonicalAddress,
+  failRead,
   fillName,
   type HandleMethods,
   type NameOut,
   type NodeConnectRequest,
   type NodeTcpHandle,
-  ownerOf,
   replaceMethods,
   uvStatus,
 } from './node-handles.ts'
@@ -132,22 +132,12 @@ export function leadTcp(link: RelayLink): TcpPart {
   return tcp
 }
 
-/** Only records the address: most sockets listen or connect next, and the node checks it then. */
-function bind(state: State, address: string, port: number, flags: number): number {
-  // A flag that a later Node adds is refused, since ignoring it would change what the socket does.
-  if ((flags & ~(UV_TCP_IPV6ONLY | UV_TCP_REUSEPORT)) !== 0) return -ERRNO.ENOTSUP
-  state.local = { address: canonicalAddress(address), port }
-  state.isOnly6 = (flags & UV_TCP_IPV6ONLY) !== 0
-  state.listenerName = (flags & UV_TCP_REUSEPORT) === 0 ? null : `${process.pid} ${threadId} ${state.id}`
-  return 0
-}
-
 const addressMethods = (tcp: TcpPart): HandleMethods<NodeTcpHandle> => ({
   bind(address: string, port: number, flags = 0) {
-    return bind(tcp.stateOf(this), address, port, flags & ~UV_TCP_IPV6ONLY)
+    return tcp.bind(this, address, port, flags & ~UV_TCP_IPV6ONLY)
   },
   bind6(address: string, port: number, flags = 0) {
-    return bind(tcp.stateOf(this), address, port, flags)
+    return tcp.bind(this, address, port, flags)
   },
   listen(backlog: number) {
     return tcp.listen(this, backlog)
@@ -176,6 +166,8 @@ export class TcpPart {
   private readonly base: Pick<NodeTcpHandle, 'open' | 'close'>
   private readonly states = new WeakMap<NodeTcpHandle, State>()
   private readonly handles = new Map<number, NodeTcpHandle>()
+  /** Addresses that the node has accepted for a socket. */
+  private readonly localAddresses = new Set(['0.0.0.0', '::'])
 
   constructor(link: RelayLink) {
     this.link = link
@@ -205,6 +197,27 @@ export class TcpPart {
     state.holds = wants
     if (wants) this.link.hold()
     else this.link.release()
+  }
+
+  /** Takes no port yet: most sockets listen or connect next, which does that. */
+  bind(handle: NodeTcpHandle, address: string, port: number, flags: number): number {
+    // A flag that a later Node adds is refused, since ignoring it would change what the socket does.
+    if ((flags & ~(UV_TCP_IPV6ONLY | UV_TCP_REUSEPORT)) !== 0) return -ERRNO.ENOTSUP
+    if (this.lacksAddress(address)) return -ERRNO.EADDRNOTAVAIL
+    const state = this.stateOf(handle)
+    state.local = { address: canonicalAddress(address), port }
+    state.isOnly6 = (flags & UV_TCP_IPV6ONLY) !== 0
+    state.listenerName = (flags & UV_TCP_REUSEPORT) === 0 ? null : `${process.pid} ${threadId} ${state.id}`
+    return 0
+  }
+
+  private lacksAddress(address: string): boolean {
+    if (this.localAddresses.has(address)) return false
+    const trial = Object.assign(new State(0), { local: { address, port: 0 } })
+    const status = this.bindOnNode(trial)
+    this.unbind(trial)
+    if (status === 0) this.localAddresses.add(address)
+    return status === -ERRNO.EADDRNOTAVAIL
   }
 
   connect(handle: NodeTcpHandle, request: NodeConnectRequest, to: AddressAndPort, family: 4 | 6): number {
@@ -312,7 +325,7 @@ export class TcpPart {
     if (handle !== undefined && handle.bytesRead > bytesBefore)
       // Check again after two turns, which include a poll phase.
       return void setImmediate(bytes => setImmediate(() => this.fail(id, code, bytes)), handle.bytesRead)
-    if (handle !== undefined) ownerOf(handle)?.destroy(readError(code))
+    if (handle !== undefined) failRead(handle, uvStatus(code))
     this.link.post({ kind: 'close', id })
   }
 
@@ -375,6 +388,3 @@ export class TcpPart {
     return handle
   }
 }
-
-const readError = (code: string): Error =>
-  Object.assign(new Error(`read ${code}`), { errno: uvStatus(code), code, syscall: 'read' })

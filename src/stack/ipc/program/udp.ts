@@ -247,6 +247,9 @@ export class UdpPart {
   }
 
   set(handle: NodeUdpHandle, name: UdpOption, args: (string | number)[]): number {
+    // libuv checks the range first, so it also does that for a socket that is not bound.
+    if (name === 'setTTL' && (Number(args[0]) < 1 || Number(args[0]) > 255)) return -ERRNO.EINVAL
+    if (name === 'setMulticastTTL' && (Number(args[0]) < -1 || Number(args[0]) > 255)) return -ERRNO.EINVAL
     this.accepted.clear()
     const status = GROUPS.has(name) ? this.bindForGroup(handle, args) : 0
     const ask = (args: (string | number)[]): number =>

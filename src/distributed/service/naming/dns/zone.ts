@@ -1,9 +1,9 @@
 /** The zone of a node's DNS server: the services in its domain, and the hosts of the node. */
 
 import type { DnsRecord } from '../../../../node/dns/index.ts'
-import { RCODE, reverseName, TYPE } from '../../../../node/dns/names.ts'
+import { RCODE, TYPE } from '../../../../node/dns/names.ts'
 import { parseAddress } from '../../../../stack/base/address.ts'
-import { canonicalName } from '../../../../stack/base/hosts.ts'
+import { canonicalName, reverseName } from '../../../../stack/base/hosts.ts'
 import type { Hosts } from '../../../../stack/socket/host.ts'
 import type { Instance } from '../instance.ts'
 

@@ -10,6 +10,7 @@ import { StackError } from '../../../base/errors.ts'
 import { isInShare } from '../../../transport/port-share.ts'
 import { CLOSED } from '../../../transport/states.ts'
 import { abort, release } from '../close/close.ts'
+import { REC_PORTS } from '../tables/tuple-table.ts'
 import { F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { forgetHalfOpen } from './handshake.ts'
@@ -91,14 +92,24 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
   const { portFirst, portLast } = tcp.settings
   const count = portLast - portFirst + 1
   const from = tcp.random.below(count)
+  // A socket that only binds may connect next, which a connection from the same port could prevent.
+  const connected = listener.onlyBinds ? portsOfConnections(tcp) : null
   for (let i = 0; i < count; i++) {
     listener.port = portFirst + ((from + i) % count)
     if (!isInShare(tcp.portShare, listener.port) || tcp.portShare.isClaimed?.(listener.port)) continue
+    if (connected?.has(listener.port)) continue
     // Sharing a port by chance would take clients from an unrelated server.
     if (listener.reusePort && tcp.listeners.has(listener.port)) continue
     if (!tcp.listeners.conflicts(listener, true)) return listener.port
   }
   return 0
+}
+
+function portsOfConnections({ connections, timeWait }: Tcp): Set<number> {
+  const ports = new Set<number>()
+  connections.each(tcb => ports.add(tcb.ports >>> 16))
+  timeWait.each(at => ports.add(timeWait.words[at + REC_PORTS]! >>> 16))
+  return ports
 }
 
 /**

@@ -85,6 +85,21 @@ describe('inet/tcp/listener', () => {
     t.finish()
   })
 
+  it('a socket that only binds does not get the port of a connection', () => {
+    const t = makeTcpTest({ settings: { portFirst: 40_000, portLast: 40_000 } })
+    const listener = t.listen({ port: 0 })
+    const peer = new Peer(t, { ourPort: 40_000 })
+    peer.halfOpen()
+    peer.send('A')
+    const tcb = acceptNext(t.tcp, listener)!
+    closeListener(t.tcp, listener)
+    expect(attempt(t, { port: 0, onlyBinds: true })).toBe('ERR_ADDR_IN_USE')
+    abort(t.tcp, tcb)
+    expect(attempt(t, { port: 0, onlyBinds: true })).toBe('none')
+    t.take()
+    t.finish()
+  })
+
   it('Linux: what is reset in line keeps its place and its data, is counted, and is accepted with its reason', () => {
     const t = makeTcpTest()
     const listener = t.listen({ backlog: 2 })
