@@ -14,7 +14,7 @@ import { openAs } from '../transport/port-claims.ts'
 import { RECEIVE_BYTES_MAX, RECEIVE_BYTES_MIN } from '../transport/udp-options.ts'
 import { checkGroupInterface, groupRequest } from './dgram-groups.ts'
 import { type DatagramReceiver, DgramReceiver } from './dgram-receiver.ts'
-import { DgramSender } from './dgram-sender.ts'
+import { DgramSender, isCallbackDue } from './dgram-sender.ts'
 import type { Lookup, SendCallback, SocketOptions } from './dgram-types.ts'
 import { bufferSizeError, errnoNameOf, systemError } from './errors.ts'
 import { type Keepalive, keepaliveOf, type SocketHost } from './host.ts'
@@ -32,7 +32,7 @@ const isListed = (list: BlockList | undefined, address: string): boolean =>
   list?.check(address, isIP(address) === 4 ? 'ipv4' : 'ipv6') === true
 
 /** The socket above a handle. */
-export interface UdpHandleOwner extends Omit<DatagramReceiver, 'onRefused'> {
+export interface UdpHandleOwner extends Omit<DatagramReceiver, 'onRefused' | 'mustWait'> {
   /** Receives the result of a multicast request that a node in another process answered after the call had returned. */
   onLateAnswer(error: Error | null): void
   /** The stream broke, or the stack was closed. */
@@ -112,6 +112,9 @@ export class UdpHandle extends ClosedHandle {
         if (!isListed(blocked, remote.address)) owner.onData(data, remote)
       },
       onError: owner.onError,
+      // The stack may run in a tick, but a datagram must not overtake the callback of its own `send`. A simulated
+      // program gets both in order from `bind`.
+      mustWait: () => isCallbackDue() && this.keepalive !== null && this.program === undefined,
       onRefused: refusal => this.sender.verdicts?.refused(refusal),
     })
     this.stream.onUncaught = rethrow

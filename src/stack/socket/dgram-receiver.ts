@@ -20,6 +20,8 @@ export interface DatagramReceiver {
   onError(error: Error): void
   /** A node in another process refused a datagram, after `send` had returned. */
   onRefused?(refusal: UdpError): void
+  /** Whether datagrams must wait until the ticks and promises of this turn of Node's event loop have run. */
+  mustWait?(): boolean
 }
 
 export class DgramReceiver {
@@ -42,6 +44,7 @@ export class DgramReceiver {
 
   private receive(): void {
     const { stream } = this
+    if (this.to.mustWait?.() === true) return void setImmediate(() => stream.isClosed || qenable(stream.top))
     try {
       for (let left = TURN_MESSAGES; left > 0 && !stream.isClosed; left--) {
         const mp = stream.getmsg()

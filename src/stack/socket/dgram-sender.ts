@@ -42,6 +42,16 @@ interface Waiting {
   readonly callback: SendCallback | undefined
 }
 
+/** Number of this thread's sends that succeeded, and whose callback waits for its tick. */
+let callbacksDue = 0
+
+export const isCallbackDue = (): boolean => callbacksDue > 0
+
+function reportSent(callback: SendCallback, size: number): void {
+  callbacksDue--
+  callback(null, size)
+}
+
 export class DgramSender {
   private readonly stream: Stream
   private readonly family: 4 | 6
@@ -143,7 +153,10 @@ export class DgramSender {
 
   private report(one: Waiting, refused: string | null): void {
     if (refused !== null) this.failed(refused, one.address, one.port, one.callback)
-    else if (one.callback !== undefined) process.nextTick(one.callback, null, one.size)
+    else if (one.callback !== undefined) {
+      callbacksDue++
+      process.nextTick(reportSent, one.callback, one.size)
+    }
   }
 
   /**

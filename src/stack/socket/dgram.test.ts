@@ -236,13 +236,13 @@ describe('socket/dgram', () => {
     await host.finish()
   })
 
-  it("is Node's own class, and binds on the stack even in a cluster's worker or when given a descriptor", async () => {
+  it("is Node's own class, and binds on the stack even in a cluster's worker", async () => {
     const host = makeTestHost()
     const socket = createSocket(host, 'udp4')
     expect(socket).toBeInstanceOf(dgram.Socket)
     Object.assign(cluster, { isWorker: true })
     try {
-      await new Promise<void>(resolve => socket.bind({ port: 53, fd: 99 }, resolve))
+      await new Promise<void>(resolve => socket.bind({ port: 53 }, resolve))
     } finally {
       Object.assign(cluster, { isWorker: false })
     }

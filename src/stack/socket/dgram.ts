@@ -13,7 +13,7 @@ import type { AddressInfo, RemoteInfo, SendCallback, SocketOptions, SocketType }
 import { argumentTypeError, badPortError, errnoNameOf, systemError, usageError } from './errors.ts'
 import type { HostedProgram, SocketHost } from './host.ts'
 import { checkPortRange } from './net-arguments.ts'
-import { argumentValueError } from './net-errors.ts'
+import { argumentValueError, descriptorError } from './net-errors.ts'
 import { checkBlockList } from './net-types.ts'
 import { dgramStateOf } from './node-handle.ts'
 
@@ -113,12 +113,13 @@ export class DatagramSocket extends NodeSocket {
   override bind(options: dgram.BindOptions, callback?: () => void): this
   override bind(...args: readonly unknown[]): this {
     const [first, second] = args
-    const { port, address } = (
+    const { port, address, fd } = (
       typeof first === 'object' && first !== null
         ? first
         : { port: typeof first === 'function' ? 0 : first, address: typeof second === 'string' ? second : '' }
     ) as dgram.BindOptions
-    // Pass `exclusive` and omit `fd`; otherwise Node would use a kernel socket, or ask a cluster's primary for one.
+    if (typeof fd === 'number' && fd > 0) throw descriptorError('options.fd', fd)
+    // Without `exclusive`, Node would ask a cluster's primary for a socket of the kernel.
     return super.bind({ port, address, exclusive: true }, args.at(-1) as () => void)
   }
 
