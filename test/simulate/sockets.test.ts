@@ -55,6 +55,11 @@ it('all forms of dns answer with the hosts', () =>
       ])
       expect(await new Promise(done => dns.resolve('b', (_, found) => done(found)))).toEqual([b.address])
       expect(await promises.reverse((await promises.resolve6('b'))[0]!)).toEqual(['b.test', 'b'])
+      const [resolver, other] = [new promises.Resolver(), new promises.Resolver()]
+      const [cancelled, kept] = [resolver.resolve4('b'), other.resolve4('b')]
+      resolver.cancel()
+      await expect(cancelled).rejects.toThrow('queryA ECANCELLED b')
+      expect(await kept).toEqual([b.address])
       await expect(promises.resolveTxt('b')).rejects.toThrow('queryTxt ENODATA b')
       await expect(promises.resolve4('c.invalid')).rejects.toThrow('queryA ENOTFOUND c.invalid')
       await expect(promises.lookup('c.invalid')).rejects.toThrow('getaddrinfo ENOTFOUND c.invalid')

@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import { promisify } from 'node:util'
 import { lookupOf } from '../../../stack/socket/net-classes.ts'
 import { beforeRealLookup, dnsChannel } from '../internals.ts'
-import { currentLife, type Life } from '../life.ts'
+import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { refuseNetwork, socketHostOf } from './socket-host.ts'
 
@@ -15,12 +15,25 @@ function lookup(life: Life, args: Untyped[], original: Untyped): unknown {
     return original(...args)
   original('127.0.0.1', given, () => {})
   const family = Number(String(given?.family ?? given).replace('IPv', '')) || 0
-  return lookupOf(socketHostOf(life))(name, { family, all: true }, (error, found) => {
+  const hints: number = given?.hints ?? 0
+  const mapsV4 = family === 6 && (hints & dns.V4MAPPED) !== 0
+  const order = given?.order ?? (given?.verbatim == null ? dns.getDefaultResultOrder() : 'ipv4first')
+  return lookupOf(socketHostOf(life))(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) => {
     if (error) return callback(error)
-    const sign = (given?.order ?? dns.getDefaultResultOrder()) === 'ipv6first' ? -1 : 1
-    const all = (found as dns.LookupAddress[]).toSorted((a, b) => sign * (a.family - b.family))
+    const sign = order === 'ipv6first' ? -1 : 1
+    const sorted = (found as dns.LookupAddress[]).toSorted((a, b) => sign * (a.family - b.family))
+    const all = mapsV4 ? asV6(sorted, (hints & dns.ALL) !== 0) : sorted
     return given?.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)
   })
+}
+
+/** AI_V4MAPPED of getaddrinfo(3): adds mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */
+function asV6(found: dns.LookupAddress[], isAll: boolean): dns.LookupAddress[] {
+  const own = found.filter(({ family }) => family === 6)
+  const mapped = found.flatMap(({ address, family }) =>
+    family === 4 ? { address: `::ffff:${address}`, family: 6 } : [],
+  )
+  return isAll || own.length === 0 ? [...own, ...mapped] : own
 }
 
 /** Returns the records, or the code of an error. */
@@ -38,14 +51,32 @@ async function query(life: Life, type: string, name: string): Promise<unknown[] 
   return asked.length > 0 ? asked : dns.NODATA
 }
 
-export function patchNames(patches: Patches): void {
-  patches.swap(dns, 'lookup', lookup)
-  patches.swap(dns.promises, 'lookup', (_life, [name, options]) => promisify(dns.lookup)(name, options))
+function patchQueries(patches: Patches): void {
+  /** The resolver of each unanswered request. Hosts share the default resolver, but each cancels only its own. */
+  const pendingOf = perLife(() => new Map<object, object>())
+  const answer = (life: Life, request: object, records: unknown[] | string): void =>
+    life.guard(() => dnsChannel.complete(request, records))
   for (const [method, type] of dnsChannel.queries)
-    patches.swap(dnsChannel.prototype, method, (life, [request, name]) => {
-      void query(life, type, name).then(answer => life.guard(() => dnsChannel.complete(request, answer)))
+    patches.swap(dnsChannel.prototype, method, function (life, [request, name]) {
+      const pending = pendingOf(life).set(request, this)
+      void query(life, type, name).then(records => pending.delete(request) && answer(life, request, records))
       return 0
     })
+  patches.swap(dnsChannel.prototype, 'cancel', function (life) {
+    const pending = pendingOf(life)
+    for (const [request, resolver] of pending)
+      if (resolver === this && pending.delete(request)) process.nextTick(answer, life, request, dns.CANCELLED)
+  })
+}
+
+export function patchNames(patches: Patches): void {
+  patches.swap(dns, 'lookup', lookup)
+  patches.swap(dns.promises, 'lookup', (_life, [name, options], original) => {
+    // This form has other rules for its options than the one with a callback.
+    if (options !== undefined) void original('127.0.0.1', options)
+    return promisify(dns.lookup)(name, options)
+  })
+  patchQueries(patches)
   patches.swap(dnsChannel.prototype, 'setServers', life =>
     refuseNetwork(life, 'dns.setServers cannot be simulated', 'Give a host the name that is asked for.'),
   )
