@@ -3,16 +3,27 @@
  * `PROBES=PATTERN` runs only the probes whose titles match, and prints what they observe on the kernel.
  */
 import { describe, expect, it } from 'vitest'
-import { type Difference, isDocumented, PROBES, runsHere, WAYS, type Way } from './probe.ts'
+import {
+  type Difference,
+  differenceOf,
+  isDocumented,
+  PROBES,
+  type Probe,
+  runsHere,
+  WAYS,
+  type Way,
+} from './probe.ts'
 import { type ProbeReport, runProbes } from './ways.ts'
 
 const pattern = process.env['PROBES']
 const chosen = PROBES.filter(({ title }) => new RegExp(pattern ?? '').test(title))
-const titles = chosen.filter(runsHere).map(({ title }) => title)
+const runsIn = (way: string, probe: Probe): boolean => runsHere(probe) && !differenceOf(probe, way)?.isSkipped
+const titlesOf = (way: string): string[] =>
+  chosen.filter(probe => runsIn(way, probe)).map(({ title }) => title)
 const runs = new Map<string, Promise<Map<string, ProbeReport>>>()
 
 async function reportOf(way: Way | 'kernel', title: string): Promise<ProbeReport> {
-  if (!runs.has(way)) runs.set(way, runProbes(way, titles))
+  if (!runs.has(way)) runs.set(way, runProbes(way, titlesOf(way)))
   return (await runs.get(way)!).get(title)!
 }
 
@@ -33,18 +44,18 @@ describe('on the kernel', () => {
     })
 
   it.skipIf(pattern)("the use of the kernel's sockets is noticed", async () => {
-    const reports = await Promise.all(titles.map(title => reportOf('kernel', title)))
+    const reports = await Promise.all(titlesOf('kernel').map(title => reportOf('kernel', title)))
     expect(reports.flatMap(report => report.kernelCalls)).toEqual(
-      expect.arrayContaining(['tcp bind', 'tcp connect']),
+      expect.arrayContaining(['tcp bind', 'tcp connect', 'udp bind', 'udp connect']),
     )
   })
 })
 
 describe.each(WAYS)('%s', way => {
   for (const probe of chosen)
-    it.skipIf(!runsHere(probe))(probe.title, async () => {
+    it.skipIf(!runsIn(way, probe))(probe.title, async () => {
       const [kernel, ours] = [await reportOf('kernel', probe.title), await reportOf(way, probe.title)]
-      const difference = probe.differences?.find(({ ways }) => ways.includes(way))
+      const difference = differenceOf(probe, way)
       expect(ours.outcome).toEqual(expected(kernel.outcome.value, difference))
       if (!difference?.usesKernel) expect(ours.kernelCalls, "calls on the kernel's sockets").toEqual([])
     })

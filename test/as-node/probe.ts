@@ -16,6 +16,8 @@ export interface Difference {
   readonly value?: unknown
   /** Code of the error that ends the probe. */
   readonly threw?: string
+  /** True if the probe cannot run in these ways, since it waits for an event that they do not have. */
+  readonly isSkipped?: boolean
   /** True if the way leaves these sockets to the kernel. */
   readonly usesKernel?: boolean
 }
@@ -34,6 +36,9 @@ export interface Probe {
 
 const index = new URL('probes/index.mjs', import.meta.url).href
 export const PROBES: readonly Probe[] = [...(await import(index)).PROBES.values()]
+
+export const differenceOf = (probe: Probe, way: string): Difference | undefined =>
+  probe.differences?.find(({ ways }) => ways.includes(way as Way))
 
 export function runsHere({ since = '0', before = Infinity }: Probe): boolean {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)

@@ -1,5 +1,5 @@
 /** Runs probes in a process of their own, on the kernel's sockets or on ours. */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import net from 'node:net'
@@ -28,7 +28,9 @@ export async function runProbes(way: Way | 'kernel', titles: string[]): Promise<
     const env = {
       ...environment(directory),
       NODE_OPTIONS: `--no-deprecation --require=${JSON.stringify(program('kernel-calls.cjs'))}`,
+      PROBE_WAY: way,
       PROBE_JOB: job,
+      PROBE_FIFO: makeFifo(join(directory, 'fifo')),
       PROBE_CLOSED_PORT: String(await reserveClosedPort(cleanups)),
     }
     const reports = new Map<string, ProbeReport>()
@@ -49,6 +51,11 @@ export async function runProbes(way: Way | 'kernel', titles: string[]): Promise<
   } finally {
     for (const cleanup of cleanups.reverse()) await cleanup()
   }
+}
+
+function makeFifo(path: string): string {
+  execFileSync('mkfifo', [path])
+  return path
 }
 
 /** Leaves out the proxies and options of the machine that runs the test. */

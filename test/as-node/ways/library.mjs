@@ -4,8 +4,9 @@ import { connectTls, createAgent, createSecureAgent, createServer, netOn, serve 
 import { checkNodeConfig, Node } from 'putnext/node'
 import { runAll } from './run-all.mjs'
 import { NODE_MODULES } from './run-probe.mjs'
+import { SETTINGS_IN_PROCESS } from './tcp-settings.mjs'
 
-const { dns, tls, http, https, http2 } = NODE_MODULES
+const { tls, http, https, http2 } = NODE_MODULES
 const node = await Node.start(checkNodeConfig({ version: 1, name: 'probes', control: false, links: [] }))
 const net = netOn(node)
 
@@ -53,9 +54,10 @@ http.globalAgent = createAgent(node, http.globalAgent.options)
 https.globalAgent = createSecureAgent(node, https.globalAgent.options)
 
 await runAll({
+  ...NODE_MODULES,
+  ...SETTINGS_IN_PROCESS,
   net,
   dgram: dgramOn(node),
-  dns,
   tls: changed(tls, { ...servers(tls), connect: connectSecurely }),
   http: changed(http, { ...servers(http), Agent: agentClass(http, createAgent) }),
   https: changed(https, { ...servers(https), Agent: agentClass(https, createSecureAgent) }),

@@ -11,7 +11,8 @@ import tls from 'node:tls'
 /** Time after which a probe counts as hanging, in ms. */
 const HANG_MS = Number(process.env.PROBE_HANG_MS ?? 30_000)
 
-export const NODE_MODULES = { net, dgram, dns, tls, http, https, http2 }
+/** `dgramOfDns` makes the sockets that `dns` can reach. */
+export const NODE_MODULES = { net, dgram, dns, tls, http, https, http2, dgramOfDns: dgram }
 
 export const thrown = error => ({ threw: error?.code ?? String(error), detail: String(error?.stack) })
 
@@ -22,7 +23,7 @@ export async function runProbe(probe, modules) {
   const finished = new Promise(resolve => (finish = resolve))
   const onUncaught = error => finish(thrown(error))
   process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught)
-  const timer = setTimeout(finish, HANG_MS, { hung: true })
+  const timer = setTimeout(finish, HANG_MS, { hung: true }).unref()
   const run = async () => JSON.parse(JSON.stringify((await probe.run(toolsOf(modules, cleanups))) ?? null))
   run().then(value => finish({ value }), onUncaught)
   const outcome = await finished

@@ -7,11 +7,15 @@ const left = [...TITLES]
 while (left.length > 0) {
   // After a failure, `simulate` may run its function again to see whether the failure repeats.
   const outcomes = []
-  const failure = await simulate({ directory: import.meta.dirname, record: false }, async sim => {
-    const host = await sim.host('probes', './simulated-host.mjs')
-    while (outcomes.length < left.length)
-      outcomes.push(structuredClone(await host.run(({ run }) => run(left[outcomes.length]))))
-  }).then(() => null, thrown)
+  const failure = await simulate(
+    { directory: import.meta.dirname, record: false, link: { delay: '1s' } },
+    async sim => {
+      const far = await sim.host('far', { services: {} })
+      const host = await sim.host('probes', './simulated-host.mjs', { env: { PROBE_FAR: far.address } })
+      while (outcomes.length < left.length)
+        outcomes.push(structuredClone(await host.run(({ run }) => run(left[outcomes.length]))))
+    },
+  ).then(() => null, thrown)
   for (const outcome of outcomes) report(left.shift(), outcome)
   if (failure !== null && left.length > 0) report(left.shift(), failure)
 }
