@@ -81,7 +81,7 @@ class ServedHandle extends ClosedHandle implements ListeningHandle {
   }
 }
 
-export class Served {
+export class ServedServer {
   readonly server: NodeServer
   private readonly listener: NodeServer
   private handle: ServedHandle | null = null

@@ -8,7 +8,7 @@ import { lookupOf } from './lookup.ts'
 import { changed, countOf, isPath, readCall } from './net-arguments.ts'
 import { descriptorError, listenError } from './net-errors.ts'
 import { ListenerHandle } from './net-listener-handle.ts'
-import { type NodeServer, Served } from './net-served.ts'
+import { type NodeServer, ServedServer } from './net-served.ts'
 import { acceptSocket, type Socket } from './net-socket.ts'
 import { checkStack } from './net-stack.ts'
 import { checkBlockList, infoOf, isBoundSocket, type ServerOptions } from './net-types.ts'
@@ -55,7 +55,7 @@ function isFull({ maxConnections: most, _connections: count }: NodeServer): bool
 
 export class Server extends NodeServerClass {
   readonly #host: SocketHost
-  #served: Served | null = null
+  #served: ServedServer | null = null
   /** Whether the program chose this server's `highWaterMark`, which then counts before that of a served server. */
   #hasOwnMark: boolean
 
@@ -76,7 +76,7 @@ export class Server extends NodeServerClass {
   /** @param takesListen - whether {@link LISTEN} will be called for that server */
   [SERVE](other: net.Server, takesListen: boolean): void {
     const server = other as NodeServer
-    this.#served = new Served(server, this)
+    this.#served = new ServedServer(server, this)
     if (takesListen) server._listen2 = (...args) => this.#listen2(server, ...args)
     this.on('connection', socket => server.emit('connection', Object.assign(socket, { server })))
     for (const event of ['error', 'drop'] as const)
