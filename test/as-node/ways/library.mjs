@@ -1,7 +1,8 @@
 // Gives the probes `putnext/net` and `putnext/dgram` in the shape of Node's modules, put together as the guide shows.
 import { dgramOn } from 'putnext/dgram'
-import { connectTls, createAgent, createSecureAgent, createServer, netOn, serve } from 'putnext/net'
+import { connectTls, createAgent, createSecureAgent, createServer, createUndiciConnector, netOn, serve } from 'putnext/net'
 import { checkNodeConfig, Node } from 'putnext/node'
+import { Agent } from 'undici'
 import { runAll } from './run-all.mjs'
 import { NODE_MODULES } from './run-probe.mjs'
 import { SETTINGS_IN_PROCESS } from './tcp-settings.mjs'
@@ -50,6 +51,18 @@ function connectHttp2(authority, ...rest) {
   )
 }
 
+/** Node's function would install agents on the kernel's sockets. */
+function setGlobalProxyFromEnv(proxyEnv) {
+  const usual = [http.globalAgent, https.globalAgent]
+  http.globalAgent = createAgent(node, { proxyEnv })
+  https.globalAgent = createSecureAgent(node, { proxyEnv })
+  return () => ([http.globalAgent, https.globalAgent] = usual)
+}
+
+function WebSocket(url) {
+  return new http.WebSocket(url, { dispatcher: new Agent({ connect: createUndiciConnector(node) }) })
+}
+
 http.globalAgent = createAgent(node, http.globalAgent.options)
 https.globalAgent = createSecureAgent(node, https.globalAgent.options)
 
@@ -59,7 +72,7 @@ await runAll({
   net,
   dgram: dgramOn(node),
   tls: changed(tls, { ...servers(tls), connect: connectSecurely }),
-  http: changed(http, { ...servers(http), Agent: agentClass(http, createAgent) }),
+  http: changed(http, { ...servers(http), Agent: agentClass(http, createAgent), setGlobalProxyFromEnv, WebSocket }),
   https: changed(https, { ...servers(https), Agent: agentClass(https, createSecureAgent) }),
   http2: changed(http2, {
     createServer: served(http2.createServer),
