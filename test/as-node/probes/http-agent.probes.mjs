@@ -1,6 +1,6 @@
 // The pool of connections in the agents of http and https.
 import { lookupOf, next, outcome, record } from './observe.mjs'
-import { bodyOf, forEach, HOST, IDENTITY, ignoreErrors, pick, TRUST, turn, watchSettings } from './web.mjs'
+import { bodyOf, forEach, HOST, IDENTITY, ignoreErrors, pick, TRUST, turn } from './web.mjs'
 
 /**
  * Calls `observe` for `http` and for `https`, with an agent and a server. The server answers with the number of the
@@ -89,10 +89,10 @@ export default [
     title: "an idle socket has keepAliveMsecs, and a timeout below the server's",
     covers: { 'http.AgentOptions': 'keepAliveMsecs agentKeepAliveTimeoutBuffer' },
     async run(tools) {
-      const settingsOf = await watchSettings(tools)
       const observe = async ({ agent, ask }) => {
         await ask()
-        return all(agent.freeSockets).map(socket => [socket.timeout, settingsOf(socket).setKeepAlive])
+        const [socket] = all(agent.freeSockets)
+        return [socket.timeout, (await tools.tcpSettings(socket)).keepAlive]
       }
       const idle = options =>
         forEachAgent(tools, { keepAlive, timeout: 90_000, ...options }, observe, { keepAliveTimeout: 60_000 })

@@ -15,7 +15,6 @@ import {
   pick,
   reader,
   TRUST,
-  watchSettings,
 } from './web.mjs'
 
 const OK = 'HTTP/1.1 200 OK\r\n'
@@ -301,7 +300,6 @@ export default [
       'http.OutgoingMessage': 'setTimeout',
     },
     async run(tools) {
-      const settingsOf = await watchSettings(tools)
       return forEach(pick(tools, 'http https'), async module => {
         const server = module.createServer(IDENTITY)
         const request = tools.own(
@@ -324,7 +322,8 @@ export default [
           timeouts.push(message.socket.timeout)
         }
         request.clearTimeout()
-        return { settings: settingsOf(request.socket), timeouts, cleared: request.socket.timeout, events }
+        const settings = await tools.tcpSettings(request.socket)
+        return { settings, timeouts, cleared: request.socket.timeout, events }
       })
     },
   },

@@ -163,7 +163,9 @@ export default [
       secure.server.updateSettings({ maxConcurrentStreams: 8 })
       const updatedSecure = await next(secure.client, 'remoteSettings')
       const packed = http2.getUnpackedSettings(http2.getPackedSettings(http2.getDefaultSettings()))
-      return { first, pendingSettingsAck, later, updated, updatedSecure, packed }
+      const sizesLater = later.map(now => now.maxFrameSize)
+      const streamsLater = [updated.maxConcurrentStreams, updatedSecure.maxConcurrentStreams]
+      return { first, pendingSettingsAck, sizesLater, streamsLater, packed }
     },
   },
   {

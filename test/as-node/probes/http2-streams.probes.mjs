@@ -3,6 +3,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { notSimulated } from './connections.mjs'
 import { next, outcome, received, record } from './observe.mjs'
 import { codeOf, forEach, http2Pair, ignoreErrors, nextArguments, pick, roundTrip } from './web.mjs'
 
@@ -201,7 +202,7 @@ export default [
   },
   {
     title: 'respondWithFile and respondWithFD send a file or a part of it',
-    differences: [{ ways: ['simulate'], documented: '`respondWithFile`', threw: 'ERR_NOT_SUPPORTED' }],
+    differences: [notSimulated('`respondWithFile`')],
     covers: {
       'http2.ServerHttp2Stream': 'respondWithFile respondWithFD',
       'http2.ServerStreamFileResponseOptions': 'statCheck waitForTrailers offset length',

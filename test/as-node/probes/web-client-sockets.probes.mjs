@@ -1,8 +1,7 @@
 // The options of a socket, given to each client of tls, http, https and http2.
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { newPath, notSimulated } from './connections.mjs'
 import { lookupOf, next, outcome, received, record } from './observe.mjs'
-import { bodyOf, CLIENTS, codeOf, forEach, HOST, IDENTITY, SERVERS, TRUST, watchSettings } from './web.mjs'
+import { bodyOf, CLIENTS, codeOf, forEach, HOST, IDENTITY, SERVERS, TRUST } from './web.mjs'
 
 /** Calls `observe(open, port)` for each client, with a server of its kind. `open(options, host)` makes a client. */
 function forEachClient(tools, answer, observe) {
@@ -14,6 +13,8 @@ function forEachClient(tools, answer, observe) {
 
 const answers = (tools, answer, options, host) =>
   forEachClient(tools, answer, async open => (await open(options, host)).answer)
+
+const REFUSED = ['ENOTSUP', '<ENOTSUP>']
 
 const served = () => 'served'
 const never = () => new Promise(() => {})
@@ -35,6 +36,16 @@ export default [
     title: 'blockList stops the connection',
     since: '22.13',
     covers: {},
+    differences: [
+      {
+        ways: ['putnext/net'],
+        documented: '`blockList` of `connectTls`',
+        value(kernel) {
+          const blocked = Object.fromEntries(Object.keys(CLIENTS).map(client => [client, '<ERR_IP_BLOCKED>']))
+          return { ...kernel, with: blocked, byName: blocked }
+        },
+      },
+    ],
     async run(tools) {
       const blockList = new tools.net.BlockList()
       blockList.addAddress(HOST)
@@ -113,14 +124,26 @@ export default [
       }),
   },
   {
-    title: 'noDelay and keepAlive reach the handle',
+    title: 'noDelay and keepAlive reach TCP',
     covers: {},
+    differences: [
+      {
+        ways: ['putnext/net'],
+        documented: '`noDelay` and `keepAlive` of `connectTls`',
+        value(kernel) {
+          const plain = kernel.with['http2.connect']
+          return {
+            ...kernel,
+            with: { ...kernel.with, 'tls.connect': plain, 'http2.connect with TLS': plain },
+          }
+        },
+      },
+    ],
     async run(tools) {
-      const settingsOf = await watchSettings(tools)
       const on = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 7_000, keepAliveMsecs: 9_000 }
       return {
-        with: await whileConnected(tools, on, settingsOf),
-        without: await whileConnected(tools, { noDelay: false }, settingsOf),
+        with: await whileConnected(tools, on, tools.tcpSettings),
+        without: await whileConnected(tools, { noDelay: false }, tools.tcpSettings),
       }
     },
   },
@@ -128,7 +151,12 @@ export default [
     title: 'typeOfService is set',
     since: '24.15 25.6',
     covers: {},
-    run: tools => whileConnected(tools, { typeOfService: 0x28 }, socket => socket.getTypeOfService()),
+    run: tools =>
+      whileConnected(
+        tools,
+        { typeOfService: 0x28 },
+        async socket => (await tools.tcpSettings(socket)).typeOfService,
+      ),
   },
   {
     title: 'highWaterMark and allowHalfOpen shape the stream',
@@ -183,12 +211,20 @@ export default [
       'http.source': 'servername',
       'tls.TLSSocket': 'servername',
     },
+    differences: [
+      {
+        ways: ['putnext/net'],
+        documented: '`connectTls` without `servername`',
+        value: kernel => ({ ...kernel, without: { ...kernel.without, 'tls.connect': 'origin.test' } }),
+      },
+    ],
     async run(tools) {
       const nameOf = socket => String(socket.servername)
       const lookup = lookupOf(HOST)
       return {
         with: await answers(tools, nameOf, { lookup, servername: 'localhost' }, 'origin.test'),
         without: await answers(tools, nameOf, { lookup }, 'origin.test'),
+        empty: await answers(tools, nameOf, { lookup, servername: '' }, 'origin.test'),
         wrongName: await answers(tools, nameOf, { lookup }, 'other.test'),
       }
     },
@@ -265,9 +301,17 @@ export default [
   {
     title: 'path and socketPath reach a Unix socket',
     covers: { 'http.ClientRequestArgs': 'socketPath', 'tls.ConnectionOptions': 'path' },
+    differences: [
+      notSimulated('Unix sockets, descriptors'),
+      {
+        ways: ['putnext/net'],
+        documented: '`socketPath`',
+        value: { tls: REFUSED, http: REFUSED, https: REFUSED },
+      },
+    ],
     async run({ tls, http, https, own }) {
-      const ask = async (name, server, call) => {
-        const path = join(tmpdir(), `${name}.sock`)
+      const ask = async (server, call) => {
+        const path = newPath()
         const failure = await Promise.race([
           next(own(server).listen(path), 'listening'),
           next(server, 'error'),
@@ -277,14 +321,13 @@ export default [
       const answer = (_request, response) => response.end('served')
       return {
         tls: await ask(
-          'tls',
           tls.createServer(IDENTITY, socket => socket.end('served')),
           path => received(own(tls.connect({ ...TRUST, path }))),
         ),
-        http: await ask('http', http.createServer(answer), socketPath =>
+        http: await ask(http.createServer(answer), socketPath =>
           bodyOf(http.get({ socketPath, agent: false })),
         ),
-        https: await ask('https', https.createServer(IDENTITY, answer), socketPath =>
+        https: await ask(https.createServer(IDENTITY, answer), socketPath =>
           bodyOf(https.get({ ...TRUST, socketPath, agent: false })),
         ),
       }

@@ -1,6 +1,6 @@
 // The options, properties and methods of net.Server, on each server of tls, http, https and http2.
 import { next, outcome, received, record } from './observe.mjs'
-import { clientOf, codeOf, forEach, HOST, ignoreErrors, pick, SERVERS, turn, watchSettings } from './web.mjs'
+import { clientOf, codeOf, forEach, HOST, ignoreErrors, pick, SERVERS, turn } from './web.mjs'
 
 const served = () => 'served'
 const { tls: _, ...WEB_SERVERS } = SERVERS
@@ -96,13 +96,12 @@ export default [
     title: 'accepted sockets get the settings, also those that are set after listen',
     covers: { 'http.ServerOptions': 'noDelay keepAlive keepAliveInitialDelay highWaterMark' },
     async run(tools) {
-      const settingsOf = await watchSettings(tools)
       const on = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 7_000, highWaterMark: 1_234 }
       const options = { ...on, allowHalfOpen: true }
       const read = async setup => {
         const socket = await acceptedBy(tools, setup)
         const stream = pick(socket, 'allowHalfOpen readableHighWaterMark writableHighWaterMark')
-        return { ...settingsOf(socket), ...stream, hasServer: socket.server === setup.server }
+        return { ...(await tools.tcpSettings(socket)), ...stream, hasServer: socket.server === setup.server }
       }
       const change = setup => {
         Object.assign(setup.server, options, { keepAliveInitialDelay: 7, noDelay: !setup.server.noDelay })

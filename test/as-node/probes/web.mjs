@@ -131,32 +131,6 @@ export function clientOf(kind, tools, port, options = {}, host = HOST) {
     .open(tools, { host, port }, options)
 }
 
-/**
- * Notes the TCP settings that reach a socket's handle, since a program cannot read them back.
- * @returns a function that gives the settings of a socket, with or without TLS
- */
-export async function watchSettings({ net, listen, own, defer }) {
-  const sample = own(net.connect(await listen(net.createServer()), HOST))
-  await next(sample, 'connect')
-  const noted = new WeakMap()
-  const notes = { setNoDelay: on => Boolean(on), setKeepAlive: (on, seconds) => Boolean(on) && seconds }
-  for (const [method, note] of Object.entries(notes)) {
-    let owner = sample._handle
-    while (!Object.hasOwn(owner, method)) owner = Object.getPrototypeOf(owner)
-    const original = owner[method]
-    defer(() => (owner[method] = original))
-    owner[method] = function (...args) {
-      noted.set(this, { ...noted.get(this), [method]: note(...args) })
-      return original.apply(this, args)
-    }
-  }
-  return ({ _handle }) => ({
-    setNoDelay: false,
-    setKeepAlive: false,
-    ...noted.get(_handle._parent ?? _handle),
-  })
-}
-
 // ---- one connection
 
 /**

@@ -1,6 +1,14 @@
 // Gives the probes `putnext/net` and `putnext/dgram` in the shape of Node's modules, put together as the guide shows.
 import { dgramOn } from 'putnext/dgram'
-import { connectTls, createAgent, createSecureAgent, createServer, createUndiciConnector, netOn, serve } from 'putnext/net'
+import {
+  connectTls,
+  createAgent,
+  createSecureAgent,
+  createServer,
+  createUndiciConnector,
+  netOn,
+  serve,
+} from 'putnext/net'
 import { checkNodeConfig, Node } from 'putnext/node'
 import { Agent } from 'undici'
 import { runAll } from './run-all.mjs'
@@ -40,8 +48,8 @@ function connectHttp2(authority, ...rest) {
   const createConnection = (url, options) => {
     const where = { host: url.hostname.replace(/^\[|\]$/g, ''), port: url.port, ...options }
     if ((url.protocol ?? options.protocol) === 'http:') return net.connect(where)
-    const named = net.isIP(where.host) ? {} : { servername: where.host }
-    return connectTls(node, { ALPNProtocols: ['h2'], ...named, ...where })
+    const named = net.isIP(where.host) ? {} : { servername: where.servername || where.host }
+    return connectTls(node, { ALPNProtocols: ['h2'], ...where, ...named })
   }
   const options = { createConnection, ...rest.find(arg => typeof arg === 'object') }
   return http2.connect(
@@ -72,7 +80,12 @@ await runAll({
   net,
   dgram: dgramOn(node),
   tls: changed(tls, { ...servers(tls), connect: connectSecurely }),
-  http: changed(http, { ...servers(http), Agent: agentClass(http, createAgent), setGlobalProxyFromEnv, WebSocket }),
+  http: changed(http, {
+    ...servers(http),
+    Agent: agentClass(http, createAgent),
+    setGlobalProxyFromEnv,
+    WebSocket,
+  }),
   https: changed(https, { ...servers(https), Agent: agentClass(https, createSecureAgent) }),
   http2: changed(http2, {
     createServer: served(http2.createServer),
