@@ -3,13 +3,13 @@
 // This file is a set-up file of vitest, and the module of hooks that it registers.
 
 import { hash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { createRequire, register, SourceMap } from 'node:module'
+import { existsSync, readFileSync } from 'node:fs'
+import nodeModule, { createRequire, SourceMap } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { isMainThread } from 'node:worker_threads'
+import { compileModule } from './compile-module.mjs'
 import { WORKER_ENVIRONMENT, WORKER_OPTIONS } from './worker-options.mjs'
 
-const OPTIONS = { target: 'es2023', typescript: { onlyRemoveTypeImports: true } }
 const ROOT = new URL('../../', import.meta.url).href
 /** Compiled modules and their source maps, named by the hash of their source. */
 const CACHE = fileURLToPath(new URL('build/test/compiled/', ROOT))
@@ -18,8 +18,11 @@ const CACHE = fileURLToPath(new URL('build/test/compiled/', ROOT))
 const maps = new Map()
 
 if (isMainThread) {
-  if (process.execArgv.includes('--expose-internals')) hookInThisThread()
-  else register(import.meta.url)
+  // Node has `registerHooks` since 22.15.
+  const { registerHooks } = /** @type {{ registerHooks?: (hooks: object) => void }} */ (nodeModule)
+  if (process.execArgv.includes('--expose-internals')) wrapLoader()
+  else if (registerHooks !== undefined) registerHooks({ resolve: resolveOurs, load: loadOurs })
+  else nodeModule.register(import.meta.url)
   // Processes that tests fork are to run as a user's do.
   process.execArgv = process.execArgv.filter(option => !WORKER_OPTIONS.includes(option))
   for (const name of Object.keys(WORKER_ENVIRONMENT)) delete process.env[name]
@@ -34,21 +37,39 @@ function isOurs(url) {
   return url.endsWith('.ts') && (url.startsWith(`${ROOT}src/`) || url.startsWith(`${ROOT}test/`))
 }
 
+/** Resolves an import between our modules without asking the file system. @param {string} name @param {string} [parent] */
+function relativeModule(name, parent) {
+  return parent !== undefined && isOurs(parent) && /^\.\.?\/.*\.ts$/.test(name)
+    ? { url: new URL(name, parent).href, format: 'module', shortCircuit: true }
+    : null
+}
+
+/** @param {string} name @param {{ parentURL?: string }} context @param {(name: string, context: object) => object} next */
+function resolveOurs(name, context, next) {
+  return relativeModule(name, context.parentURL) ?? next(name, context)
+}
+
 /**
- * Registered hooks run in another thread, and asking it for each import makes loading four times as dear: 1.5 s more for each
+ * Other TypeScript is left to the product's hooks, and then to Node, which strips types itself.
+ * @param {string} url @param {object} context @param {(url: string, context: object) => object} next
+ */
+function loadOurs(url, context, next) {
+  return isOurs(url) ? loadCompiled(url) : next(url, context)
+}
+
+/**
+ * Hooks of `register` run in another thread, and asking it for each import makes loading four times as dear: 1.5 s more for each
  * process. This wraps the methods of Node's own loader instead. worker-options.mjs allows it on Node 20, which changes no more.
  */
-function hookInThisThread() {
+function wrapLoader() {
   const loader = createRequire(import.meta.url)('internal/modules/esm/loader').getOrInitializeCascadedLoader()
   const nextResolve = loader.resolve.bind(loader)
   const nextLoad = loader.load.bind(loader)
   /** @param {string} name @param {string | undefined} parent @param {object} attributes */
   loader.resolve = (name, parent, attributes) =>
-    parent !== undefined && isOurs(parent) && /^\.\.?\/.*\.ts$/.test(name)
-      ? { url: new URL(name, parent).href, format: 'module' }
-      : nextResolve(name, parent, attributes)
+    relativeModule(name, parent) ?? nextResolve(name, parent, attributes)
   /** Hooks that the product registers come first, as they do after `register`. @param {string} url @param {object} context */
-  loader.load = (url, context) =>
+  loader.load = async (url, context) =>
     isOurs(url)
       ? loadCompiled(url)
       : nextLoad(url, context).catch((/** @type {NodeJS.ErrnoException} */ error) => {
@@ -85,45 +106,9 @@ export function load(url, context, next) {
 }
 
 /** @param {string} url */
-async function loadCompiled(url) {
+function loadCompiled(url) {
   const path = cached(url)
-  if (!existsSync(`${path}.js`)) {
-    const { code, map } = await compile(fileURLToPath(url))
-    mkdirSync(CACHE, { recursive: true })
-    writeWhole(`${path}.map`, JSON.stringify(map))
-    writeWhole(`${path}.js`, code)
-  }
+  if (!existsSync(`${path}.js`)) compileModule(fileURLToPath(url), path)
   const source = readFileSync(`${path}.js`, 'utf8')
   return { format: /** @type {const} */ ('module'), source, responseURL: url, shortCircuit: true }
-}
-
-/** Other processes read the cache meanwhile. @param {string} path @param {string} text */
-function writeWhole(path, text) {
-  writeFileSync(`${path}.${process.pid}`, text)
-  renameSync(`${path}.${process.pid}`, path)
-}
-
-/** @param {string} path @returns {Promise<{ code: string, map?: unknown }>} */
-async function compile(path) {
-  const { transformSync } = await import('rolldown/utils')
-  const compiled = transformSync(path, readFileSync(path, 'utf8'), {
-    ...OPTIONS,
-    tsconfig: false,
-    sourcemap: true,
-  })
-  if (compiled.errors.length > 0) throw compiled.errors[0]
-  if (Object.keys(compiled.helpersUsed).length === 0) return compiled
-  // `using` needs a helper function, which only the bundler has.
-  const { build } = await import('rolldown')
-  const external = (/** @type {string} */ id) => id !== path && !id.startsWith('@oxc-project/')
-  const options = {
-    input: path,
-    platform: /** @type {const} */ ('node'),
-    external,
-    makeAbsoluteExternalsRelative: false,
-    tsconfig: /** @type {const} */ (false),
-    treeshake: false,
-    transform: OPTIONS,
-  }
-  return (await build({ ...options, write: false, output: { sourcemap: 'hidden' } })).output[0]
 }

@@ -1,10 +1,12 @@
 // How the workers of vitest are started. This saves processor time, and changes no result.
 
-/** Only for Node 20, which runs most tests and changes no more: any later version may drop one of these options. */
-export const WORKER_OPTIONS = process.versions.node.startsWith('20.')
+import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
+
+/** Only for the lines of Node that are tested: any later one may drop one of these options. */
+export const WORKER_OPTIONS = PINNED_NODES.has(THIS_NODE)
   ? [
-      // For native-imports.mjs.
-      '--expose-internals',
+      // For native-imports.mjs. Later versions have public hooks in the main thread.
+      ...(THIS_NODE === 20 ? ['--expose-internals'] : []),
       `--import=${new URL('worker-start.mjs', import.meta.url)}`,
       // Each new arena brings a full collection nearer. Those would throw away code that the next case runs again.
       '--no-flush-bytecode',

@@ -1,4 +1,4 @@
-// Runs first in each worker of vitest on Node 20.
+// Runs first in each worker of vitest.
 
 import { executionAsyncResource } from 'node:async_hooks'
 
