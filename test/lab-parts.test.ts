@@ -2,13 +2,13 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
+import { WITH_TYPESCRIPT } from '../scripts/project/worker-options.mjs'
 
-const HOOKS = new URL('../scripts/project/native-imports.mjs', import.meta.url).href
 const PROGRAM = fileURLToPath(new URL('./support/one-lab-part.ts', import.meta.url))
 
 /** In a process of its own, because this one has all parts. */
 const runLab = (text: string) =>
-  spawnSync(process.execPath, ['--import', HOOKS, PROGRAM, `version: 1\nname: x\n${text}`], {
+  spawnSync(process.execPath, [...WITH_TYPESCRIPT, PROGRAM, `version: 1\nname: x\n${text}`], {
     encoding: 'utf8',
   })
 

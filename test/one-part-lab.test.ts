@@ -2,13 +2,13 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
+import { WITH_TYPESCRIPT } from '../scripts/project/worker-options.mjs'
 
-const HOOKS = new URL('../scripts/project/native-imports.mjs', import.meta.url).href
 const PROGRAM = fileURLToPath(new URL('support/one-part-lab.ts', import.meta.url))
 
 /** In a process of its own, because this one has all parts. */
 const play = (mode: string, event: string) =>
-  spawnSync(process.execPath, ['--import', HOOKS, PROGRAM, mode, event], { encoding: 'utf8' })
+  spawnSync(process.execPath, [...WITH_TYPESCRIPT, PROGRAM, mode, event], { encoding: 'utf8' })
 
 it.each(['sim', 'inproc'])("a part's event plays in mode %s", mode => {
   const { stdout, stderr, status } = play(mode, 'greet b with=hello')

@@ -2,17 +2,17 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
+import { WITH_TYPESCRIPT } from '../scripts/project/worker-options.mjs'
 import { declaredServices } from '../src/node/config/services.ts'
 import { givenParts } from '../src/node/given-parts.ts'
 import type { NodePart } from '../src/node/part.ts'
 
-const HOOKS = new URL('../scripts/project/native-imports.mjs', import.meta.url).href
 const PROGRAM = fileURLToPath(new URL('support/one-part.ts', import.meta.url))
 
 /** In a process of its own, because this one has all parts. */
 function runNode(keys: object) {
   const file = JSON.stringify({ version: 1, name: 'n1', arena: { size: '1MiB' }, ...keys })
-  return spawnSync(process.execPath, ['--import', HOOKS, PROGRAM, file], { encoding: 'utf8' })
+  return spawnSync(process.execPath, [...WITH_TYPESCRIPT, PROGRAM, file], { encoding: 'utf8' })
 }
 
 it("a part's key and service take their places among those of the core", () => {

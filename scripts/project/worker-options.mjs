@@ -2,11 +2,16 @@
 
 import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 
+/** For native-imports.mjs. Later versions have public hooks in the main thread. */
+const FOR_HOOKS = THIS_NODE === 20 ? ['--expose-internals'] : []
+
+/** Options with which a process that a test starts imports our TypeScript. */
+export const WITH_TYPESCRIPT = [...FOR_HOOKS, `--import=${new URL('native-imports.mjs', import.meta.url)}`]
+
 /** Only for the lines of Node that are tested: any later one may drop one of these options. */
 export const WORKER_OPTIONS = PINNED_NODES.has(THIS_NODE)
   ? [
-      // For native-imports.mjs. Later versions have public hooks in the main thread.
-      ...(THIS_NODE === 20 ? ['--expose-internals'] : []),
+      ...FOR_HOOKS,
       `--import=${new URL('worker-start.mjs', import.meta.url)}`,
       // Each new arena brings a full collection nearer. Those would throw away code that the next case runs again.
       '--no-flush-bytecode',
