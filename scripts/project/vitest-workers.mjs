@@ -64,12 +64,13 @@ export const apartWorkers = canBeApart
     }
   : { pool: 'forks', fileParallelism: false }
 
-/** Starts the longest files of each project first, so that no worker ends long after the others. */
+/** Starts the longest files of each project first, so that no worker ends long after the others. A new file may be long. */
 export class LongestFirst extends BaseSequencer {
   /** @override @param {import('vitest/node').TestSpecification[]} files */
   async sort(files) {
     const times = keptTimes()
-    const seconds = (/** @type {{ moduleId: string }} */ file) => times[relative('', file.moduleId)] ?? 0
+    const seconds = (/** @type {{ moduleId: string }} */ file) =>
+      times[relative('', file.moduleId)] ?? Number.MAX_SAFE_INTEGER
     return files.toSorted((a, b) => b.project.name.localeCompare(a.project.name) || seconds(b) - seconds(a))
   }
 }
