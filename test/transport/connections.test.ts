@@ -51,6 +51,12 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
   const definitionOn = ({ runtime }: Node) =>
     protocolHosts.get(runtime)!.installed.get(transport)!.definition as TransportDefinition
 
+  it('refuses reusePort', async () => {
+    const { b } = await startNetwork()
+    const open = () => TcpListener.open(b.runtime, { port: 80, transport, reusePort: true })
+    expect(open).toThrow('does not support reusePort')
+  })
+
   it.each([B4, B6])(
     'carries data to %s over a narrow path that loses, repeats and damages',
     async address => {
