@@ -114,6 +114,14 @@ probe('ServerResponse._storeHeader and _header', () => {
   return response._storeHeader && '_header' in response
 })
 
+const ADDED_HEADERS = ['connection', 'content-length', 'transfer-encoding']
+
+/** @param headers - an object, a list of pairs, or a list in which names and values alternate */
+function headerNamesOf(headers: Untyped): unknown[] {
+  if (!Array.isArray(headers)) return Object.keys(headers)
+  return Array.isArray(headers[0]) ? headers.map(([name]) => name) : headers.filter((_, i) => i % 2 === 0)
+}
+
 /** Node caches the real date for the whole process, and a life must not own the timer that clears it. */
 export function takeDateHeader(patches: Patches, date: (life: Life) => string): void {
   patches.swap(http.ServerResponse.prototype, '_storeHeader', function (life, args, original) {
@@ -126,7 +134,10 @@ export function takeDateHeader(patches: Patches, date: (life: Life) => string): 
     }
     const head: string = this._header
     if (!sendDate || /\r\ndate:/i.test(head)) return
-    const at = head.search(/\r\n(?:Connection:|\r\n)/)
+    // Node writes the date after the program's headers, and before those that it adds itself.
+    const given = headerNamesOf(args[1] ?? {}).map(name => String(name).toLowerCase())
+    const added = ADDED_HEADERS.filter(name => !given.includes(name)).map(name => `${name}:`)
+    const at = head.search(new RegExp(`\\r\\n(?:${[...added, '\\r\\n'].join('|')})`, 'i'))
     this._header = `${head.slice(0, at)}\r\nDate: ${date(life)}${head.slice(at)}`
   })
 }
@@ -283,6 +294,12 @@ const builtInLibrary = (name: string) =>
 export const acorn = builtInLibrary('acorn/acorn/dist/acorn')()
 export const acornWalk = builtInLibrary('acorn/acorn-walk/dist/walk')()
 export const loadUndici = builtInLibrary('undici/undici')
+/** The module from which a request of `node:http` reads the global agent. */
+export const agentModule = probe('the module _http_agent', () => {
+  const module: Untyped = process.getBuiltinModule('_http_agent')
+  return module.globalAgent === http.globalAgent && module
+})
+
 export const ADD_REQUEST = probe('Agent.addRequest', () => 'addRequest' in http.globalAgent && 'addRequest')
 
 const freeParser = probe('freeParser', () => (process as Untyped).getBuiltinModule('_http_common').freeParser)

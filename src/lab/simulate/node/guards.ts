@@ -3,6 +3,7 @@ import childProcess from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { Worker } from 'node:worker_threads'
+import { StackError } from '../../../stack/base/errors.ts'
 import { spawnMethod, WORK } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches } from '../patches.ts'
@@ -14,6 +15,7 @@ const REFUSALS: readonly (readonly [RegExp, string, string])[] = [
   [/^(FSEVENTWRAP|STATWATCHER)$/, 'a watcher of files', 'Switch watching off, or poll with a timer.'],
   [/^stdin$/, 'standard input', 'Pass the input in a file, in "args" or in "env".'],
   [/^file stream$/, 'a native stream of a file', 'Use createReadStream().'],
+  [/^STREAMPIPE$/, "HTTP/2's respondWithFile or respondWithFD", 'Pipe a read stream instead.'],
   [/^PIPE/, 'a pipe or a Unix socket', 'Use TCP.'],
   [/^add-on /, 'an add-on with sockets or events of its own', 'Use a package in plain JavaScript.'],
   [/^/, 'unknown asynchronous work', 'Use its synchronous form, or a package in plain JavaScript.'],
@@ -27,7 +29,10 @@ const UNSEEN_CALLS =
 export function refuse(life: Life, kind: string): Error {
   const [, what, advice] = REFUSALS.find(([pattern]) => pattern.test(kind))!
   const hint = life.node === null ? 'Do it before simulate(), or in sim.outside(() => ...).' : advice
-  const error = new Error(`${life.name} uses ${what} (${kind}), which cannot be simulated. ${hint}`)
+  const error = new StackError(
+    'ERR_NOT_SUPPORTED',
+    `${life.name} uses ${what} (${kind}), which cannot be simulated. ${hint}`,
+  )
   life.fail(error)
   return error
 }

@@ -1,7 +1,7 @@
 /** Gives each life its own global variables, HTTP agents and `fetch`. */
 import http from 'node:http'
 import https from 'node:https'
-import { ADD_REQUEST, loadUndici } from '../internals.ts'
+import { ADD_REQUEST, agentModule, loadUndici } from '../internals.ts'
 import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
@@ -54,13 +54,13 @@ export function patchGlobals(patches: Patches): OfLife {
   patches.onUndo(() => Object.setPrototypeOf(globalThis, prototype))
 
   for (const module of [http, https] as Untyped[]) {
-    // Node's requests read the agent from an inner module.
+    // A program may have kept the real agent from before the simulation.
     patches.swap(module.globalAgent, ADD_REQUEST, (_, args) => {
       args[0].agent = module.globalAgent
       return module.globalAgent[ADD_REQUEST](...args)
     })
     const ownerIn = perLife(() => ({ globalAgent: new module.Agent({ keepAlive: true, timeout: 5000 }) }))
-    divide(patches, module, 'globalAgent', ownerIn)
+    divide(patches, module === http ? agentModule : module, 'globalAgent', ownerIn)
   }
   return globalOf
 }
