@@ -278,7 +278,7 @@ export default [
     },
     differences: [
       {
-        ways: ['putnext/net', 'services.app', 'putnext run', 'simulate'],
+        ways: ['putnext/net', 'services.app', 'simulate'],
         documented: 'not doubled',
         value: ({ sizes, ...rest }) => ({ ...rest, sizes: sizes.map(size => size / 2) }),
       },

@@ -4,7 +4,8 @@ import { outcome, received } from './observe.mjs'
 
 const since = '24.19 26.4'
 const differences = [
-  { ways: ['putnext/net', 'services.app', 'simulate'], documented: '`net.BoundSocket`', value: 'absent' },
+  { ways: ['putnext/net', 'simulate'], documented: '`net.BoundSocket`', value: 'absent' },
+  { ways: ['services.app'], documented: '`net.BoundSocket`', threw: 'ENOTSUP' },
 ]
 
 export default [
@@ -45,6 +46,7 @@ export default [
     covers: { 'net.BoundSocketOptions': 'ipv6Only reusePort' },
     async run({ net, listen, own }) {
       if (!net.BoundSocket) return 'absent'
+      new net.BoundSocket({ host: HERE }).close()
       const port = await listen(net.createServer(), { reusePort: true })
       const bind = options =>
         outcome(async () => {

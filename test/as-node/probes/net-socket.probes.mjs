@@ -208,7 +208,6 @@ export default [
   {
     title: "a socket adopts another's handle, and waits to read if asked",
     covers: { 'net.SocketConstructorOpts': 'handle', 'net.source': 'manualStart pauseOnCreate' },
-    differences: [notSimulated('Unix sockets, descriptors')],
     async run(tools) {
       const seen = []
       for (const options of [{ pauseOnCreate: true }, { manualStart: true }]) {

@@ -5,11 +5,13 @@ import { thrown } from './run-probe.mjs'
 
 const left = [...TITLES]
 while (left.length > 0) {
-  // After a failure, `simulate` may run its function again to see whether the failure repeats.
   const outcomes = []
+  let runs = 0
   const failure = await simulate(
     { directory: import.meta.dirname, record: false, link: { delay: '1s' } },
     async sim => {
+      // `simulate` repeats a run that failed, only to add to its report.
+      if (runs++ > 0) return
       const far = await sim.host('far', { services: {} })
       const host = await sim.host('probes', './simulated-host.mjs', { env: { PROBE_FAR: far.address } })
       while (outcomes.length < left.length)
