@@ -11,7 +11,8 @@ import { createServer, netOn, serve } from '../../dist/socket/net.js'
 const [where, key, cert] = process.argv.slice(2)
 const node =
   where === 'stack' && (await Node.start(checkNodeConfig({ version: 1, name: 'n', control: false })))
-const { connect } = node ? netOn(node) : net
+const { connect } = /** @type {typeof net} */ (node ? netOn(node) : net)
+/** @type {string[]} */
 const seen = []
 process.on('uncaughtException', error => seen.push(`uncaught: ${error.message}`))
 
@@ -24,7 +25,7 @@ const throwing = message => () => {
 async function call(server) {
   if (node) serve(server, createServer(node))
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  return connect(server.address().port, '127.0.0.1')
+  return connect(/** @type {net.AddressInfo} */ (server.address()).port, '127.0.0.1')
 }
 
 for (const isSecure of [false, true]) {
@@ -34,6 +35,7 @@ for (const isSecure of [false, true]) {
   const session = http2.connect('http://stack.test', {
     createConnection: () => (isSecure ? tls.connect(secure) : plain),
   })
+  /** @param {string} name */
   const ask = async name => {
     const request = session.request().on('response', () => process.nextTick(throwing(`tick ${name}`)))
     request.on('response', throwing(`response ${name}`))
@@ -44,7 +46,7 @@ for (const isSecure of [false, true]) {
   try {
     session.on('own', throwing('own')).emit('own')
   } catch (error) {
-    seen.push(`caught: ${error.message}`)
+    seen.push(`caught: ${error}`)
   }
 }
 

@@ -113,6 +113,14 @@ describe('tcp/ports', () => {
     expect([choose(tcp), choose(tcp)]).toEqual([65_535, 65_535])
   })
 
+  it('leaves out the port that it calls on its own address, but not on a peer', () => {
+    const tcp = makeTcp({ portFirst: 50_000, portLast: 50_001 })
+    const chosen = (address: typeof US) =>
+      new Set(Array.from({ length: 50 }, () => choose(tcp, 50_000, address)))
+    expect(chosen(US)).toEqual(new Set([50_001]))
+    expect(chosen(PEER)).toEqual(new Set([50_000, 50_001]))
+  })
+
   it('leaves out tuples in TIME-WAIT and half-open ones, and ports of listeners', () => {
     const tcp = makeTcp({ portFirst: 50_000, portLast: 50_003 })
     tcp.timeWait.add(connection(50_000), 0, 1)

@@ -40,6 +40,8 @@ export function choosePort(
   const start = (offset + (portCounters[cell]! >>> 0)) % count
   for (let i = 0; i < count; i++) {
     const port = settings.portFirst + ((start + i) % count)
+    // A connection to a closed port of this host must be refused, and not meet itself.
+    if (port === remotePort && r0 === l0 && r1 === l1 && r2 === l2 && r3 === l3) continue
     if (isFree(tcp, r0, r1, r2, r3, l0, l1, l2, l3, (port << 16) | remotePort, port)) {
       portCounters[cell]! += i
       return port
