@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream'
 import { compileFunction } from 'node:vm'
 import { deflateSync } from 'node:zlib'
 import { StackError } from '../../stack/base/errors.ts'
-import { type Life, outsideLives } from './life.ts'
+import { currentLife, type Life, outsideLives, reenterLife } from './life.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
 import type { Patches, Untyped } from './patches.ts'
 
@@ -318,6 +318,17 @@ export function freeParsersAtEnd(patches: Patches): void {
   patches.swap(RequestParser.prototype, 'remove', function (_, args, original) {
     cancels.get(this)?.()
     return original.apply(this, args)
+  })
+}
+
+/**
+ * Before `upgrade` and `connect` a server frees its parser, within the parser's callback. On Node 20 and 22 that drops
+ * the async context, and the listeners would run outside the simulation.
+ */
+export function keepLifeAfterUpgrade(patches: Patches): void {
+  patches.swap(RequestParser.prototype, 'free', function (life, args, original) {
+    original.apply(this, args)
+    if (currentLife() !== life) reenterLife(life)
   })
 }
 

@@ -20,6 +20,9 @@ export const currentLife = (): Life | undefined => lives.getStore()
 
 export const outsideLives = <T>(work: () => T): T => lives.run(undefined, work)
 
+/** Gives the running callback its life back, after Node has dropped its async context. */
+export const reenterLife = (life: Life): void => lives.enterWith(life)
+
 /** Removes the hooks that follow lives, which slow every promise. The next life brings them back. */
 export const stopFollowingLives = (): void => lives.disable()
 

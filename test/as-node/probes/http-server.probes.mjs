@@ -372,4 +372,18 @@ export default [
       return [data, opcode, pick(await close, 'code wasClean'), kinds]
     },
   },
+  {
+    title: 'a listener of upgrade opens a connection of its own',
+    covers: {},
+    async run(tools) {
+      const { net, own } = tools
+      const port = await tools.listen(net.createServer(socket => socket.end('from behind')))
+      return forEachScheme(tools, {}, (server, connect) => {
+        server.on('upgrade', (_, peer) => own(net.connect(port, HOST)).pipe(own(peer)))
+        const socket = connect()
+        socket.write(`${UPGRADE}\r\n`)
+        return received(socket)
+      })
+    },
+  },
 ]
