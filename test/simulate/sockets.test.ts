@@ -184,7 +184,7 @@ it.each<[string, () => unknown]>([
   ['the Unix socket', () => new net.Socket().connect(path)],
   ['a descriptor', () => net.createServer().listen({ fd: 9_999 })],
   ['a descriptor', () => dgram.createSocket('udp4').bind({ fd: 9_999 })],
-  ['the real network', () => new tls.TLSSocket(undefined as never).connect(0, '127.0.0.1')],
+  ['the real network', () => Reflect.apply(net.Socket, undefined, []).connect(0, '127.0.0.1')],
   ['the real network', () => createSocket('udp4').bind(0, '127.0.0.1')],
   ['the real network', () => lookup('localhost', () => {})],
   ['the real network', () => promisedLookup('localhost')],
@@ -193,6 +193,16 @@ it.each<[string, () => unknown]>([
 ])('%s fails the test, though the error is caught (%#)', async (text, open) => {
   await expect(withPair(a => a.run(() => Promise.resolve().then(open).catch(String)))).rejects.toThrow(text)
 })
+
+it('a TLS socket that a program constructs connects on its host', () =>
+  withPair(async a => {
+    const port = await a.run(async () => {
+      const server = net.createServer().listen(443)
+      new tls.TLSSocket(undefined as never).on('error', () => {}).connect(443, '127.0.0.1')
+      return ((await once(server, 'connection'))[0] as net.Socket).localPort
+    })
+    expect(port).toBe(443)
+  }))
 
 it('the body of a test has no network', async () => {
   await expect(withPair(async () => net.createServer().listen(0, '127.0.0.1'))).rejects.toThrow(

@@ -115,7 +115,7 @@ describe('tcp/ports', () => {
 
   it('leaves out the port that it calls on its own address, but not on a peer', () => {
     const tcp = makeTcp({ portFirst: 50_000, portLast: 50_001 })
-    const chosen = (address: typeof US) =>
+    const chosen = (address: readonly number[]) =>
       new Set(Array.from({ length: 50 }, () => choose(tcp, 50_000, address)))
     expect(chosen(US)).toEqual(new Set([50_001]))
     expect(chosen(PEER)).toEqual(new Set([50_000, 50_001]))
