@@ -57,7 +57,8 @@ describe.each(WAYS)('%s', way => {
       const [kernel, ours] = [await reportOf('kernel', probe.title), await reportOf(way, probe.title)]
       const difference = differenceOf(probe, way)
       expect(ours.outcome).toEqual(expected(kernel.outcome.value, difference))
-      if (!difference?.usesKernel) expect(ours.kernelCalls, "calls on the kernel's sockets").toEqual([])
+      if (difference?.usesKernel) expect(ours.kernelCalls).not.toEqual([])
+      else expect(ours.kernelCalls, "calls on the kernel's sockets").toEqual([])
     })
 })
 
