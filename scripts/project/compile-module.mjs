@@ -7,10 +7,15 @@ import { dirname } from 'node:path'
 
 const OPTIONS = { target: 'es2023', typescript: { onlyRemoveTypeImports: true } }
 
-/** @type {typeof import('rolldown/utils') | undefined} Loaded on demand: most processes find all modules in the cache. */
+/**
+ * @type {typeof import('rolldown/utils') | undefined} Loaded on demand: most processes find all modules in the cache.
+ */
 let compiler
 
-/** @param {string} source path of the module @param {string} target path of the code and its map, without their endings */
+/**
+ * @param {string} source path of the module
+ * @param {string} target path of the code and its map, without their endings
+ */
 export function compileModule(source, target) {
   compiler ??= /** @type {typeof import('rolldown/utils')} */ (
     createRequire(import.meta.url)('rolldown/utils')

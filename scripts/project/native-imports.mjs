@@ -37,14 +37,22 @@ function isOurs(url) {
   return url.endsWith('.ts') && (url.startsWith(`${ROOT}src/`) || url.startsWith(`${ROOT}test/`))
 }
 
-/** Resolves an import between our modules without asking the file system. @param {string} name @param {string} [parent] */
+/**
+ * Resolves an import between our modules without asking the file system.
+ * @param {string} name
+ * @param {string} [parent]
+ */
 function relativeModule(name, parent) {
   return parent !== undefined && isOurs(parent) && /^\.\.?\/.*\.ts$/.test(name)
     ? { url: new URL(name, parent).href, format: 'module', shortCircuit: true }
     : null
 }
 
-/** @param {string} name @param {{ parentURL?: string }} context @param {(name: string, context: object) => object} next */
+/**
+ * @param {string} name
+ * @param {{ parentURL?: string }} context
+ * @param {(name: string, context: object) => object} next
+ */
 function resolveOurs(name, context, next) {
   return relativeModule(name, context.parentURL) ?? next(name, context)
 }
@@ -58,8 +66,9 @@ function loadOurs(url, context, next) {
 }
 
 /**
- * Hooks of `register` run in another thread, and asking it for each import makes loading four times as dear: 1.5 s more for each
- * process. This wraps the methods of Node's own loader instead. worker-options.mjs allows it on Node 20, which changes no more.
+ * Hooks of `register` run in another thread, and asking it for each import makes loading four times as dear: 1.5 s more
+ * for each process. This wraps the methods of Node's own loader instead. worker-options.mjs allows it on Node 20, which
+ * changes no more.
  */
 function wrapLoader() {
   const loader = createRequire(import.meta.url)('internal/modules/esm/loader').getOrInitializeCascadedLoader()

@@ -43,6 +43,7 @@ export const INTERNALS = [
   'src/tools/cli/node/try-start.',
   'src/tools/cli/run/',
   'test/as-node/',
+  'test/interop/event-order.',
   'test/interop/outlives-node.',
   'test/interop/program-handles.',
   'test/interop/program-names.',

@@ -98,7 +98,11 @@ function choose({ size, names }, done) {
   )
 }
 
-/** Passes the request on to vitest and to the tests. @param {Size} size @param {readonly string[] | null} doneFiles those that --rest leaves out */
+/**
+ * Passes the request on to vitest and to the tests.
+ * @param {Size} size
+ * @param {readonly string[] | null} doneFiles those that --rest leaves out
+ */
 function setEnvironment(size, doneFiles) {
   const temporary = mkdtempSync(join(tmpdir(), 'npm-'))
   process.once('exit', () => rmSync(temporary, { recursive: true, force: true }))
@@ -136,7 +140,10 @@ async function tryTimeoutsAgain(outcome) {
   return { ...outcome, secondTries, counts: { ...counts, failures: [] } }
 }
 
-/** @param {readonly Outcome[]} outcomes @returns {import('./vitest-counts.mjs').Counts['files']} those run on this Node */
+/**
+ * @param {readonly Outcome[]} outcomes
+ * @returns {import('./vitest-counts.mjs').Counts['files']} those run on this Node
+ */
 const filesOf = outcomes =>
   outcomes.flatMap(({ counts }) => counts.files).filter(({ node }) => node === THIS_NODE)
 

@@ -60,7 +60,10 @@ export function findLeftOut(all, { files, skipped }) {
     }))
 }
 
-/** @param {Counts['files']} files those of all runs @returns {Failure[]} the files that ran twice on one version of Node */
+/**
+ * @param {Counts['files']} files those of all runs
+ * @returns {Failure[]} the files that ran twice on one version of Node
+ */
 export function findRunTwice(files) {
   const runs = files.map(({ name, node }) => `${name} ran twice on Node ${node}`)
   const twice = new Set(runs.filter((run, at) => runs.indexOf(run) < at))

@@ -64,7 +64,9 @@ export const apartWorkers = canBeApart
     }
   : { pool: 'forks', fileParallelism: false }
 
-/** Starts the longest files of each project first, so that no worker ends long after the others. A new file may be long. */
+/**
+ * Starts the longest files of each project first, so that no worker ends long after the others. A new file may be long.
+ */
 export class LongestFirst extends BaseSequencer {
   /** @override @param {import('vitest/node').TestSpecification[]} files */
   async sort(files) {

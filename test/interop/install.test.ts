@@ -33,8 +33,8 @@ const cannot = ['npm', 'git'].filter(command => installed(command) === '').map(n
 const reason = missing('shim', 'namespaces', 'tun') || cannot.join(', ')
 
 /**
- * Variables that vitest and `npm run` set. Those with which the machine reaches its registry stay: NODE_EXTRA_CA_CERTS, and npm's
- * settings for it.
+ * Variables that vitest and `npm run` set. Those with which the machine reaches its registry stay: NODE_EXTRA_CA_CERTS,
+ * and npm's settings for it.
  */
 const OF_THE_TEST_RUN =
   /^(VITEST|NODE_(ENV|OPTIONS|PATH)$|npm_(?!config_(registry|ca|cafile|strict_ssl|(https_|no)?proxy)$))/

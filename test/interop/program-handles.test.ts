@@ -1,4 +1,7 @@
-/** `putnext run` on the Node that runs this test: each method and flag of its handles is redirected, harmless or refused. */
+/**
+ * `putnext run` on the Node that runs this test: each method and flag of its handles is redirected, harmless or
+ * refused.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'

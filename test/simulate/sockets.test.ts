@@ -3,9 +3,11 @@ import dgram from 'node:dgram'
 import dns from 'node:dns'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import http from 'node:http'
 import net from 'node:net'
 import os from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import tls from 'node:tls'
 import { afterAll, expect, it } from 'vitest'
 import { type Sim, type SimHost, simulate } from '../../src/simulate.ts'
@@ -203,6 +205,49 @@ it('a TLS socket that a program constructs connects on its host', () =>
     })
     expect(port).toBe(443)
   }))
+
+it.skipIf(!process.allowedNodeEnvironmentFlags.has('--use-env-proxy'))(
+  "Node's built-in proxy serves the host that asks for it, and no other (needs Node 22)",
+  async () => {
+    const real = (): unknown =>
+      [2, 1]
+        .map(version => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`)))
+        .find(Boolean)
+    // This loads Node's undici, which sets its dispatcher.
+    new Headers()
+    const before = real()
+    const ask = async (): Promise<string[]> => [
+      await (await fetch('http://a/')).text(),
+      await text((await once(http.get('http://a/'), 'response'))[0]),
+    ]
+    await withPair(async (a, b, sim) => {
+      const answer = (body: string): http.Server => http.createServer((_, response) => response.end(body))
+      await a.run(() => once(answer('origin').listen(80), 'listening'))
+      await b.run(() => {
+        const inner = answer('proxy')
+        const proxy = answer('proxy').on('connect', (_, socket) => {
+          socket.write('HTTP/1.1 200 OK\r\n\r\n')
+          inner.emit('connection', socket)
+        })
+        return once(proxy.listen(3128), 'listening')
+      })
+      const env = { HTTP_PROXY: 'http://b:3128' }
+      const byVariable = await sim.host('c', './empty.cjs', { env: { ...env, NODE_USE_ENV_PROXY: '1' } })
+      const byCall = await sim.host('d', './empty.cjs', { env })
+      expect(await byVariable.run(ask)).toEqual(['proxy', 'proxy'])
+      expect(await byCall.run(ask)).toEqual(['origin', 'origin'])
+      if (!('setGlobalProxyFromEnv' in http)) return
+      const undo = await byCall.run(() => Reflect.get(http, 'setGlobalProxyFromEnv')() as () => void)
+      expect([await byCall.run(ask), await a.run(ask)]).toEqual([
+        ['proxy', 'proxy'],
+        ['origin', 'origin'],
+      ])
+      expect(real()).toBe(before)
+      await byCall.run(undo)
+      expect(await byCall.run(ask)).toEqual(['origin', 'origin'])
+    })
+  },
+)
 
 it('the body of a test has no network', async () => {
   await expect(withPair(async () => net.createServer().listen(0, '127.0.0.1'))).rejects.toThrow(

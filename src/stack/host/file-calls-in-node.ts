@@ -14,8 +14,8 @@ const below = (fd: number | undefined, name: string): Buffer =>
 const pathOf = (fd?: number): Buffer => fs.readlinkSync(itself(fd), 'buffer')
 
 /**
- * Converts a timestamp to seconds for Node, as text: it takes a negative number for "now". Nanosecond values of 10^9 or more
- * mean "now" or "unchanged".
+ * Converts a timestamp to seconds for Node, as text: it takes a negative number for "now". Nanosecond values of 10^9 or
+ * more mean "now" or "unchanged".
  */
 function secondsOf(seconds: number, nanoseconds: number, beforeNs: bigint): string {
   if (nanoseconds < 1e9) return String(utimesSeconds(seconds, nanoseconds))

@@ -31,6 +31,7 @@ export class DgramReceiver {
   /** The last peer's address as words and as text: most datagrams come from the same peer as the previous one. */
   private lastWords: [number, number, number, number] = [0, 0, 0, 0]
   private lastText = ''
+  private isWaiting = false
 
   constructor(stream: Stream, family: 4 | 6, to: DatagramReceiver) {
     this.stream = stream
@@ -44,7 +45,7 @@ export class DgramReceiver {
 
   private receive(): void {
     const { stream } = this
-    if (this.to.mustWait?.() === true) return void setImmediate(() => stream.isClosed || qenable(stream.top))
+    if (this.to.mustWait?.() === true) return this.wait()
     try {
       for (let left = TURN_MESSAGES; left > 0 && !stream.isClosed; left--) {
         const mp = stream.getmsg()
@@ -55,6 +56,21 @@ export class DgramReceiver {
     } finally {
       if (!stream.isClosed && stream.top.first !== null) qenable(stream.top)
     }
+  }
+
+  /** Counts as a pending event, so that the stack's turn ends soon, and does not fill the queue meanwhile. */
+  private wait(): void {
+    if (this.isWaiting) return
+    this.isWaiting = true
+    this.stream.runtime.scheduler.programEvents++
+    setImmediate(DgramReceiver.resume, this)
+  }
+
+  private static resume(receiver: DgramReceiver): void {
+    const { stream } = receiver
+    receiver.isWaiting = false
+    stream.runtime.scheduler.eventDue()
+    if (!stream.isClosed) qenable(stream.top)
   }
 
   private receiveData(mp: Mblk): void {

@@ -304,7 +304,8 @@ export default [
     covers: { 'dgram.Socket': 'setBroadcast' },
     async run(tools) {
       const socket = await bound(tools)
-      // Its source keeps the datagram on the loopback. Only the permission is compared: these nodes have no link for it.
+      // Its source keeps the datagram on the loopback. Only the permission is compared: these nodes have no link for
+      // it.
       const isForbidden = async () =>
         (await send(socket, 'x', portOf(socket), '255.255.255.255')) === 'EACCES'
       const without = await isForbidden()

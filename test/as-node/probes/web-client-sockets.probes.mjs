@@ -333,4 +333,13 @@ export default [
       }
     },
   },
+  {
+    title: 'pipe makes a TLS socket for a Unix path',
+    covers: { 'tls.source': 'pipe' },
+    async run({ tls, own }) {
+      const hasPort = pipe => 'connect6' in own(new tls.TLSSocket(undefined, { pipe }))._handle._parent
+      return { with: hasPort(true), without: hasPort(false) }
+    },
+    differences: [notSimulated('Unix sockets')],
+  },
 ]

@@ -20,7 +20,7 @@ export default [
     names: {
       'http.source': 'encoding',
       'http2.source': 'autoDestroy decodeStrings ownsFd',
-      'tls.source': 'pipe singleUse',
+      'tls.source': 'singleUse',
     },
     noContact: "Node sets these for its own objects, in place of the program's value",
   },

@@ -13,7 +13,9 @@ const ALGORITHMS: Readonly<Record<number, readonly [string, Decompress | undefin
   3: ['zstd', zstdDecompressSync],
 }
 
-/** @returns as `message` the body of the message Certificate; null if the bytes are damaged or the algorithm is unknown */
+/**
+ * @returns as `message` the body of the message Certificate; null if the bytes are damaged or the algorithm is unknown
+ */
 export function decompressCertificate(body: Buffer): { algorithm: string; message: Buffer | null } {
   const fields = new TlsFields(body)
   const id = fields.number(2)

@@ -16,8 +16,8 @@ export function divide(patches: Patches, object: Untyped, key: string, ownerIn: 
   patches.define(object, key, { get: () => owner()[key], set: value => Reflect.set(owner(), key, value) })
 }
 
-/** @returns a function that returns the `globalThis` of a life's modules */
-export function patchGlobals(patches: Patches): OfLife {
+/** @returns functions that return the `globalThis` of a life's modules, and the library behind its `fetch` */
+export function patchGlobals(patches: Patches): { globalOf: OfLife; undiciOf: OfLife } {
   const names = Object.getOwnPropertyNames(globalThis)
   const divided = new Set(['globalThis', 'global'])
   const divideOnce = (key: string | symbol): void => {
@@ -62,5 +62,5 @@ export function patchGlobals(patches: Patches): OfLife {
     const ownerIn = perLife(() => ({ globalAgent: new module.Agent({ keepAlive: true, timeout: 5000 }) }))
     divide(patches, module === http ? agentModule : module, 'globalAgent', ownerIn)
   }
-  return globalOf
+  return { globalOf, undiciOf }
 }

@@ -12,10 +12,12 @@ import { keepBuiltIns } from './built-ins.ts'
 import { divide, patchGlobals } from './globals.ts'
 import { LifeModules } from './modules.ts'
 import { type LifeProgramOptions, makeProcess } from './process.ts'
+import { patchProxies } from './proxies.ts'
 import { resolve, sourceOf } from './sources.ts'
 
 const programs = new WeakMap<Life, { readonly process: Untyped; readonly modules: LifeModules }>()
 let globalOf: (life: Life) => Untyped
+let useEnvProxies: (life: Life) => void
 
 /** Resolves to the file's exports, after its top-level `await`. Never settles if the life ends before that. */
 export function loadProgram(life: Life, path: string, options: LifeProgramOptions): Promise<Untyped> {
@@ -29,6 +31,7 @@ export function loadProgram(life: Life, path: string, options: LifeProgramOption
     const console = Object.assign(new Console(process.stdout, process.stderr), { Console })
     const modules = new LifeModules(Object.assign(globalOf(life), { process, console }), file)
     programs.set(life, { process, modules })
+    useEnvProxies(life)
     return sourceOf(file).links ? modules.import(file) : modules.require(file)
   })
   return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
@@ -70,6 +73,8 @@ export function patchPrograms(patches: Patches): void {
       stream.write(bytes)
       return name.endsWith('Sync') ? bytes.length : process.nextTick(args.at(-1), null, bytes.length, data)
     })
-  globalOf = patchGlobals(patches)
+  const globals = patchGlobals(patches)
+  globalOf = globals.globalOf
+  useEnvProxies = patchProxies(patches, globals.undiciOf)
   keepBuiltIns(patches)
 }

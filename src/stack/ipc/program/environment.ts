@@ -33,7 +33,9 @@ export function dropsPreload(words: readonly string[]): string | null {
 export const PERMISSION_REFUSAL =
   "a program under Node's permission model cannot use a node's sockets. Run it without --permission"
 
-/** Detects a `node` command with the permission model. Node may not even let it read the preload, which would say so. */
+/**
+ * Detects a `node` command with the permission model. Node may not even let it read the preload, which would say so.
+ */
 export function hasPermissionModel([program, ...words]: readonly string[]): boolean {
   if (!/^node(js)?$/.test(basename(String(program)))) return false
   const isOption = (word: string, i: number): boolean =>

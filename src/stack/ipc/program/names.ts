@@ -166,8 +166,8 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
     of: serversOf,
     prepare(resolver) {
       const wrong = apply(resolver)
-      // While queries are pending (a positive status), the resolver keeps its former servers. Otherwise fail, instead of
-      // falling back to the host's own name servers or to another local address.
+      // While queries are pending (a positive status), the resolver keeps its former servers. Otherwise fail, instead
+      // of falling back to the host's own name servers or to another local address.
       return applied.has(resolver) && wrong > 0 ? 0 : wrong
     },
   }

@@ -6,7 +6,9 @@ import net from 'node:net'
 import type { NodeTcpHandle } from './node-handles.ts'
 import type { TcpPart } from './tcp.ts'
 
-/** Node calls this method for each object of a transfer list, before it detaches any. It returns the object's handles. */
+/**
+ * Node calls this method for each object of a transfer list, before it detaches any. It returns the object's handles.
+ */
 const TRANSFER_LIST = 'messaging_transfer_list_symbol'
 
 type Transferable = Record<symbol, (this: unknown) => readonly unknown[]>
@@ -29,6 +31,6 @@ export function refuseTransfers(tcp: TcpPart): void {
 }
 
 function notTransferable(name: string): Error {
-  const message = `A net.${name} on a Putnext node cannot move to another thread. Let each thread listen with reusePort instead`
+  const message = `A net.${name} on a Putnext node cannot move to another thread. Listen there with reusePort`
   return Object.assign(new Error(message), { code: 'ERR_WORKER_HANDLE_NOT_TRANSFERABLE' })
 }
