@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
 import net from 'node:net'
+import { nextTick } from 'node:process'
 import tls from 'node:tls'
 import { checkNodeConfig, Node } from '../../dist/node/index.js'
 import { createServer, netOn, serve } from '../../dist/socket/net.js'
@@ -37,7 +38,7 @@ for (const isSecure of [false, true]) {
   })
   /** @param {string} name */
   const ask = async name => {
-    const request = session.request().on('response', () => process.nextTick(throwing(`tick ${name}`)))
+    const request = session.request().on('response', () => nextTick(throwing(`tick ${name}`)))
     request.on('response', throwing(`response ${name}`))
     await once(request.on('data', throwing(`data ${name}`)), 'end')
   }

@@ -5,11 +5,9 @@
 import http from 'node:http'
 import https from 'node:https'
 import net from 'node:net'
-import { coded } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { fromRequest } from './net-arguments.ts'
 import { connect } from './net-socket.ts'
-import { isOnStack } from './net-socket-handle.ts'
 import { checkStack } from './net-stack.ts'
 import { withTlsOn } from './net-tls.ts'
 import { agentHoldsConnect } from './net-version.ts'
@@ -26,14 +24,15 @@ interface AgentRequest {
 
 const isObject = (value: unknown): value is AgentRequest => typeof value === 'object' && value !== null
 
-/** A program that calls `createConnection` itself may pass the options of a request. */
-const forSocket = (argument: unknown): unknown =>
-  isObject(argument) && argument._agentKey === undefined ? fromRequest(argument) : argument
+/** A program that calls `createConnection` itself may pass the options of a request, also after a port. */
+function forSocket(argument: unknown, at: number): unknown {
+  if (!isObject(argument) || argument._agentKey !== undefined) return argument
+  return at === 0 ? fromRequest(argument) : { ...argument, path: undefined }
+}
 
 /** Calls an agent's `createConnection`, and puts the socket that it opens on the stack. */
 function connectOn(host: SocketHost, create: Connect, agent: unknown, given: readonly unknown[]): net.Socket {
   const args = given.map(forSocket)
-  const request = args.find(isObject)
   let isTaken = false
   // Only the first call is the agent's. A `lookup` of the program may open sockets of its own.
   const ours = (nodes: Connect): Connect =>
@@ -42,15 +41,11 @@ function connectOn(host: SocketHost, create: Connect, agent: unknown, given: rea
       isTaken = true
       return connect(host, ...(args as [never]))
     }
-  const socket = withTlsOn(host, request?.blockList, () =>
+  return withTlsOn(host, args.find(isObject) ?? {}, () =>
     whileReplaced(net, 'connect', ours, () =>
       whileReplaced(net, 'createConnection', ours, () => create.apply(agent ?? {}, args)),
     ),
   )
-  // A later Node may open its socket in another way.
-  if (request?.socket || !Reflect.get(socket, '_handle') || isOnStack(socket)) return socket
-  socket.destroy()
-  throw coded(Error, 'ENOTSUP', `this agent would connect through the kernel on Node ${process.version}`)
 }
 
 /** Caches one class per stack, so that a change to its prototype applies to all of that stack's agents, as in Node. */

@@ -2,12 +2,14 @@
  * TLS clients on our stack. Node's own `tls.connect` makes the socket and reads all options; it only gets a
  * {@link NetSocketHandle} in place of libuv's handle.
  */
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import tls from 'node:tls'
+import { coded } from './errors.ts'
 import type { SocketHost } from './host.ts'
 import { fromRequest, readCall } from './net-arguments.ts'
 import { Connecting, type ConnectOptions, withLookup } from './net-connect.ts'
-import { NetSocketHandle } from './net-socket-handle.ts'
+import { closedError } from './net-errors.ts'
+import { isOnStack, NetSocketHandle } from './net-socket-handle.ts'
 import { checkStack } from './net-stack.ts'
 import { checkBlockList } from './net-types.ts'
 import { whileReplaced } from './while-replaced.ts'
@@ -39,15 +41,18 @@ export function wrapOnStack(
   let handle: NetSocketHandle
   let connecting: Connecting | null = null
   let serverName: string | undefined
+  const failures = new Map<string, unknown>()
   const inherited = Object.getPrototypeOf(socket) as tls.TLSSocket
   const methods = {
     /** Node calls this again, with a handle of libuv, for each further address that it tries. */
     _wrapHandle(_socket?: unknown, given?: LibuvHandle): unknown {
       given?.close()
-      handle = Object.assign(NetSocketHandle.belowTls(host, socket), { blockList, serverName })
+      handle = Object.assign(NetSocketHandle.belowTls(host, socket), { blockList, serverName, failures })
       return wrap.call(socket, null, handle, false)
     },
     connect(...args: unknown[]): tls.TLSSocket {
+      // Node would go on with a plain socket of the kernel.
+      if (socket.destroyed) throw closedError()
       const { options, callback } = readCall<ConnectOptions>(Array.isArray(args[0]) ? args[0] : args)
       connecting = new Connecting(host, options)
       serverName = handle.serverName = options.serverName ?? (options.host || undefined)
@@ -56,6 +61,10 @@ export function wrapOnStack(
         withLookup(host, options) as never,
         (callback ?? undefined) as never,
       )
+    },
+    /** As in `Socket`: between attempts, this would lose a pending `end()`. */
+    _undestroy(): void {
+      if (!socket.connecting) Reflect.get(inherited, '_undestroy').call(socket)
     },
     destroy(error?: Error, ...more: []): tls.TLSSocket {
       const isOpening = error && connecting !== null && !handle.hasConnected && !socket.destroyed
@@ -69,10 +78,15 @@ export function wrapOnStack(
 }
 
 /**
- * Runs `work`, and moves the first TLS socket that it makes without a `socket` onto the stack.
- * @param blockList - addresses that it must not connect to. Node's TLS has no such option
+ * Runs `open`, and moves the first TLS socket that it makes without a `socket` onto the stack.
+ * @param options - of the connection. Node's TLS has no `blockList`, so that is applied here
+ * @throws Error `ENOTSUP` if the socket that `open` returns would connect through the kernel
  */
-export function withTlsOn<T>(host: SocketHost, blockList: unknown, work: () => T): T {
+export function withTlsOn<S extends Socket>(
+  host: SocketHost,
+  { blockList, socket: below }: { readonly blockList?: unknown; readonly socket?: unknown },
+  open: () => S,
+): S {
   const checked = blockList ? checkBlockList(blockList) : undefined
   let isTaken = false
   const replacement = (wrap: WrapHandle): WrapHandle =>
@@ -81,7 +95,15 @@ export function withTlsOn<T>(host: SocketHost, blockList: unknown, work: () => T
       isTaken = true
       return wrapOnStack(host, this, wrap, checked)
     }
-  return whileReplaced(tls.TLSSocket.prototype, '_wrapHandle', replacement, work)
+  const socket = whileReplaced(tls.TLSSocket.prototype, '_wrapHandle', replacement, open)
+  // A later Node, or a library that wraps its functions, may open the socket in another way.
+  if (below || !Reflect.get(socket, '_handle') || isOnStack(socket)) return socket
+  socket.destroy()
+  throw coded(
+    Error,
+    'ENOTSUP',
+    'this socket would connect through the kernel: pass one of the stack\'s as "socket"',
+  )
 }
 
 /**
@@ -96,10 +118,10 @@ export function connectTls(
   listener?: () => void,
 ): tls.TLSSocket {
   checkStack(host, 'connectTls')
-  const { blockList, noDelay, keepAlive, keepAliveInitialDelay } = options as ConnectOptions
+  const { noDelay, keepAlive, keepAliveInitialDelay } = options as ConnectOptions
   const { host: name = '' } = options
   const all = { ...(isIP(name) === 0 && name !== '' && { servername: name }), ...fromRequest(options) }
-  const socket = withTlsOn(host, blockList, () => tls.connect(all, listener))
+  const socket = withTlsOn(host, options, () => tls.connect(all, listener))
   if (options.socket) return socket
   // Older versions of Node do not pass these on.
   if (noDelay) socket.setNoDelay(true)

@@ -81,7 +81,7 @@ function secure(
   const session = sessions.get(key)
   const socket = connectTls(host, {
     ...settings,
-    ...(httpSocket ? { socket: httpSocket } : placeOf(request, 443)),
+    ...(httpSocket ? { socket: httpSocket, host: hostname } : placeOf(request, 443)),
     servername,
     ALPNProtocols: allowH2 ? ['http/1.1', 'h2'] : ['http/1.1'],
     ...(session === undefined ? {} : { session }),

@@ -5,6 +5,7 @@
  */
 import { AsyncResource, executionAsyncId, executionAsyncResource } from 'node:async_hooks'
 import { EventEmitter } from 'node:events'
+import { nextTick } from 'node:process'
 import { closeKey, closeNewHandle } from './node-handle.ts'
 import { whileReplaced } from './while-replaced.ts'
 
@@ -13,6 +14,8 @@ type Call = (this: unknown, ...args: unknown[]) => unknown
 let waiting: (() => void)[] = []
 /** Number of guarded calls on the call stack; -1 while no action runs. */
 let depth = -1
+/** Whether {@link runTicks} is pending or running. */
+let areTicksGuarded = false
 
 /**
  * Runs `action` at the end of this pass of the event loop. It must not call Node's C++ side from within an async
@@ -50,19 +53,32 @@ function report(error: unknown): void {
   })
 }
 
-function runGuarded(action: Call, ...args: unknown[]): void {
+/** @returns false if `action` threw */
+function runGuarded(action: () => void): boolean {
   try {
-    action(...args)
+    action()
+    return true
   } catch (error) {
     report(error)
+    return false
   }
 }
 
-function runTick(callback: Call, args: unknown[]): void {
-  if (depth < 0) return void callback(...args)
-  depth++
-  runGuarded(callback, ...args)
-  depth--
+/** Puts {@link runTicks} before the ticks that the running callback is about to queue, by whichever function. */
+function guardNextTicks(): void {
+  if (depth < 0 || areTicksGuarded) return
+  areTicksGuarded = true
+  nextTick(runTicks)
+}
+
+/** Runs all further ticks and promises in Node's place, where their exceptions can be caught. */
+function runTicks(): void {
+  if (depth >= 0) {
+    depth++
+    while (!runGuarded(Reflect.get(process, '_tickCallback')));
+    depth--
+  }
+  areTicksGuarded = false
 }
 
 /** A program may keep a function that it got meanwhile, so each original has one replacement, which stays right. */
@@ -71,16 +87,16 @@ function cached(make: (original: Call) => Call): (original: Call) => Call {
   return original => made.get(original) ?? made.set(original, make(original)).get(original)!
 }
 
-const guardTicks = cached(
-  nextTick =>
-    (callback, ...args) =>
-      typeof callback === 'function' ? nextTick(runTick, callback, args) : nextTick(callback),
-)
+const guardTicks = cached(original => (...args) => {
+  guardNextTicks()
+  return original(...args)
+})
 
 const guardEvents = cached(
   emit =>
     function (...args) {
       if (depth !== 0) return emit.apply(this, args)
+      guardNextTicks()
       depth++
       try {
         return emit.apply(this, args)
