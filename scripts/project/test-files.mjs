@@ -37,18 +37,13 @@ export const CORE = [
 /** Starts of the paths of the tests that touch Node's internals. They run on every pinned version of Node. */
 export const INTERNALS = [
   // Sockets, and programs on a node's stack
-  'src/stack/ipc/',
+  'src/stack/ipc/program/',
   'src/stack/kernel/',
   'src/stack/socket/',
-  'src/tools/cli/node/try-start.',
-  'src/tools/cli/run/',
   'test/as-node/',
   'test/interop/event-order.',
-  'test/interop/outlives-node.',
   'test/interop/program-handles.',
   'test/interop/program-names.',
-  'test/interop/unchanged-programs.',
-  'test/ipc/',
   'test/net/',
   'test/processors-programs.',
   // TLS
@@ -66,6 +61,12 @@ export const INTERNALS = [
   'test/project/code-cache.',
   // Node's versions truncate the times of files differently
   'src/stack/host/file-times.',
+]
+
+/** The longest of those. CI runs them on 20, 22 and 26; it spends Node 24's share of time on plain `scripts/test`. */
+export const NOT_ON_24 = [
+  'test/processors-programs.test.ts',
+  ...['guide', 'known-bugs', 'repeat'].map(name => `test/simulate/${name}.test.ts`),
 ]
 
 /** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */
