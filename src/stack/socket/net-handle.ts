@@ -212,6 +212,7 @@ export class TcpHandle extends AsyncResource {
         scheduler.programEvents--
         this.due = false
         this.endEvent()
+        scheduler.expectsMore = false
       }
     })
   }

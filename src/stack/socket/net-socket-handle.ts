@@ -391,7 +391,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     scheduler.expectsMore = this.#isHttp2 && this.#owesAnswer && bytes <= PART_BYTES
     this.#owesAnswer = false
     const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
-    scheduler.expectsMore = false
+    // Within a read, the stack is woken only when that ends.
+    scheduler.expectsMore &&= this.#isFeeding
     // As on the kernel's sockets, HTTP/2 goes on at once, and TLS after an immediate.
     if (answer === null && this.#isHttp2 && this.#isFeeding) this.#accepted = request
     else if (answer === null && this.#isHttp2) process.nextTick(finishWrite, this, request)
@@ -421,6 +422,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
 
   #completeWrite(request: object): void {
     this.#isWriting = false
+    this.#owesAnswer = false
     this.#accepted = request
     this.#feed(null)
     this.#shutdownNow()

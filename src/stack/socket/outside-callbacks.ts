@@ -74,8 +74,9 @@ function guardNextTicks(): void {
 /** Runs all further ticks and promises in Node's place, where their exceptions can be caught. */
 function runTicks(): void {
   if (depth >= 0) {
+    const runAll = Reflect.get(process, '_tickCallback') ?? nothing
     depth++
-    while (!runGuarded(Reflect.get(process, '_tickCallback')));
+    while (!runGuarded(runAll));
     depth--
   }
   areTicksGuarded = false
