@@ -40,7 +40,10 @@ describe('through a partition and a crash', () => {
       expect(Math.abs(sim.now - cutAt - 10_000)).toBeLessThan(caller === 'undici' ? 1000 : 5)
       await sim.heal()
       await sim.sleep('1min')
+      // TCP's timer may still be backed off beyond the call's deadline, so this call must lose no segment.
+      await sim.impair(client, server, { loss: '0%' })
       expect(await echo('healed')).toBe('healed')
+      await sim.reset(client, server)
 
       await server.crash()
       await sim.sleep('5s')

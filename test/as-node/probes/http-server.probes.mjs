@@ -124,17 +124,25 @@ export default [
     run: tools =>
       forEach(
         {
-          headers: [{ headersTimeout: 5 }, 'GET / HTTP/1.1\r\n'],
-          body: [{ requestTimeout: 5 }, 'PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\npart'],
+          headersTimeout: 'GET / HTTP/1.1\r\n',
+          requestTimeout: 'PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\npart',
         },
-        ([options, text]) =>
-          forEachScheme(tools, { ...options, connectionsCheckingInterval: 2 }, async (server, connect) => {
-            const socket = connect()
-            socket.write(text)
-            // A reset may follow, if the time-out came before the text was read.
-            const answer = await reader(ignoreErrors(socket)).until('\r\n\r\n')
-            return [answer, server.headersTimeout, server.requestTimeout]
-          }),
+        (text, name) =>
+          forEachScheme(
+            tools,
+            { headersTimeout: 100_000, requestTimeout: 200_000, connectionsCheckingInterval: 2 },
+            async (server, connect) => {
+              const given = [server.headersTimeout, server.requestTimeout]
+              const socket = ignoreErrors(connect())
+              const answers = reader(socket)
+              // The limits shrink only after a first answer, so that they never fall into the handshake.
+              server.once('request', (_request, response) => response.end('first'))
+              socket.write(GET + text)
+              await answers.until('first')
+              Object.assign(server, { headersTimeout: 5, [name]: 5 })
+              return [given, await answers.until('Timeout\r\nConnection: close\r\n\r\n')]
+            },
+          ),
       ),
   },
   {
