@@ -28,6 +28,8 @@ export async function runProbe(probe, modules) {
   run().then(value => finish({ value }), onUncaught)
   const outcome = await finished
   clearTimeout(timer)
+  // A probe may end within a read. If an HTTP/2 session is destroyed there, Node goes on to use freed memory.
+  await new Promise(resolve => setImmediate(resolve))
   for (const cleanup of cleanups.reverse())
     try {
       cleanup()
