@@ -22,6 +22,7 @@ export const simulateSchema = v.strictObject({
   realLimit: v.optional(period, '30s'),
   directory: v.optional(v.string(), '.'),
   record: v.optional(v.boolean()),
+  twice: v.optional(v.boolean(), false),
 })
 
 export const programSchema = v.strictObject({

@@ -27,7 +27,7 @@ export class SeedRun {
   readonly programs = new Map<string, HostProgram>()
   /** The drawn faults, also those that were left out. */
   readonly drawn: LabEvent[] = []
-  readonly folder = mkdtempSync(join(tmpdir(), 'putnext-hosts-'))
+  readonly folder: string
   readonly body: Life
   readonly calls = new TestCalls()
   isOver = false
@@ -41,7 +41,8 @@ export class SeedRun {
     after: id => this.driver.freezes.delete(id),
   })
 
-  static async start(settings: SimulateSettings, seed: number): Promise<SeedRun> {
+  /** @param folder - path of an earlier run's folder, for a run that must not differ from it */
+  static async start(settings: SimulateSettings, seed: number, folder?: string): Promise<SeedRun> {
     const world = new World({
       seed,
       onEvent(host, { name, text }) {
@@ -54,10 +55,13 @@ export class SeedRun {
       settings,
       await Simulation.start(topology, { world, say() {}, isSilent: true }),
       driver,
+      folder,
     )
   }
 
-  private constructor(settings: SimulateSettings, stage: Simulation, driver: Driver) {
+  private constructor(settings: SimulateSettings, stage: Simulation, driver: Driver, folder?: string) {
+    if (folder !== undefined) mkdirSync(folder, { mode: 0o700 })
+    this.folder = folder ?? mkdtempSync(join(tmpdir(), 'putnext-hosts-'))
     this.settings = settings
     this.stage = stage
     this.nodes = settings.lab.nodes ?? {}

@@ -19,6 +19,7 @@ import { patchPrograms } from './program/program.ts'
 import { asError, callingTest, saveRecording, signatureOf, withMessage } from './report.ts'
 import { SeedRun } from './run.ts'
 import { type Sim, simOf } from './sim.ts'
+import { differenceOf, followCourse, type RunCourse } from './twice.ts'
 
 const PATCHES = [
   patchTimers,
@@ -55,6 +56,8 @@ interface SimulatedTest extends SimulateSettings, ReturnType<typeof callingTest>
   readonly body: TestBody
   /** Numbers of the drawn faults that are played; undefined for all. */
   readonly faults: readonly number[] | undefined
+  /** Path of the hosts' folders; a new one by default. */
+  readonly folder?: string
   readonly encode: (topology: Topology, entries: readonly TimelineEntry[]) => string
 }
 
@@ -64,6 +67,9 @@ interface RunOutcome {
   readonly drawn: readonly LabEvent[]
   readonly lastLines: readonly string[]
   readonly recording: string
+  readonly folder: string
+  /** Undefined without the option `twice`. */
+  readonly course: RunCourse | undefined
 }
 
 /** Runs of concurrent tests take turns: each must see the event loop come to rest. */
@@ -75,7 +81,8 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   const { signal, id, record } = test
   signal?.throwIfAborted()
   refuseFakeTimers()
-  const run = await SeedRun.start(test, seed)
+  const run = await SeedRun.start(test, seed, test.folder)
+  const endCourse = test.twice ? followCourse(run) : undefined
   const { stage } = run
   const { world, watch } = stage
   let entries: TimelineEntry[] = []
@@ -88,6 +95,7 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   const patches = Patches.apply(PATCHES)
   let value: unknown
   let error: Error | undefined
+  let course: RunCourse | undefined
   try {
     signal?.throwIfAborted()
     signal?.addEventListener('abort', abort)
@@ -95,6 +103,7 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
       .run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
       .finally(refuseFakeTimers)
     run.checkEnd()
+    course = endCourse?.(value)
   } catch (thrown) {
     error = asError(thrown)
     watch.find({ text: error.message, isProblem: true })
@@ -109,7 +118,7 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   const lastLines = [...run.programs].flatMap(([name, { log }]) =>
     log.slice(-3).map(line => `${name}| ${line}`),
   )
-  return { result, error, drawn: run.drawn, lastLines, recording }
+  return { result, error, drawn: run.drawn, lastLines, recording, folder: run.folder, course }
 }
 
 async function fewestFaults(test: SimulatedTest, { drawn, error, result }: RunOutcome): Promise<string[]> {
@@ -148,6 +157,29 @@ async function explained(test: SimulatedTest, first: RunOutcome): Promise<Error>
   return Object.assign(withMessage(first.error!, `${first.error!.message.trimEnd()}\n\n${report}`), { seed })
 }
 
+/** Runs a passing seed again. The folders get the same paths, which programs may print or send. */
+async function checkRepeats(
+  test: SimulatedTest,
+  { result: { seed }, folder, course }: RunOutcome,
+): Promise<void> {
+  const second = await runInTurn({ ...test, folder, record: false }, seed)
+  const again = `Again: PUTNEXT_SEED=${seed} PUTNEXT_TWICE=1 ${test.faults ? `PUTNEXT_FAULTS=${test.faults} ` : ''}${test.command}`
+  const how = second.error
+    ? `Only the second run failed: ${second.error.message}`
+    : differenceOf(course!, second.course!)
+  if (how === undefined) return
+  const error = new Error(
+    `two runs of seed ${seed} differ. ${again}\n${how}`,
+    second.error && { cause: second.error },
+  )
+  throw Object.assign(error, { seed })
+}
+
+function isSet(variable: string): boolean {
+  const text = process.env[variable]?.trim() ?? ''
+  return /^[01]?$/.test(text) ? text === '1' : refuse(`${variable}=${text}: write 1 or 0`)
+}
+
 function numbersIn(variable: string): number[] | undefined {
   const text = process.env[variable]?.trim()
   if (text && !/^\d{1,10}(,\d{1,10})*$/.test(text)) refuse(`${variable}=${text}: write numbers, as 17 or 3,5`)
@@ -163,6 +195,7 @@ export function simulator(encode: SimulatedTest['encode']): Simulate {
     const caller = callingTest(body)
     const { signal = caller.signal, ...plain } = options as SimulateOptions
     const settings = checked('simulate', simulateSchema, plain)
+    if (isSet('PUTNEXT_TWICE')) settings.twice = true
     // Only a lab with a link checks the values of `link`.
     meshOf(settings, { a: {}, b: {} })
     const test = { ...settings, ...caller, signal, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
@@ -171,6 +204,7 @@ export function simulator(encode: SimulatedTest['encode']): Simulate {
     for (const seed of Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1)) {
       const outcome = await runInTurn(test, seed)
       if (outcome.error !== undefined) throw await explained(test, outcome)
+      if (test.twice) await checkRepeats(test, outcome)
       results.push(outcome.result as SeedResult<T>)
     }
     return results
