@@ -48,6 +48,36 @@ describe('a link', () => {
       expect(await transit(sim, a, b)).toEqual([20, 20])
     }))
 
+  it('stays cut when its values change or return', () =>
+    withPair({}, async (sim, a, b) => {
+      const changes = [
+        () => sim.reset(b, a),
+        () => sim.happen('clear a--b'),
+        () => sim.happen('impair a--b delay=3ms'),
+      ]
+      for (const change of changes) {
+        await sim.impair(a, b, { delay: '50ms' })
+        await sim.cut(a, b, { from: a })
+        await change()
+        expect(await transit(sim, a, b)).toEqual([])
+        expect(Math.max(...(await transit(sim, b, a)))).toBeOneOf([0, 1, 3])
+      }
+      await sim.join(a, b)
+      await sim.partition(a, b)
+      await sim.reset(a, b)
+      expect(await transit(sim, b, a)).toEqual([])
+      await sim.heal()
+      expect(await transit(sim, a, b)).toEqual([1, 1])
+    }))
+
+  it('is whole after a cut and an impairment that end together', () =>
+    withPair({}, async (sim, a, b) => {
+      await sim.cut(a, b, { for: '1s' })
+      await sim.impair(a, b, { delay: '50ms', for: '1s' })
+      await sim.sleep('2s')
+      expect(await transit(sim, a, b)).toEqual([1, 1])
+    }))
+
   it('that is cut has no detour through a third host', () =>
     withPair({}, async (sim, a, b) => {
       const c = await sim.host('c', IDLE)

@@ -2,12 +2,16 @@
 import { cidrAddress } from './addressing.ts'
 import type { LabNode, Topology } from './topology.ts'
 
-/** The lab's hosts table, in node file format. Each node is listed as `NODE` and as `NODE.LAB`. */
+/** The lab's hosts table, in node file format. Each node is listed as `NODE` and as `NODE.LAB`, and under its aliases. */
 export function hostsOf({ name: lab, nodes }: Topology): Record<string, string[]> {
   const hosts: Record<string, string[]> = {}
   for (const { name, addresses } of nodes)
     if (addresses.length > 0) hosts[name] = hosts[`${name}.${lab}`] = addresses.map(cidrAddress)
-  return hosts
+  const shared = new Map<string, string[]>()
+  for (const { aliases = [], addresses } of nodes)
+    for (const alias of new Set(aliases))
+      shared.set(alias, [...(shared.get(alias) ?? []), ...addresses.map(cidrAddress)])
+  return { ...hosts, ...Object.fromEntries(shared) }
 }
 
 const OWN = `127.0.0.1 localhost

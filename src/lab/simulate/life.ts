@@ -41,7 +41,9 @@ export class Life {
   readonly waits: (() => string[])[] = []
   isDead = false
   /** Receives errors that the program did not catch. */
-  onUncaught = (error: unknown): void => this.fail(error)
+  onUncaught = (error: unknown): void => this.onFatal(error)
+  /** Receives the error that would end a real process. A supervisor may restart the program. */
+  onFatal = (error: unknown): void => this.fail(error)
   private readonly endings = new Set<(how: LifeEnd) => void>()
 
   constructor(parts: Pick<Life, 'name' | 'machine' | 'node' | 'random' | 'owner'>) {

@@ -12,6 +12,7 @@ const period = v.pipe(ms, v.minValue(1, 'must be at least 1ms'))
 const seed = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(2 ** 32 - 1))
 const modules = v.optional(v.array(v.union([v.string(), v.record(v.string(), v.unknown())])))
 const asInLab = v.optional(v.record(v.string(), v.unknown()))
+const NAMES_MAX = 256
 const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
 
 export const simulateSchema = v.strictObject({
@@ -25,10 +26,28 @@ export const simulateSchema = v.strictObject({
   twice: v.optional(v.boolean(), false),
 })
 
+const restartSchema = v.strictObject({
+  after: v.optional(period, '1s'),
+  limit: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(1e6)), 10),
+})
+
+/** The options of every kind of host. */
+export const hostEntries = {
+  names: v.optional(
+    v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX, `must have at most ${NAMES_MAX} names`)),
+    [],
+  ),
+  restart: v.optional(
+    v.union([v.boolean(), restartSchema], "must be true, or as { after: '1s', limit: 10 }"),
+    false,
+  ),
+  node: asInLab,
+}
+
 export const programSchema = v.strictObject({
   env: v.optional(v.record(v.string(), v.string()), {}),
   args: v.optional(v.array(v.string()), []),
-  node: asInLab,
+  ...hostEntries,
 })
 
 export const drawSchema = v.strictObject({
@@ -38,10 +57,14 @@ export const drawSchema = v.strictObject({
   hosts: v.optional(v.pipe(v.array(v.string()), v.nonEmpty())),
 })
 
+export type RestartPolicy = v.InferOutput<typeof restartSchema>
 export type HostOrName = string | { readonly name: string }
 export type SimulateOptions = v.InferInput<typeof simulateSchema> & { signal?: AbortSignal | undefined }
 export type SimulateSettings = v.InferOutput<typeof simulateSchema>
 export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
+
+export const restartPolicy = (restart: boolean | RestartPolicy): RestartPolicy | undefined =>
+  restart === true ? v.parse(restartSchema, {}) : restart || undefined
 
 export function refuse(message: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', message)

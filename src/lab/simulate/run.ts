@@ -6,19 +6,25 @@ import { join } from 'node:path'
 import type { Node } from '../../node/node.ts'
 import { Prng } from '../../stack/base/prng.ts'
 import { readEvent } from '../file/events.ts'
-import { endingEvents, repeatCut } from '../file/plain-events.ts'
+import { endingEvents, plainEvents, repeatCut } from '../file/plain-events.ts'
 import type { LabEvent } from '../file/topology.ts'
 import { Simulation } from '../sim/lab.ts'
 import { World } from '../sim/world.ts'
+import { withAliases } from './aliases.ts'
 import { TestCalls } from './calls.ts'
 import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
 import { currentLife, Life } from './life.ts'
 import { meshOf } from './mesh.ts'
-import { refuse, type SimulateSettings } from './options.ts'
+import { type RestartPolicy, refuse, restartPolicy, type SimulateSettings } from './options.ts'
 import { exitCodeOf } from './program/program.ts'
 import { asError, withMessage } from './report.ts'
+
+interface HostSettings {
+  readonly names?: readonly string[]
+  readonly restart?: boolean | RestartPolicy
+}
 
 export class SeedRun {
   readonly settings: SimulateSettings
@@ -32,6 +38,7 @@ export class SeedRun {
   readonly calls = new TestCalls()
   isOver = false
   private nodes: object
+  private aliases: ReadonlyMap<string, readonly string[]> = new Map()
   private readonly seeds: Prng
   /** The file server uses real files, outside any life. The clock must wait for those too. */
   private readonly fileRequests = createHook({
@@ -85,11 +92,22 @@ export class SeedRun {
   }
 
   /** @param keys - those of a node in a lab file */
-  async add(name: string, keys: object, program?: HostProgram): Promise<void> {
+  async add(
+    name: string,
+    keys: object,
+    program?: HostProgram,
+    { names = [], restart = false }: HostSettings = {},
+  ): Promise<void> {
+    if (name.includes('.'))
+      refuse(`a host has a short name: write sim.host('${name.split('.')[0]}', …, { names: ['${name}'] })`)
     if (Object.hasOwn(this.nodes, name)) refuse(`there is a host ${name} already`)
     const nodes = { ...this.nodes, [name]: keys }
-    const topology = meshOf(this.settings, nodes, this.stage.world.seed)
+    const aliases = new Map(this.aliases).set(name, names)
+    const topology = withAliases(meshOf(this.settings, nodes, this.stage.world.seed), aliases)
     this.nodes = nodes
+    this.aliases = aliases
+    const policy = restartPolicy(restart)
+    if (policy) program?.supervise(policy, (ms, isWanted) => this.restartLater(name, ms, isWanted))
     if (topology.nodes.some(({ services }) => services['nfs'])) this.fileRequests.enable()
     await this.driver.exclusive(async () => {
       mkdirSync(join(this.folder, name))
@@ -98,6 +116,20 @@ export class SeedRun {
       await this.start(name)
     })
     await program?.loaded
+  }
+
+  /** A pause stops the host's supervisor too. */
+  private restartLater(name: string, ms: number, isWanted: () => boolean): void {
+    const { world } = this.stage
+    const restart = async (): Promise<void> => {
+      if (this.isOver || !isWanted()) return
+      if (world.machine(name).isPaused) return world.machine(name).nextTurn(inTurn, null)
+      this.programs.get(name)!.supervisor!.restarts++
+      await this.start(name)
+    }
+    const inTurn = (): void =>
+      void this.driver.exclusive(restart, this.body).catch(error => this.body.fail(error))
+    world.at(world.nowMs + ms, inTurn)
   }
 
   isRunning(name: string): boolean {
@@ -112,16 +144,36 @@ export class SeedRun {
   }
 
   play(...events: LabEvent[]): Promise<void> {
+    return this.playInTurn(() => events)
+  }
+
+  /** Restores the values of a link. A lab's `reset` would also end its cut. */
+  async resetLink(link: string): Promise<void> {
+    const { stage } = this
+    const reset = readEvent('at 0s', `reset ${link}`, stage.topology)
+    await this.playInTurn(() =>
+      plainEvents(reset, stage.topology, () => stage.faultState()).filter(({ action }) => action !== 'join'),
+    )
+  }
+
+  /** @param eventsOf - called after all earlier events, on whose effects it may depend */
+  private playInTurn(eventsOf: () => readonly LabEvent[]): Promise<void> {
     if (this.isOver) refuse('the simulation is over: await every call of sim and its hosts')
     return this.driver.exclusive(async () => {
-      for (const event of events) await this.stage.lab.perform(event, plain => this.playPlain(plain))
+      for (const event of eventsOf()) {
+        // In a lab, new values also join their link.
+        const isJoining =
+          event.action === 'clear' || (event.action === 'impair' && !('keep' in event.options))
+        const cut = isJoining ? repeatCut(event.targets[0]!, this.stage.faultState()) : []
+        for (const one of [event, ...cut])
+          await this.stage.lab.perform({ atMs: 0, ...one }, plain => this.playPlain(plain))
+      }
     }, this.body)
   }
 
   async undoLater(event: LabEvent): Promise<void> {
     await this.stage.world.delay(event.forMs!)
-    const cut = event.action === 'impair' ? repeatCut(event.targets[0]!, this.stage.faultState()) : []
-    await this.play(...endingEvents(event, this.stage.topology), ...cut.map(one => ({ ...one, atMs: 0 })))
+    await this.play(...endingEvents(event, this.stage.topology))
   }
 
   /** Drawn faults meet those of the test, so a host may already be down, or up. */
@@ -130,6 +182,7 @@ export class SeedRun {
     const { action } = event
     const name = event.targets[0]!
     if (action === 'cut') return this.addCut(event)
+    if (action === 'kill' || action === 'power-off') this.programs.get(name)?.supervisor?.cancel()
     const life = this.programs.get(name)?.life
     if (life && (action === 'kill' || action === 'restart')) {
       life.end('crash')
@@ -160,9 +213,12 @@ export class SeedRun {
   /** Throws for the failures that show only when the test's function has returned. */
   checkEnd(): void {
     this.calls.check()
-    for (const [name, { life }] of this.programs)
-      if (life && exitCodeOf(life))
+    for (const [name, { life, supervisor }] of this.programs) {
+      const error = supervisor?.loadError
+      if (error) throw withMessage(error, `host ${name} never loaded: ${error.message}`)
+      if (life && exitCodeOf(life) && !supervisor?.failure)
         throw new Error(`host ${name}: the program set exit code ${exitCodeOf(life)}`)
+    }
   }
 
   async close(): Promise<void> {

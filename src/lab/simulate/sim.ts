@@ -35,10 +35,16 @@ const NO_HOST = 'use "await sim.host(…)", and sim.cut(a, b, { from }) for one 
 const nameOf = (host: HostOrName): string =>
   typeof host === 'string' ? host : (host?.name ?? refuse(`${host} is not a host: ${NO_HOST}`))
 
+/** A node with services has its options among its keys, or after them. */
+async function addNode(run: SeedRun, name: string, { names, restart, ...keys }: StartOptions): Promise<void> {
+  if (restart) refuse(`host ${name}: "restart" is for programs, and services do not exit`)
+  return run.add(name, keys, undefined, checked(`host ${name}`, programSchema, { names }))
+}
+
 function addHost(run: SeedRun, name: string, source: string | object, options?: StartOptions): Promise<void> {
-  if (source?.constructor?.name === 'Object' && options === undefined) return run.add(name, source as object)
+  if (source?.constructor?.name === 'Object') return addNode(run, name, { ...(source as object), ...options })
   if (typeof source !== 'string' && !(source instanceof URL)) refuse(`host ${name}: name its program's file`)
-  const { env, args, node = {} } = checked(`host ${name}`, programSchema, options ?? {})
+  const { env, args, node = {}, ...settings } = checked(`host ${name}`, programSchema, options ?? {})
   const file = resolve(
     run.settings.directory,
     /^file:/.test(`${source}`) ? fileURLToPath(source) : `${source}`,
@@ -47,7 +53,7 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
     refuse(`host ${name}: there is no file ${file}; paths begin at the option "directory"`)
   const folder = join(run.folder, name)
   const program = new HostProgram({ file, args, env: { PUTNEXT_DATA: folder, TMPDIR: folder, ...env } })
-  return run.add(name, node, program)
+  return run.add(name, node, program, settings)
 }
 
 function hostOf<Exports>(run: SeedRun, name: string) {
@@ -58,6 +64,10 @@ function hostOf<Exports>(run: SeedRun, name: string) {
     /** Folder for the program's files, in its `PUTNEXT_DATA`. It outlasts restarts, and is new for each run. */
     folder: join(run.folder, name),
     log: program?.log ?? [],
+    /** Number of starts that the option `restart` has made. */
+    get restarts(): number {
+      return program?.supervisor?.restarts ?? 0
+    },
     get isRunning(): boolean {
       return run.isRunning(name)
     },
@@ -115,7 +125,7 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
     join: (a: HostOrName, b: HostOrName) => onLink('join', a, b),
     impair: (a: HostOrName, b: HostOrName, values: ImpairInput & LinkFault) =>
       onLink('impair', a, b, { ...values, keep: 'yes' }),
-    reset: (a: HostOrName, b: HostOrName) => onLink('reset', a, b),
+    reset: (a: HostOrName, b: HostOrName) => run.resetLink(`${nameOf(a)}--${nameOf(b)}`),
     /** Plays an event of lab files, as `pause shop for=2s`. */
     happen: (event: string) => run.happen(event),
     /** Plays faults that the seed draws. All are over when it resolves. */

@@ -75,9 +75,9 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
   life.onUncaught = (error, origin = 'uncaughtException') => {
     try {
       own.emit('uncaughtExceptionMonitor', error, origin)
-      if (!own.emit('uncaughtException', error, origin)) life.fail(error)
+      if (!own.emit('uncaughtException', error, origin)) life.onFatal(error)
     } catch (second) {
-      life.fail(second)
+      life.onFatal(second)
     }
   }
   return own
