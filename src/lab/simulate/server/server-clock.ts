@@ -1,0 +1,200 @@
+/**
+ * Node's side of the library that is preloaded into a real server (native-shims/server-clock.h). It sets the server's
+ * clocks, and gives its threads their turns, one at a time and the oldest first.
+ */
+import { createHash } from 'node:crypto'
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import { StackError } from '../../../stack/base/errors.ts'
+import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { shimHint } from '../../../stack/host/shim.ts'
+import { ServerThreads, unlessEnded } from './server-threads.ts'
+
+/** Saved, since a simulation replaces them. */
+const { setImmediate } = globalThis
+const realNowMs = performance.now.bind(performance)
+
+const LIBRARY = 'server-clock.so'
+
+/** Offsets in `struct shared` and `struct slot`. */
+const HEAD = { wall: 0, monotonic: 8, seed: 16, used: 28, bytes: 32 }
+const SLOT = { tid: 0, serial: 4, state: 8, deadline: 16, alarm: 24, period: 32, isNotified: 48, bytes: 64 }
+const SLOT_COUNT = 1024
+const RUNNING = 0
+const READY = 2
+
+/** Longest time for which the wait for a server blocks the event loop. */
+const BLOCKING_MS = 20
+const NAP_MS = { shortest: 0.01, longest: 1 }
+const napCell = new Int32Array(new SharedArrayBuffer(4))
+const TURN = Buffer.alloc(1)
+
+interface Slot {
+  readonly index: number
+  readonly tid: number
+  readonly serial: number
+  readonly isParked: boolean
+  /** Monotonic time from which the thread wants a turn, in µs. */
+  readonly dueUs: number
+  readonly alarmUs: number
+  readonly alarmPeriodUs: number
+}
+
+const offsetOf = (index: number): number => HEAD.bytes + index * SLOT.bytes
+
+function findLibrary(): string {
+  const paths = [`build/${LIBRARY}`, `prebuilds/linux-${process.arch}-glibc/${LIBRARY}`]
+  const found = paths.map(path => PACKAGE_ROOT + path).find(path => fs.existsSync(path))
+  if (found !== undefined) return found
+  const hint = shimHint()
+  throw new StackError('ERR_SHIM_MISSING', `real servers need ${LIBRARY}; ${hint}`, { hint })
+}
+
+export class ServerClock {
+  /** Variables for the server's environment. */
+  readonly env: Record<string, string>
+  /** Monotonic time of the server's next timer after {@link rest}, in µs. */
+  nextDeadlineUs = Number.POSITIVE_INFINITY
+  private readonly folder: string
+  private readonly fd: number
+  private readonly table = Buffer.alloc(offsetOf(SLOT_COUNT))
+  private readonly threads = new ServerThreads()
+  /** Open FIFOs that give turns, by the index of their slot. */
+  private readonly turns = new Map<number, number>()
+  private nowUs = 0
+  private isClosed = false
+
+  /** @param seed - source of the server's random numbers; each start needs another */
+  constructor(folder: string, seed: string, owner?: { uid: number; gid: number }) {
+    const library = join(folder, LIBRARY)
+    const file = join(folder, 'clock')
+    this.folder = folder
+    this.env = { LD_PRELOAD: library, PUTNEXT_CLOCK: folder }
+    fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
+    // The server's user may be unable to read the package.
+    fs.copyFileSync(findLibrary(), library)
+    createHash('sha256').update(seed).digest().copy(this.table, HEAD.seed, 0, 8)
+    fs.writeFileSync(file, this.table, { mode: 0o600 })
+    this.fd = fs.openSync(file, 'r+')
+    if (owner) for (const path of [library, file, folder]) fs.chownSync(path, owner.uid, owner.gid)
+  }
+
+  /** Real ids of the server's live processes after {@link rest}. */
+  get pids(): number[] {
+    const live = [...this.threads.all.values()].filter(thread => !thread.isZombie)
+    return [...new Set(live.map(thread => thread.pid))]
+  }
+
+  set(wallUs: number, monotonicUs: number): void {
+    this.nowUs = Math.floor(monotonicUs)
+    this.write(HEAD.wall, Float64Array.of(Math.floor(wallUs), this.nowUs))
+  }
+
+  /** Lets the server whose first process is `pid` run, until it has nothing left to do at this instant. */
+  async rest(pid: number, limitMs: number): Promise<void> {
+    const startMs = realNowMs()
+    let yieldedMs = startMs
+    let turnMs = startMs
+    if (!this.isClosed) this.threads.add(pid)
+    while (!this.isClosed) {
+      const slots = this.threads.areAsleep() ? this.readSlots() : undefined
+      if (slots && !this.wakeNext(slots)) return this.checkPreloaded(slots)
+      const nowMs = realNowMs()
+      if (slots) turnMs = nowMs
+      if (nowMs - startMs > limitMs)
+        throw new Error(
+          `the server was busy for ${limitMs / 1_000} real seconds. If it is only slow, raise the option "realLimit".`,
+        )
+      if (nowMs - yieldedMs > BLOCKING_MS) {
+        await new Promise(resolve => setImmediate(resolve))
+        yieldedMs = realNowMs()
+      }
+      Atomics.wait(napCell, 0, 0, Math.min(NAP_MS.shortest + (nowMs - turnMs) / 4, NAP_MS.longest))
+    }
+  }
+
+  close(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    this.threads.close()
+    for (const fd of [this.fd, ...this.turns.values()]) fs.closeSync(fd)
+  }
+
+  private write(offset: number, values: NodeJS.ArrayBufferView): void {
+    fs.writeSync(this.fd, values, 0, values.byteLength, offset)
+  }
+
+  /** Frees the slots of ended threads. @returns the others, oldest first; nothing if one was not watched yet */
+  private readSlots(): Slot[] | undefined {
+    const { table, threads } = this
+    fs.readSync(this.fd, table, 0, HEAD.bytes, 0)
+    const used = table.readInt32LE(HEAD.used)
+    fs.readSync(this.fd, table, 0, offsetOf(used), 0)
+    const slots: Slot[] = []
+    for (let index = 0; index < used; index++) {
+      const int = (field: number): number => table.readInt32LE(offsetOf(index) + field)
+      const time = (field: number): number => table.readDoubleLE(offsetOf(index) + field)
+      const tid = int(SLOT.tid)
+      if (tid === 0) continue
+      if (!threads.all.has(tid)) {
+        // The child of a parent that has ended is in no list of children.
+        if (threads.add(tid)) return undefined
+        this.free(index)
+      } else if (!threads.all.get(tid)!.isZombie) {
+        const isParked = int(SLOT.state) !== RUNNING
+        const isReady = int(SLOT.state) === READY || int(SLOT.isNotified) !== 0
+        const dueUs = !isParked ? Number.POSITIVE_INFINITY : isReady ? this.nowUs : time(SLOT.deadline)
+        const alarm = { alarmUs: time(SLOT.alarm), alarmPeriodUs: time(SLOT.period) }
+        slots.push({ index, tid, serial: int(SLOT.serial), isParked, dueUs, ...alarm })
+      }
+    }
+    return slots.sort((a, b) => a.serial - b.serial)
+  }
+
+  private free(index: number): void {
+    this.write(offsetOf(index), Buffer.alloc(SLOT.bytes))
+    // Closing the FIFO drops a turn that a killed thread left in it.
+    if (this.turns.has(index)) fs.closeSync(this.turns.get(index)!)
+    this.turns.delete(index)
+  }
+
+  /** Sends one alarm or gives one turn. @returns false if none is due */
+  private wakeNext(slots: readonly Slot[]): boolean {
+    this.nextDeadlineUs = Math.min(...slots.map(slot => Math.min(slot.dueUs, slot.alarmUs)))
+    const slot = slots.find(({ dueUs, alarmUs }) => Math.min(dueUs, alarmUs) <= this.nowUs)
+    if (slot === undefined) return false
+    const { index, tid, alarmUs, alarmPeriodUs } = slot
+    if (alarmUs <= this.nowUs) {
+      const nextUs = alarmPeriodUs > 0 ? this.nowUs + alarmPeriodUs : Number.POSITIVE_INFINITY
+      this.write(offsetOf(index) + SLOT.alarm, Float64Array.of(nextUs))
+      unlessEnded(() => process.kill(tid, 'SIGALRM'))
+    } else {
+      if (!this.turns.has(index)) this.turns.set(index, fs.openSync(join(this.folder, `turn-${index}`), 'r+'))
+      fs.writeSync(this.turns.get(index)!, TURN)
+    }
+    this.threads.expectAwake(tid)
+    return true
+  }
+
+  /** A process that sleeps elsewhere than in the library may not have it, and would then follow real time. */
+  private checkPreloaded(slots: readonly Slot[]): void {
+    for (const pid of this.pids) {
+      const slot = slots.find(each => each.tid === pid)
+      if (slot && (slot.isParked || !hasDroppedLibrary(pid))) continue
+      const name = unlessEnded(() => fs.readFileSync(`/proc/${pid}/comm`, 'latin1').trim())
+      throw new Error(
+        `${name} did not load ${LIBRARY}, so it cannot follow virtual time. Use a build that is linked dynamically to glibc and is not setuid, and a TMPDIR that is not mounted noexec.`,
+      )
+    }
+  }
+}
+
+/** A process keeps its slot when it executes a program that ignores the preload. */
+function hasDroppedLibrary(pid: number): boolean {
+  try {
+    return !fs.readFileSync(`/proc/${pid}/maps`, 'latin1').includes(LIBRARY)
+  } catch {
+    // In a container, root may not read the maps of another user.
+    return false
+  }
+}
