@@ -5,6 +5,7 @@ import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { build } from 'rolldown'
 import { bindNames } from './build-bind.mjs'
 import { planChunks } from './build-chunks.mjs'
+import { writeEntryFiles } from './build-entry-files.mjs'
 import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS } from './build-inputs.mjs'
 
 /** @typedef {import('./build-chunks.mjs').SourceModule} SourceModule */
@@ -201,5 +202,8 @@ export async function buildCode(root) {
     root,
     output.filter(file => file.type === 'chunk'),
   )
+  for (const file of output)
+    if (file.type === 'chunk' && file.fileName === 'simulate/index.js')
+      writeEntryFiles(`${root}dist/simulate`, file.exports)
   chmodSync(`${root}dist/cli/main.js`, 0o755)
 }

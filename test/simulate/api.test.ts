@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Sim, type SimHost, type SimulateOptions, simulate } from '../../src/simulate.ts'
 import { readEntry, readHeader } from '../../src/tools/timeline/recording.ts'
 
@@ -200,12 +200,27 @@ describe('a failure', () => {
   it('ends an abandoned test, and restores Node', async () => {
     const { random } = Math
     const runner = new AbortController()
+    const printed = vi.spyOn(console, 'error').mockImplementation(() => {})
+    onTestFinished(() => printed.mockRestore())
+    let afterAbort: unknown
     const error = await failure({ seeds: 1_000, signal: runner.signal }, async sim => {
-      await sim.outside(() => runner.abort(new Error('too slow')))
+      const [shop, till] = await pair(sim)
+      await sim.partition(shop, till)
+      await sim.sleep('2s')
+      await sim.outside(() => {
+        runner.abort(new Error('too slow'))
+        afterAbort = Math.random
+      })
       for (;;) await sim.sleep(1)
     })
     expect(error.message).toBe('too slow')
-    expect(Math.random).toBe(random)
+    expect([afterAbort, Math.random]).toEqual([random, random])
+    const report = printed.mock.calls.join()
+    expect(report).toMatch(
+      /^seed 1 was given up at 2 s.*shop waits for a connection.*Again: PUTNEXT_SEED=1 /s,
+    )
+    const recording = `${gunzipSync(readFileSync(/putnext view (\S+)/.exec(report)![1]!))}`
+    expect(recording).toMatch(/"partition".*was given up/s)
   })
 
   it.for<[string, object, ((sim: Sim) => unknown)?]>([

@@ -231,7 +231,8 @@ export class Driver implements WorldDriver {
     const timer = setTimeout(this.wake, 1)
   }
 
-  private stuck(problem: string): Error {
+  /** @returns an error that lists the things for which each life waits */
+  stuck(problem: string): Error {
     const lines = [...this.lives].map(({ name, machine, waits }) => {
       const all = [...new Set(waits.flatMap(list => list()))].join('; ') || 'no timer and no socket'
       return `\n  ${name} ${machine.isPaused ? 'is paused, and ' : ''}waits for ${all}`

@@ -12,6 +12,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { currentLife, type Life, outsideLives, reenterLife } from './life.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
 import type { Patches, Untyped } from './patches.ts'
+import { refuseOtherContexts, testGlobal } from './runner/context.ts'
 
 /** Returns the result of `find`. Refuses this Node if that is falsy, or if `find` throws. */
 function probe<T>(name: string, find: () => T | false | null | undefined): T {
@@ -34,7 +35,8 @@ const setOwn = (object: object, key: string, value: unknown): boolean => Reflect
 
 // Timers and clocks
 
-// Fake timers would fail the probes under a misleading name.
+// Another context and fake timers would fail the probes under a misleading name.
+refuseOtherContexts()
 refuseFakeTimers()
 
 const sampleTimer = setTimeout(() => {}).close()
@@ -272,7 +274,7 @@ export const WORK = {
   },
 }
 
-export const vitestState = (): Untyped => (globalThis as Untyped).__vitest_worker__
+export const vitestState = (): Untyped => testGlobal().__vitest_worker__
 
 /** Returns true while vitest asks its main process for a module. */
 export const isRunnerImporting = (): boolean => vitestState()?.resolvingModules?.size > 0

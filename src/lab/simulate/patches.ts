@@ -8,6 +8,8 @@ export type Untyped = any
 export type Replacement = (this: Untyped, life: Life, args: Untyped[], original: Untyped) => unknown
 
 export class Patches {
+  /** Learns of each property before it is defined. */
+  beforeDefine: ((object: object, key: PropertyKey) => void) | undefined
   private readonly undoings: (() => void)[] = [stopFollowingLives]
 
   /** Applies all parts, or none if one throws. Named imports of built-in modules follow. */
@@ -25,6 +27,7 @@ export class Patches {
 
   /** Defines a property for all code, also outside lives. */
   define(object: object, key: PropertyKey, descriptor: PropertyDescriptor & ThisType<Untyped>): void {
+    this.beforeDefine?.(object, key)
     const before = Object.getOwnPropertyDescriptor(object, key)
     Object.defineProperty(object, key, { configurable: true, ...descriptor })
     this.onUndo(() =>

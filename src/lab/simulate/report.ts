@@ -1,29 +1,15 @@
 /** The texts and the recording that explain a failing seed. */
-import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { inspect, types } from 'node:util'
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
-import { vitestState } from './internals.ts'
 
 /** The recordings of this process. Tests that a loop makes may have one name. */
 const written = new Set<string>()
 
-const quoted = (word: string): string =>
+export const quoted = (word: string): string =>
   /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
-const shown = (path: string): string => quoted(relative('.', path))
-
-/** Describes the test that is calling. Vitest's own record of it is not reliable among concurrent tests. */
-export function callingTest(body: unknown): { id: string; command: string; signal: AbortSignal | undefined } {
-  const vitest = vitestState()
-  const test = vitest?.current?.type === 'test' && !vitest.current.concurrent ? vitest.current : undefined
-  const file = shown(vitest?.filepath ?? process.argv[1] ?? '.')
-  const runner = vitest ? 'npx vitest run' : process.env['NODE_TEST_CONTEXT'] ? 'node --test' : 'node'
-  const filter = test ? ` -t ${quoted(test.name.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))}` : ''
-  const hash = createHash('sha256').update(`${file} ${test?.id ?? body}`)
-  const id = `test-${hash.digest('hex').slice(0, 8)}`
-  return { id, command: `${runner} ${file}${filter}`, signal: test?.context?.signal }
-}
+export const shown = (path: string): string => quoted(relative('.', path))
 
 /** Replaces only a file of the same test, whose `id` is in the header. @returns a sentence for the report */
 export function saveRecording(directory: string, seed: number, id: string, text: string): string {
@@ -67,5 +53,7 @@ export function withMessage(error: Error, message: string): Error {
   // A DOMException has no setter for its message.
   for (const [key, value] of Object.entries({ message, stack: `${error.name}: ${message}${frames}` }))
     Object.defineProperty(target, key, { value, writable: true, configurable: true })
+  // Jest leaves out a message that node:assert has generated.
+  if ('generatedMessage' in target) target.generatedMessage = false
   return target
 }

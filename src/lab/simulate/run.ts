@@ -221,13 +221,18 @@ export class SeedRun {
     }
   }
 
-  async close(): Promise<void> {
-    const { lab } = this.stage
+  /** Ends the recording, the test's body and all programs at once. */
+  stop(): void {
     this.isOver = true
     this.fileRequests.disable()
-    lab.watch.close()
+    this.stage.watch.close()
     this.body.end('power-off')
     for (const { life } of this.programs.values()) life?.end('power-off')
+  }
+
+  async close(): Promise<void> {
+    const { lab } = this.stage
+    this.stop()
     for (const name of lab.names) await lab.killNode(name)
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 })
   }

@@ -4,7 +4,7 @@ import { eventText } from '../file/events.ts'
 import type { LabEvent, Topology } from '../file/topology.ts'
 import { Turns } from '../file/turns.ts'
 import { shrink } from '../sim/shrink.ts'
-import { currentLife, stopFollowingLives } from './life.ts'
+import { currentLife, outsideLives, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
 import { patchChance } from './node/chance.ts'
 import { patchClocks } from './node/clocks.ts'
@@ -16,12 +16,17 @@ import { patchWork } from './node/work.ts'
 import { checked, refuse, type SimulateOptions, type SimulateSettings, simulateSchema } from './options.ts'
 import { Patches } from './patches.ts'
 import { patchPrograms } from './program/program.ts'
-import { asError, callingTest, saveRecording, signatureOf, withMessage } from './report.ts'
+import { RunRecorder } from './recorder.ts'
+import { asError, saveRecording, signatureOf, withMessage } from './report.ts'
 import { SeedRun } from './run.ts'
+import { type CallingTest, followTests } from './runner/calling-test.ts'
+import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
+import { type GivingUp, untilGivenUp } from './runner/giving-up.ts'
 import { type Sim, simOf } from './sim.ts'
 import { differenceOf, followCourse, type RunCourse } from './twice.ts'
 
 const PATCHES = [
+  patchTestContext,
   patchTimers,
   patchClocks,
   patchChance,
@@ -30,8 +35,6 @@ const PATCHES = [
   patchWork,
   patchPrograms,
 ]
-/** Most entries of a recording. Beyond that the older half goes, except for its faults. */
-const ENTRIES_MAX = 200_000
 const SHRINKING_RUNS_MAX = 100
 
 export interface SeedResult<T = unknown> {
@@ -52,12 +55,14 @@ export interface Simulate {
   <T>(body: TestBody<T>): Promise<SeedResult<T>[]>
 }
 
-interface SimulatedTest extends SimulateSettings, ReturnType<typeof callingTest> {
+interface SimulatedTest extends SimulateSettings, Pick<CallingTest, 'id' | 'command'>, GivingUp {
   readonly body: TestBody
   /** Numbers of the drawn faults that are played; undefined for all. */
   readonly faults: readonly number[] | undefined
   /** Path of the hosts' folders; a new one by default. */
   readonly folder?: string
+  /** True for the runs that explain a failure, which has its own report. */
+  readonly isExplaining?: boolean
   readonly encode: (topology: Topology, entries: readonly TimelineEntry[]) => string
 }
 
@@ -77,31 +82,61 @@ const turns = new Turns(1)
 const runInTurn = (test: SimulatedTest, seed: number): Promise<RunOutcome> =>
   turns.take(() => runOnce(test, seed))
 
+const refuseAllFakeTimers = (): void => [globalThis, testGlobal()].forEach(refuseFakeTimers)
+
+const secondsOf = (ms: number): string => (ms / 1_000).toLocaleString('en-US')
+
+const commandOf = ({ faults, command }: SimulatedTest, seed: number): string =>
+  `PUTNEXT_SEED=${seed} ${faults ? `PUTNEXT_FAULTS=${faults} ` : ''}${command}`
+
+const lastLinesOf = ({ programs }: SeedRun): string[] =>
+  [...programs].flatMap(([name, { log }]) => log.slice(-3).map(line => `${name}| ${line}`))
+
+function keepRecording(test: SimulatedTest, { stage }: SeedRun, { entries }: RunRecorder): string {
+  const text = test.encode({ ...stage.topology, name: test.id }, entries)
+  return saveRecording(test.directory, stage.world.seed, test.id, text)
+}
+
+/** Ends a run at once, and prints its state: after its time-out a runner ignores the test's error. */
+function giveUp(test: SimulatedTest, run: SeedRun, recorder: RunRecorder): void {
+  const { world, watch } = run.stage
+  const error = run.driver.stuck(`seed ${world.seed} was given up at ${secondsOf(world.nowMs)} s`)
+  const isRecorded = test.record !== false && !test.isExplaining
+  if (isRecorded) recorder.start()
+  watch.find({ text: error.message, isProblem: true })
+  run.driver.fail(error)
+  run.stop()
+  if (test.isExplaining) return
+  const recording = isRecorded ? [keepRecording(test, run, recorder)] : []
+  const again = `Again: ${commandOf(test, world.seed)}`
+  console.error([error.message, again, ...recording, ...lastLinesOf(run)].join('\n'))
+}
+
 async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
-  const { signal, id, record } = test
-  signal?.throwIfAborted()
-  refuseFakeTimers()
+  const { signal, warning, record } = test
+  signal.throwIfAborted()
+  refuseAllFakeTimers()
   const run = await SeedRun.start(test, seed, test.folder)
   const endCourse = test.twice ? followCourse(run) : undefined
-  const { stage } = run
-  const { world, watch } = stage
-  let entries: TimelineEntry[] = []
-  if (record)
-    watch.follow(more => {
-      if (entries.push(...more) > ENTRIES_MAX)
-        entries = entries.filter(({ type }, i) => type === 'fault' || i > ENTRIES_MAX / 2)
-    })
-  const abort = (): void => run.body.fail(new Error('the test was aborted'))
+  const { world, watch } = run.stage
+  const recorder = new RunRecorder(watch)
+  if (record || (record === undefined && warning.aborted)) recorder.start()
+  else if (record === undefined) warning.addEventListener('abort', recorder.start)
   const patches = Patches.apply(PATCHES)
+  const abort = (): void => {
+    outsideLives(() => giveUp(test, run, recorder))
+    // The runner starts its next test before this run has closed.
+    if (currentLife() === undefined) patches.undo()
+  }
   let value: unknown
   let error: Error | undefined
   let course: RunCourse | undefined
   try {
-    signal?.throwIfAborted()
-    signal?.addEventListener('abort', abort)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort)
     value = await run.driver
       .run(() => run.body.run(async () => test.body(simOf(run, test.faults))))
-      .finally(refuseFakeTimers)
+      .finally(refuseAllFakeTimers)
     run.checkEnd()
     course = endCourse?.(value)
   } catch (thrown) {
@@ -109,15 +144,13 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
     watch.find({ text: error.message, isProblem: true })
   }
   const result = { seed, hash: world.trace.text, packets: world.trace.packets, ms: world.nowMs, value }
-  signal?.removeEventListener('abort', abort)
+  signal.removeEventListener('abort', abort)
+  warning.removeEventListener('abort', recorder.start)
   await run.close().finally(() => patches.undo())
   stopFollowingLives()
-  signal?.throwIfAborted()
-  const text = record && test.encode({ ...stage.topology, name: id }, entries)
-  const recording = text ? saveRecording(test.directory, seed, id, text) : ''
-  const lastLines = [...run.programs].flatMap(([name, { log }]) =>
-    log.slice(-3).map(line => `${name}| ${line}`),
-  )
+  signal.throwIfAborted()
+  const recording = record ? keepRecording(test, run, recorder) : ''
+  const lastLines = lastLinesOf(run)
   return { result, error, drawn: run.drawn, lastLines, recording, folder: run.folder, course }
 }
 
@@ -139,12 +172,10 @@ async function fewestFaults(test: SimulatedTest, { drawn, error, result }: RunOu
 
 async function explained(test: SimulatedTest, first: RunOutcome): Promise<Error> {
   const { seed, ms, hash } = first.result
-  const seconds = (ms / 1_000).toLocaleString('en-US')
-  const again = `PUTNEXT_SEED=${seed} ${test.faults ? `PUTNEXT_FAULTS=${test.faults} ` : ''}${test.command}`
-  const lines = [`seed ${seed} failed at ${seconds} s. Again: ${again}`]
+  const lines = [`seed ${seed} failed at ${secondsOf(ms)} s. Again: ${commandOf(test, seed)}`]
   // After its time-out a runner ignores the test's error.
   const print = (): void => console.error([first.error!.message, ...lines].join('\n'))
-  test.signal?.addEventListener('abort', print)
+  test.signal.addEventListener('abort', print)
   const second = await runInTurn({ ...test, record: test.record === undefined }, seed)
   const isSame = signatureOf(second.error) === signatureOf(first.error)
   const how = isSame ? 'other packets or times' : (second.error?.message.split('\n')[0] ?? 'it passed')
@@ -152,7 +183,7 @@ async function explained(test: SimulatedTest, first: RunOutcome): Promise<Error>
   if (!isSame || second.result.hash !== hash || second.result.ms !== ms)
     lines.push(`A second run of this seed differed (${how}). TLS does that, and state that outlasts a run.`)
   if (isSame && first.drawn.length > 0 && !test.faults) lines.push(...(await fewestFaults(test, first)))
-  test.signal?.removeEventListener('abort', print)
+  test.signal.removeEventListener('abort', print)
   const report = [...lines, ...first.lastLines].filter(Boolean).join('\n')
   return Object.assign(withMessage(first.error!, `${first.error!.message.trimEnd()}\n\n${report}`), { seed })
 }
@@ -186,27 +217,35 @@ function numbersIn(variable: string): number[] | undefined {
   return text ? text.split(',').map(Number) : undefined
 }
 
+async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
+  const seeds = numbersIn('PUTNEXT_SEED') ?? test.seeds
+  const results: SeedResult[] = []
+  for (const seed of Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1)) {
+    const outcome = await runInTurn(test, seed)
+    if (outcome.error !== undefined) throw await explained({ ...test, isExplaining: true }, outcome)
+    if (test.twice) await checkRepeats(test, outcome)
+    results.push(outcome.result)
+  }
+  return results
+}
+
 /** @param encode - makes the text of a recording, whose format belongs to a higher floor */
 export function simulator(encode: SimulatedTest['encode']): Simulate {
+  const callingTest = followTests()
   return async <T>(first: SimulateOptions | TestBody<T>, second?: TestBody<T>) => {
     const [options, body] = typeof first === 'function' && !second ? [{}, first] : [first, second]
     if (typeof body !== 'function') refuse('write simulate(options, async sim => { … })')
     if (currentLife() !== undefined) refuse('simulate() cannot be called inside a simulation')
     const caller = callingTest(body)
-    const { signal = caller.signal, ...plain } = options as SimulateOptions
+    const { signal, ...plain } = options as SimulateOptions
     const settings = checked('simulate', simulateSchema, plain)
-    if (isSet('PUTNEXT_TWICE')) settings.twice = true
     // Only a lab with a link checks the values of `link`.
     meshOf(settings, { a: {}, b: {} })
-    const test = { ...settings, ...caller, signal, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
-    const seeds = numbersIn('PUTNEXT_SEED') ?? settings.seeds
-    const results: SeedResult<T>[] = []
-    for (const seed of Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1)) {
-      const outcome = await runInTurn(test, seed)
-      if (outcome.error !== undefined) throw await explained(test, outcome)
-      if (test.twice) await checkRepeats(test, outcome)
-      results.push(outcome.result as SeedResult<T>)
-    }
-    return results
+    const results = inContextOf(body, () => {
+      if (isSet('PUTNEXT_TWICE')) settings.twice = true
+      const test = { ...settings, ...caller, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
+      return untilGivenUp(caller, signal, signals => runSeeds({ ...test, ...signals }))
+    })
+    return results as Promise<SeedResult<T>[]>
   }
 }

@@ -1,0 +1,25 @@
+// Writes the two files through which programs reach putnext/simulate. The simulator patches Node itself, so it must be loaded
+// once, in Node's main context. Jest and vitest's VM pools load only these files into the context of a test file.
+// src/lab/simulate/runner/context.ts goes on from there.
+
+import { writeFileSync } from 'node:fs'
+
+/** @param {string} file an expression for the path or URL of the entry file */
+const findMain = file => `const main = vm.runInThisContext('globalThis')
+main[Symbol.for('putnext.testGlobal')] = new WeakRef(globalThis)
+const load = () => main.process.getBuiltinModule('node:module').createRequire(${file})('./index.js')`
+
+/** @param {string} folder of the simulator's index.js @param {readonly string[]} names that it exports */
+export function writeEntryFiles(folder, names) {
+  const common = `const vm = require('node:vm')
+${findMain('__filename')}
+module.exports = load()
+`
+  // Node cannot require a module while an import() is loading a part of it, nor from the archives of Yarn.
+  const module = `import vm from 'node:vm'
+${findMain('import.meta.url')}
+export const { ${names.join(', ')} } = main.Object === Object ? await import('./index.js') : load()
+`
+  writeFileSync(`${folder}/entry.cjs`, common)
+  writeFileSync(`${folder}/entry.mjs`, module)
+}

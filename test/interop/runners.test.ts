@@ -1,0 +1,105 @@
+/** `putnext/simulate` in the projects of users, under each test runner. */
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { expect, it, onTestFinished } from 'vitest'
+
+const ROOT = fileURLToPath(new URL('../../', import.meta.url))
+const JEST = [join(ROOT, 'node_modules/jest/bin/jest.js'), '--no-cache', '--transform={}', '--runInBand']
+const REQUIRED = "const putnext = require('putnext/simulate')\n"
+const IMPORTED = "import * as putnext from 'putnext/simulate'\n"
+const HANG = "const { hang, later } = require('./hang.cjs')(putnext)\n"
+const TIMED_OUT = "describe('a shop', () => { it('hangs', hang, 300); it('goes on', later, 60_000) })"
+
+function runProject(files: Record<string, string>, args: string[]): { output: string; project: string } {
+  const project = mkdtempSync(join(tmpdir(), 'putnext-runner-'))
+  onTestFinished(() => rmSync(project, { recursive: true, force: true }))
+  cpSync(join(import.meta.dirname, 'runners'), project, { recursive: true })
+  mkdirSync(join(project, 'node_modules'))
+  symlinkSync(ROOT, join(project, 'node_modules/putnext'))
+  for (const [name, text] of Object.entries({ 'package.json': '{}', ...files }))
+    writeFileSync(join(project, name), text)
+  const env = { PATH: process.env['PATH'], NO_COLOR: '1' }
+  const options = { cwd: project, env, encoding: 'utf8', timeout: 240_000 } as const
+  const { stdout, stderr, error } = spawnSync(process.execPath, args, options)
+  expect(error).toBeUndefined()
+  return { output: stdout + stderr, project }
+}
+
+function expectGivenUp({ output, project }: ReturnType<typeof runProject>, command: string): void {
+  expect(output).toMatch(/seed 48151 was given up at [\d.,]+ s\.\n(# )? +the test waits for/)
+  expect(output).toContain(`Again: PUTNEXT_SEED=48151 ${command}\n`)
+  expect(existsSync(join(project, '.putnext/seed-48151.jsonl.gz'))).toBe(true)
+  expect(output).toContain('the later test took 3600000 ms')
+}
+
+it('has all exports for require and for import', async () => {
+  const names = Object.keys(await import('../../src/simulate.ts'))
+  const entry = join(ROOT, 'dist/simulate/entry')
+  expect(Object.keys(await import(`${entry}.mjs`))).toEqual(names)
+  expect(Object.keys(createRequire(ROOT)(`${entry}.cjs`))).toEqual(names)
+})
+
+it('works under Jest without a flag, in several files of one process', () => {
+  const checks = `${REQUIRED}require('./checks.cjs')(putnext, jest)`
+  const asserts = `${REQUIRED}test('asserts', () => putnext.simulate(() => require('node:assert').equal(1, 2)))`
+  const run = runProject(
+    {
+      'one.test.js': checks,
+      'two.test.js': checks,
+      'asserts.test.js': asserts,
+      'hang.test.js': REQUIRED + HANG + TIMED_OUT,
+      'setup.js': "process.env.FROM_SETUP = 'yes'",
+    },
+    [...JEST, '--setupFiles=./setup.js', '--testTimeout=60000'],
+  )
+  expect(run.output).toMatch(/Tests: +2 failed, 11 passed/)
+  expect(run.output).toContain('Again: PUTNEXT_SEED=1 npx jest asserts.test.js -t asserts')
+  expect(run.output).not.toContain('Warning')
+  expectGivenUp(run, "npx jest hang.test.js -t 'a shop hangs'")
+})
+
+it("works in Jest's ES modules", () => {
+  const test = `${IMPORTED}import checks from './checks.cjs'
+    process.env.FROM_SETUP = 'yes'
+    checks(putnext, import.meta.jest)`
+  const args = ['--experimental-vm-modules', ...JEST, '--testMatch=**/*.test.mjs', '--testTimeout=60000']
+  expect(runProject({ 'a.test.mjs': test }, args).output).toMatch(/Tests: +5 passed, 5 total/)
+})
+
+it("works in vitest's VM pools", () => {
+  const test = `${IMPORTED}import checks from './checks.cjs'
+    import hanging from './hang.cjs'
+    const { hang, later } = hanging(putnext)
+    ${TIMED_OUT}
+    checks(putnext, vi)`
+  const server = '{ deps: { external: [/\\/dist\\//, /\\.cjs$/] } }'
+  const config = `export default { test: { globals: true, env: { FROM_SETUP: 'yes' }, server: ${server} } }`
+  const args = [
+    join(ROOT, 'node_modules/vitest/vitest.mjs'),
+    'run',
+    '--pool=vmThreads',
+    '--testTimeout=60000',
+  ]
+  const run = runProject({ 'a.test.mjs': test, 'vitest.config.mjs': config }, args)
+  expect(run.output).toMatch(/Tests +1 failed \| 6 passed/)
+  expectGivenUp(run, 'npx vitest run a.test.mjs -t hangs')
+})
+
+it("reports mocha's time-out", () => {
+  const tests = "it('hangs', hang).timeout(300); it('goes on', later).timeout(60_000)"
+  const files = { 'a.js': `${REQUIRED}${HANG}describe('a shop', () => { ${tests} })` }
+  const run = runProject(files, [join(ROOT, 'node_modules/mocha/bin/mocha.js'), 'a.js'])
+  expectGivenUp(run, "npx mocha a.js -g 'a shop hangs'")
+})
+
+it("reports the time-out of node:test, without being given the test's signal", () => {
+  const tests = `const { test } = require('node:test')
+    test('hangs', { timeout: 300 }, async () => { await null; await hang() })
+    test('goes on', later)`
+  const run = runProject({ 'a.js': REQUIRED + HANG + tests }, ['--test', '--test-reporter=tap', 'a.js'])
+  expectGivenUp(run, 'node --test a.js')
+})
