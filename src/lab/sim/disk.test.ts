@@ -6,6 +6,7 @@ import { Prng } from '../../stack/base/prng.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import type { DiskFault, DiskOperation, VirtualDisk } from './disk.ts'
+import { Platter } from './platter.ts'
 import { World } from './world.ts'
 
 const host = mkdtempSync(join(tmpdir(), 'putnext-disk-'))
@@ -141,6 +142,16 @@ describe('sim/disk: what a loss of power leaves', () => {
       await disk.syncFolder('/')
     }
     expect(await outcomes(makeWell, disk => content(disk, '/f'))).toEqual(new Set(['data']))
+  })
+
+  it('an earlier change that is synced later does not undo a rename between folders', () => {
+    const platter = new Platter()
+    for (const folder of ['/a', '/b']) platter.makeFolder(folder)
+    platter.make('/a/f')
+    platter.rename('/a/f', '/b/f')
+    for (const folder of ['/b', '/a']) platter.syncFolder(folder)
+    platter.losePower(new Prng(1))
+    expect(platter.files.map(({ path }) => path)).toEqual(['/b/f'])
   })
 
   it('a rename leaves the old or the new file', async () => {

@@ -159,10 +159,13 @@ export class Platter {
     return entry
   }
 
-  make(path: string): Inode {
+  has(path: string): boolean {
+    return this.names.has(posix.normalize(path))
+  }
+
+  make(path: string, inode = new Inode()): Inode {
     const name = posix.normalize(path)
     if (this.names.has(name)) throw new StackError('ERR_ALREADY', `${path} exists`)
-    const inode = new Inode()
     this.change([[name, inode]], name)
     return inode
   }
@@ -203,8 +206,10 @@ export class Platter {
   list(folder: string): string[] {
     const name = posix.normalize(folder)
     if (!this.isFolder(name)) throw missing(folder)
+    // The prefix only saves time.
+    const prefix = name === '.' ? '' : name
     return [...this.names.keys()]
-      .filter(path => posix.dirname(path) === name)
+      .filter(path => path.startsWith(prefix) && posix.dirname(path) === name)
       .map(path => posix.basename(path))
       .sort()
   }
@@ -212,6 +217,18 @@ export class Platter {
   syncFolder(path: string): void {
     const name = posix.normalize(path)
     this.keep(({ folder }) => folder === name)
+  }
+
+  /** Makes the changes of one name durable, and those of its file's other names. */
+  syncName(path: string): void {
+    const name = posix.normalize(path)
+    const named = this.names.get(name)
+    this.keep(({ names }) => names.some(([other, entry]) => other === name || entry === named))
+  }
+
+  syncAll(): void {
+    this.keep(() => true)
+    for (const inode of this.inodes) inode.keep(inode.begin())
   }
 
   /** Records a change, in the folder of the name that is added or removed. */
@@ -227,11 +244,16 @@ export class Platter {
   }
 
   private keep(isKept: (change: Change) => boolean): void {
-    this.pending = this.pending.filter(change => {
-      if (!isKept(change)) return true
-      apply(change.names, this.stable)
-      return false
-    })
+    const kept = new Set(this.pending.filter(isKept))
+    if (kept.size === 0) return
+    for (const { names } of kept) apply(names, this.stable)
+    // A rename touches two folders. An earlier change that becomes durable later must not undo a newer one.
+    const newer = new Set<string>()
+    const left: Change[] = []
+    for (const change of this.pending.toReversed())
+      if (kept.has(change)) for (const [path] of change.names) newer.add(path)
+      else left.push({ ...change, names: change.names.filter(([path]) => !newer.has(path)) })
+    this.pending = left.reverse()
   }
 
   /** Copies the state that reads show now. A file with two names becomes two files. */

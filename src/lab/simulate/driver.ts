@@ -110,7 +110,7 @@ export class Driver implements WorldDriver {
   }
 
   queue(life: Life, what: string, begin: RealJob['begin']): void {
-    this.jobs.push({ life, what, begin })
+    life.afterWorkTime(() => this.jobs.push({ life, what, begin }))
   }
 
   queuePromise<T>(life: Life | undefined, what: string, work: () => T | Promise<T>): Promise<T> {
@@ -120,7 +120,8 @@ export class Driver implements WorldDriver {
         const settle = (): void => finish(() => resolve(result))
         result.then(settle, settle)
       }
-      this.jobs.push({ life, what, begin })
+      if (life === undefined || what === OUTSIDE) this.jobs.push({ life, what, begin })
+      else this.queue(life, what, begin)
     })
   }
 

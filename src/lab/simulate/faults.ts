@@ -34,6 +34,20 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
   })
 }
 
+/** Moves every second crash or power-off into a call that changes files, if one comes. The fault's end stays. */
+async function aim(
+  { stage: { world }, strikes }: SeedRun,
+  fault: LabEvent,
+  number: number,
+): Promise<LabEvent> {
+  if (!['kill', 'power-off'].includes(fault.action)) return fault
+  const random = new Prng(~(world.seed * FAULTS_MAX + number))
+  if (chance(random, 0.5)) return fault
+  await strikes!.wait(fault.targets[0]!, random, world.delay(fault.forMs!))
+  const atMs = Math.floor(world.nowMs)
+  return { ...fault, atMs, forMs: Math.max(0, fault.atMs + fault.forMs! - Math.ceil(world.nowMs)) }
+}
+
 /** @param only - numbers of the run's faults that are played, from 1; all by default */
 export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly number[]): Promise<void> {
   const { world } = run.stage
@@ -41,8 +55,10 @@ export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly 
     const number = run.drawn.push(fault)
     if (only?.includes(number) === false) return
     await world.delay(fault.atMs - world.nowMs)
-    await run.play(fault)
-    await run.undoLater(fault)
+    const actual = run.strikes ? await aim(run, fault, number) : fault
+    run.drawn[number - 1] = actual
+    await run.play(actual)
+    await run.undoLater(actual)
   })
   await Promise.all([...played, world.delay(plan.for)])
   await Promise.all([...run.programs.values()].map(({ loaded }) => loaded))

@@ -25,7 +25,7 @@ export class HostProgram {
     this.supervisor = new ProgramSupervisor(policy, { startAfter, log: line => this.print(line) })
   }
 
-  private print(text: string): void {
+  print(text: string): void {
     if (this.log.push(text) > LOG_LINES_MAX) this.log.shift()
     this.life?.node?.runtime.watcher?.mark({ kind: 'log', text: text.slice(0, 2_000) })
   }

@@ -2,15 +2,26 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Node } from '../../node/node.ts'
 import type { Random } from '../../stack/base/prng.ts'
+import { after, microseconds } from '../../stack/base/time.ts'
 import type { VirtualMachine } from '../sim/machine.ts'
 
 /** After `exit` and `crash` the host's stack closes the program's sockets. After `power-off` peers get nothing. */
 export type LifeEnd = 'exit' | 'crash' | 'power-off'
 
+/** Records the end of a call for files. A call that failed has no result, but may have done a part of its work. */
+// biome-ignore lint/suspicious/noExplicitAny: each call of Node's binding has another result
+export type CallEnd = (outcome?: { result: any }) => void
+
 /** The run of one seed, as its lives need it. */
 export interface LifeOwner {
   /** Fails the test, with the name of the life's host. */
   fail(error: unknown, life: Life): void
+  /** Longest virtual time of one piece of a host's background work, in µs. */
+  readonly workUs?: number
+  /** Called at the start of each call of Node's binding for files, under the option `loseUnsynced`. */
+  readonly disks?: { begin(life: Life, name: string, args: unknown[]): CallEnd | undefined } | undefined
+  /** Receives each call that changes files, under the options `workTime` and `loseUnsynced`. */
+  readonly strikes?: { meet(life: Life, isSynchronous: boolean): void } | undefined
 }
 
 const lives = new AsyncLocalStorage<Life | undefined>()
@@ -73,6 +84,19 @@ export class Life {
     } catch (error) {
       if (!this.isDead) this.run(() => this.onUncaught(error))
     }
+  }
+
+  /** True for a host whose background work takes virtual time. */
+  get hasWorkTime(): boolean {
+    return this.node !== null && Boolean(this.owner.workUs)
+  }
+
+  /** Calls back after the time that the seed chooses for a piece of background work, or at once if it takes none. */
+  afterWorkTime(callback: () => void): void {
+    if (!this.hasWorkTime) return void callback()
+    const us = microseconds(1 + this.random.below(this.owner.workUs!))
+    const bound = AsyncLocalStorage.bind(callback)
+    this.machine.setAlarm(after(this.machine.clock.now(), us), () => this.guard(bound))
   }
 
   /** Calls back when the life ends. @returns a function that cancels this */

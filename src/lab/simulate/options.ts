@@ -24,6 +24,12 @@ export const simulateSchema = v.strictObject({
   directory: v.optional(v.string(), '.'),
   record: v.optional(v.boolean()),
   twice: v.optional(v.boolean(), false),
+  workTime: v.optional(
+    v.pipe(ms, v.minValue(0.01, 'must be at least 10us'), v.maxValue(6e4, 'must be at most 1min')),
+  ),
+  loseUnsynced: v.optional(
+    v.union([v.boolean(), v.literal('folder-only')], "must be true, false or 'folder-only'"),
+  ),
 })
 
 const restartSchema = v.strictObject({

@@ -12,6 +12,8 @@ import { Simulation } from '../sim/lab.ts'
 import { World } from '../sim/world.ts'
 import { withAliases } from './aliases.ts'
 import { TestCalls } from './calls.ts'
+import { HostDisks } from './disk/disks.ts'
+import { Strikes } from './disk/strikes.ts'
 import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
@@ -36,6 +38,9 @@ export class SeedRun {
   readonly folder: string
   readonly body: Life
   readonly calls = new TestCalls()
+  readonly workUs: number
+  readonly disks: HostDisks | undefined
+  readonly strikes: Strikes | undefined
   isOver = false
   private nodes: object
   private aliases: ReadonlyMap<string, readonly string[]> = new Map()
@@ -74,6 +79,10 @@ export class SeedRun {
     this.nodes = settings.lab.nodes ?? {}
     this.seeds = new Prng(stage.world.seed)
     this.driver = driver
+    const { workTime = 0, loseUnsynced } = settings
+    this.workUs = Math.round(workTime * 1_000)
+    this.disks = loseUnsynced ? new HostDisks(loseUnsynced === 'folder-only') : undefined
+    this.strikes = workTime || loseUnsynced ? new Strikes() : undefined
     this.body = this.newLife('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])
   }
@@ -113,6 +122,7 @@ export class SeedRun {
       mkdirSync(join(this.folder, name))
       await this.stage.grow(topology)
       if (program !== undefined) this.programs.set(name, program)
+      if (program !== undefined) this.disks?.add(name, join(this.folder, name))
       await this.start(name)
     })
     await program?.loaded
@@ -190,10 +200,14 @@ export class SeedRun {
       return action === 'restart' && this.start(name)
     }
     if (action === 'start') return this.isRunning(name) || this.start(name)
+    if (life && action === 'power-off') {
+      life.end(action)
+      const loss = this.disks?.losePower(life)
+      if (loss) this.programs.get(name)!.print(loss)
+    }
     if (['kill', 'power-off', 'pause'].includes(action) && !lab.names.includes(name)) return
     if (life && ['stop', 'disk', 'backup', 'restore', 'rot'].includes(action))
       refuse(`${action} is for nodes with services, and ${name} runs a program`)
-    if (action === 'power-off') life?.end(action)
     return this.stage.playPlain(event)
   }
 

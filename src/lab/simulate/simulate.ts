@@ -89,8 +89,12 @@ const secondsOf = (ms: number): string => (ms / 1_000).toLocaleString('en-US')
 const commandOf = ({ faults, command }: SimulatedTest, seed: number): string =>
   `PUTNEXT_SEED=${seed} ${faults ? `PUTNEXT_FAULTS=${faults} ` : ''}${command}`
 
-const lastLinesOf = ({ programs }: SeedRun): string[] =>
-  [...programs].flatMap(([name, { log }]) => log.slice(-3).map(line => `${name}| ${line}`))
+const lastLinesOf = ({ programs, disks }: SeedRun): string[] =>
+  [...programs].flatMap(([name, { log }]) => {
+    const loss = disks?.losses.get(name)
+    const last = log.slice(-3)
+    return (loss && !last.includes(loss) ? [loss, ...last] : last).map(line => `${name}| ${line}`)
+  })
 
 function keepRecording(test: SimulatedTest, { stage }: SeedRun, { entries }: RunRecorder): string {
   const text = test.encode({ ...stage.topology, name: test.id }, entries)

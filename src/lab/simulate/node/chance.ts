@@ -32,7 +32,7 @@ export function patchChance(patches: Patches): void {
     patches.swap(crypto, name, (life, args, original) => {
       const callback = typeof args.at(-1) === 'function' && args.pop()
       const value = draw(life, args, original)
-      return callback ? void setImmediate(callback, null, value) : value
+      return callback ? life.afterWorkTime(() => setImmediate(callback, null, value)) : value
     })
   swapWithCallback('randomBytes', (life, args, original) => fill(life, original(...args)))
   swapWithCallback('randomFill', (_, [target, offset, size]) => crypto.randomFillSync(target, offset, size))

@@ -18,13 +18,16 @@ function lookup(life: Life, args: Untyped[], original: Untyped): unknown {
   const hints: number = given?.hints ?? 0
   const mapsV4 = family === 6 && (hints & dns.V4MAPPED) !== 0
   const order = given?.order ?? (given?.verbatim == null ? dns.getDefaultResultOrder() : 'ipv4first')
-  return lookupOf(socketHostOf(life))(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) => {
+  const answer = (error: unknown, found: unknown): void => {
     if (error) return callback(error)
     const sign = order === 'ipv6first' ? -1 : 1
     const sorted = (found as dns.LookupAddress[]).toSorted((a, b) => sign * (a.family - b.family))
     const all = mapsV4 ? asV6(sorted, (hints & dns.ALL) !== 0) : sorted
     return given?.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)
-  })
+  }
+  return lookupOf(socketHostOf(life))(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
+    life.afterWorkTime(() => answer(error, found)),
+  )
 }
 
 /** AI_V4MAPPED of getaddrinfo(3): adds mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */
@@ -59,7 +62,9 @@ function patchQueries(patches: Patches): void {
   for (const [method, type] of dnsChannel.queries)
     patches.swap(dnsChannel.prototype, method, function (life, [request, name]) {
       const pending = pendingOf(life).set(request, this)
-      void query(life, type, name).then(records => pending.delete(request) && answer(life, request, records))
+      void query(life, type, name).then(records =>
+        life.afterWorkTime(() => pending.delete(request) && answer(life, request, records)),
+      )
       return 0
     })
   patches.swap(dnsChannel.prototype, 'cancel', function (life) {

@@ -2,9 +2,11 @@
 import { AsyncResource, createHook } from 'node:async_hooks'
 import fs from 'node:fs'
 import { MessagePort, Worker } from 'node:worker_threads'
+import { isChangingCall } from '../disk/file-calls.ts'
+import { copyPartAtEnd, patchFileSteps, writeInSteps } from '../disk/steps.ts'
 import { activeDriver } from '../driver.ts'
 import { fsBinding, fsOwners, WORK } from '../internals.ts'
-import { currentLife, type Life } from '../life.ts'
+import { type CallEnd, currentLife, type Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { closeFilesAtEnd } from './descriptors.ts'
 import { patchGuards, refuse } from './guards.ts'
@@ -17,7 +19,8 @@ export function patchWork(patches: Patches): void {
   closeFilesAtEnd(patches)
   for (const owner of fsOwners)
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(owner)))
-      if (value && /^(?!constructor)[a-z]/.test(name)) patches.swap(owner, name, fileCall(`fs.${name}`))
+      if (value && /^(?!constructor)[a-z]/.test(name)) patches.swap(owner, name, fileCall(name))
+  patchFileSteps(patches)
   patches.swap(fsBinding.fileHandle, 'close', promised('fs.close'))
   for (const name of ['compile', 'instantiate'])
     patches.swap(Reflect.get(globalThis, 'WebAssembly'), name, promised(`WebAssembly.${name}`))
@@ -94,13 +97,50 @@ function queueRequest(life: Life, what: string, request: Untyped, key: string, s
   })
 }
 
-function fileCall(what: string): Replacement {
+/** Makes a call of the binding, and reports its outcome to `end` before the program sees it. */
+function callAndReport(call: () => Untyped, args: Untyped[], request: Untyped, end: CallEnd): Untyped {
+  if (request) {
+    const done = request[WORK.onFileDone]
+    request[WORK.onFileDone] = (error: unknown, ...results: unknown[]) => {
+      end(error ? undefined : { result: results[0] })
+      done(error, ...results)
+    }
+    return call()
+  }
+  const succeed = (result: unknown): unknown => {
+    // Some synchronous calls put their error into the last argument.
+    end(args.at(-1)?.errno === undefined ? { result } : undefined)
+    return result
+  }
+  const fail = (error: unknown): never => {
+    end()
+    throw error
+  }
+  try {
+    return args.includes(fsBinding.usePromises) ? call().then(succeed, fail) : succeed(call())
+  } catch (error) {
+    return fail(error)
+  }
+}
+
+function fileCall(name: string): Replacement {
+  const what = `fs.${name}`
   return function (life, args, original) {
-    const start = (): Untyped => original.apply(this, args)
-    if (activeDriver === undefined) return start()
+    const call = (): Untyped => original.apply(this, args)
+    if (activeDriver === undefined) return call()
     const request = args.find(each => each instanceof fsBinding.Request)
+    const isSynchronous = !request && !args.includes(fsBinding.usePromises)
+    const { disks, strikes } = life.owner
+    if (strikes && isChangingCall(name, args)) strikes.meet(life, isSynchronous)
+    const isSlowCopy = name === 'copyFile' && life.hasWorkTime && !isSynchronous
+    const cancelPart = isSlowCopy ? copyPartAtEnd(life, args) : undefined
+    const start = (): Untyped => {
+      cancelPart?.()
+      const end = disks?.begin(life, name, args)
+      return end ? callAndReport(call, args, request, end) : call()
+    }
+    if (isSynchronous) return start()
     if (request) return queueRequest(life, what, request, WORK.onFileDone, start)
-    if (!args.includes(fsBinding.usePromises)) return start()
     return activeDriver.queuePromise(life, what, async () => {
       const result = await start()
       // Node warns or throws when it collects an open handle.
@@ -124,6 +164,7 @@ function followRequest(life: Life, request: Untyped): void {
 function queueJob(life: Life, type: string, job: Untyped): void {
   const run = job[WORK.run].bind(job)
   job[WORK.run] = () => {
+    if (writeInSteps(life, job, error => job[WORK.onJobDone](error))) return
     if (job[WORK.onJobDone]) return queueRequest(life, type, job, WORK.onJobDone, run)
     const result = run()
     return result instanceof Promise ? promised(type)(life, [], () => result) : result

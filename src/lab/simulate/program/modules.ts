@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isTypeScript } from '../../../node/modules/module-path.ts'
 import { coded } from '../../../stack/socket/index.ts'
-import { outsideLives } from '../life.ts'
+import { currentLife, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 import { restoreLater } from './built-ins.ts'
 import { resolve, sourceOf } from './sources.ts'
@@ -78,7 +78,11 @@ export class LifeModules {
   }
 
   private make(file: string, self?: object): Untyped {
-    const load = async (name: unknown) => this.import(await resolve(String(name), file, 'import'))
+    const load = async (name: unknown) => {
+      const life = currentLife()
+      if (life?.hasWorkTime) await new Promise<void>(done => life.afterWorkTime(done))
+      return this.import(await resolve(String(name), file, 'import'))
+    }
     return sourceOf(file).make(this.global, this.global, load, self)
   }
 

@@ -1,0 +1,162 @@
+/** The disks of a run's programs under the option `loseUnsynced`. They follow the calls of Node's binding for files. */
+import fs from 'node:fs'
+import { basename, dirname, join, sep } from 'node:path'
+import { type CallEnd, type Life, outsideLives } from '../life.ts'
+import type { Untyped } from '../patches.ts'
+import { type BindingCall, type PathChange, readFileCall } from './file-calls.ts'
+import { type CompareDepth, FolderMirror, statOf } from './mirror.ts'
+import { MirroredFile } from './open-file.ts'
+import { losePower } from './power-loss.ts'
+
+const realpath = fs.realpathSync.native
+const { O_CREAT, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants
+
+/** Most paths that the report of a power-off names. */
+const LOSSES_SHOWN = 8
+
+const DEPTHS: Record<PathChange, CompareDepth> = { name: 'name', tree: 'all', content: 'all' }
+
+/** Resolves the symbolic links in the part of a path that exists; in its last name only if `isFollowed`. */
+function locate(path: string, isFollowed: boolean): string {
+  try {
+    if (isFollowed) return realpath(path)
+  } catch {}
+  return dirname(path) === path ? path : join(locate(dirname(path), true), basename(path))
+}
+
+const isIn = ({ root }: FolderMirror, path: string): boolean => `${path}${sep}`.startsWith(`${root}${sep}`)
+
+export class HostDisks {
+  /** The report of each host's latest power-off that lost something. */
+  readonly losses = new Map<string, string>()
+  private readonly mirrors = new Map<string, FolderMirror>()
+  private readonly files = new Map<number, MirroredFile>()
+  private readonly allowsOutside: boolean
+
+  constructor(allowsOutside: boolean) {
+    this.allowsOutside = allowsOutside
+  }
+
+  add(host: string, folder: string): void {
+    this.mirrors.set(host, new FolderMirror(realpath(folder)))
+  }
+
+  /** @returns a line for the host's log, if something was lost */
+  losePower({ name, random }: Life): string | undefined {
+    const mirror = this.mirrors.get(name)
+    if (mirror === undefined) return undefined
+    const lost = losePower(mirror, random)
+    this.add(name, mirror.root)
+    if (lost.length === 0) return undefined
+    const more = lost.length > LOSSES_SHOWN ? `; and ${lost.length - LOSSES_SHOWN} more` : ''
+    this.losses.set(name, `putnext: after the power-off, ${lost.slice(0, LOSSES_SHOWN).join('; ')}${more}`)
+    return this.losses.get(name)
+  }
+
+  /** Prepares for a call of the binding that starts now. */
+  begin(life: Life, name: string, args: Untyped[]): CallEnd | undefined {
+    const guarded = <T>(work: () => T): T | undefined => {
+      try {
+        return outsideLives(work)
+      } catch (cause) {
+        life.fail(new Error(`loseUnsynced: ${(cause as Error).message}`, { cause }))
+        return undefined
+      }
+    }
+    const call = readFileCall(name, args)
+    const end = call && guarded(() => this.follow(this.mirrors.get(life.name), call))
+    return end && (outcome => guarded(() => end(outcome)))
+  }
+
+  /** @param mirror - that of the caller; none for the test's body */
+  private follow(mirror: FolderMirror | undefined, call: BindingCall): CallEnd | undefined {
+    if (call.kind === 'open') return this.open(mirror, call.path, call.flags)
+    if (call.kind === 'change') return this.change(mirror, call.path, call.what, DEPTHS[call.what])
+    if (call.kind === 'rename' || call.kind === 'link')
+      return this.name(mirror, call.kind, call.from, call.to)
+    if (call.kind === 'temporary') return outcome => outcome && this.addTemporary(mirror, outcome.result)
+    const file = this.files.get(call.fd)
+    if (file === undefined) return undefined
+    if (call.kind === 'sync') return outcome => outcome && file.sync()
+    if (call.kind === 'read')
+      return outcome => {
+        if (outcome) file.position += call.count(outcome.result)
+      }
+    if (call.kind === 'resize') {
+      const record = file.resize(call.size)
+      return outcome => outcome && record()
+    }
+    const data = call.data()
+    const record = file.write(data, call.position)
+    return outcome => outcome && record(outcome.result ?? data.length)
+  }
+
+  private open(mirror: FolderMirror | undefined, path: string, flags: number): CallEnd {
+    const isChange = (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) !== 0
+    const end = isChange ? this.change(mirror, path, 'content', flags & O_TRUNC ? 'all' : 'size') : undefined
+    return outcome => {
+      if (outcome === undefined) return
+      const fd: number = outcome.result.fd ?? outcome.result
+      this.files.delete(fd)
+      const real = locate(path, true)
+      if (mirror === undefined || !isIn(mirror, real)) return end?.(outcome)
+      const entry = mirror.compare(real, 'name', isChange)
+      if (entry === undefined) return
+      if (flags & O_TRUNC) entry.resize(0)
+      this.files.set(fd, new MirroredFile(mirror, entry, fd, flags))
+    }
+  }
+
+  /** Finds the effects of a call by comparing the path with its mirror, before and after. */
+  private change(
+    mirror: FolderMirror | undefined,
+    path: string,
+    what: PathChange,
+    depth: CompareDepth,
+  ): CallEnd {
+    const before = locate(path, what === 'content')
+    const kindBefore = statOf(before)?.kind
+    if (mirror && isIn(mirror, before)) mirror.compare(before, depth, false)
+    return outcome => {
+      const real = locate(path, what === 'content')
+      if (mirror && isIn(mirror, real)) return void mirror.compare(real, depth, true)
+      const kind = statOf(real)?.kind
+      if (outcome && mirror === undefined) {
+        for (const other of this.mirrors.values()) if (isIn(other, real)) other.leave(real)
+      } else if (outcome && (kind !== kindBefore || (what !== 'name' && kind === 'file')))
+        this.refuseOutside(path)
+    }
+  }
+
+  private name(mirror: FolderMirror | undefined, call: 'rename' | 'link', from: string, to: string): CallEnd {
+    const [source, target] = [locate(from, false), locate(to, false)]
+    const isLink = call === 'link'
+    const ends = [this.change(mirror, to, 'tree', 'all')]
+    if (!isLink || (mirror && isIn(mirror, source))) ends.push(this.change(mirror, from, 'tree', 'all'))
+    return outcome => {
+      if (outcome === undefined) return
+      if (mirror && isIn(mirror, source) && isIn(mirror, target)) mirror.name(call, source, target)
+      else for (const end of ends) end(outcome)
+    }
+  }
+
+  /** @param made - a path, or a path and a descriptor */
+  private addTemporary(mirror: FolderMirror | undefined, made: Untyped): void {
+    const [path, file] = [made].flat()
+    const real = locate(String(path), true)
+    if (file !== undefined) this.files.delete(file.fd ?? file)
+    if (mirror === undefined) return
+    if (!isIn(mirror, real)) return this.refuseOutside(real)
+    const entry = mirror.compare(real, 'name', true)
+    if (entry && file !== undefined)
+      this.files.set(file.fd ?? file, new MirroredFile(mirror, entry, file.fd ?? file, O_RDWR))
+  }
+
+  private refuseOutside(path: string): void {
+    // The standard streams may be redirected to files.
+    if (this.allowsOutside || /^\/(dev\/(std|fd\/)|proc\/)/.test(path)) return
+    throw new Error(
+      `it changes ${path}, where a power-off loses nothing. Keep its files in PUTNEXT_DATA, or allow this with loseUnsynced: 'folder-only'`,
+    )
+  }
+}

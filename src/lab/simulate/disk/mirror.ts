@@ -1,0 +1,215 @@
+/**
+ * Mirrors a host's real folder on a {@link Platter}, which has the rules for what a power loss keeps. The mirror holds
+ * only the names and contents that calls have touched. A difference that no call explains counts as synced.
+ */
+import fs from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import type { Random } from '../../../stack/base/prng.ts'
+import { Inode, Platter } from '../../sim/platter.ts'
+
+/** Saved, since programs may replace them. */
+const { lstatSync, readdirSync, readFileSync, readlinkSync } = fs
+
+const MIB = 2 ** 20
+/** Amount of changes after which all is synced, as a kernel does when its cache fills, in bytes. */
+const WRITE_BACK_BYTES = 32 * MIB
+/** Amount that one change of a name counts for, in bytes. */
+const NAME_BYTES = 1_024
+const CONTENT_BYTES_MAX = 128 * MIB
+
+export type NameKind = 'file' | 'folder' | 'link' | 'other'
+
+/**
+ * How closely a path is compared with its mirror. `size` trusts a content whose size is right. `all` reads all
+ * contents at and below the path, and `mirrored` only those that the mirror has.
+ */
+export type CompareDepth = 'name' | 'size' | 'mirrored' | 'all'
+
+/** A file, folder or symbolic link. The content of a link is its target. */
+export class MirrorEntry extends Inode {
+  readonly kind: NameKind
+  /** The platter's folder for a folder's names. Being independent of the path, it lets a folder be renamed. */
+  readonly place: string
+  mode = 0
+  /** False while only the real file has the content. A power loss then leaves it alone. */
+  isMirrored = false
+
+  constructor(kind: NameKind, place: string) {
+    super()
+    this.kind = kind
+    this.place = place
+  }
+
+  content(from = 0, to = this.size): Buffer {
+    const bytes = Buffer.alloc(to - from)
+    this.read(bytes, from)
+    return bytes
+  }
+
+  sync(from?: number, to?: number): void {
+    this.keep(this.begin(from, to))
+  }
+}
+
+export function statOf(path: string): { kind: NameKind; size: number; mode: number } | undefined {
+  try {
+    const stats = lstatSync(path, { throwIfNoEntry: false })
+    if (stats === undefined) return undefined
+    const rare = stats.isSymbolicLink() ? 'link' : 'other'
+    const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : rare
+    return { kind, size: stats.size, mode: stats.mode & 0o7777 }
+  } catch {
+    // The program's own call reports a path that is too long, or leads through a file.
+    return undefined
+  }
+}
+
+/** All paths are real ones: absolute, at or below `root`, and without symbolic links among their folders. */
+export class FolderMirror {
+  readonly root: string
+  private readonly platter = new Platter()
+  private readonly top = new MirrorEntry('folder', '/0')
+  private folders = 0
+  private changedBytes = 0
+
+  constructor(root: string) {
+    this.root = root
+    this.platter.makeFolder(this.top.place)
+  }
+
+  /**
+   * Brings the mirror of `path` and of the folders above it up to date.
+   * @param isUnsynced - true if the differences are the effect of the host's latest call
+   */
+  compare(path: string, depth: CompareDepth, isUnsynced: boolean): MirrorEntry | undefined {
+    if (path !== this.root) this.compare(dirname(path), 'name', isUnsynced)
+    return this.compareBelow(path, depth, isUnsynced)
+  }
+
+  private compareBelow(path: string, depth: CompareDepth, isUnsynced: boolean): MirrorEntry | undefined {
+    const entry = path === this.root ? this.top : this.compareEntry(path, depth, isUnsynced)
+    if (entry?.kind !== 'folder' || depth === 'name' || depth === 'size') return entry
+    const names = new Set([...this.platter.list(entry.place), ...(statOf(path) ? readdirSync(path) : [])])
+    for (const name of [...names].sort()) this.compareBelow(join(path, name), depth, isUnsynced)
+    return entry
+  }
+
+  private compareEntry(path: string, depth: CompareDepth, isUnsynced: boolean): MirrorEntry | undefined {
+    const key = this.keyOf(path)
+    if (key === undefined) return undefined
+    const real = statOf(path)
+    let entry = this.find(path)
+    const isNew = entry?.kind !== real?.kind
+    if (isNew) {
+      this.charge(NAME_BYTES)
+      if (entry) this.remove(key)
+      entry = real && new MirrorEntry(real.kind, `/${++this.folders}`)
+      if (entry) this.platter.make(key, entry)
+      if (entry?.kind === 'folder') this.platter.makeFolder(entry.place)
+      if (!isUnsynced) this.syncName(path)
+    }
+    if (!entry || !real) return undefined
+    entry.mode = real.mode
+    if (entry.kind === 'folder') return entry
+    const isTrusted = depth === 'name' || (depth === 'size' && entry.isMirrored && entry.size === real.size)
+    if (entry.kind === 'other' || (depth === 'mirrored' && !entry.isMirrored)) this.syncName(path)
+    else if (!isTrusted || (isNew && isUnsynced)) this.compareContent(path, entry, real.size, isUnsynced)
+    return entry
+  }
+
+  private remove(key: string): void {
+    const { kind, place } = this.platter.find(key) as MirrorEntry
+    if (kind === 'folder') for (const name of this.platter.list(place)) this.remove(`${place}/${name}`)
+    this.platter.remove(key)
+  }
+
+  private compareContent(path: string, entry: MirrorEntry, size: number, isUnsynced: boolean): void {
+    this.checkSize(size)
+    const content = entry.kind === 'link' ? readlinkSync(path, 'buffer') : readFileSync(path)
+    if (entry.isMirrored && content.equals(entry.content())) return
+    this.charge(size)
+    entry.resize(0)
+    entry.write(content, 0)
+    entry.isMirrored = true
+    if (!isUnsynced || entry.kind === 'link') entry.sync()
+    if (!isUnsynced) this.syncName(path)
+  }
+
+  /** Records a call that gave the entry at `from` the name `to`. */
+  name(call: 'rename' | 'link', from: string, to: string): void {
+    const [source, target] = [this.keyOf(from), this.keyOf(to)]
+    // Renaming a file to another of its names does nothing.
+    if (!source || !target || !this.find(from) || this.find(from) === this.find(to)) return
+    this.charge(NAME_BYTES)
+    this.platter[call](source, target)
+  }
+
+  /** Does the work of `fsync`. */
+  sync(entry: MirrorEntry): void {
+    if (entry.kind === 'folder') this.platter.syncFolder(entry.place)
+    else entry.sync()
+  }
+
+  /** Protects `path` from a power loss, until the host changes it again. */
+  leave(path: string): void {
+    const entry = this.find(path)
+    if (entry) entry.isMirrored = false
+    this.syncName(path)
+  }
+
+  /** Accounts for a change that is about to be made. */
+  charge(bytes: number): void {
+    this.changedBytes += bytes
+    if (this.changedBytes <= WRITE_BACK_BYTES) return
+    this.changedBytes = bytes
+    this.checkSize(Math.max(bytes, this.platter.bytes))
+    this.platter.syncAll()
+  }
+
+  private checkSize(bytes: number): void {
+    if (bytes > CONTENT_BYTES_MAX)
+      throw new Error(`it changes files of more than ${CONTENT_BYTES_MAX / MIB} MiB. Test with less data`)
+  }
+
+  losePower(random: Random): void {
+    this.platter.losePower(random)
+  }
+
+  /** @returns the entries by path, each folder before its contents */
+  list(): Map<string, MirrorEntry> {
+    const all = new Map<string, MirrorEntry>()
+    // A lost rename can leave a folder with two names, or inside itself. It keeps the first.
+    const seen = new Set<MirrorEntry>()
+    const visit = (folder: string, { place }: MirrorEntry): void => {
+      for (const name of this.platter.list(place)) {
+        const entry = this.platter.find(`${place}/${name}`) as MirrorEntry
+        if (seen.has(entry)) continue
+        all.set(join(folder, name), entry)
+        if (entry.kind !== 'folder') continue
+        seen.add(entry)
+        visit(join(folder, name), entry)
+      }
+    }
+    visit(this.root, this.top)
+    return all
+  }
+
+  private syncName(path: string): void {
+    for (let at = path; at !== this.root; at = dirname(at)) {
+      const key = this.keyOf(at)
+      if (key !== undefined) this.platter.syncName(key)
+    }
+  }
+
+  private find(path: string): MirrorEntry | undefined {
+    if (path === this.root) return this.top
+    const key = this.keyOf(path)
+    return key !== undefined && this.platter.has(key) ? (this.platter.find(key) as MirrorEntry) : undefined
+  }
+
+  /** @returns the path on the platter, if the mirror has the folder of `path` */
+  private keyOf(path: string): string | undefined {
+    const folder = path === this.root ? undefined : this.find(dirname(path))
+    return folder?.kind === 'folder' ? `${folder.place}/${basename(path)}` : undefined
+  }
+}

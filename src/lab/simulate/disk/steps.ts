@@ -1,0 +1,85 @@
+/** Splits the calls that write a whole file or tree at once, so that a fault can fall between their steps. */
+import fs from 'node:fs'
+import { fsBinding } from '../internals.ts'
+import type { Life } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
+
+const { copyFileSync, statSync, truncateSync } = fs
+const { open } = fs.promises
+
+/** The arguments of the `writeFile` that is being called. */
+let writing: { path: Untyped; data: Untyped; options: Untyped } | undefined
+
+/** Returns true if the life's calls take time, or a disk follows them. */
+const hasFileSteps = (life: Life): boolean => life.hasWorkTime || life.owner.disks !== undefined
+
+export function patchFileSteps(patches: Patches): void {
+  patches.swap(fsBinding.calls, 'writeFileUtf8', (life, args, original) => {
+    const [path, text, flags, mode] = args
+    if (typeof path === 'number' || !hasFileSteps(life)) return original(...args)
+    const fd = fsBinding.calls.open(path, flags, mode)
+    try {
+      return original(fd, text, flags, mode)
+    } finally {
+      fsBinding.calls.close(fd)
+    }
+  })
+  if (!('WriteFileJob' in fsBinding.calls)) return
+  for (const [owner, name, flag] of [
+    [fs, 'writeFile', 'w'],
+    [fs.promises, 'writeFile', 'w'],
+    [fs.promises, 'appendFile', 'a'],
+  ] as const)
+    patches.swap(owner, name, (_, args, original) => {
+      const [path, data, given] = args
+      const options = typeof given === 'string' ? { encoding: given } : given
+      writing = { path, data, options: { ...options, flag: options?.flag || flag } }
+      try {
+        return original(...args)
+      } finally {
+        writing = undefined
+      }
+    })
+  // With a filter, Node copies a tree file by file.
+  for (const owner of [fs, fs.promises])
+    patches.swap(owner, 'cp', (life, args, original) => {
+      if (!hasFileSteps(life)) return original(...args)
+      const [from, to, ...rest] = args
+      const options = typeof rest[0] === 'function' ? {} : rest.shift()
+      return original(from, to, { ...options, filter: options?.filter ?? (() => true) }, ...rest)
+    })
+}
+
+/** Does the work of the job with which Node 26 opens, writes and closes a file. @returns false for other jobs */
+export function writeInSteps(life: Life, job: object, done: (error: unknown) => void): boolean {
+  if (job.constructor.name !== 'WriteFileJob' || !hasFileSteps(life)) return false
+  if (writing === undefined) {
+    if (life.node)
+      life.fail(new Error("it calls a writeFile from before simulate(). Import it in the host's files"))
+    return false
+  }
+  const { path, data, options } = writing
+  const write = async (): Promise<void> => {
+    const file = await open(path, options.flag, options.mode)
+    await file.writeFile(data, options.encoding).finally(() => file.close())
+  }
+  write().then(
+    () => process.nextTick(done, null),
+    error => process.nextTick(done, error),
+  )
+  return true
+}
+
+/** Leaves a part of the copy if the life ends while `copyFile` takes its time. @returns a function that cancels this */
+export function copyPartAtEnd(life: Life, [from, to, mode]: Untyped[]): () => void {
+  return life.onEnd(() => {
+    try {
+      const source = statSync(from)
+      if (source.ino === statSync(to, { throwIfNoEntry: false })?.ino) return
+      copyFileSync(from, to, mode)
+      truncateSync(to, life.random.below(source.size + 1))
+    } catch {
+      // The program's call would have failed too.
+    }
+  })
+}

@@ -1,0 +1,31 @@
+/** Lets a drawn crash wait for its host's calls that change files. By chance alone, it would seldom meet one. */
+import type { Random } from '../../../stack/base/prng.ts'
+import type { Life } from '../life.ts'
+
+/** A waiting crash strikes at one in this many calls, so that it reaches the later steps of a sequence too. */
+const CALLS_PER_STRIKE = 3
+
+export class Strikes {
+  private readonly waiting = new Map<string, { random: Random; strike: () => void }>()
+  private readonly struck = new WeakSet<Life>()
+
+  /** Resolves inside a call of the host, or else with `timeout`. */
+  async wait(host: string, random: Random, timeout: Promise<void>): Promise<void> {
+    await Promise.race([timeout, new Promise<void>(strike => this.waiting.set(host, { random, strike }))])
+    this.waiting.delete(host)
+  }
+
+  /**
+   * Notes a call that changes files. Only an exception can stop synchronous code, as in `process.exit()`. Its handlers
+   * still run, so their calls are refused too.
+   */
+  meet(life: Life, isSynchronous: boolean): void {
+    const crash = this.waiting.get(life.name)
+    if (crash && !life.isDead && crash.random.below(CALLS_PER_STRIKE) === 0) {
+      crash.strike()
+      if (isSynchronous) life.end('crash')
+      if (isSynchronous) this.struck.add(life)
+    }
+    if (isSynchronous && this.struck.has(life)) throw new Error(`${life.name} has crashed`)
+  }
+}
