@@ -206,6 +206,12 @@ export const fsBinding = probe("process.binding('fs')", () => {
   return Request && usePromises && { calls, Request, usePromises, fileHandle: FileHandle.prototype }
 })
 
+/** Indexes in the array that the binding's `stat` fills. A date takes two: seconds and nanoseconds. */
+export const STAT = probe('the fields of stat', () => {
+  const indexes = { dev: 0, mode: 1, ino: 7, atime: 10, mtime: 12, ctime: 14, birthtime: 16 }
+  return fsBinding.calls.kFsStatsFieldsNumber === 18 && indexes
+})
+
 /** Objects whose methods start requests for files. */
 export const fsOwners: object[] = [
   fsBinding.calls,

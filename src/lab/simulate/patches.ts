@@ -52,6 +52,23 @@ export class Patches {
     this.set(object, key, Object.defineProperties(swapped, Object.getOwnPropertyDescriptors(original)))
   }
 
+  /** Replaces `new` of a class for code of lives, under each of its names in each place. Instances keep their class. */
+  swapClass(places: readonly Untyped[], names: readonly string[], replacement: Replacement): void {
+    const real = places[0][names[0]!]
+    if (typeof real !== 'function') return
+    const swapped: Untyped = new Proxy(real, {
+      construct(_, args, target): Untyped {
+        const life = currentLife()
+        const construct = (given: unknown[]) =>
+          Reflect.construct(real, given, target === swapped ? real : target)
+        return life ? replacement(life, args, construct) : construct(args)
+      },
+    })
+    this.set(real.prototype, 'constructor', swapped)
+    for (const place of places)
+      for (const name of names) if (place[name] === real) this.set(place, name, swapped)
+  }
+
   onUndo(undoing: () => void): void {
     this.undoings.push(undoing)
   }

@@ -52,7 +52,11 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
   if (!existsSync(file))
     refuse(`host ${name}: there is no file ${file}; paths begin at the option "directory"`)
   const folder = join(run.folder, name)
-  const program = new HostProgram({ file, args, env: { PUTNEXT_DATA: folder, TMPDIR: folder, ...env } })
+  const program = new HostProgram({
+    file,
+    args,
+    env: { PUTNEXT_DATA: folder, TMPDIR: folder, HOME: folder, ...env },
+  })
   return run.add(name, node, program, settings)
 }
 

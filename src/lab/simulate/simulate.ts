@@ -6,12 +6,17 @@ import { Turns } from '../file/turns.ts'
 import { shrink } from '../sim/shrink.ts'
 import { currentLife, outsideLives, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
-import { patchChance } from './node/chance.ts'
+import { patchChance, patchTemporaryNames } from './node/chance.ts'
 import { patchClocks } from './node/clocks.ts'
+import { patchContexts } from './node/contexts.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
+import { patchFileDates } from './node/file-dates.ts'
 import { patchHttpTimes } from './node/http-times.ts'
+import { patchMachine } from './node/machine.ts'
 import { patchSockets } from './node/sockets.ts'
+import { patchSqlite } from './node/sqlite.ts'
 import { patchTimers } from './node/timers.ts'
+import { patchWarnings } from './node/warnings.ts'
 import { patchWork } from './node/work.ts'
 import { checked, refuse, type SimulateOptions, type SimulateSettings, simulateSchema } from './options.ts'
 import { Patches } from './patches.ts'
@@ -33,6 +38,12 @@ const PATCHES = [
   patchHttpTimes,
   patchSockets,
   patchWork,
+  patchFileDates,
+  patchTemporaryNames,
+  patchMachine,
+  patchContexts,
+  patchSqlite,
+  patchWarnings,
   patchPrograms,
 ]
 const SHRINKING_RUNS_MAX = 100

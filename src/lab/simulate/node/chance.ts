@@ -1,27 +1,79 @@
 /** Random numbers of a life come from the seed. Node's own functions check sizes and ranges. */
 import crypto from 'node:crypto'
-import type { Life } from '../life.ts'
+import fs from 'node:fs'
+import { Prng, type Random } from '../../../stack/base/prng.ts'
+import { fsBinding } from '../internals.ts'
+import { type Life, outsideLives, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
+import { mapResult } from './file-results.ts'
+import { REAL_CHANCE, warn } from './warnings.ts'
+
+const NAME_LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789'
+
+/** A second stream for keys, names and SQLite, whose use leaves the program's other numbers as they are. */
+export const spareRandomOf = perLife((life): Random => {
+  const copy = Object.assign(new Prng(0), life.random)
+  return new Prng(copy.int32())
+})
+
+export const spareBytes = (life: Life, size: number): Buffer => fill(spareRandomOf(life), Buffer.alloc(size))
 
 /** Returns 53 random bits as a number in [0, 1). Programs make ids from all its digits. */
-const fraction = ({ random }: Life): number => ((random.int32() >>> 11) + random.unit()) / 2 ** 21
+export const fraction = (random: Random): number => ((random.int32() >>> 11) + random.unit()) / 2 ** 21
 
 /** Offset and size count elements, as in `randomFill`. */
-function fill(life: Life, target: Untyped, offset = 0, size = Number.POSITIVE_INFINITY): Untyped {
+function fill(random: Random, target: Untyped, offset = 0, size = Number.POSITIVE_INFINITY): Untyped {
   const width = target.BYTES_PER_ELEMENT ?? 1
   const all = new Uint8Array(target.buffer ?? target, target.byteOffset, target.byteLength)
   const bytes = all.subarray(offset * width, (offset + size) * width)
-  for (let i = 0; i < bytes.length; i++) bytes[i] = life.random.int32()
+  for (let i = 0; i < bytes.length; i++) bytes[i] = random.int32()
   return target
 }
 
 /** @see RFC 9562, sections 5.4 and 5.7 */
 function uuid(life: Life, version: 4 | 7): string {
-  const bytes = fill(life, Buffer.alloc(16))
+  const bytes = fill(life.random, Buffer.alloc(16))
   if (version === 7) bytes.writeUIntBE(Date.now(), 0, 6)
   bytes[6] = (bytes[6] & 0x0f) | (version << 4)
   bytes[8] = (bytes[8] & 0x3f) | 0x80
   return bytes.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
+
+function secretKey(life: Life, type: 'hmac' | 'aes', options: { length: number }): crypto.KeyObject {
+  const { symmetricKeySize } = outsideLives(() => crypto.generateKeySync(type, options))
+  return crypto.createSecretKey(spareBytes(life, symmetricKeySize!))
+}
+
+async function webKey(this: Untyped, life: Life, args: Untyped[], original: Untyped): Promise<unknown> {
+  const real = await original.apply(this, args)
+  const { algorithm, extractable, usages } = real
+  if (/^(AES-(CBC|CTR|GCM|KW)|HMAC)$/.test(algorithm?.name) && algorithm.length % 8 === 0)
+    return this.importKey('raw', spareBytes(life, algorithm.length / 8), algorithm, extractable, usages)
+  warn(life, `subtle.generateKey() for ${(algorithm ?? real.publicKey.algorithm).name}`, REAL_CHANCE)
+  return real
+}
+
+/** Draws the name that mkdtemp(3) would, and makes the folder or file with an ordinary call. */
+export function patchTemporaryNames(patches: Patches): void {
+  const { calls } = fsBinding
+  const { O_RDWR, O_CREAT, O_EXCL } = fs.constants
+  const draw = (life: Life, prefix: string | Uint8Array, encoding: Untyped): [Buffer, Buffer | string] => {
+    const letters = Array.from(
+      { length: 6 },
+      () => NAME_LETTERS[spareRandomOf(life).below(NAME_LETTERS.length)],
+    )
+    const path = Buffer.concat([Buffer.from(prefix), Buffer.from(letters.join(''))])
+    if (fs.existsSync(path)) return draw(life, prefix, encoding)
+    return [path, encoding === 'buffer' ? path : path.toString(encoding ?? 'utf8')]
+  }
+  patches.swap(calls, 'mkdtemp', (life, [prefix, encoding, ...request]) => {
+    const [path, name] = draw(life, prefix, encoding)
+    return mapResult(calls.mkdir, [path, 0o700, false, ...request], () => name)
+  })
+  patches.swap(calls, 'mkstemp', (life, [prefix, encoding, ...request]) => {
+    const [path, name] = draw(life, prefix, encoding)
+    return mapResult(calls.open, [path, O_RDWR | O_CREAT | O_EXCL, 0o600, ...request], fd => [name, fd])
+  })
 }
 
 export function patchChance(patches: Patches): void {
@@ -34,21 +86,26 @@ export function patchChance(patches: Patches): void {
       const value = draw(life, args, original)
       return callback ? life.afterWorkTime(() => setImmediate(callback, null, value)) : value
     })
-  swapWithCallback('randomBytes', (life, args, original) => fill(life, original(...args)))
+  swapWithCallback('randomBytes', (life, args, original) => fill(life.random, original(...args)))
   swapWithCallback('randomFill', (_, [target, offset, size]) => crypto.randomFillSync(target, offset, size))
   swapWithCallback('randomInt', (life, args, original) => {
     original(...args)
     const [min, max] = args[1] === undefined ? [0, args[0]] : args
-    return min + Math.floor(fraction(life) * (max - min))
+    return min + Math.floor(fraction(life.random) * (max - min))
   })
   patches.swap(crypto, 'randomFillSync', (life, args, original) =>
-    fill(life, original(...args), args[1], args[2]),
+    fill(life.random, original(...args), args[1], args[2]),
   )
-  patches.swap(Math, 'random', fraction)
+  for (const alias of ['pseudoRandomBytes', 'prng', 'rng'])
+    if (alias in crypto) patches.set(crypto, alias, crypto.randomBytes)
+  swapWithCallback('generateKey', (life, [type, options]) => secretKey(life, type, options))
+  patches.swap(crypto, 'generateKeySync', (life, [type, options]) => secretKey(life, type, options))
+  patches.swap(Object.getPrototypeOf(crypto.subtle), 'generateKey', webKey)
+  patches.swap(Math, 'random', life => fraction(life.random))
   const web = Object.getPrototypeOf(crypto.webcrypto)
   for (const place of [crypto, web]) patches.swap(place, 'randomUUID', life => uuid(life, 4))
   patches.swap(crypto, 'randomUUIDv7', life => uuid(life, 7))
   patches.swap(web, 'getRandomValues', function (life, args, original) {
-    return fill(life, original.apply(this, args))
+    return fill(life.random, original.apply(this, args))
   })
 }

@@ -1,6 +1,7 @@
 /** Every clock that a program can read shows the time of its machine. */
+import buffer from 'node:buffer'
 import os from 'node:os'
-import { performance } from 'node:perf_hooks'
+import perfHooks, { performance, type RecordableHistogram } from 'node:perf_hooks'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
@@ -23,10 +24,11 @@ function mapGetter(patches: Patches, object: object, key: string, map: (value: U
   })
 }
 
-function patchDates(patches: Patches): void {
-  patches.swap(Date, 'now', wallMs)
+export function patchDates(patches: Patches, global: Untyped = globalThis): void {
+  const { Date: RealDate, Intl: intl, Temporal: temporal } = global
+  patches.swap(RealDate, 'now', wallMs)
   // A proxy shares the prototype, so `instanceof` holds for dates from before, during and after a simulation.
-  const virtual: DateConstructor = new Proxy(Date, {
+  const virtual: DateConstructor = new Proxy(RealDate as DateConstructor, {
     construct: (real, args, target) =>
       Reflect.construct(
         real,
@@ -35,16 +37,16 @@ function patchDates(patches: Patches): void {
       ),
     apply: () => new virtual().toString(),
   })
-  patches.set(Date.prototype, 'constructor', virtual)
-  patches.set(globalThis, 'Date', virtual)
+  patches.set(RealDate.prototype, 'constructor', virtual)
+  patches.set(global, 'Date', virtual)
 
-  const formats = Intl.DateTimeFormat.prototype
+  const formats = intl.DateTimeFormat.prototype
   mapGetter(patches, formats, 'format', format => (date: unknown) => format(orNow(date)))
   patches.swap(formats, 'formatToParts', function (_, [date], original) {
     return original.call(this, orNow(date))
   })
 
-  const { Now, Instant } = (globalThis as Untyped).Temporal ?? { Now: {} }
+  const { Now, Instant } = temporal ?? { Now: {} }
   patches.swap(Now, 'instant', life => Instant.fromEpochMilliseconds(wallMs(life)))
   patches.swap(Now, 'zonedDateTimeISO', (_, [zone = Now.timeZoneId()]) =>
     Now.instant().toZonedDateTimeISO(zone),
@@ -80,8 +82,74 @@ function patchPerformance(patches: Patches): void {
   })
 }
 
+/** Times of events, in ms. An event that Node makes gets its time when that is first read. */
+const eventTimes = new WeakMap<object, number>()
+
+function patchStamps(patches: Patches): void {
+  const stamp = (life: Life, event: object): object => {
+    if (!eventTimes.has(event)) eventTimes.set(event, uptimeMs(life))
+    return event
+  }
+  const realStamp = Object.getOwnPropertyDescriptor(Event.prototype, 'timeStamp')?.get
+  if (realStamp)
+    patches.define(Event.prototype, 'timeStamp', {
+      get() {
+        const life = currentLife()
+        return eventTimes.get(life ? stamp(life, this) : this) ?? realStamp.call(this)
+      },
+    })
+  for (const name of ['Event', 'CustomEvent'])
+    patches.swapClass([globalThis], [name], (life, args, construct) => stamp(life, construct(args)))
+  patches.swapClass([buffer, globalThis], ['File'], (life, args, construct) => {
+    const [parts, name, options] = args
+    if (args.length < 2 || options?.lastModified !== undefined) return construct(args)
+    return construct([
+      parts,
+      name,
+      { type: options?.type, endings: options?.endings, lastModified: wallMs(life) },
+    ])
+  })
+}
+
+/** A histogram takes no 0, so the shortest time is 1 ns. */
+const recordSince = (life: Life, histogram: RecordableHistogram, startMs: number): void =>
+  histogram.record(Math.max(1, Math.round((uptimeMs(life) - startMs) * 1e6)))
+
+function timerify(life: Life, [work, options]: Untyped[], original: Untyped): unknown {
+  // Node checks the arguments.
+  const timed = original(work, options)
+  if (options?.histogram === undefined) return timed
+  const measured = (call: () => Untyped): Untyped => {
+    const startMs = uptimeMs(life)
+    const record = (): void => recordSince(life, options.histogram, startMs)
+    const result = call()
+    if (typeof result?.finally === 'function') return result.finally(record)
+    record()
+    return result
+  }
+  return new Proxy(original(work), {
+    apply: (target, self, args) => measured(() => Reflect.apply(target, self, args)),
+    construct: (target, args) => measured(() => Reflect.construct(target, args)),
+  })
+}
+
+const histogramPrototype = Object.getPrototypeOf(perfHooks.createHistogram())
+/** Time of each histogram's latest `recordDelta`, in ms. */
+const deltaStarts = new WeakMap<object, number>()
+
+function patchHistograms(patches: Patches): void {
+  for (const place of [Object.getPrototypeOf(performance), perfHooks])
+    patches.swap(place, 'timerify', timerify)
+  patches.swap(histogramPrototype, 'recordDelta', function (life) {
+    if (deltaStarts.has(this)) recordSince(life, this, deltaStarts.get(this)!)
+    deltaStarts.set(this, uptimeMs(life))
+  })
+}
+
 export function patchClocks(patches: Patches): void {
   patchDates(patches)
+  patchStamps(patches)
+  patchHistograms(patches)
   patchPerformance(patches)
   patches.swap(os, 'uptime', life => life.machine.clock.now() / 1e6)
   patches.swap(process, 'uptime', life => uptimeMs(life) / 1_000)

@@ -7,6 +7,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { spawnMethod, WORK } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches } from '../patches.ts'
+import { warn } from './warnings.ts'
 
 /** Kinds of work, with a description and advice. */
 const REFUSALS: readonly (readonly [RegExp, string, string])[] = [
@@ -24,6 +25,10 @@ const REFUSALS: readonly (readonly [RegExp, string, string])[] = [
 /** Imports of an add-on that start work of which Node's hooks see nothing. */
 const UNSEEN_CALLS =
   /\0_?(socket|uv_(?:poll_start|tcp_init|udp_init|timer_start|async_init|queue_work|spawn))\0/
+
+/** Imports of an add-on that read the real clock or real random numbers. */
+const REAL_VALUES =
+  /\0_?(gettimeofday|clock_gettime|uv_hrtime|uv_now|getrandom|getentropy|arc4random\w*|RAND_bytes|_ZNSt6chrono\w*3nowEv)\0/
 
 /** Fails the test. @returns the error, whose stack shows the program's call */
 export function refuse(life: Life, kind: string): Error {
@@ -66,8 +71,13 @@ export function patchGuards(patches: Patches): void {
     return original(...args)
   })
   patches.swap(process, 'dlopen', (life, args, original) => {
-    const call = UNSEEN_CALLS.exec(readFileSync(args[1], 'latin1'))
+    const binary = readFileSync(args[1], 'latin1')
+    const call = UNSEEN_CALLS.exec(binary)
     if (call !== null) throw refuse(life, `add-on ${args[1]} calls ${call[1]}`)
+    const real = REAL_VALUES.exec(binary)
+    const advice = binary.includes('SQLite format 3') ? ' So does its SQL, unlike that of node:sqlite.' : ''
+    if (real !== null)
+      warn(life, `the add-on ${args[1]}`, `It calls ${real[1]}, and so sees real time or chance.${advice}`)
     return original(...args)
   })
 }

@@ -6,7 +6,7 @@ import os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
 import { freeParsersAtEnd, keepLifeAfterUpgrade } from '../internals.ts'
-import type { Life } from '../life.ts'
+import { type Life, outsideLives } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { keepBuiltIns } from './built-ins.ts'
 import { divide, patchGlobals } from './globals.ts'
@@ -22,7 +22,7 @@ let useEnvProxies: (life: Life) => void
 /** Resolves to the file's exports, after its top-level `await`. Never settles if the life ends before that. */
 export function loadProgram(life: Life, path: string, options: LifeProgramOptions): Promise<Untyped> {
   const loading = life.run(async () => {
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
+    const { used_heap_size: used, heap_size_limit: limit } = outsideLives(getHeapStatistics)
     if (used > limit * 0.75) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
     const shared = ['TZ', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'].find(name => options.env?.[name])
     if (shared) throw new Error(`all hosts share ${shared}: set it for the test runner`)

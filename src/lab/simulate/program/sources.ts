@@ -61,7 +61,7 @@ function compile(source: string, filename: string, isModule = false): Compiled {
 }
 
 export function sourceOf(file: string): Compiled {
-  const changedMs = statSync(file).ctimeMs
+  const changedMs = outsideLives(() => statSync(file)).ctimeMs
   if (compiled.get(file)?.changedMs === changedMs) return compiled.get(file)!
   let text = new TextDecoder().decode(readFileSync(file)).replace(/^#!/, '//')
   if (file.endsWith('.json')) text = `module.exports = JSON.parse(${JSON.stringify(text)})`

@@ -1,0 +1,30 @@
+/** A new context of `node:vm` has its own `Date` and `Math`, which are patched before a life's code runs in it. */
+import vm from 'node:vm'
+import { outsideLives } from '../life.ts'
+import { Patches, type Untyped } from '../patches.ts'
+import { fraction, spareRandomOf } from './chance.ts'
+import { patchDates } from './clocks.ts'
+
+const patched = new WeakSet<object>()
+const FIND_GLOBAL = new vm.Script('[this, ({}).constructor]')
+
+function patchContext(context: vm.Context): vm.Context {
+  if (!vm.isContext(context) || patched.has(context)) return context
+  patched.add(context)
+  const [global, ItsObject]: Untyped = outsideLives(() => FIND_GLOBAL.runInContext(context))
+  // These are never undone, so that the context can be freed. Outside lives they have no effect.
+  const patches = new Patches()
+  // The program may have put other objects in their place.
+  if (global.Date instanceof ItsObject && global.Intl instanceof ItsObject) patchDates(patches, global)
+  if (global.Math instanceof ItsObject)
+    patches.swap(global.Math, 'random', life => fraction(spareRandomOf(life)))
+  return context
+}
+
+export function patchContexts(patches: Patches): void {
+  patches.swap(vm, 'createContext', (_, args, original) => patchContext(original(...args)))
+  // Both forms of `runInNewContext` end here.
+  patches.swap(vm.Script.prototype, 'runInContext', function (_, [context, options], original) {
+    return original.call(this, patchContext(context), options)
+  })
+}

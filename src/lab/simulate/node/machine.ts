@@ -1,0 +1,136 @@
+/** Every host sees the same idle machine, so that guards against overload do not react to the real one. */
+import os from 'node:os'
+import perfHooks, { type EventLoopUtilization, performance } from 'node:perf_hooks'
+import v8 from 'node:v8'
+import { currentLife, type Life } from '../life.ts'
+import type { Patches, Replacement, Untyped } from '../patches.ts'
+import { uptimeMs } from './clocks.ts'
+
+const MIB = 2 ** 20
+const CPUS = 2
+const TOTAL_MEMORY = 8_192 * MIB
+const FREE_MEMORY = 6_144 * MIB
+const HEAP_LIMIT = 4_096 * MIB
+const USAGE = { rss: 64 * MIB, heapTotal: 32 * MIB, heapUsed: 16 * MIB, external: MIB, arrayBuffers: 0 }
+
+/** Keeps the fields that this version of Node has. */
+const zeroed = (real: object): object =>
+  Object.fromEntries(Object.entries(real).map(([key, value]) => [key, typeof value === 'number' ? 0 : value]))
+
+/** The test's body is left out: it may measure its real process. */
+function swapForHosts(patches: Patches, object: object, replacements: Record<string, Replacement>): void {
+  for (const [name, replacement] of Object.entries(replacements))
+    patches.swap(object, name, function (life, args, original) {
+      return life.node ? replacement.call(this, life, args, original) : original.apply(this, args)
+    })
+}
+
+function patchOs(patches: Patches): void {
+  const cpuOf = (life: Life): os.CpuInfo => ({
+    model: 'Simulated CPU',
+    speed: 3_000,
+    times: { user: 0, nice: 0, sys: 0, idle: Math.floor(life.machine.clock.now() / 1_000), irq: 0 },
+  })
+  swapForHosts(patches, os, {
+    // Node reads these variables from the real environment.
+    tmpdir() {
+      const { TMPDIR, TMP, TEMP } = process.env
+      return (TMPDIR || TMP || TEMP || '/tmp').replace(/(.)\/$/, '$1')
+    },
+    homedir: (_, __, original) => process.env['HOME'] ?? original(),
+    userInfo(_, [options], original) {
+      const homedir = options?.encoding === 'buffer' ? Buffer.from(os.homedir()) : os.homedir()
+      return Object.assign(original(options), { homedir })
+    },
+    cpus: life => Array.from({ length: CPUS }, () => cpuOf(life)),
+    availableParallelism: () => CPUS,
+    loadavg: () => [0, 0, 0],
+    totalmem: () => TOTAL_MEMORY,
+    freemem: () => FREE_MEMORY,
+  })
+}
+
+function patchUsage(patches: Patches): void {
+  const noTime: Replacement = (_, args, original) => zeroed(original(...args))
+  swapForHosts(patches, process.memoryUsage, { rss: () => USAGE.rss })
+  swapForHosts(patches, process, {
+    cpuUsage: noTime,
+    threadCpuUsage: noTime,
+    resourceUsage: (_, __, original) => ({ ...zeroed(original()), maxRSS: USAGE.rss / 1_024 }),
+    memoryUsage: () => ({ ...USAGE }),
+    availableMemory: () => FREE_MEMORY,
+    constrainedMemory: () => 0,
+  })
+  swapForHosts(patches, v8, {
+    getHeapSpaceStatistics: (_, __, original) => original().map(zeroed),
+    getHeapStatistics: (_, __, original) => ({
+      ...zeroed(original()),
+      total_heap_size: USAGE.heapTotal,
+      total_physical_size: USAGE.heapTotal,
+      total_available_size: HEAP_LIMIT - USAGE.heapUsed,
+      used_heap_size: USAGE.heapUsed,
+      heap_size_limit: HEAP_LIMIT,
+      external_memory: USAGE.external,
+    }),
+  })
+}
+
+function utilization(
+  life: Life,
+  [first, second]: (EventLoopUtilization | undefined)[],
+): EventLoopUtilization {
+  const idle = first && second ? first.idle - second.idle : uptimeMs(life) - (first?.idle ?? 0)
+  return { idle, active: 0, utilization: 0 }
+}
+
+/** While it is enabled, the histogram has one punctual sample. Without any, its mean would be NaN. */
+function delayMonitor(_: Life, [options]: Untyped[], original: Untyped): object {
+  // Node checks the options.
+  original(options)
+  const histogram = perfHooks.createHistogram()
+  const clear = histogram.reset.bind(histogram)
+  let isEnabled = false
+  const sample = (): void => {
+    if (isEnabled && histogram.count === 0) histogram.record((options?.resolution ?? 10) * 1e6)
+  }
+  const switchTo = (state: boolean) => (): boolean => {
+    const isChange = state !== isEnabled
+    isEnabled = state
+    sample()
+    return isChange
+  }
+  const reset = (): void => {
+    clear()
+    sample()
+  }
+  const disable = switchTo(false)
+  return Object.assign(histogram, { enable: switchTo(true), disable, [Symbol.dispose]: disable, reset })
+}
+
+function timingOf(life: Life): object {
+  const duration = uptimeMs(life)
+  const milestones = { nodeStart: 0, v8Start: 0, environment: 0, bootstrapComplete: 0, loopStart: 0 }
+  const uvMetricsInfo = { loopCount: 0, events: 0, eventsWaiting: 0 }
+  const entry = { name: 'node', entryType: 'node', startTime: 0, duration, idleTime: duration, loopExit: -1 }
+  return { ...entry, ...milestones, uvMetricsInfo, toJSON: () => ({ ...entry, ...milestones }) }
+}
+
+function patchEventLoop(patches: Patches): void {
+  const prototype = Object.getPrototypeOf(performance)
+  for (const place of [prototype, perfHooks])
+    swapForHosts(patches, place, { eventLoopUtilization: utilization })
+  swapForHosts(patches, perfHooks, { monitorEventLoopDelay: delayMonitor })
+  const { nodeTiming } = performance
+  patches.define(prototype, 'nodeTiming', {
+    get() {
+      const life = currentLife()
+      return life?.node ? timingOf(life) : nodeTiming
+    },
+  })
+}
+
+export function patchMachine(patches: Patches): void {
+  patchOs(patches)
+  patchUsage(patches)
+  patchEventLoop(patches)
+}

@@ -1,0 +1,128 @@
+/**
+ * SQLite reads the real clock and real random numbers in C. Functions of the same names take the place of its own: they
+ * put the life's time in for "now", and let a second connection compute the result.
+ */
+import { currentLife, type Life, outsideLives } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
+import { spareBytes } from './chance.ts'
+import { warn } from './warnings.ts'
+
+/** The part of `DatabaseSync` that is used here. The types of Node 20 lack the class. */
+interface SqliteConnection {
+  prepare(sql: string): Untyped
+  function(name: string, options: object, body: (...args: unknown[]) => unknown): void
+}
+
+/** Index of the time value among each function's arguments. */
+const TIME_AT = { date: 0, time: 0, datetime: 0, julianday: 0, unixepoch: 0, strftime: 1 }
+const KEYWORDS = { current_date: 'date', current_time: 'time', current_timestamp: 'datetime' }
+const NOW = /^(?:now|(subsec(?:ond)?))$/i
+const CALL_FOR_NOW = /'now'|\b(?:date|time|datetime|julianday|unixepoch)\s*\(\s*\)/i
+/** Beginnings of the expressions in which SQLite forbids "now": constraints, generated columns and indexes. */
+const PURE_EXPRESSION =
+  /\bcheck\s*\(|\bas\s*\((?!\s*(?:select|with|values)\b)|\bindex\b[^;(]*\bon\b[^;(]*\(/gi
+const DISTRUST_OF_SCHEMA = /(\bpragma\s+trusted_schema\s*[=(]\s*'?)(?:off|no|false|0)/gi
+
+let sqlite: Untyped
+let plain: SqliteConnection | undefined
+const statements = new Map<string, Untyped>()
+const adapted = new WeakSet<SqliteConnection>()
+
+/** Loads the module without its warning, since most programs do not use it. @returns null if Node has none */
+function loadQuietly(): Untyped {
+  const { emitWarning } = process
+  process.emitWarning = () => {}
+  try {
+    return process.getBuiltinModule('node:sqlite') ?? null
+  } finally {
+    process.emitWarning = emitWarning
+  }
+}
+
+/** Calls SQLite's own function. */
+function compute(name: string, args: Untyped[]): Untyped {
+  const sql = `select ${name}(${args.map(() => '?')}) as value`
+  if (!statements.has(sql)) {
+    plain ??= outsideLives((): SqliteConnection => new sqlite.DatabaseSync(':memory:'))
+    adapted.add(plain)
+    statements.set(sql, plain.prepare(sql))
+    statements.get(sql).setReadBigInts(true)
+  }
+  return statements.get(sql).get(...args).value
+}
+
+const nowFor = (value: unknown): unknown =>
+  typeof value === 'string' && NOW.test(value) && currentLife() ? new Date().toISOString() : value
+
+function computeTime(name: string, at: number, args: Untyped[]): Untyped {
+  if (args.length < at) return compute(name, args)
+  const [time = 'now', ...modifiers] = args.slice(at)
+  if (typeof time === 'string' && NOW.exec(time)?.[1]) modifiers.push('subsec')
+  return compute(name, [...args.slice(0, at), nowFor(time), ...modifiers])
+}
+
+function randomBlob(size: unknown): Uint8Array {
+  const life = currentLife()
+  const real = compute('randomblob', [size])
+  return life ? spareBytes(life, real.length) : real
+}
+
+function adapt(database: SqliteConnection): void {
+  adapted.add(database)
+  const pure = { deterministic: true, useBigIntArguments: true }
+  for (const [name, at] of Object.entries(TIME_AT))
+    database.function(name, { ...pure, varargs: true }, (...args) => computeTime(name, at, args))
+  for (const [keyword, name] of Object.entries(KEYWORDS))
+    database.function(keyword, {}, () => computeTime(name, 0, []))
+  database.function('timediff', pure, (a, b) => compute('timediff', [nowFor(a), nowFor(b)]))
+  database.function('randomblob', { useBigIntArguments: true }, randomBlob)
+  database.function('random', {}, () => Buffer.from(randomBlob(8)).readBigInt64LE())
+}
+
+/** Returns the text up to the parenthesis that closes the one before it. */
+function untilClosed(text: string): string {
+  let depth = 1
+  for (const { 0: token, index } of text.matchAll(/'[^']*'|[()]/g)) {
+    if (token === '(') depth++
+    if (token === ')' && --depth === 0) return text.slice(0, index)
+  }
+  return text
+}
+
+/** Covers the two ways in which SQLite treats added functions otherwise than its own. @returns the text to run */
+function checkedSql(life: Life, sql: string): string {
+  for (const { 0: start, index } of /\b(?:create|alter)\b/i.test(sql) ? sql.matchAll(PURE_EXPRESSION) : [])
+    if (CALL_FOR_NOW.test(untilClosed(sql.slice(index + start.length))))
+      warn(
+        life,
+        "'now' in a CHECK, index or generated column",
+        'Outside a simulation, SQLite refuses its rows.',
+      )
+  return sql.replace(DISTRUST_OF_SCHEMA, (_, start) => {
+    warn(life, "SQLite's trusted_schema", 'It stays on, since the simulated clock needs it.')
+    return `${start}on`
+  })
+}
+
+export function patchSqlite(patches: Patches): void {
+  if (sqlite === undefined) sqlite = loadQuietly()
+  const prototype = sqlite?.DatabaseSync.prototype
+  if (!prototype?.function) return
+  // The program's own functions must come after ours, to replace them.
+  for (const name of ['exec', 'prepare', 'createTagStore', 'function', 'aggregate'])
+    patches.swap(prototype, name, function (life, args, original) {
+      if (!adapted.has(this) && this.isOpen !== false) adapt(this)
+      if (typeof args[0] === 'string') args[0] = checkedSql(life, args[0])
+      return original.apply(this, args)
+    })
+  patches.swap(prototype, 'open', function (_, args, original) {
+    original.apply(this, args)
+    adapted.delete(this)
+  })
+  // The locks and the open transaction of a host end with it.
+  patches.swapClass([sqlite], ['DatabaseSync', 'Database'], (life, args, construct) => {
+    const database = construct(args)
+    if (life.node) life.onEnd(() => database.isOpen && database.close())
+    return database
+  })
+}

@@ -1,0 +1,50 @@
+/** Warns when a host reads a real value that cannot be simulated. The call itself works as in Node. */
+import crypto from 'node:crypto'
+import fs from 'node:fs'
+import { PerformanceObserver } from 'node:perf_hooks'
+import v8 from 'node:v8'
+import { type Life, outsideLives } from '../life.ts'
+import type { Patches } from '../patches.ts'
+
+/** Subjects of the warnings so far. Each appears once in a process, and not in each seed. */
+const warned = new Set<string>()
+
+export const REAL_CHANCE = 'It does not follow the seed, so runs differ. Use fixed keys where that matters.'
+const REAL_MEASURE = 'It measures the real machine, so runs differ.'
+/** Types of performance entries that Node times with the real clock. */
+const REAL_ENTRIES = /^(gc|function|http2?|net|dns)$/
+
+/** Emits a warning in the test's process. A host's log stays as the program wrote it. */
+export function warn(life: Life, subject: string, consequence: string): void {
+  if (life.node === null || warned.has(subject)) return
+  warned.add(subject)
+  const text = `host ${life.name} uses ${subject}. ${consequence}`
+  outsideLives(() => process.emitWarning(text, { code: 'PUTNEXT_NOT_SIMULATED' }))
+}
+
+export function patchWarnings(patches: Patches): void {
+  const warnOfCalls = (object: object, names: string[], consequence: string): void => {
+    for (const name of names)
+      patches.swap(object, name, function (life, args, original) {
+        warn(life, `${name}()`, consequence)
+        return original.apply(this, args)
+      })
+  }
+  warnOfCalls(crypto, ['generateKeyPair', 'generateKeyPairSync', 'publicEncrypt', 'encapsulate'], REAL_CHANCE)
+  warnOfCalls(crypto, ['generatePrime', 'generatePrimeSync'], REAL_CHANCE)
+  for (const name of ['ECDH', 'DiffieHellman', 'DiffieHellmanGroup'])
+    warnOfCalls(Reflect.get(crypto, name).prototype, ['generateKeys'], REAL_CHANCE)
+  for (const place of [fs, fs.promises]) warnOfCalls(place, ['statfs', 'statfsSync'], REAL_MEASURE)
+  warnOfCalls(v8, ['getHeapCodeStatistics', 'getCppHeapStatistics'], REAL_MEASURE)
+  patches.swap(PerformanceObserver.prototype, 'observe', function (life, [options], original) {
+    original.call(this, options)
+    for (const type of options.entryTypes ?? [options.type])
+      if (REAL_ENTRIES.test(type)) warn(life, `performance entries of the type ${type}`, REAL_MEASURE)
+  })
+  patches.swap(Atomics, 'wait', (life, args, original) => {
+    const result = original(...args)
+    if (result === 'timed-out' && args[3] > 0)
+      warn(life, 'Atomics.wait() to sleep', 'That takes real time, and no virtual time. Await a timer.')
+    return result
+  })
+}
