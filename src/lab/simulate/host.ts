@@ -1,7 +1,7 @@
 /** The program of a host, through all its starts. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { Life } from './life.ts'
-import type { RestartPolicy } from './options.ts'
+import type { LoaderHooks, RestartPolicy } from './options.ts'
 import type { Untyped } from './patches.ts'
 import { loadProgram } from './program/program.ts'
 import { ProgramSupervisor } from './supervisor.ts'
@@ -15,7 +15,7 @@ export class HostProgram {
   loaded: Promise<unknown> = Promise.resolve()
   supervisor: ProgramSupervisor | undefined
   private exports: Promise<unknown> = this.loaded
-  private readonly command: { file: string; env: Record<string, string>; args: string[] }
+  private readonly command: { file: string; env: Record<string, string>; args: string[]; hooks: LoaderHooks }
 
   constructor(command: HostProgram['command']) {
     this.command = command

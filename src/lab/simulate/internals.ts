@@ -3,7 +3,7 @@ import { createHook } from 'node:async_hooks'
 import { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import dns from 'node:dns'
-import { access, opendir, opendirSync } from 'node:fs'
+import { opendirSync } from 'node:fs'
 import http from 'node:http'
 import { PassThrough } from 'node:stream'
 import { compileFunction } from 'node:vm'
@@ -220,9 +220,11 @@ export const fsOwners: object[] = [
 
 export const spawnMethod = probe('ChildProcess.spawn', () => 'spawn' in ChildProcess.prototype && 'spawn')
 for (const key of ['init', 'write', 'writeSync']) probeMember('a zlib handle', key, () => deflateSync(''))
-const OPENDIR_CALLBACK = probe(
-  'the callback of opendir',
-  () => resourceOf(() => opendir('', () => {})).oncomplete.name,
+// Yarn's Plug'n'Play wraps the functions of fs, so a call would not show Node's request.
+const OPENDIR_CALLBACK = 'opendirCallback'
+const builtInSource = (name: string): string => (process as Untyped).binding('natives')[name]
+probe('the callback of opendir', () =>
+  builtInSource('internal/fs/dir').includes(`.oncomplete = ${OPENDIR_CALLBACK}`),
 )
 const LOADER_THREAD = 'InternalWorker'
 probe(LOADER_THREAD, () => (process as Untyped).binding('natives')['internal/worker'].includes(LOADER_THREAD))
@@ -238,7 +240,10 @@ export const WORK = {
   jobs: /REQUEST$|^FSREQ/,
   run: probeMember('a crypto job', 'run', () => randomBytes(1, () => {})),
   onJobDone: probeMember('a crypto job', 'ondone', () => randomBytes(1, () => {})),
-  onFileDone: probeMember('a request', 'oncomplete', () => access('.', () => {})),
+  onFileDone: probe(
+    'oncomplete of a request',
+    () => builtInSource('fs').includes('.oncomplete =') && 'oncomplete',
+  ),
   isLoaderThread: (worker: object): boolean => worker.constructor.name === LOADER_THREAD,
   /** Node aborts if a handle is closed while it feeds a stream. */
   closeFile(handle: Untyped): void {

@@ -64,9 +64,25 @@ export const drawSchema = v.strictObject({
 })
 
 export type RestartPolicy = v.InferOutput<typeof restartSchema>
+/** JavaScript, with its source map as an object or as JSON. */
+export interface TransformedCode {
+  readonly code: string
+  readonly map?: object | string | null | undefined
+}
+
+export interface LoaderHooks {
+  /** Returns the JavaScript for a file, or undefined to load it as usual. */
+  readonly transform?:
+    | ((text: string, file: string) => TransformedCode | string | null | undefined)
+    | undefined
+  /** Returns an absolute path or another name to import, or undefined to resolve the name as usual. */
+  readonly resolve?: ((name: string, from: string) => string | null | undefined) | undefined
+}
+
 export type HostOrName = string | { readonly name: string }
-export type SimulateOptions = v.InferInput<typeof simulateSchema> & { signal?: AbortSignal | undefined }
-export type SimulateSettings = v.InferOutput<typeof simulateSchema>
+export type SimulateOptions = v.InferInput<typeof simulateSchema> &
+  LoaderHooks & { signal?: AbortSignal | undefined }
+export type SimulateSettings = v.InferOutput<typeof simulateSchema> & { readonly hooks: LoaderHooks }
 export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
 
 export const restartPolicy = (restart: boolean | RestartPolicy): RestartPolicy | undefined =>

@@ -55,6 +55,7 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
   const program = new HostProgram({
     file,
     args,
+    hooks: run.settings.hooks,
     env: { PUTNEXT_DATA: folder, TMPDIR: folder, HOME: folder, ...env },
   })
   return run.add(name, node, program, settings)

@@ -21,6 +21,7 @@ import { patchWork } from './node/work.ts'
 import { checked, refuse, type SimulateOptions, type SimulateSettings, simulateSchema } from './options.ts'
 import { Patches } from './patches.ts'
 import { patchPrograms } from './program/program.ts'
+import { formatStacks } from './program/stacks.ts'
 import { RunRecorder } from './recorder.ts'
 import { asError, saveRecording, signatureOf, withMessage } from './report.ts'
 import { SeedRun } from './run.ts'
@@ -156,8 +157,10 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
     course = endCourse?.(value)
   } catch (thrown) {
     error = asError(thrown)
+    formatStacks(error)
     watch.find({ text: error.message, isProblem: true })
   }
+  formatStacks(value)
   const result = { seed, hash: world.trace.text, packets: world.trace.packets, ms: world.nowMs, value }
   signal.removeEventListener('abort', abort)
   warning.removeEventListener('abort', recorder.start)
@@ -252,8 +255,11 @@ export function simulator(encode: SimulatedTest['encode']): Simulate {
     if (typeof body !== 'function') refuse('write simulate(options, async sim => { … })')
     if (currentLife() !== undefined) refuse('simulate() cannot be called inside a simulation')
     const caller = callingTest(body)
-    const { signal, ...plain } = options as SimulateOptions
-    const settings = checked('simulate', simulateSchema, plain)
+    const { signal, transform, resolve, ...plain } = options as SimulateOptions
+    const hooks = { transform, resolve }
+    for (const [name, hook] of Object.entries(hooks))
+      if (hook !== undefined && typeof hook !== 'function') refuse(`simulate: ${name}: must be a function`)
+    const settings = { ...checked('simulate', simulateSchema, plain), hooks }
     // Only a lab with a link checks the values of `link`.
     meshOf(settings, { a: {}, b: {} })
     const results = inContextOf(body, () => {

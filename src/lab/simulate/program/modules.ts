@@ -2,12 +2,14 @@
 import { createRequire, isBuiltin, Module } from 'node:module'
 import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { isTypeScript } from '../../../node/modules/module-path.ts'
 import { coded } from '../../../stack/socket/index.ts'
 import { currentLife, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 import { restoreLater } from './built-ins.ts'
-import { resolve, sourceOf } from './sources.ts'
+import { isTyped } from './resolve.ts'
+import type { ModuleLink } from './rewrite.ts'
+import type { HostScript } from './script.ts'
+import type { ProgramSources } from './sources.ts'
 
 interface Linked {
   readonly namespace: Untyped
@@ -17,8 +19,6 @@ interface Linked {
 
 const nodeRequire = createRequire(import.meta.url)
 const isNative = (file: string): boolean => isBuiltin(file) || file.endsWith('.node')
-const hasFixedExports = (file: string) =>
-  !isNative(file) && sourceOf(file).links?.every(({ names }) => names !== 'all')
 const urlOf = (file: string): string => (isBuiltin(file) ? file : pathToFileURL(file).href)
 /** The first binding of a name stays. */
 const bind = (object: object, name: string, get: () => unknown): boolean =>
@@ -31,14 +31,17 @@ export class LifeModules {
   private readonly linked = new Map<string, Linked>()
   private readonly global: Untyped
   private readonly main: string
+  private readonly sources: ProgramSources
 
-  constructor(global: object, main: string) {
+  constructor(global: object, main: string, sources: ProgramSources) {
+    this.sources = sources
     this.global = global
     this.main = main
   }
 
   requireFrom(from: string): Untyped {
-    const require = (name: string) => this.require(resolve(name, from, 'require'), this.cache[from])
+    const require = (name: string) =>
+      this.require(this.sources.resolve(name, from, 'require'), this.cache[from])
     const nodes = outsideLives(() => createRequire(from))
     return Object.assign(require, nodes, { cache: this.cache, main: this.cache[this.main] })
   }
@@ -47,7 +50,7 @@ export class LifeModules {
     if (file === 'node:process' || file === 'node:console') return this.global[file.slice('node:'.length)]
     if (isNative(file)) return isBuiltin(file) ? restoreLater(nodeRequire(file)) : nodeRequire(file)
     if (file in this.cache) return this.cache[file].exports
-    if (sourceOf(file).links) return this.requireModule(file)
+    if (this.sources.scriptOf(file).links) return this.requireModule(file)
     const module = Object.defineProperty(new Module(file), 'parent', { value: parent, writable: true })
     this.cache[file] = Object.assign(module, { filename: file, id: file === this.main ? '.' : file })
     const require = this.requireFrom(file)
@@ -81,9 +84,9 @@ export class LifeModules {
     const load = async (name: unknown) => {
       const life = currentLife()
       if (life?.hasWorkTime) await new Promise<void>(done => life.afterWorkTime(done))
-      return this.import(await resolve(String(name), file, 'import'))
+      return this.import(await this.sources.resolve(String(name), file, 'import'))
     }
-    return sourceOf(file).make(this.global, this.global, load, self)
+    return this.sources.scriptOf(file).make(this.global, this.global, load, self)
   }
 
   private link(file: string): Linked {
@@ -113,7 +116,7 @@ export class LifeModules {
     }
     this.linked.set(file, { namespace, evaluate })
     try {
-      if (!isNative(file) && sourceOf(file).links) run = this.linkModule(file, namespace)
+      if (!isNative(file) && this.sources.scriptOf(file).links) run = this.linkModule(file, namespace)
     } catch (error) {
       outcome = { error }
     }
@@ -121,7 +124,7 @@ export class LifeModules {
   }
 
   private linkModule(file: string, namespace: object): Linked['evaluate'] {
-    const find = (name: string) => resolve(name, file, 'import')
+    const find = (name: string) => this.sources.resolve(name, file, 'import')
     const url = urlOf(file)
     const locate = (name: string) => (/^[./]/.test(name) ? new URL(name, url).href : urlOf(find(name)))
     const meta = { url, filename: file, dirname: dirname(file), main: file === this.main, resolve: locate }
@@ -129,7 +132,8 @@ export class LifeModules {
     const offer = (all: [string, () => unknown][]) => all.map(one => bind(namespace, ...one))
     const steps = this.make(file, self)(offer)
     const isAsync = 'then' in steps.next()
-    const links = sourceOf(file).links!.map(link => ({ ...link, other: this.link(find(link.specifier)) }))
+    const script = this.sources.scriptOf(file)
+    const links = script.links!.map(link => ({ ...link, other: this.link(find(link.specifier)) }))
     const connect = (): void => {
       for (const { into, names, other } of links.toSorted(namedFirst)) {
         const all = () => Object.keys(other.namespace).filter(name => name !== 'default')
@@ -142,14 +146,30 @@ export class LifeModules {
       const pending = links.flatMap(({ other }) => other.evaluate() ?? [])
       // The names of CommonJS modules are known only now.
       connect()
-      const hint = isTypeScript(file) ? '. For a type, write "import type"' : ''
-      for (const { names, other, specifier } of links)
-        for (const [, name] of names === 'all' || !hasFixedExports(find(specifier)) ? [] : names)
-          if (name && !(name in other.namespace))
-            throw new SyntaxError(`${file}: ${specifier} has no export ${name}${hint}`)
+      for (const link of links) this.checkNames(script, link, link.other.namespace)
       if (pending.length > 0) return Promise.all(pending).then(() => steps.next())
       const step = steps.next()
       return isAsync ? step : undefined
+    }
+  }
+
+  private checkNames(
+    { file, isTransformed }: HostScript,
+    { names, specifier }: ModuleLink,
+    namespace: object,
+  ): void {
+    if (names === 'all') return
+    for (const [, name] of names) {
+      if (!name || name in namespace) continue
+      const found = this.sources.resolve(specifier, file, 'import')
+      const other = isNative(found) ? undefined : this.sources.scriptOf(found)
+      if (!other?.exported) return
+      // A compiler that sees one file keeps the import of a type, if it is exported again or describes a decorator.
+      const mayBeType =
+        !isTyped(found) || other.source.split(/[^\w$]+/).includes(name) || /\btype\s*\*/.test(other.source)
+      if (isTransformed && isTyped(file) && mayBeType) continue
+      const hint = isTyped(file) ? '. For a type, write "import type"' : ''
+      throw new SyntaxError(`${file}: ${specifier} has no export ${name}${hint}`)
     }
   }
 }

@@ -7,32 +7,41 @@ import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
 import { freeParsersAtEnd, keepLifeAfterUpgrade } from '../internals.ts'
 import { type Life, outsideLives } from '../life.ts'
+import type { LoaderHooks } from '../options.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { keepBuiltIns } from './built-ins.ts'
+import { correctCoverageAtExit } from './coverage.ts'
 import { divide, patchGlobals } from './globals.ts'
 import { LifeModules } from './modules.ts'
 import { type LifeProgramOptions, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
-import { resolve, sourceOf } from './sources.ts'
+import { resolveFile } from './resolve.ts'
+import { ProgramSources } from './sources.ts'
+import { patchStacks } from './stacks.ts'
 
 const programs = new WeakMap<Life, { readonly process: Untyped; readonly modules: LifeModules }>()
 let globalOf: (life: Life) => Untyped
 let useEnvProxies: (life: Life) => void
 
 /** Resolves to the file's exports, after its top-level `await`. Never settles if the life ends before that. */
-export function loadProgram(life: Life, path: string, options: LifeProgramOptions): Promise<Untyped> {
+export function loadProgram(
+  life: Life,
+  path: string,
+  options: LifeProgramOptions & { hooks: LoaderHooks },
+): Promise<Untyped> {
   const loading = life.run(async () => {
     const { used_heap_size: used, heap_size_limit: limit } = outsideLives(getHeapStatistics)
     if (used > limit * 0.75) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
     const shared = ['TZ', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'].find(name => options.env?.[name])
     if (shared) throw new Error(`all hosts share ${shared}: set it for the test runner`)
-    const file = resolve(path, life.name, 'import')
+    const file = outsideLives(() => resolveFile(path, life.name, 'import'))
+    const sources = ProgramSources.of(file, options.hooks)
     const process = makeProcess(life, file, options)
     const console = Object.assign(new Console(process.stdout, process.stderr), { Console })
-    const modules = new LifeModules(Object.assign(globalOf(life), { process, console }), file)
+    const modules = new LifeModules(Object.assign(globalOf(life), { process, console }), file, sources)
     programs.set(life, { process, modules })
     useEnvProxies(life)
-    return sourceOf(file).links ? modules.import(file) : modules.require(file)
+    return sources.scriptOf(file).links ? modules.import(file) : modules.require(file)
   })
   return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
 }
@@ -76,5 +85,7 @@ export function patchPrograms(patches: Patches): void {
   const globals = patchGlobals(patches)
   globalOf = globals.globalOf
   useEnvProxies = patchProxies(patches, globals.undiciOf)
+  patchStacks(patches)
+  correctCoverageAtExit()
   keepBuiltIns(patches)
 }

@@ -12,6 +12,22 @@ export interface ModuleLink {
   readonly names: readonly (readonly [string, string | null])[] | 'all'
 }
 
+/** The character at `from` became `length` characters, which begin at `at` of the body. */
+export interface TextEdit {
+  readonly from: number
+  readonly at: number
+  readonly length: number
+}
+
+interface RewrittenText {
+  readonly body: string
+  readonly edits: readonly TextEdit[]
+  /** An ES module's line before the body. It opens a block. */
+  readonly head?: string
+  readonly links?: readonly ModuleLink[]
+  readonly exported?: readonly string[] | undefined
+}
+
 const OPTIONS = { ecmaVersion: 'latest', preserveParens: true, allowReturnOutsideFunction: true }
 const nameOf = (node: Untyped): string => node.name ?? node.value
 
@@ -24,15 +40,25 @@ function linkOf({ source, specifiers, exported, type }: Untyped): ModuleLink {
   return { specifier: source.value, into, names: names ?? (exported ? [[nameOf(exported), null]] : 'all') }
 }
 
+function joined(parts: readonly string[]): RewrittenText {
+  const edits: TextEdit[] = []
+  for (let from = 0, at = 0; from < parts.length; from++) {
+    const { length } = parts[from]!
+    if (length !== 1) edits.push({ from, at, length })
+    at += length
+  }
+  return { body: parts.join(''), edits }
+}
+
 /** An ES module becomes a generator: its first step declares the exports, which cycles need, and its second runs it. */
-export function rewrite(text: string, isModule: boolean): { code: string; links?: ModuleLink[] } {
+export function rewrite(text: string, isModule: boolean): RewrittenText {
   const sourceType = isModule ? 'module' : 'script'
   const parts = text.split('')
   const links: ModuleLink[] = []
-  const getters: string[] = []
+  const locals = new Map<string, string>()
   const callees: Untyped[] = []
   let prefix = ''
-  const offer = (name: string, local = name) => getters.push(`[${JSON.stringify(name)}, () => ${local}]`)
+  const offer = (name: string, local = name) => locals.set(name, local)
   const replace = (start: number, end: number, by = ';'): void => {
     for (let at = start; at < end; at++)
       parts[at] = text[at] === '\n' ? '\n' : at < start + by.length ? '' : ' '
@@ -62,11 +88,20 @@ export function rewrite(text: string, isModule: boolean): { code: string; links?
       else acornWalk.recursive(declaration, null, visitors)
     }
   })
-  if (!isModule) return { code: parts.join('') }
+  if (!isModule) return joined(parts)
   // Through `with`, each use of an imported name reads its present value. A call must not get its object as `this`.
   const imported = new Set(links.flatMap(({ names }) => (names === 'all' ? [] : names.map(([name]) => name))))
-  for (const { name, start, end } of callees)
-    if (imported.has(name)) parts.fill('', start, end)[start] = `$$self.plain(${name})`
+  for (const { name, start, end } of callees) {
+    if (!imported.has(name)) continue
+    // V8 now places the call at its parenthesis, which so has to count as the name.
+    const opening = text[end] === '(' ? '(' : ''
+    parts.fill('', start, end + opening.length)[start] = `$$self.plain(${name})${opening}`
+  }
+  const getters = [...locals].map(([name, local]) => `[${JSON.stringify(name)}, () => ${local}]`)
+  const passedOn = links.filter(({ into }) => into === 'namespace').flatMap(({ names }) => names as Untyped)
+  const exported = passedOn.includes('all')
+    ? undefined
+    : [...locals.keys(), ...passedOn.map(([name]) => name)]
   const head = `with ($$self.imports) return ${prefix} function* ($$offer) { 'use strict'; yield $$offer([${getters}]);`
-  return { code: `${head}\n${parts.join('')}\n}`, links }
+  return { ...joined(parts), head, links, exported }
 }

@@ -1,70 +1,177 @@
-/** Finds and compiles the files of programs. All starts of all hosts share the results. */
-import { readFileSync, realpathSync, statSync } from 'node:fs'
-import { createRequire, isBuiltin } from 'node:module'
-import { dirname, isAbsolute, sep } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { compileFunction } from 'node:vm'
-import { manifestIn, resolveIn } from '../../../node/modules/memory-resolve.ts'
-import { isTypeScript } from '../../../node/modules/module-path.ts'
+/** Chooses how each file of a program becomes JavaScript. All starts of all hosts share the results. */
+import { readFileSync, statSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
+import { isAbsolute } from 'node:path'
 import { stripTypes } from '../../../node/modules/typescript.ts'
-import { coded } from '../../../stack/socket/index.ts'
 import { outsideLives } from '../life.ts'
-import type { Untyped } from '../patches.ts'
-import { type ModuleLink, rewrite } from './rewrite.ts'
+import { type LoaderHooks, refuse, type TransformedCode } from '../options.ts'
+import { compilerFor, compileTypeScript } from './compilers.ts'
+import { isDeclaredModule, isTyped, type LoadingCall, resolveFile } from './resolve.ts'
+import { HostScript } from './script.ts'
+import { configAbove } from './tsconfig.ts'
 
-/** Only an ES module has `links`. */
-type Compiled = { readonly make: Untyped; readonly links?: readonly ModuleLink[] | undefined }
+/** Returns a string if the positions are those of `text`, and undefined to leave the file to another translator. */
+type Translator = (text: string, file: string, isModule: boolean) => string | TransformedCode | undefined
 
-const compiled = new Map<string, Compiled & { readonly changedMs: number }>()
-const resolved = new Map<string, string>()
+const DECORATOR = /(?:^|[(,{;}]|export)\s*@[\w$]/m
+const NO_COMPILER =
+  'Enums, decorators and the like need a compiler: install typescript, @swc/core or esbuild, or set "transform".'
 
-/** TypeScript names its files by the ending of their output. `resolveIn` drops the root from paths. */
-const fileAt = (path: string): string | undefined =>
-  [path, path.replace(/js$/, 'ts')]
-    .map(one => (isAbsolute(one) ? one : `/${one}`))
-    .find(one => statSync(one, { throwIfNoEntry: false })?.isFile())
-const has = (path: string): boolean => fileAt(path) !== undefined
-const disk = { has, get: (path: string) => (has(path) ? readFileSync(fileAt(path)!) : undefined) }
+const scripts = new WeakMap<object, Map<string, { changedMs: number; script: HostScript | undefined }>>()
+const programs = new WeakMap<LoaderHooks, Map<string, ProgramSources>>()
 
-function find(name: string, from: string, how: 'import' | 'require'): string {
-  if (how === 'require') return outsideLives(() => createRequire(from).resolve(name))
-  if (name.startsWith('file:')) return find(fileURLToPath(name), from, how)
-  const found = isAbsolute(name) ? name : resolveIn(disk, name, from.replaceAll(sep, '/'), how)
-  if (found?.startsWith('node:')) return found
-  if (found && has(found)) return realpathSync(fileAt(found)!)
-  throw coded(Error, 'ERR_MODULE_NOT_FOUND', `Cannot find module '${name}' imported from ${from}`)
+function entryIn<K, V>(
+  map: { get(key: K): V | undefined; set(key: K, value: V): void },
+  key: K,
+  make: () => V,
+) {
+  if (map.get(key) === undefined) map.set(key, make())
+  return map.get(key)!
 }
 
-export function resolve(name: string, from: string, how: 'import' | 'require'): string {
-  if (isBuiltin(name)) return name.replace(/^(?:node:)?/, 'node:')
-  const key = `${how}\0${from}\0${name}`
-  if (!resolved.has(key)) resolved.set(key, find(name, from, how))
-  return resolved.get(key)!
+const asWritten: Translator = (text, file) => {
+  if (file.endsWith('.json')) return `module.exports = JSON.parse(${JSON.stringify(text)})`
+  if (!isTyped(file)) return text
+  const code = stripTypes(text, file)
+  // On Node 20 a package strips the types, and may move the code.
+  return /sourceMappingURL=data:\S+\s*$/.test(code) ? { code } : code
 }
 
-const typeIn = (folder: string): unknown =>
-  (manifestIn(disk, folder) ?? { type: folder !== dirname(folder) && typeIn(dirname(folder)) })['type']
-
-/** @param isModule - if false, the text is an ES module only if it is no valid CommonJS, as in Node */
-function compile(source: string, filename: string, isModule = false): Compiled {
+/** Without a compiler, the removal of types may still be enough for a file. */
+const orAdvise: Translator = (text, file, isModule) => {
   try {
-    const text = isTypeScript(filename) ? outsideLives(() => stripTypes(source, filename)) : source
-    const mayImport = isModule || /\bimport\s*\(/.test(text)
-    const { code, links } = mayImport ? rewrite(text, isModule) : { code: text }
-    const common = `return function (exports, require, module, __filename, __dirname) {\n${code}\n}`
-    const names = ['globalThis', 'global', '$$load', '$$self']
-    return { make: compileFunction(links ? code : common, names, { filename, lineOffset: -1 }), links }
+    cached(file, asWritten)
   } catch (error) {
-    if (isModule) throw Object.assign(error as Error, { message: `${filename}: ${(error as Error).message}` })
-    return compile(source, filename, true)
+    refuse(`${(error as Error).message.replace(`${file}: `, '')}\n${NO_COMPILER}`)
+  }
+  return asWritten(text, file, isModule)
+}
+
+function translate(file: string, translator: Translator): HostScript | undefined {
+  const source = new TextDecoder().decode(readFileSync(file)).replace(/^#!/, '//')
+  const isModule = isDeclaredModule(file)
+  try {
+    const output = translator(source, file, isModule)
+    if (output === undefined) return undefined
+    try {
+      return new HostScript(file, source, output, isModule)
+    } catch (error) {
+      if (isModule) throw error
+      // As in Node, a text that is no valid CommonJS is an ES module.
+      return new HostScript(file, source, output, true)
+    }
+  } catch (error) {
+    throw Object.assign(error as Error, { message: `${file}: ${(error as Error).message}` })
   }
 }
 
-export function sourceOf(file: string): Compiled {
-  const changedMs = outsideLives(() => statSync(file)).ctimeMs
-  if (compiled.get(file)?.changedMs === changedMs) return compiled.get(file)!
-  let text = new TextDecoder().decode(readFileSync(file)).replace(/^#!/, '//')
-  if (file.endsWith('.json')) text = `module.exports = JSON.parse(${JSON.stringify(text)})`
-  const isModule = /\.m[jt]s$/.test(file) || (/\.[jt]s$/.test(file) && typeIn(dirname(file)) === 'module')
-  return compiled.set(file, { ...compile(text, file, isModule), changedMs }).get(file)!
+/** @param key - the function whose results may be used again */
+function cached(file: string, translator: Translator, key: object = translator): HostScript | undefined {
+  const known = entryIn(scripts, key, () => new Map())
+  const changedMs = statSync(file).ctimeMs
+  if (known.get(file)?.changedMs !== changedMs)
+    known.set(file, { changedMs, script: translate(file, translator) })
+  return known.get(file).script
+}
+
+/** Returns true for a file that only a compiler can make work. Adds the TypeScript that it imports to `files`. */
+function needsCompiler(file: string, files: Set<string>, find: (name: string) => string): boolean {
+  try {
+    const { links = [], source, text, isTransformed } = cached(file, asWritten)!
+    // The packages that strip types on Node 20 accept decorators, but ignore tsconfig.json.
+    if (isTransformed && DECORATOR.test(source) && configAbove(file).options['experimentalDecorators'])
+      return true
+    const usesCommon = /\b(?:__dirname|__filename|require\()/.test(text) && !text.includes('import.meta')
+    if (links.length > 0 && usesCommon && !isDeclaredModule(file)) return true
+    return links.some(({ specifier, names }) => {
+      const other = find(specifier)
+      if (!isTyped(other)) return false
+      files.add(other)
+      const { exported } = cached(other, asWritten)!
+      return exported && names !== 'all' && names.some(([, name]) => name && !exported.includes(name))
+    })
+  } catch {
+    return true
+  }
+}
+
+/** The files of one program, during one call of `simulate`. */
+export class ProgramSources {
+  private readonly hooks: LoaderHooks
+  private readonly isCompiled = new Map<string, boolean>()
+  private readonly canCompile = new Map<string, boolean>()
+  private readonly resolved = new Map<string, string>()
+
+  static of(main: string, hooks: LoaderHooks): ProgramSources {
+    return entryIn(
+      entryIn(programs, hooks, () => new Map()),
+      main,
+      () => new ProgramSources(hooks),
+    )
+  }
+
+  private constructor(hooks: LoaderHooks) {
+    this.hooks = hooks
+  }
+
+  resolve(name: string, from: string, how: LoadingCall): string {
+    return entryIn(this.resolved, `${how}\0${from}\0${name}`, () =>
+      outsideLives(() => {
+        try {
+          return this.find(name, from, how, this.isCompiled.get(from) === true)
+        } catch (error) {
+          if (!isTyped(from)) throw error
+          return this.find(name, from, how, true)
+        }
+      }),
+    )
+  }
+
+  scriptOf(file: string): HostScript {
+    return outsideLives(() => this.transformed(file) ?? cached(file, this.translatorOf(file))!)
+  }
+
+  private translatorOf(file: string): Translator {
+    if (!this.usesCompiler(file)) return asWritten
+    return entryIn(this.canCompile, file, () => compilerFor(file) !== undefined)
+      ? compileTypeScript
+      : orAdvise
+  }
+
+  private find(written: string, from: string, how: LoadingCall, isCompiled: boolean): string {
+    const name = this.hooks.resolve?.(written, from) ?? written
+    if (typeof name !== 'string') refuse(`the option "resolve" must return a string at once, for ${written}`)
+    if (isBuiltin(name)) return name.replace(/^(?:node:)?/, 'node:')
+    return resolveFile(name, from, name !== written && isAbsolute(name) ? 'import' : how, isCompiled)
+  }
+
+  private transformed(file: string): HostScript | undefined {
+    const { transform } = this.hooks
+    if (!transform) return undefined
+    const translator: Translator = text => {
+      const output = transform(text, file) ?? undefined
+      if (output === undefined || output === text) return isTyped(file) ? undefined : output
+      if (typeof output === 'string') return { code: output }
+      return typeof output.code === 'string'
+        ? output
+        : refuse('the option "transform" must return code at once')
+    }
+    return cached(file, translator, transform)
+  }
+
+  /**
+   * A compiler changes the format of modules and the meaning of fields, so TypeScript files that import each other
+   * are treated alike: all are compiled if one of them needs it. Otherwise they only lose their types, as in Node.
+   */
+  private usesCompiler(first: string): boolean {
+    if (!isTyped(first)) return false
+    if (this.isCompiled.has(first)) return this.isCompiled.get(first)!
+    const files = new Set([first])
+    const isNeeded = (file: string): boolean =>
+      !this.transformed(file) && needsCompiler(file, files, name => this.find(name, file, 'import', false))
+    let isCompiled = [...this.isCompiled.values()].includes(true)
+    for (const file of files) isCompiled ||= isNeeded(file)
+    for (const file of files) if (!this.isCompiled.has(file)) this.isCompiled.set(file, isCompiled)
+    return isCompiled
+  }
 }

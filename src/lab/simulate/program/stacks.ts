@@ -1,0 +1,37 @@
+/** Gives the frames of programs the file, line and column of their source. */
+import type { Patches, Untyped } from '../patches.ts'
+import { scriptsByName } from './script.ts'
+
+const NAMES_OF_FILE = /^get(?:FileName|ScriptNameOrSourceURL)$/
+
+function corrected(site: Untyped): unknown {
+  const name = site.getScriptNameOrSourceURL()
+  const script = scriptsByName.get(name)?.find(({ hash }) => hash === site.getScriptHash())
+  if (!script) return site
+  const describe = (): string => {
+    const place = script.placeOf(script.textOffset(site.getPosition()))
+    const before = `${name}:${site.getLineNumber()}:${site.getColumnNumber()}`
+    const after = place ? `${place.file}:${place.line + 1}:${place.column + 1}` : script.file
+    return `${site}`.replace(before, () => after)
+  }
+  // Without a file's name, the runner cannot apply the map of its own copy of that file.
+  const get = (_: object, key: string | symbol): unknown => {
+    if (key === 'toString') return describe
+    return NAMES_OF_FILE.test(String(key)) ? () => undefined : site[key]?.bind?.(site)
+  }
+  return new Proxy({}, { get })
+}
+
+export function patchStacks(patches: Patches): void {
+  const format: Untyped = Error.prepareStackTrace
+  const plain = (error: Error, sites: unknown[]): string => [error, ...sites].join('\n    at ')
+  patches.set(Error, 'prepareStackTrace', (error: Error, sites: unknown[]) =>
+    (format ?? plain)(error, sites.map(corrected)),
+  )
+}
+
+/** V8 formats a stack when it is first read. For an error that leaves the run, that must happen before the end. */
+export function formatStacks(error: Untyped, depthLeft = 4): void {
+  if (typeof error?.stack !== 'string' || depthLeft === 0) return
+  for (const inner of [error.cause, error.errors].flat()) formatStacks(inner, depthLeft - 1)
+}

@@ -1,0 +1,89 @@
+/** Reads the tsconfig.json that applies to a file. */
+import { readFileSync, realpathSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, isAbsolute, join, resolve } from 'node:path'
+import { refuse } from '../options.ts'
+import type { Untyped } from '../patches.ts'
+
+export interface ProjectConfig {
+  /** Undefined if no folder above the file has a tsconfig.json. */
+  readonly file?: string
+  /** The `compilerOptions`, with those that it extends. `baseUrl` is absolute. */
+  readonly options: Readonly<Record<string, Untyped>>
+  /** Folder of the file that declares `paths`. */
+  readonly pathsFolder?: string | undefined
+}
+
+const STRING_OR_COMMENT = /("(?:\\.|[^"\\])*")|\/\/.*|\/\*[\s\S]*?\*\//g
+const STRING_OR_LAST_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[\]}])/g
+
+const configs = new Map<string, ProjectConfig>()
+
+export const isFile = (path: string): boolean => {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.isFile() === true
+  } catch {
+    // The path leads through a file.
+    return false
+  }
+}
+
+function parse(file: string, top: string): Untyped {
+  const text = new TextDecoder().decode(readFileSync(file))
+  const json = text.replace(STRING_OR_COMMENT, '$1').replace(STRING_OR_LAST_COMMA, '$1')
+  const folder = JSON.stringify(dirname(top)).slice(1, -1)
+  try {
+    return JSON.parse(json.replace(/\$\{configDir\}/g, () => folder).trim() || '{}')
+  } catch (error) {
+    return refuse(`${file}: ${(error as Error).message}`)
+  }
+}
+
+function findBase(name: string, from: string): string {
+  const isPath = name.startsWith('.') || isAbsolute(name)
+  for (const one of [name, `${name}.json`, `${name}/tsconfig.json`]) {
+    try {
+      const file = isPath ? resolve(dirname(from), one) : createRequire(from).resolve(one)
+      if (isFile(file) && (isPath || file.endsWith('.json'))) return realpathSync(file)
+    } catch {
+      // No package has this form of the name.
+    }
+  }
+  return refuse(`${from} extends ${name}, which is missing: install it, or correct the path`)
+}
+
+/** @param below - the files that extend this one, beginning with the project's own */
+function read(file: string, below: readonly string[] = []): ProjectConfig {
+  if (below.includes(file)) refuse(`${file} extends itself`)
+  const { extends: names = [], compilerOptions: own = {} } = parse(file, below[0] ?? file)
+  const bases = [names].flat().map(name => read(findBase(name, file), [...below, file]))
+  if (own.baseUrl) own.baseUrl = resolve(dirname(file), own.baseUrl)
+  const options = Object.assign({}, ...bases.map(base => base.options), own)
+  const pathsFolder = own.paths ? dirname(file) : bases.findLast(base => base.pathsFolder)?.pathsFolder
+  return { file, options, pathsFolder }
+}
+
+/** Returns the nearest tsconfig.json, which is read once in a process. */
+export function configAbove(path: string): ProjectConfig {
+  const folder = dirname(path)
+  if (folder === path) return { options: {} }
+  const file = join(folder, 'tsconfig.json')
+  if (!configs.has(folder)) configs.set(folder, isFile(file) ? read(file) : configAbove(folder))
+  return configs.get(folder)!
+}
+
+/** Returns the places that `paths` gives for a name. An exact key wins, and then the longest prefix. */
+export function aliasesOf(name: string, { options, pathsFolder }: ProjectConfig): string[] {
+  const paths: Record<string, string[]> = options['paths'] ?? {}
+  const fits = (key: string): boolean => {
+    const [head, tail] = key.split('*') as [string, string?]
+    return tail !== undefined && name.startsWith(head) && name.slice(head.length).endsWith(tail)
+  }
+  const patterns = Object.keys(paths).filter(fits)
+  patterns.sort((a, b) => b.indexOf('*') - a.indexOf('*'))
+  const key = Object.hasOwn(paths, name) ? name : patterns[0]
+  if (key === undefined) return []
+  const matched = name.slice(key.indexOf('*')).slice(0, name.length - key.length + 1)
+  const base = options['baseUrl'] ?? pathsFolder
+  return paths[key]!.map(target => resolve(base, target.split('*').join(matched)))
+}
