@@ -210,6 +210,11 @@ describe('loseUnsynced', () => {
         syncPath(at('d'))
         syncPath(at('.'))
       },
+      'a move into a folder that is removed': at => {
+        fs.renameSync(at('f'), at('d/f'))
+        fs.rmSync(at('d'), { recursive: true })
+        syncPath(at('.'))
+      },
       'a name that is used again': at => {
         fs.renameSync(at('f'), at('d/f'))
         fs.writeFileSync(at('f'), NEW, { flush: true })

@@ -226,6 +226,12 @@ export class Platter {
     this.keep(({ names }) => names.some(([other, entry]) => other === name || entry === named))
   }
 
+  /** Makes the renames from other folders into this one durable. */
+  syncMovesInto(path: string): void {
+    const name = posix.normalize(path)
+    this.keep(({ folder, names }) => folder === name && names.some(([from]) => posix.dirname(from) !== name))
+  }
+
   syncAll(): void {
     this.keep(() => true)
     for (const inode of this.inodes) inode.keep(inode.begin())

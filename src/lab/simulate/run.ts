@@ -202,7 +202,8 @@ export class SeedRun {
     if (action === 'start') return this.isRunning(name) || this.start(name)
     if (life && action === 'power-off') {
       life.end(action)
-      const loss = this.disks?.losePower(life)
+      // The files that are written back get virtual dates only from a life.
+      const loss = this.body.run(() => this.disks?.losePower(life))
       if (loss) this.programs.get(name)!.print(loss)
     }
     if (['kill', 'power-off', 'pause'].includes(action) && !lab.names.includes(name)) return

@@ -45,6 +45,8 @@ export class HostDisks {
   losePower({ name, random }: Life): string | undefined {
     const mirror = this.mirrors.get(name)
     if (mirror === undefined) return undefined
+    // The mirror must not follow the calls that write it back.
+    this.mirrors.delete(name)
     const lost = losePower(mirror, random)
     this.add(name, mirror.root)
     if (lost.length === 0) return undefined

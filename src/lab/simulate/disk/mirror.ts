@@ -119,8 +119,11 @@ export class FolderMirror {
 
   private remove(key: string): void {
     const { kind, place } = this.platter.find(key) as MirrorEntry
-    if (kind === 'folder') for (const name of this.platter.list(place)) this.remove(`${place}/${name}`)
     this.platter.remove(key)
+    if (kind !== 'folder') return
+    // The program can no longer sync this folder, so a file that was moved here could come back for ever.
+    this.platter.syncMovesInto(place)
+    for (const name of this.platter.list(place)) this.remove(`${place}/${name}`)
   }
 
   private compareContent(path: string, entry: MirrorEntry, size: number, isUnsynced: boolean): void {
@@ -141,6 +144,8 @@ export class FolderMirror {
     // Renaming a file to another of its names does nothing.
     if (!source || !target || !this.find(from) || this.find(from) === this.find(to)) return
     this.charge(NAME_BYTES)
+    const replaced = this.find(to)
+    if (replaced?.kind === 'folder') this.platter.syncMovesInto(replaced.place)
     this.platter[call](source, target)
   }
 
