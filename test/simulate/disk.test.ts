@@ -104,14 +104,18 @@ describe('loseUnsynced', () => {
 
   /** Makes each change in folders that hold `START`. @returns their trees before and after a crash and a power-off */
   async function outcomes(changes: Record<string, Change>, copies: number, inBody?: Change) {
-    const [all] = await onHost({ loseUnsynced: true }, async host => {
+    const [all] = await onHost({ loseUnsynced: true }, async (host, sim) => {
       const folders = Object.keys(changes).map(name =>
         Array.from({ length: copies }, (_, i) => join(host.folder, `${name} ${i}`)),
       )
-      for (const [i, change] of Object.values(changes).entries())
-        for (const folder of folders[i]!) {
+      await sim.outside(() => {
+        for (const folder of folders.flat()) {
           fs.mkdirSync(join(folder, 'd'), { recursive: true })
           for (const name of ['f', 'd/g']) fs.writeFileSync(join(folder, name), OLD)
+        }
+      })
+      for (const [i, change] of Object.values(changes).entries())
+        for (const folder of folders[i]!) {
           await host.run(() => change(name => join(folder, name)))
           await inBody?.(name => join(folder, name))
         }
@@ -119,11 +123,8 @@ describe('loseUnsynced', () => {
       await host.crash()
       expect(folders.map(([first]) => treeOf(first!))).toEqual(before)
       await host.powerOff()
-      return Object.keys(changes).map((name, i) => ({
-        name,
-        before: before[i]!,
-        after: [...new Set(folders[i]!.map(treeOf))].sort(),
-      }))
+      const after = await sim.outside(() => folders.map(each => [...new Set(each.map(treeOf))].sort()))
+      return Object.keys(changes).map((name, i) => ({ name, before: before[i]!, after: after[i]! }))
     })
     return all!
   }
@@ -259,9 +260,9 @@ describe('loseUnsynced', () => {
       const small = Array.from({ length: COPIES }, (_, i) => join(host.folder, `${i}`))
       const large = join(host.folder, 'large')
       await host.run(() => {
-        for (const file of [...small, large]) fs.writeFileSync(file, NEW)
-        fs.truncateSync(large, 32 * 2 ** 20)
-        fs.unlinkSync(large)
+        for (const file of small) fs.writeFileSync(file, NEW)
+        const [fd, bytes] = [fs.openSync(large, 'w'), Buffer.alloc(2 ** 18)]
+        for (let i = 0; i < 128; i++) fs.writeSync(fd, bytes, 0, bytes.length, 0)
       })
       await host.powerOff()
       expect(small.map(file => fs.readFileSync(file, 'utf8'))).toEqual(small.map(() => NEW))

@@ -43,7 +43,8 @@ async function aim(
   if (!['kill', 'power-off'].includes(fault.action)) return fault
   const random = new Prng(~(world.seed * FAULTS_MAX + number))
   if (chance(random, 0.5)) return fault
-  await strikes!.wait(fault.targets[0]!, random, world.delay(fault.forMs!))
+  // A host that changes no file is still down for a while.
+  await strikes!.wait(fault.targets[0]!, random, world.delay(Math.floor(fault.forMs! * 0.75)))
   const atMs = Math.floor(world.nowMs)
   return { ...fault, atMs, forMs: Math.max(0, fault.atMs + fault.forMs! - Math.ceil(world.nowMs)) }
 }

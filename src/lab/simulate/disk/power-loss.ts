@@ -20,7 +20,8 @@ export function losePower(mirror: FolderMirror, random: Random): string[] {
     if (was.kind === 'folder' && is.kind === 'folder') return undefined
     if (was !== is) return 'is an earlier file again'
     if (!is.isMirrored || is.content().equals(contents.get(is)!)) return undefined
-    return `lost writes (${is.size} bytes, was ${contents.get(is)!.length})`
+    const { length } = contents.get(is)!
+    return is.size === length ? 'lost writes' : `lost writes (${is.size} bytes, was ${length})`
   }
   // Sorting puts folders before their contents.
   const paths = [...new Set([...before.keys(), ...after.keys()])].sort()
