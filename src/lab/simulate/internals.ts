@@ -2,9 +2,11 @@
 import { createHook } from 'node:async_hooks'
 import { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
+import { channel } from 'node:diagnostics_channel'
 import dns from 'node:dns'
 import { opendirSync } from 'node:fs'
 import http from 'node:http'
+import { PerformanceObserver } from 'node:perf_hooks'
 import { PassThrough } from 'node:stream'
 import { compileFunction } from 'node:vm'
 import { deflateSync } from 'node:zlib'
@@ -344,6 +346,33 @@ export function keepLifeAfterUpgrade(patches: Patches): void {
     if (currentLife() !== life) reenterLife(life)
   })
 }
+
+// State of the process
+
+/** A channel of `diagnostics_channel` has another prototype while it has listeners. */
+export const activeChannel = probe('the subscribers and stores of a channel', () => {
+  const sample: Untyped = channel(Symbol('sample'))
+  const listenersOf = (one: Untyped): object[] => [...one._subscribers, ...one._stores.keys()]
+  sample.subscribe(listenersOf)
+  const found = listenersOf(sample).includes(listenersOf) && {
+    prototype: Object.getPrototypeOf(sample),
+    listenersOf,
+  }
+  return sample.unsubscribe(listenersOf) && found
+})
+
+/** Methods by which an observer gets an entry, and passes its entries to its callback. */
+export const observerKeys = probe('the methods of a PerformanceObserver', () => {
+  const symbols = Object.getOwnPropertySymbols(PerformanceObserver.prototype)
+  const [offer, dispatch] = ['kMaybeBuffer', 'kDispatch'].map(name =>
+    symbols.find(key => key.description === name),
+  )
+  return offer && dispatch && { offer, dispatch }
+})
+
+/** Leaves all domains of `node:domain`, which has no probe: loading it changes every emitter. @returns true if one caught the error */
+export const passToDomain = (domain: Untyped, error: unknown): boolean =>
+  Boolean(domain?._errorHandler(error))
 
 // Sockets
 

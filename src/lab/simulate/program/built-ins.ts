@@ -1,9 +1,12 @@
 /** Undoes the changes that programs make to built-in objects, which all hosts share with the test runner. */
-import type { Patches } from '../patches.ts'
+import { EventEmitter } from 'node:events'
+import { inspect } from 'node:util'
+import { outsideLives } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
 
 /** Shared objects of this run, with their properties from before a program could change them. */
 const saved = new Map<object, Map<PropertyKey, PropertyDescriptor>>()
-const IS_SHARED = /^(?:[A-Z][a-z]|JSON|TLS|URL|prototype$|promises$)/
+const IS_SHARED = /^(?:[A-Z][a-z]|JSON|TLS|URL|prototype$|promises$|_extensions$|STATUS_CODES$|METHODS$)/
 
 function propertiesOf(object: object): Map<PropertyKey, PropertyDescriptor> {
   const properties = new Map<PropertyKey, PropertyDescriptor>()
@@ -18,11 +21,26 @@ function saveClasses(properties: Map<PropertyKey, PropertyDescriptor>): void {
 }
 
 /** Saves an object, its classes and their prototypes. */
-export function restoreLater<T extends object>(object: T): T {
+function restoreLater<T extends object>(object: T): T {
   if (Object(object) !== object || saved.has(object)) return object
   saved.set(object, propertiesOf(object))
   saveClasses(saved.get(object)!)
   return object
+}
+
+/** Loading `node:domain` changes emitters and adds a hook. That happens once, so it must outlast the host and the run. */
+function loadDomains(): void {
+  outsideLives(() => process.getBuiltinModule('node:domain'))
+  const keep = (object: object, key: string): unknown =>
+    saved.get(object)?.set(key, Object.getOwnPropertyDescriptor(object, key)!)
+  keep(EventEmitter, 'usingDomains')
+  keep(EventEmitter, 'init')
+  keep(EventEmitter.prototype, 'emit')
+}
+
+export function loadBuiltIn(name: string, load: (name: string) => Untyped): Untyped {
+  if (name === 'node:domain' && !(EventEmitter as Untyped).usingDomains) loadDomains()
+  return restoreLater(load(name))
 }
 
 function restore(): void {
@@ -40,5 +58,8 @@ function restore(): void {
 export function keepBuiltIns(patches: Patches): void {
   saved.clear()
   saveClasses(propertiesOf(globalThis))
+  // These are behind getters, or are no classes.
+  for (const object of [Buffer, inspect.defaultOptions, inspect.styles, performance, crypto])
+    restoreLater(object)
   patches.onUndo(restore)
 }

@@ -3,6 +3,7 @@ import http from 'node:http'
 import https from 'node:https'
 import { ADD_REQUEST, agentModule, loadUndici } from '../internals.ts'
 import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
+import { STORAGES, storageOf } from '../own/storages.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 type OfLife = (life: Life) => Untyped
@@ -38,8 +39,12 @@ export function patchGlobals(patches: Patches): { globalOf: OfLife; undiciOf: Of
     for (const key of names)
       Object.defineProperty(own, key, {
         configurable: true,
-        get: () =>
-          FROM_UNDICI.test(key) ? undiciOf(life)[key] : outsideLives(() => Reflect.get(globalThis, key)),
+        get() {
+          if (STORAGES.includes(key)) return storageOf(life, key)
+          return FROM_UNDICI.test(key)
+            ? undiciOf(life)[key]
+            : outsideLives(() => Reflect.get(globalThis, key))
+        },
         set: value => Object.defineProperty(global, key, { value, writable: true }),
       })
     return Object.assign(global, { global, globalThis: global })
@@ -53,6 +58,8 @@ export function patchGlobals(patches: Patches): { globalOf: OfLife; undiciOf: Of
   Object.setPrototypeOf(globalThis, new Proxy(prototype, { set }))
   patches.onUndo(() => Object.setPrototypeOf(globalThis, prototype))
 
+  for (const key of Object.keys(http).filter(one => FROM_UNDICI.test(one)))
+    divide(patches, http, key, undiciOf)
   for (const module of [http, https] as Untyped[]) {
     // A program may have kept the real agent from before the simulation.
     patches.swap(module.globalAgent, ADD_REQUEST, (_, args) => {

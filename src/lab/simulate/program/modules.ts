@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { coded } from '../../../stack/socket/index.ts'
 import { currentLife, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
-import { restoreLater } from './built-ins.ts'
+import { loadBuiltIn } from './built-ins.ts'
 import { isTyped } from './resolve.ts'
 import type { ModuleLink } from './rewrite.ts'
 import type { HostScript } from './script.ts'
@@ -48,7 +48,7 @@ export class LifeModules {
 
   require(file: string, parent: Module | null = null): Untyped {
     if (file === 'node:process' || file === 'node:console') return this.global[file.slice('node:'.length)]
-    if (isNative(file)) return isBuiltin(file) ? restoreLater(nodeRequire(file)) : nodeRequire(file)
+    if (isNative(file)) return isBuiltin(file) ? loadBuiltIn(file, nodeRequire) : nodeRequire(file)
     if (file in this.cache) return this.cache[file].exports
     if (this.sources.scriptOf(file).links) return this.requireModule(file)
     const module = Object.defineProperty(new Module(file), 'parent', { value: parent, writable: true })

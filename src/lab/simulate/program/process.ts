@@ -1,9 +1,12 @@
 /** The `process` of one life. It inherits from the real one all that hosts may share. */
+import realConsole from 'node:console'
 import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { Writable } from 'node:stream'
-import { parseEnv } from 'node:util'
+import { format, parseEnv } from 'node:util'
+import { coded } from '../../../stack/socket/index.ts'
+import { passToDomain } from '../internals.ts'
 import { type Life, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 
@@ -32,6 +35,77 @@ function output(life: Life, fd: number, log: (line: string) => void): Writable {
   return Object.assign(stream, { fd, end: (last = '') => stream.write(last, () => stream.emit('finish')) })
 }
 
+export function makeConsole({ stdout, stderr }: Untyped): Console {
+  const { Console, profile, profileEnd, timeStamp, context, createTask } = realConsole as Untyped
+  return Object.assign(new Console(stdout, stderr), {
+    Console,
+    profile,
+    profileEnd,
+    timeStamp,
+    context,
+    createTask,
+  })
+}
+
+/** Calls that would act on the runner's process, or on another of the machine. */
+const REFUSED_CALLS = 'setuid seteuid setgid setegid setgroups initgroups execve _kill _debugProcess'.split(
+  ' ',
+)
+
+function refuseCalls(life: Life, own: Untyped): void {
+  for (const name of REFUSED_CALLS.filter(one => one in own))
+    own[name] = () => {
+      const error = new Error(`process.${name}() would act on a real process: leave it out in tests`)
+      life.fail(error)
+      throw error
+    }
+}
+
+/** The listener that Node gives each process. */
+function printWarning(this: Untyped, warning: Untyped): void {
+  if (!(warning instanceof Error) || (warning.name === 'DeprecationWarning' && this.noDeprecation)) return
+  const { code, detail } = warning as Untyped
+  this.stderr.write(`${code ? `[${code}] ` : ''}${warning}\n${detail ? `${detail}\n` : ''}`)
+}
+
+/** As in Node, an uncaught error goes to the active domain, to a capturing callback, or to the listeners. */
+function catchErrors(life: Life, own: Untyped): void {
+  let capture: ((error: unknown) => void) | null = null
+  const added: ((error: unknown) => unknown)[] = []
+  own.hasUncaughtExceptionCaptureCallback = () => capture !== null
+  own.setUncaughtExceptionCaptureCallback = (callback: typeof capture) => {
+    if (callback && capture)
+      throw coded(Error, 'ERR_UNCAUGHT_EXCEPTION_CAPTURE_ALREADY_SET', 'a capture callback is already active')
+    capture = callback
+  }
+  if ('addUncaughtExceptionCaptureCallback' in own)
+    own.addUncaughtExceptionCaptureCallback = (callback: () => unknown) => void added.unshift(callback)
+  life.onUncaught = (error, origin = 'uncaughtException') => {
+    try {
+      own.emit('uncaughtExceptionMonitor', error, origin)
+      if (passToDomain(own.domain, error)) return
+      if (capture) return capture(error)
+      if (added.some(callback => callback(error) === true)) return
+      if (!own.emit('uncaughtException', error, origin)) life.onFatal(error)
+    } catch (second) {
+      life.onFatal(second)
+    }
+  }
+}
+
+function finalizationOf(own: Untyped): object {
+  const callbacks = new Map<object, () => void>()
+  return {
+    register(ref: object, callback: Untyped): void {
+      callbacks.set(ref, callback)
+      own.once('exit', () => callbacks.get(ref) === callback && callback(ref, 'exit'))
+    },
+    // A host never emits `beforeExit`.
+    registerBeforeExit() {},
+    unregister: (ref: object) => void callbacks.delete(ref),
+  }
+}
+
 export function makeProcess(life: Life, file: string, options: LifeProgramOptions): Untyped {
   const real = outsideLives(() => process)
   // The real network's proxies cannot be reached, and the real user's folders are not the host's.
@@ -48,13 +122,15 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
   const members = {
     ...EventEmitter.prototype,
     ...new EventEmitter(),
-    ...{ exitCode: undefined, send: undefined, disconnect: undefined, title: 'node', ppid: 1, execArgv: [] },
+    ...{ send: undefined, disconnect: undefined, connected: undefined, channel: undefined },
+    ...{ exitCode: undefined, _exiting: false, title: 'node', ppid: 1, execArgv: [] },
     env: new Proxy(env, { set: (_, name, value) => Reflect.set(env, name, String(value)) }),
     argv: [real.execPath, file, ...(options.args ?? [])],
     pid: 2 + life.random.below(32_766),
     stdout: output(life, 1, line => options.log('stdout', line)),
     stderr: output(life, 2, line => options.log('stderr', line)),
-    emitWarning: (warning: unknown) => own.stderr.write(`Warning: ${warning}\n`),
+    _rawDebug: (...args: unknown[]) => void own.stderr.write(`${format(...args)}\n`),
+    reallyExit: (code = 0) => end(code),
     loadEnvFile: (path = '.env') =>
       void Object.assign(env, { ...parseEnv(readFileSync(path, 'utf8')), ...env }),
     chdir: () => life.fail(new Error('process.chdir() would move all hosts: use absolute paths')),
@@ -74,13 +150,8 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
     },
   }
   const own: Untyped = Object.setPrototypeOf(members, real)
-  life.onUncaught = (error, origin = 'uncaughtException') => {
-    try {
-      own.emit('uncaughtExceptionMonitor', error, origin)
-      if (!own.emit('uncaughtException', error, origin)) life.onFatal(error)
-    } catch (second) {
-      life.onFatal(second)
-    }
-  }
-  return own
+  if ('finalization' in real) Object.defineProperty(own, 'finalization', { value: finalizationOf(own) })
+  refuseCalls(life, own)
+  catchErrors(life, own)
+  return own.on('warning', printWarning)
 }

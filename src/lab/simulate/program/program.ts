@@ -1,5 +1,4 @@
 /** Starts a file in a life, as `node FILE` starts it in a process. */
-import { Console } from 'node:console'
 import fs from 'node:fs'
 import Module from 'node:module'
 import os from 'node:os'
@@ -8,12 +7,13 @@ import { getHeapStatistics } from 'node:v8'
 import { freeParsersAtEnd, keepLifeAfterUpgrade } from '../internals.ts'
 import { type Life, outsideLives } from '../life.ts'
 import type { LoaderHooks } from '../options.ts'
+import { patchOwnState } from '../own/own-state.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { keepBuiltIns } from './built-ins.ts'
 import { correctCoverageAtExit } from './coverage.ts'
 import { divide, patchGlobals } from './globals.ts'
 import { LifeModules } from './modules.ts'
-import { type LifeProgramOptions, makeProcess } from './process.ts'
+import { type LifeProgramOptions, makeConsole, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
 import { resolveFile } from './resolve.ts'
 import { ProgramSources } from './sources.ts'
@@ -37,8 +37,10 @@ export function loadProgram(
     const file = outsideLives(() => resolveFile(path, life.name, 'import'))
     const sources = ProgramSources.of(file, options.hooks)
     const process = makeProcess(life, file, options)
-    const console = Object.assign(new Console(process.stdout, process.stderr), { Console })
+    const console = makeConsole(process)
     const modules = new LifeModules(Object.assign(globalOf(life), { process, console }), file, sources)
+    process.getBuiltinModule = (name: string) =>
+      Module.isBuiltin(name) ? modules.require(name.replace(/^(?:node:)?/, 'node:')) : undefined
     programs.set(life, { process, modules })
     useEnvProxies(life)
     return sources.scriptOf(file).links ? modules.import(file) : modules.require(file)
@@ -61,6 +63,8 @@ export function patchPrograms(patches: Patches): void {
   })
   patches.swap(process, 'emit', function (life, args, original) {
     const [event, error] = args
+    if (event === 'warning' && programs.has(life))
+      return life.guard(() => programs.get(life)!.process.emit(...args))
     if (event !== 'uncaughtException' && event !== 'unhandledRejection') return original.apply(this, args)
     const isHandled = () => event === 'unhandledRejection' && programs.get(life)?.process.emit(...args)
     life.guard(() => isHandled() || Reflect.apply(life.onUncaught, life, [error, event]))
@@ -87,5 +91,6 @@ export function patchPrograms(patches: Patches): void {
   useEnvProxies = patchProxies(patches, globals.undiciOf)
   patchStacks(patches)
   correctCoverageAtExit()
+  patchOwnState(patches)
   keepBuiltIns(patches)
 }

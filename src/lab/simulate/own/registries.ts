@@ -1,0 +1,61 @@
+/** Node's tables in which code meets by name. Each start of a host has its own. */
+import cluster from 'node:cluster'
+import { EventEmitter } from 'node:events'
+import threads from 'node:worker_threads'
+import { perLife } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
+import { atEnd, classForHosts, divideForHosts, swapForHosts } from './for-hosts.ts'
+import { patchStorages } from './storages.ts'
+
+let starts = 0
+/** Ending of a start's names in Node's tables. */
+const suffixOf = perLife(() => ` of start ${++starts}.`)
+
+function patchBroadcasts(patches: Patches): void {
+  const Channel = classForHosts(threads.BroadcastChannel, (life, args, original) => {
+    if (args.length === 0) return original()
+    const name = `${args[0]}`
+    return Object.defineProperty(original(name + suffixOf(life)), 'name', { value: name })
+  })
+  for (const place of [globalThis, threads]) patches.set(place, 'BroadcastChannel', Channel)
+}
+
+/** A dead life's locks stay held, under names that no other life has. */
+function patchLocks(patches: Patches, manager: object): void {
+  swapForHosts(patches, manager, 'request', function (life, [name, ...rest], original) {
+    const work = rest.at(-1)
+    if (typeof work !== 'function') return original.call(this, name, ...rest)
+    const granted = (lock: object | null): unknown =>
+      work(lock && Object.defineProperty(lock, 'name', { value: `${name}` }))
+    return original.call(this, name + suffixOf(life), ...rest.with(-1, granted))
+  })
+  swapForHosts(patches, manager, 'query', async function (life, _, original) {
+    const suffix = suffixOf(life)
+    const own = (locks: Untyped[]): object[] =>
+      locks
+        .filter(({ name }) => name.endsWith(suffix))
+        .map(lock => ({ ...lock, name: lock.name.slice(0, -suffix.length), clientId: life.name }))
+    const { held, pending } = await original.call(this)
+    return { held: own(held), pending: own(pending) }
+  })
+}
+
+const environmentOf = perLife(() => new Map<unknown, unknown>())
+
+export function patchRegistries(patches: Patches): void {
+  patchBroadcasts(patches)
+  const { locks } = threads as Untyped
+  if (locks) patchLocks(patches, Object.getPrototypeOf(locks))
+  patchStorages(patches)
+  swapForHosts(patches, threads, 'getEnvironmentData', (life, [key]) => environmentOf(life).get(key))
+  swapForHosts(patches, threads, 'setEnvironmentData', (life, [key, value]) => {
+    environmentOf(life).set(key, value)
+  })
+  swapForHosts(patches, URL, 'createObjectURL', (life, args, original) => {
+    const url = original(...args)
+    atEnd(life, () => URL.revokeObjectURL(url))
+    return url
+  })
+  const keys = [...Object.keys(new EventEmitter()), 'settings', 'schedulingPolicy']
+  divideForHosts(patches, cluster, keys, () => ({ ...new EventEmitter(), settings: {} }))
+}

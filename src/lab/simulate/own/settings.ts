@@ -1,0 +1,137 @@
+/** Node's settings for the whole process. A host has its own where Node's reading can be intercepted. */
+import buffer from 'node:buffer'
+import crypto from 'node:crypto'
+import dns from 'node:dns'
+import events from 'node:events'
+import Module from 'node:module'
+import net from 'node:net'
+import stream from 'node:stream'
+import tls from 'node:tls'
+import zlib from 'node:zlib'
+import { type Life, perLife } from '../life.ts'
+import type { Patches, Untyped } from '../patches.ts'
+import { atEnd, divideForHosts, swapForHosts } from './for-hosts.ts'
+
+interface Setting {
+  get(): unknown
+  set(value: unknown): unknown
+}
+
+const settingOf = (owner: Untyped, name: string): Setting => ({
+  get: owner[`get${name}`],
+  set: owner[`set${name}`],
+})
+
+const valuesOf = perLife(() => new Map<Setting, unknown>())
+
+/** Gives Node a life's values while `work` runs. */
+function withValues<T>(life: Life, work: () => T): T {
+  const before = [...valuesOf(life).keys()].map(setting => [setting, setting.get()] as const)
+  for (const [setting, value] of valuesOf(life)) setting.set(value)
+  try {
+    return work()
+  } finally {
+    for (const [setting, value] of before) setting.set(value)
+  }
+}
+
+function ownSetting(patches: Patches, owners: object[], name: string): void {
+  const setting = settingOf(owners[0], name)
+  for (const owner of owners) {
+    swapForHosts(patches, owner, `get${name}`, life => withValues(life, setting.get))
+    swapForHosts(patches, owner, `set${name}`, (life, [value]) => {
+      // Node checks and rounds the value.
+      const before = setting.get()
+      setting.set(value)
+      valuesOf(life).set(setting, setting.get())
+      setting.set(before)
+    })
+  }
+}
+
+const authoritiesOf = perLife((): { list?: string[] } => ({}))
+
+function patchTls(patches: Patches): void {
+  const defaults = ['CIPHERS', 'ECDH_CURVE', 'MIN_VERSION', 'MAX_VERSION'].map(name => `DEFAULT_${name}`)
+  divideForHosts(patches, tls, [...defaults, 'CLIENT_RENEG_LIMIT', 'CLIENT_RENEG_WINDOW'])
+  swapForHosts(patches, tls, 'setDefaultCACertificates', (life, [given], original) => {
+    if (!Array.isArray(given)) return original(given)
+    const texts = given.map(one => (ArrayBuffer.isView(one) ? new TextDecoder().decode(one as Untyped) : one))
+    const each = texts.flatMap(text => text.split(/(?<=-----END CERTIFICATE-----)(?=.*-----BEGIN)/s))
+    authoritiesOf(life).list = [...new Set(each.map(text => String(new crypto.X509Certificate(text))))]
+  })
+  swapForHosts(patches, tls, 'getCACertificates', (life, [type = 'default'], original) => {
+    return (type === 'default' && authoritiesOf(life).list) || original(type)
+  })
+  swapForHosts(patches, tls, 'createSecureContext', (life, [options], original) => {
+    const { list } = authoritiesOf(life)
+    return original(list && !options?.ca ? { ...options, ca: list } : options)
+  })
+}
+
+/**
+ * Node reads these settings where no patch reaches. Each has the value of the latest living host that set it.
+ * @param settingFor - returns the setting that a call with these arguments changes
+ */
+function lend(patches: Patches, owner: object, key: string, settingFor: (args: unknown[]) => Setting): void {
+  const claims = new Map<Setting, Map<Life | null, unknown>>()
+  swapForHosts(patches, owner, key, (life, args, original) => {
+    if (args[0] === undefined && args.length < 2) return original(...args)
+    const setting = settingFor(args)
+    const values = claims.get(setting) ?? new Map<Life | null, unknown>([[null, setting.get()]])
+    const result = original(...args)
+    const isFirst = !values.delete(life)
+    claims.set(setting, values.set(life, setting.get()))
+    if (isFirst) atEnd(life, () => values.delete(life) && setting.set([...values.values()].at(-1)))
+    return result
+  })
+}
+
+function lendSettings(patches: Patches): void {
+  const { getDefaultHighWaterMark: get, setDefaultHighWaterMark: set } = stream
+  const [bytes, objects] = [false, true].map(
+    (mode): Setting => ({ get: () => get(mode), set: value => set(mode, value as number) }),
+  )
+  lend(patches, stream, 'setDefaultHighWaterMark', ([mode]) => (mode ? objects! : bytes!))
+  const umask: Setting = { get: process.umask, set: process.umask as Setting['set'] }
+  lend(patches, process, 'umask', () => umask)
+  for (const [owner, name] of [
+    [crypto, 'Fips'],
+    [zlib, 'MaxZipContentSize'],
+  ] as const) {
+    const setting = settingOf(owner, name)
+    lend(patches, owner, `set${name}`, () => setting)
+  }
+}
+
+/** Accessors that cannot be replaced. They get their values back after the run. */
+const ACCESSORS: readonly (readonly [Untyped, string])[] = [
+  [events, 'defaultMaxListeners'],
+  [events, 'captureRejections'],
+  [buffer, 'INSPECT_MAX_BYTES'],
+  ...Object.keys(process.report)
+    .filter(key => typeof Reflect.get(process.report, key) !== 'function')
+    .map(key => [process.report, key] as const),
+]
+
+export function patchSettings(patches: Patches): void {
+  ownSetting(patches, [dns, dns.promises], 'DefaultResultOrder')
+  ownSetting(patches, [net], 'DefaultAutoSelectFamily')
+  ownSetting(patches, [net], 'DefaultAutoSelectFamilyAttemptTimeout')
+  swapForHosts(patches, net.Socket.prototype, 'connect', function (life, args, original) {
+    return withValues(life, () => original.apply(this, args))
+  })
+  patchTls(patches)
+  divideForHosts(patches, Error, ['prepareStackTrace'])
+  lendSettings(patches)
+  for (const [owner, key] of ACCESSORS) {
+    const before = owner[key]
+    patches.onUndo(() => owner[key] === before || Reflect.set(owner, key, before))
+  }
+  // The hooks would change the runner's loader for good, and a host's files do not pass them.
+  for (const name of ['register', 'registerHooks'])
+    swapForHosts(patches, Module, name, () => {
+      process.emitWarning(`module.${name}() has no effect in a simulated host`)
+      return name === 'register' ? undefined : { deregister() {} }
+    })
+}
