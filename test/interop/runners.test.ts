@@ -65,9 +65,11 @@ it('works under Jest without a flag, in several files of one process', () => {
 it("works in Jest's ES modules", () => {
   const test = `${IMPORTED}import checks from './checks.cjs'
     process.env.FROM_SETUP = 'yes'
-    checks(putnext, import.meta.jest)`
+    checks(putnext, import.meta.jest)
+    const copy = () => import('./node_modules/putnext/dist/simulate/index.js')
+    test('a copy is refused', () => expect(copy()).rejects.toHaveProperty('code', 'ERR_NOT_SUPPORTED'))`
   const args = ['--experimental-vm-modules', ...JEST, '--testMatch=**/*.test.mjs', '--testTimeout=60000']
-  expect(runProject({ 'a.test.mjs': test }, args).output).toMatch(/Tests: +5 passed, 5 total/)
+  expect(runProject({ 'a.test.mjs': test }, args).output).toMatch(/Tests: +6 passed, 6 total/)
 })
 
 it("works in vitest's VM pools", () => {
