@@ -8,6 +8,9 @@ import { ProgramSupervisor } from './supervisor.ts'
 
 const LOG_LINES_MAX = 10_000
 
+/** Starts a program that is no file of Node, and resolves when it is ready. */
+type ProgramStarter = (life: Life, log: (line: string) => void) => Promise<unknown>
+
 export class HostProgram {
   readonly log: string[] = []
   life: Life | null = null
@@ -15,7 +18,9 @@ export class HostProgram {
   loaded: Promise<unknown> = Promise.resolve()
   supervisor: ProgramSupervisor | undefined
   private exports: Promise<unknown> = this.loaded
-  private readonly command: { file: string; env: Record<string, string>; args: string[]; hooks: LoaderHooks }
+  private readonly command:
+    | { file: string; env: Record<string, string>; args: string[]; hooks: LoaderHooks }
+    | ProgramStarter
 
   constructor(command: HostProgram['command']) {
     this.command = command
@@ -35,7 +40,11 @@ export class HostProgram {
     const onExit = (code: number): void => {
       if (code !== 0) life.onFatal(new Error(`the program exited with code ${code}`))
     }
-    const load = (): unknown => loadProgram(life, this.command.file, { ...this.command, log, onExit })
+    const { command } = this
+    const load = (): unknown =>
+      typeof command === 'function'
+        ? command(life, line => log('stderr', line))
+        : loadProgram(life, command.file, { ...command, log, onExit })
     this.life = life
     this.exports = new Promise(resolve => life.machine.soon(() => life.guard(() => resolve(load())), null))
     this.loaded = new Promise(resolve => {

@@ -56,6 +56,8 @@ export const programSchema = v.strictObject({
   ...hostEntries,
 })
 
+export const serverSchema = v.omit(v.strictObject(hostEntries), ['restart'])
+
 export const drawSchema = v.strictObject({
   for: period,
   every: v.optional(period),

@@ -41,6 +41,8 @@ export class SeedRun {
   readonly workUs: number
   readonly disks: HostDisks | undefined
   readonly strikes: Strikes | undefined
+  /** Work that frees real resources, once all lives have ended. */
+  readonly closings: (() => Promise<void>)[] = []
   isOver = false
   private nodes: object
   private aliases: ReadonlyMap<string, readonly string[]> = new Map()
@@ -248,6 +250,7 @@ export class SeedRun {
   async close(): Promise<void> {
     const { lab } = this.stage
     this.stop()
+    for (const close of this.closings) await close()
     for (const name of lab.names) await lab.killNode(name)
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 })
   }

@@ -16,16 +16,25 @@ import {
   type HostOrName,
   programSchema,
   refuse,
+  serverSchema,
   sleepMs,
 } from './options.ts'
 import type { Untyped } from './patches.ts'
 import type { SeedRun } from './run.ts'
+import type { ServerDescription } from './server/description.ts'
+import { RealServer } from './server/real-server.ts'
 
 type LinkFault = { from?: HostOrName; for?: string }
+type ServerOptions = v.InferInput<typeof serverSchema>
 type StartOptions = v.InferInput<typeof programSchema>
 
 export type Sim = Readonly<ReturnType<typeof simOf>>
 export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Exports>>>
+/** A host with a real server. Its `folder` has the server's data, and clients connect to its `url`. */
+export type SimServer = Omit<SimHost, 'run' | 'restarts'> & { readonly url: string }
+
+/** The servers behind the hosts that `sim.server` has returned. */
+export const realServers = new WeakMap<SimServer, RealServer>()
 
 const eventOf = (action: LabAction, target: string, options: object = {}): string =>
   eventWords({ action, targets: [target], options: optionTexts(JSON.parse(JSON.stringify(options))) })
@@ -59,6 +68,20 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
     env: { PUTNEXT_DATA: folder, TMPDIR: folder, HOME: folder, ...env },
   })
   return run.add(name, node, program, settings)
+}
+
+async function addServer(
+  run: SeedRun,
+  name: string,
+  description: ServerDescription,
+  options?: ServerOptions,
+): Promise<SimServer> {
+  const { node = {}, names } = checked(`server ${name}`, serverSchema, options ?? {})
+  const server = new RealServer(run, name, description)
+  await run.add(name, node, new HostProgram((life, log) => server.start(life, log)), { names })
+  const host = Object.assign(hostOf(run, name), { url: description.url(name), folder: server.folder })
+  realServers.set(host, server)
+  return host
 }
 
 function hostOf<Exports>(run: SeedRun, name: string) {
@@ -116,6 +139,9 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
       const host = addHost(run, name, source, options).then(() => hostOf<Exports>(run, name))
       return run.calls.watch('sim.host()', host)
     },
+    /** Starts a program of this machine, such as `postgres()`, in virtual time. */
+    server: (name: string, description: ServerDescription, options?: ServerOptions): Promise<SimServer> =>
+      run.calls.watch('sim.server()', addServer(run, name, description, options)),
     node: (name: string): SimHost => hostOf(run, name),
     sleep: (time: string | number) => run.calls.watch('sim.sleep()', world.delay(sleepMs(time))),
     /** Separates the groups from each other, and from all other hosts. */

@@ -247,9 +247,20 @@ async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
   return results
 }
 
+/** Runs the first seed once, regardless of the environment. */
+export async function runPreparation(test: SimulatedTest): Promise<SeedResult[]> {
+  const plain = { ...test, faults: undefined, twice: false }
+  const outcome = await runInTurn(plain, [test.seeds].flat()[0]!)
+  if (outcome.error !== undefined) throw await explained({ ...plain, isExplaining: true }, outcome)
+  return [outcome.result]
+}
+
+/** The runner's hooks are registered once, for all simulators. */
+let testFollower: ReturnType<typeof followTests> | undefined
+
 /** @param encode - makes the text of a recording, whose format belongs to a higher floor */
-export function simulator(encode: SimulatedTest['encode']): Simulate {
-  const callingTest = followTests()
+export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): Simulate {
+  const callingTest = (testFollower ??= followTests())
   return async <T>(first: SimulateOptions | TestBody<T>, second?: TestBody<T>) => {
     const [options, body] = typeof first === 'function' && !second ? [{}, first] : [first, second]
     if (typeof body !== 'function') refuse('write simulate(options, async sim => { … })')
@@ -265,7 +276,7 @@ export function simulator(encode: SimulatedTest['encode']): Simulate {
     const results = inContextOf(body, () => {
       if (isSet('PUTNEXT_TWICE')) settings.twice = true
       const test = { ...settings, ...caller, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
-      return untilGivenUp(caller, signal, signals => runSeeds({ ...test, ...signals }))
+      return untilGivenUp(caller, signal, signals => runTest({ ...test, ...signals }))
     })
     return results as Promise<SeedResult<T>[]>
   }

@@ -1,0 +1,124 @@
+/** The description of a real server, and the search for its program. */
+import { realpathSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import * as v from 'valibot'
+import { StackError } from '../../../stack/base/errors.ts'
+import { findProgram } from '../../../stack/host/privilege.ts'
+import { refuse } from '../options.ts'
+
+export interface ServerPlace {
+  /** Working directory of the server. It outlasts restarts. */
+  readonly data: string
+  /** Path of the Unix socket on which the server must listen. */
+  readonly socket: string
+  /** The option `directory` of the simulation. */
+  readonly directory: string
+}
+
+export interface ServerCommand {
+  /** Name of a program in the folder of the server's own. */
+  readonly program: string
+  readonly args: readonly string[]
+  /** Text for its standard input. */
+  readonly input?: string
+}
+
+export interface ServerDescription {
+  /** Names on `PATH`, or paths. The first that exists is started. */
+  readonly programs: readonly string[]
+  /** Names of the packages that have the program, for the error if it is missing. */
+  readonly packages: string
+  /** TCP port of the simulated host. */
+  readonly port: number
+  /** File name of the Unix socket. */
+  readonly socket: string
+  args(place: ServerPlace): readonly string[]
+  /** Line that the server prints when it accepts connections. */
+  readonly ready: RegExp
+  url(host: string): string
+  readonly env?: Readonly<Record<string, string>>
+  /** True for a program that root must start as another user. */
+  readonly refusesRoot?: boolean
+  /** Keep-alive of the simulated connections, in seconds and probes. A value of 0 stands for the host's default. */
+  readonly keepAlive?: { readonly idle: number; readonly interval: number; readonly count: number }
+  /** Commands that make the first data. They run once in a process. */
+  create?(place: ServerPlace): readonly ServerCommand[]
+  /** Clients that add to the first data. They run once in a process, while the server's clock stands. */
+  fill?(place: ServerPlace): readonly ServerCommand[]
+  /** Folder with the first data, in place of `create` and `fill`. */
+  readonly data?: string
+  /** Signal on which the server saves its data and ends. Default: SIGTERM. */
+  readonly stopSignal?: NodeJS.Signals
+  /** Called with each line that the server prints. An error fails the test. */
+  checkLine?(line: string): void
+}
+
+const count = v.pipe(v.number(), v.integer(), v.minValue(0))
+
+const descriptionSchema = v.strictObject({
+  programs: v.pipe(v.array(v.string()), v.nonEmpty()),
+  packages: v.string(),
+  port: v.pipe(count, v.minValue(1), v.maxValue(65_535)),
+  socket: v.pipe(v.string(), v.regex(/^[\w.-]{1,24}$/, 'must be a file name of at most 24 characters')),
+  args: v.function(),
+  ready: v.custom(value => Object.prototype.toString.call(value) === '[object RegExp]', 'must be a RegExp'),
+  url: v.function(),
+  env: v.optional(v.record(v.string(), v.string())),
+  refusesRoot: v.optional(v.boolean()),
+  keepAlive: v.optional(v.strictObject({ idle: count, interval: count, count })),
+  create: v.optional(v.function()),
+  fill: v.optional(v.function()),
+  data: v.optional(v.string()),
+  stopSignal: v.optional(v.string()),
+  checkLine: v.optional(v.function()),
+})
+
+export interface ServerOwner {
+  readonly uid: number
+  readonly gid: number
+}
+
+/** A description, with the facts of this machine. */
+export interface InstalledServer {
+  readonly description: ServerDescription
+  readonly program: string
+  /** Folder of the programs that belong to the server. */
+  readonly tools: string
+  /** User of its processes and files; undefined for the test's own. */
+  readonly owner: ServerOwner | undefined
+  readonly directory: string
+}
+
+const NOBODY: ServerOwner = { uid: 65_534, gid: 65_534 }
+
+function checkDescription(name: string, description: unknown): void {
+  if (typeof description !== 'object') refuse(`server ${name}: pass a description, such as postgres()`)
+  const [issue] = v.safeParse(descriptionSchema, description).issues ?? []
+  if (issue) refuse(`server ${name}: ${v.getDotPath(issue)}: ${issue.message}`)
+}
+
+export function findServer(name: string, description: ServerDescription, directory: string): InstalledServer {
+  if (process.platform !== 'linux')
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `server ${name}: real servers need Linux, and this is ${process.platform}. Run the test in a container`,
+    )
+  checkDescription(name, description)
+  const { programs, packages, refusesRoot } = description
+  const { PATH = '', CONDA_PREFIX } = process.env
+  const searchPath = CONDA_PREFIX ? `${PATH}:${join(CONDA_PREFIX, 'bin')}` : PATH
+  for (const each of programs) {
+    const found = findProgram(
+      [basename(each)],
+      each.includes('/') ? dirname(resolve(directory, each)) : searchPath,
+    )
+    if (found === null) continue
+    const owner = refusesRoot && process.getuid!() === 0 ? NOBODY : undefined
+    const tools = dirname(realpathSync(found))
+    return { description, program: resolve(found), tools, owner, directory: resolve(directory) }
+  }
+  throw new StackError(
+    'ERR_NOT_FOUND',
+    `server ${name}: there is no program ${programs.join(' or ')}. Install ${packages}`,
+  )
+}

@@ -1,0 +1,127 @@
+/** One life of a host with a real server. The server gets a turn for each input and each of its timers. */
+import net from 'node:net'
+import { instant } from '../../../stack/base/time.ts'
+import type { Timer } from '../../../stack/base/timers.ts'
+import type { Shim } from '../../../stack/host/shim.ts'
+import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
+import type { Driver } from '../driver.ts'
+import { type Life, outsideLives } from '../life.ts'
+import type { Untyped } from '../patches.ts'
+import type { InstalledServer, ServerPlace } from './description.ts'
+import { ServerRelay } from './relay.ts'
+import { ServerProcess, type ServerTime } from './server-process.ts'
+
+export interface LockStepParts {
+  readonly server: InstalledServer
+  readonly place: ServerPlace
+  readonly driver: Driver
+  readonly shim: Shim & SocketCalls
+  readonly limitMs: number
+}
+
+export class LockStep {
+  /** Resolves when the host accepts connections. */
+  readonly ready: Promise<void>
+  private readonly life: Life
+  private readonly parts: LockStepParts
+  private readonly process: ServerProcess
+  /** The connections, in the order in which they get their turns. */
+  private readonly relays = new Set<ServerRelay>()
+  private onReady: (() => void) | undefined
+  private alarm: Timer | undefined
+  private isDue = false
+
+  constructor(life: Life, parts: LockStepParts, log: (line: string) => void) {
+    const seed = `${life.name} ${life.random.below(2 ** 31)}`
+    this.life = life
+    this.parts = parts
+    this.process = outsideLives(() => new ServerProcess({ ...parts, seed, time: this.time(), log }))
+    this.process.death.then(error => life.fail(error))
+    this.ready = new Promise(resolve => (this.onReady = resolve))
+    life.onEnd(() => void outsideLives(() => this.kill()))
+    this.wake()
+  }
+
+  /** Lets the server save its data and end. */
+  stop(): Promise<void> {
+    return this.process.stop()
+  }
+
+  /** Kills the server before its connections close, so that it cannot react to that. */
+  kill(): Promise<void> {
+    const killed = this.process.kill()
+    for (const relay of this.relays) relay.close()
+    if (this.alarm) this.life.machine.cancelAlarm(this.alarm)
+    this.alarm = undefined
+    return killed
+  }
+
+  private time(): ServerTime {
+    const { machine } = this.life
+    const monotonicUs = machine.clock.now()
+    return { monotonicUs, wallUs: Math.floor(machine.wallMs()) * 1_000 + (monotonicUs % 1_000) }
+  }
+
+  /** Asks for a step. It begins when nothing else is due at this instant, and the clock stands until it ends. */
+  private readonly wake = (): void => {
+    const { life } = this
+    if (this.isDue) return
+    this.isDue = true
+    this.parts.driver
+      .exclusive(() => this.step(), life)
+      .then(() => life.guard(() => this.afterStep()))
+      .catch(error => life.fail(error))
+  }
+
+  private async step(): Promise<void> {
+    this.isDue = false
+    this.process.setTime(this.time())
+    if (!this.process.isReady || this.process.nextDeadlineUs <= this.life.machine.clock.now())
+      await this.settle()
+    // A turn for one connection may free the server to read from an earlier one.
+    for (let hasSent = true; hasSent; ) {
+      hasSent = false
+      for (const relay of this.relays) {
+        if (!relay.send() && !relay.receive()) continue
+        hasSent = true
+        await this.settle()
+      }
+    }
+  }
+
+  /** Lets the server run, and collects its output, until it has nothing left that can be written. */
+  private async settle(): Promise<void> {
+    for (let hasReceived = true; hasReceived && !this.life.isDead; ) {
+      await this.process.turn()
+      hasReceived = false
+      for (const relay of this.relays) while (relay.receive()) hasReceived = true
+    }
+  }
+
+  private afterStep(): void {
+    const { life, process } = this
+    for (const relay of this.relays) {
+      relay.flush()
+      if (relay.isClosed) this.relays.delete(relay)
+    }
+    if (this.alarm) life.machine.cancelAlarm(this.alarm)
+    this.alarm = Number.isFinite(process.nextDeadlineUs)
+      ? life.machine.setAlarm(instant(process.nextDeadlineUs), () => life.guard(this.wake))
+      : undefined
+    if (process.isReady && this.onReady) this.listen()
+  }
+
+  private listen(): void {
+    const { server, place, shim } = this.parts
+    const { port, keepAlive } = server.description
+    const accept = (socket: net.Socket): void => {
+      // Only the newest versions of Node pass the interval and the count to the handle.
+      if (keepAlive)
+        (socket as Untyped)._handle.setKeepAlive(true, keepAlive.idle, keepAlive.interval, keepAlive.count)
+      this.relays.add(new ServerRelay(socket, shim, place.socket, this.wake))
+      this.wake()
+    }
+    net.createServer({ allowHalfOpen: true, noDelay: true }, accept).listen(port, this.onReady)
+    this.onReady = undefined
+  }
+}

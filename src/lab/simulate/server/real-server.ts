@@ -1,0 +1,67 @@
+/** The real server of a host, through all its starts in one run. */
+import { join } from 'node:path'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { type Life, outsideLives } from '../life.ts'
+import { refuse } from '../options.ts'
+import type { SeedRun } from '../run.ts'
+import { ServerChild } from './child.ts'
+import { findServer, type InstalledServer, type ServerDescription } from './description.ts'
+import { copyData, firstData, newTemplate } from './first-data.ts'
+import { LockStep, type LockStepParts } from './lock-step.ts'
+import { makePlace, privateFolder, removeFolder, reportToWatchdog } from './workspace.ts'
+
+export class RealServer {
+  private readonly run: SeedRun
+  private readonly name: string
+  private readonly server: InstalledServer
+  private parts: LockStepParts | undefined
+  private latest: LockStep | undefined
+
+  constructor(run: SeedRun, name: string, description: ServerDescription) {
+    this.run = run
+    this.name = name
+    this.server = outsideLives(() => findServer(name, description, run.settings.directory))
+  }
+
+  /** Folder of the server's data. */
+  get folder(): string {
+    return outsideLives(() => join(privateFolder(this.name), 'data'))
+  }
+
+  /** Resolves when the host accepts connections. Never settles if the life ends before that. */
+  async start(life: Life, log: (line: string) => void): Promise<void> {
+    const parts = await this.run.driver.exclusive(async () => {
+      await this.latest?.kill()
+      return (this.parts ??= await this.install())
+    }, life)
+    this.latest = new LockStep(life, parts, log)
+    return this.latest.ready
+  }
+
+  /** Stops the server cleanly. @returns the description of a server that begins with its data */
+  async save(): Promise<ServerDescription> {
+    const { run, server, name } = this
+    if (!run.isRunning(name)) refuse(`prepareServer: ${name} is down: restart() it before you return it`)
+    const data = await run.driver.exclusive(async () => {
+      await this.latest!.stop()
+      return newTemplate(server, place => copyData(server, this.folder, place))
+    })
+    return { ...server.description, data }
+  }
+
+  private async install(): Promise<LockStepParts> {
+    const { run, server } = this
+    const shim = loadShim() as LockStepParts['shim']
+    const limitMs = run.settings.realLimit
+    // The path is the same in each run, since a server may print or send it.
+    const folder = privateFolder(this.name)
+    reportToWatchdog('folder', run.folder)
+    const place = makePlace(folder, server)
+    run.closings.push(async () => {
+      await ServerChild.killAll()
+      removeFolder(folder)
+    })
+    await copyData(server, await firstData(server, limitMs), place)
+    return { server, place, shim, limitMs, driver: run.driver }
+  }
+}

@@ -1,0 +1,125 @@
+/** One start of a real server. It runs only while it is given a turn, and its clock shows the time that it is given. */
+import { dirname, join } from 'node:path'
+import { ServerChild } from './child.ts'
+import type { InstalledServer, ServerPlace } from './description.ts'
+import { ServerClock } from './server-clock.ts'
+import { removeFolder } from './workspace.ts'
+
+/** Longest start or clean stop, in µs of the server's own time. */
+const PATIENCE_US = 300e6
+const LAST_LINES = 20
+
+export interface ServerTime {
+  readonly wallUs: number
+  readonly monotonicUs: number
+}
+
+interface ServerStart {
+  readonly server: InstalledServer
+  readonly place: ServerPlace
+  readonly seed: string
+  readonly time: ServerTime
+  /** Longest turn, in real ms. */
+  readonly limitMs: number
+  readonly log: (line: string) => void
+}
+
+export class ServerProcess {
+  isReady = false
+  /** Resolves to the error for a server that has ended by itself. Stays pending after `stop` or `kill`. */
+  readonly death: Promise<Error>
+  private readonly start: ServerStart
+  private readonly clock: ServerClock
+  private readonly child: ServerChild
+  private time: ServerTime
+  private lastLines: string[] = []
+  private unfinishedLine = ''
+  private isEnding = false
+
+  constructor(start: ServerStart) {
+    const { server, place } = start
+    const folder = join(dirname(place.data), 'clock')
+    const args = server.description.args(place)
+    for (const stale of [folder, place.socket]) removeFolder(stale)
+    this.start = start
+    this.time = start.time
+    this.clock = new ServerClock(folder, start.seed, server.owner)
+    this.setTime(start.time)
+    this.child = new ServerChild(server, [server.program, ...args], { cwd: place.data, env: this.clock.env })
+    this.death = new Promise(resolve => {
+      this.child.exit.then(code => this.isEnding || resolve(this.failure(`ended by itself (${code})`)))
+    })
+  }
+
+  /** Time of the server's next timer on its monotonic clock, in µs; infinite if it has none. */
+  get nextDeadlineUs(): number {
+    return this.clock.nextDeadlineUs
+  }
+
+  setTime(time: ServerTime): void {
+    this.time = time
+    this.clock.set(time.wallUs, time.monotonicUs)
+  }
+
+  /** Lets the server run until all its threads wait. */
+  async turn(): Promise<void> {
+    try {
+      await this.clock.rest(this.child.pid, this.start.limitMs)
+    } catch (error) {
+      if (this.child.isAlive) throw this.failure(`failed: ${(error as Error).message}`)
+    }
+    if (!this.isEnding && !this.child.isAlive) throw await this.death
+    for (const line of this.takeLines()) {
+      this.start.server.description.checkLine?.(line)
+      this.isReady ||= line.search(this.start.server.description.ready) >= 0
+    }
+    if (!this.isReady && this.nextDeadlineUs > this.start.time.monotonicUs + PATIENCE_US)
+      throw this.failure(`waits, and has printed no line that matches ${this.start.server.description.ready}`)
+  }
+
+  /** Moves the clock from timer to timer until `isDone`. It is for a server that no simulation sees any more, or yet. */
+  async hurry(isDone: () => boolean): Promise<void> {
+    const latestUs = this.time.monotonicUs + PATIENCE_US
+    for (await this.turn(); !isDone(); await this.turn()) {
+      const { wallUs, monotonicUs } = this.time
+      const atUs = this.nextDeadlineUs
+      if (atUs > latestUs) throw this.failure('does not end on its "stopSignal"')
+      this.setTime({ wallUs: wallUs + atUs - monotonicUs, monotonicUs: atUs })
+    }
+  }
+
+  /** Lets the server save its data and end. */
+  async stop(): Promise<void> {
+    this.isEnding = true
+    this.child.signal(this.start.server.description.stopSignal ?? 'SIGTERM')
+    await this.hurry(() => !this.child.isAlive)
+    const code = await this.child.exit
+    if (typeof code === 'number' && code !== 0) throw this.failure(`failed to stop (${code})`)
+    await this.kill()
+  }
+
+  kill(): Promise<void> {
+    this.isEnding = true
+    const killed = this.child.kill(this.clock.pids)
+    this.clock.close()
+    return killed
+  }
+
+  private takeLines(): string[] {
+    const output = this.child.takeOutput()
+    if (output === '') return []
+    const lines = (this.unfinishedLine + output).split('\n')
+    this.unfinishedLine = lines.pop()!.slice(-65_536)
+    this.lastLines = [...this.lastLines, ...lines].slice(-LAST_LINES)
+    lines.forEach(this.start.log)
+    return lines
+  }
+
+  private failure(problem: string): Error {
+    this.takeLines()
+    const log = [...this.lastLines, this.unfinishedLine].join('\n').trim()
+    return new Error(
+      `${this.start.server.program} ${problem}. ${log ? `Its log ends:\n${log}` : 'Its log is empty.'}`,
+    )
+  }
+}

@@ -1,0 +1,40 @@
+"""A small server on a Unix socket. The first line of a connection is its command."""
+import asyncio
+import os
+import sys
+import time
+
+
+async def serve(reader, writer):
+    command, _, argument = (await reader.readline()).decode().strip().partition(' ')
+    if command == 'note':
+        with open('notes', 'a+') as notes:
+            notes.write(f'{argument} at {int(time.time()) % 86400}\n')
+            notes.seek(0)
+            writer.write(notes.read().encode())
+    elif command == 'count':
+        await asyncio.sleep(int(argument))
+        writer.write(b'%d' % len(await reader.read()))
+    elif command == 'send':
+        for _ in range(int(argument)):
+            writer.write(b'x' * 100_000)
+            await writer.drain()
+        print('sent')
+    elif command == 'hold':
+        await reader.read()
+        print('released')
+    elif command == 'stat':
+        writer.write(b'%d' % os.stat('.').st_ctime_ns)
+    elif command == 'die':
+        print('out of paper')
+        os._exit(3)
+    writer.close()
+
+
+async def main():
+    await asyncio.start_unix_server(serve, sys.argv[1])
+    print('listening')
+    await asyncio.Event().wait()
+
+
+asyncio.run(main())
