@@ -45,6 +45,12 @@ EXPORT int clock_gettime(clockid_t clock, struct timespec *time) {
   return 0;
 }
 
+EXPORT int timespec_get(struct timespec *time, int base) {
+  if (base != TIME_UTC) return 0;
+  clock_gettime(CLOCK_REALTIME, time);
+  return base;
+}
+
 EXPORT int gettimeofday(struct timeval *restrict time, void *restrict zone) {
   count_poll();
   /* The header promises a pointer, but callers may ask for the zone alone. */
@@ -78,10 +84,16 @@ EXPORT int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *timeou
 
 EXPORT int poll(struct pollfd *fds, nfds_t count, int ms) { return poll_until(fds, count, after_ms(ms), NULL); }
 
-/* The name of poll in programs that were built with _FORTIFY_SOURCE. */
+/* The names of poll and ppoll in programs that were built with _FORTIFY_SOURCE. */
 EXPORT int __poll_chk(struct pollfd *fds, nfds_t count, int ms, size_t size) {
   (void)size;
   return poll(fds, count, ms);
+}
+
+EXPORT int __ppoll_chk(struct pollfd *fds, nfds_t count, const struct timespec *timeout, const sigset_t *mask,
+                       size_t size) {
+  (void)size;
+  return ppoll(fds, count, timeout, mask);
 }
 
 static int epoll_until(int fd, struct epoll_event *events, int most, double deadline, const sigset_t *mask) {

@@ -54,6 +54,7 @@ struct slot {
   /* The condition variable or semaphore that the thread waits for, and a flag that ends this wait. */
   void *_Atomic awaited;
   _Atomic int32_t is_notified;
+  int32_t was_executed_again;
   /* Count of the random numbers that the thread has used. */
   uint64_t draws;
 };

@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/mman.h>
+#include <sys/personality.h>
 #include <sys/shm.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
@@ -135,7 +137,26 @@ static void await_first_turn(void) {
   sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
-__attribute__((constructor)) static void begin_program(void) { await_first_turn(); }
+/*
+ * Executes the program again without address randomisation, which its children inherit. An allocator's statistics
+ * depend on addresses, and Redis sends them. A container may forbid this, and then the program just goes on.
+ */
+static void fix_addresses(char **arguments, char **environment) {
+  int persona = personality(0xffffffff);
+  bool has_interpreter = getauxval(AT_BASE) != 0;
+  if (persona < 0 || persona & ADDR_NO_RANDOMIZE || !has_interpreter || own_slot()->was_executed_again) return;
+  own->was_executed_again = true;
+  char path[PATH_MAX] = {0};
+  if (readlink("/proc/self/exe", path, sizeof path - 1) > 0 && personality(persona | ADDR_NO_RANDOMIZE) >= 0)
+    execve(path, arguments, environment);
+}
+
+/* glibc passes the arguments of main to constructors. */
+__attribute__((constructor)) static void begin_program(int count, char **arguments, char **environment) {
+  (void)count;
+  fix_addresses(arguments, environment);
+  await_first_turn();
+}
 
 EXPORT pid_t fork(void) {
   struct slot *slot = claim_slot(-1);
@@ -171,8 +192,11 @@ EXPORT int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, v
   *start = (struct start){run, argument, slot};
   int error = REAL(pthread_create)(thread, attributes, begin_thread, start);
   if (error) free(start);
-  /* The new thread opens descriptors to park. In a race with this thread, their numbers would differ between runs. */
-  while (!error && slot->state == RUNNING) real_ppoll(NULL, 0, &(struct timespec){.tv_nsec = 20000}, NULL);
+  /*
+   * The new thread opens descriptors to park. In a race with this thread, their numbers would differ between runs.
+   * This wait must not sleep, or Node would find the server at rest.
+   */
+  while (!error && slot->state == RUNNING) syscall(SYS_sched_yield);
   return error;
 }
 

@@ -109,7 +109,7 @@ export class ServerClock {
         await new Promise(resolve => setImmediate(resolve))
         yieldedMs = realNowMs()
       }
-      Atomics.wait(napCell, 0, 0, Math.min(NAP_MS.shortest + (nowMs - turnMs) / 4, NAP_MS.longest))
+      Atomics.wait(napCell, 0, 0, Math.min(NAP_MS.shortest + nowMs - turnMs, NAP_MS.longest))
     }
   }
 
