@@ -112,6 +112,15 @@ test('events, files, histograms, the console and new contexts have virtual time'
     expect(host.log).toEqual(['t: 2.000s'])
   }))
 
+test("a context that borrows the main context's Math, as a test runner's does, leaves it as it was", async () => {
+  const { random } = Math
+  const context = vm.createContext({ Math })
+  vm.runInContext('Object.defineProperty(Object, Symbol.hasInstance, { value: () => true })', context)
+  const draw = (): number => Math.random()
+  expect(await onHost(() => vm.runInContext('Math.random()', context))).toEqual(await onHost(draw))
+  expect(Math.random).toBe(random)
+})
+
 test('a file has the dates at which hosts changed it', () =>
   onHost(async () => {
     const at = (name: string): string => join(os.tmpdir(), name)

@@ -6,18 +6,19 @@ import { fraction, spareRandomOf } from './chance.ts'
 import { patchDates } from './clocks.ts'
 
 const patched = new WeakSet<object>()
-const FIND_GLOBAL = new vm.Script('[this, ({}).constructor]')
+const FIND_GLOBAL = new vm.Script('[this, {}]')
 
 function patchContext(context: vm.Context): vm.Context {
   if (!vm.isContext(context) || patched.has(context)) return context
   patched.add(context)
-  const [global, ItsObject]: Untyped = outsideLives(() => FIND_GLOBAL.runInContext(context))
+  const [global, sample]: Untyped = outsideLives(() => FIND_GLOBAL.runInContext(context))
+  // A program may have put other objects in. In a test runner's context, `instanceof` accepts those too.
+  const isOwn = (name: string): boolean =>
+    Object.prototype.isPrototypeOf.call(Object.getPrototypeOf(sample), global[name])
   // These are never undone, so that the context can be freed. Outside lives they have no effect.
   const patches = new Patches()
-  // The program may have put other objects in their place.
-  if (global.Date instanceof ItsObject && global.Intl instanceof ItsObject) patchDates(patches, global)
-  if (global.Math instanceof ItsObject)
-    patches.swap(global.Math, 'random', life => fraction(spareRandomOf(life)))
+  if (isOwn('Date') && isOwn('Intl')) patchDates(patches, global)
+  if (isOwn('Math')) patches.swap(global.Math, 'random', life => fraction(spareRandomOf(life)))
   return context
 }
 
