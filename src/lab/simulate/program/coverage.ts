@@ -2,7 +2,7 @@
  * Corrects the reports that Node writes into NODE_V8_COVERAGE, which c8 and `node --test` read. V8 counts in the text
  * that it ran. The tools need offsets in the file, as if Node had loaded it.
  */
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { takeCoverage } from 'node:v8'
@@ -77,7 +77,9 @@ function correct(path: string, known: Map<string, HostScript>): void {
 }
 
 function correctReports(): void {
-  takeCoverage()
+  // Without child processes, Node's test runner has made its report and removed the folder by now.
+  if (process.env['NODE_V8_COVERAGE']) takeCoverage()
+  if (!existsSync(FOLDER!)) return
   const isOwn = new RegExp(`^coverage-${process.pid}-\\d+-${threadId}\\.json$`)
   const known = new Map<string, HostScript>()
   for (const name of readdirSync(FOLDER!).sort()) if (isOwn.test(name)) correct(join(FOLDER!, name), known)

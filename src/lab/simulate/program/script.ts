@@ -20,7 +20,7 @@ export interface SourcePlace {
 const COMMON_HEAD = 'return function (exports, require, module, __filename, __dirname) {'
 const MAP_COMMENT = /\/\/[#@] sourceMappingURL=(\S+)\s*$/
 
-/** All versions of all files, by the name that V8 has for them. */
+/** Each distinct version of each file, the newest first, by the name that V8 has for them. */
 export const scriptsByName = new Map<string, HostScript[]>()
 
 export const lineStartsOf = (text: string): number[] => [
@@ -69,7 +69,8 @@ export class HostScript {
     this.code = `${head}\n${rewritten?.body ?? text}\n}\n//# sourceURL=${name}${this.mapForDebugger()}`
     const names = ['globalThis', 'global', '$$load', '$$self']
     this.make = compileFunction(this.code, names, { filename: file, lineOffset: -1 })
-    scriptsByName.set(name, [...(scriptsByName.get(name) ?? []), this])
+    const others = scriptsByName.get(name)?.filter(({ code }) => code !== this.code) ?? []
+    scriptsByName.set(name, [this, ...others])
   }
 
   /** The same as `getScriptHash()` of a frame in this script. */
