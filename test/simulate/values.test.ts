@@ -161,7 +161,7 @@ test('a real value gives one warning that names the host', async () => {
     crypto.generateKeyPairSync('ed25519')
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)
     const observer = new PerformanceObserver(() => {})
-    observer.observe({ entryTypes: ['gc'] })
+    observer.observe({ entryTypes: ['dns'] })
     observer.disconnect()
     // The warning comes before Node looks at the file.
     const addOn = join(os.tmpdir(), 'clock.node')
@@ -172,7 +172,7 @@ test('a real value gives one warning that names the host', async () => {
   expect(warnings().split('\n')).toEqual([
     expect.stringMatching(/^host a uses generateKeyPairSync\(\)\. It does not follow the seed/),
     expect.stringContaining('Atomics.wait()'),
-    expect.stringContaining('entries of the type gc'),
+    expect.stringContaining('entries of the type dns'),
     expect.stringContaining('clock.node. It calls gettimeofday'),
   ])
 })

@@ -370,7 +370,10 @@ export const observerKeys = probe('the methods of a PerformanceObserver', () => 
   return offer && dispatch && { offer, dispatch }
 })
 
-/** Leaves all domains of `node:domain`, which has no probe: loading it changes every emitter. @returns true if one caught the error */
+/**
+ * Gives an uncaught error to a domain of `node:domain`. This has no probe, since loading that module changes all emitters.
+ * @returns true if the domain caught it
+ */
 export const passToDomain = (domain: Untyped, error: unknown): boolean =>
   Boolean(domain?._errorHandler(error))
 

@@ -3,6 +3,7 @@ import os from 'node:os'
 import perfHooks, { type EventLoopUtilization, performance } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import { currentLife, type Life } from '../life.ts'
+import { divideForHosts, swapForHosts } from '../own/for-hosts.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 
@@ -18,11 +19,9 @@ const zeroed = (real: object): object =>
   Object.fromEntries(Object.entries(real).map(([key, value]) => [key, typeof value === 'number' ? 0 : value]))
 
 /** The test's body is left out: it may measure its real process. */
-function swapForHosts(patches: Patches, object: object, replacements: Record<string, Replacement>): void {
+function swapAll(patches: Patches, object: object, replacements: Record<string, Replacement>): void {
   for (const [name, replacement] of Object.entries(replacements))
-    patches.swap(object, name, function (life, args, original) {
-      return life.node ? replacement.call(this, life, args, original) : original.apply(this, args)
-    })
+    swapForHosts(patches, object, name, replacement)
 }
 
 function patchOs(patches: Patches): void {
@@ -31,7 +30,7 @@ function patchOs(patches: Patches): void {
     speed: 3_000,
     times: { user: 0, nice: 0, sys: 0, idle: Math.floor(life.machine.clock.now() / 1_000), irq: 0 },
   })
-  swapForHosts(patches, os, {
+  swapAll(patches, os, {
     // Node reads these variables from the real environment.
     tmpdir() {
       const { TMPDIR, TMP, TEMP } = process.env
@@ -48,12 +47,15 @@ function patchOs(patches: Patches): void {
     totalmem: () => TOTAL_MEMORY,
     freemem: () => FREE_MEMORY,
   })
+  const { navigator } = globalThis as Untyped
+  if (navigator)
+    divideForHosts(patches, navigator, ['hardwareConcurrency'], () => ({ hardwareConcurrency: CPUS }))
 }
 
 function patchUsage(patches: Patches): void {
   const noTime: Replacement = (_, args, original) => zeroed(original(...args))
-  swapForHosts(patches, process.memoryUsage, { rss: () => USAGE.rss })
-  swapForHosts(patches, process, {
+  swapAll(patches, process.memoryUsage, { rss: () => USAGE.rss })
+  swapAll(patches, process, {
     cpuUsage: noTime,
     threadCpuUsage: noTime,
     resourceUsage: (_, __, original) => ({ ...zeroed(original()), maxRSS: USAGE.rss / 1_024 }),
@@ -61,7 +63,7 @@ function patchUsage(patches: Patches): void {
     availableMemory: () => FREE_MEMORY,
     constrainedMemory: () => 0,
   })
-  swapForHosts(patches, v8, {
+  swapAll(patches, v8, {
     getHeapSpaceStatistics: (_, __, original) => original().map(zeroed),
     getHeapStatistics: (_, __, original) => ({
       ...zeroed(original()),
@@ -117,9 +119,8 @@ function timingOf(life: Life): object {
 
 function patchEventLoop(patches: Patches): void {
   const prototype = Object.getPrototypeOf(performance)
-  for (const place of [prototype, perfHooks])
-    swapForHosts(patches, place, { eventLoopUtilization: utilization })
-  swapForHosts(patches, perfHooks, { monitorEventLoopDelay: delayMonitor })
+  for (const place of [prototype, perfHooks]) swapAll(patches, place, { eventLoopUtilization: utilization })
+  swapAll(patches, perfHooks, { monitorEventLoopDelay: delayMonitor })
   const { nodeTiming } = performance
   patches.define(prototype, 'nodeTiming', {
     get() {

@@ -12,7 +12,7 @@ const warned = new Set<string>()
 export const REAL_CHANCE = 'It does not follow the seed, so runs differ. Use fixed keys where that matters.'
 const REAL_MEASURE = 'It measures the real machine, so runs differ.'
 /** Types of performance entries that Node times with the real clock. */
-const REAL_ENTRIES = /^(gc|function|http2?|net|dns)$/
+const REAL_ENTRIES = /^(function|http2?|net|dns)$/
 
 /** Emits a warning in the test's process. A host's log stays as the program wrote it. */
 export function warn(life: Life, subject: string, consequence: string): void {

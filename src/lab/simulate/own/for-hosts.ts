@@ -1,22 +1,11 @@
 /** Patches that hold only for the code of hosts. The test's body keeps the state of its runner. */
-import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
+import { type Life, outsideLives, perLife } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { divide } from '../program/globals.ts'
 
 export function swapForHosts(patches: Patches, object: object, key: string, replacement: Replacement): void {
   patches.swap(object, key, function (life, args, original) {
     return life.node ? replacement.call(this, life, args, original) : original.apply(this, args)
-  })
-}
-
-/** Returns a stand-in for a class, with the same prototype. A host's objects come from `construct`. */
-export function classForHosts(real: Untyped, construct: Replacement): Untyped {
-  return new Proxy(real, {
-    construct(_, args, target) {
-      const life = currentLife()
-      const original = (...all: unknown[]): object => Reflect.construct(real, all, target)
-      return life?.node ? (construct(life, args, original) as object) : original(...args)
-    },
   })
 }
 

@@ -4,7 +4,7 @@ import v8 from 'node:v8'
 import { activeChannel } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { atEnd, classForHosts, swapForHosts } from './for-hosts.ts'
+import { atEnd, swapForHosts } from './for-hosts.ts'
 
 const isRunning = (life: Life): boolean => currentLife() === life && !life.isDead
 
@@ -103,12 +103,11 @@ function patchAsyncHooks(patches: Patches): void {
     return hook
   })
   // Before Node 24, each storage in use slows every promise of the process.
-  const Storage = classForHosts(asyncHooks.AsyncLocalStorage, (life, args, original) => {
-    const storage = original(...args)
-    atEnd(life, () => storage.disable())
+  patches.swapClass([asyncHooks], ['AsyncLocalStorage'], (life, args, construct) => {
+    const storage = construct(args)
+    if (life.node) atEnd(life, () => storage.disable())
     return storage
   })
-  patches.set(asyncHooks, 'AsyncLocalStorage', Storage)
 }
 
 function hookPromises(life: Life, given: Untyped, createHook: Untyped): () => void {

@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events'
 import threads from 'node:worker_threads'
 import { perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { atEnd, classForHosts, divideForHosts, swapForHosts } from './for-hosts.ts'
+import { atEnd, divideForHosts, swapForHosts } from './for-hosts.ts'
 import { patchStorages } from './storages.ts'
 
 let starts = 0
@@ -12,12 +12,11 @@ let starts = 0
 const suffixOf = perLife(() => ` of start ${++starts}.`)
 
 function patchBroadcasts(patches: Patches): void {
-  const Channel = classForHosts(threads.BroadcastChannel, (life, args, original) => {
-    if (args.length === 0) return original()
+  patches.swapClass([threads, globalThis], ['BroadcastChannel'], (life, args, construct) => {
+    if (life.node === null || args.length === 0) return construct(args)
     const name = `${args[0]}`
-    return Object.defineProperty(original(name + suffixOf(life)), 'name', { value: name })
+    return Object.defineProperty(construct([name + suffixOf(life)]), 'name', { value: name })
   })
-  for (const place of [globalThis, threads]) patches.set(place, 'BroadcastChannel', Channel)
 }
 
 /** A dead life's locks stay held, under names that no other life has. */

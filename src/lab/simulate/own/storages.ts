@@ -40,9 +40,9 @@ export function storageOf(life: Life, name: string): object | undefined {
 /** Node's getters run only on demand, since that of `localStorage` may warn. */
 export function patchStorages(patches: Patches): void {
   for (const name of STORAGES) {
-    const real = Object.getOwnPropertyDescriptor(globalThis, name)?.get
+    const real = Object.getOwnPropertyDescriptor(globalThis, name)
     const get = (life = currentLife()): unknown =>
-      life?.node ? storageOf(life, name) : real!.call(globalThis)
-    if (real) patches.define(globalThis, name, { get })
+      life?.node ? storageOf(life, name) : real!.get!.call(globalThis)
+    if (real?.get && real.enumerable) patches.define(globalThis, name, { get })
   }
 }
