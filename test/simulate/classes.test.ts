@@ -5,7 +5,7 @@ import channels from 'node:diagnostics_channel'
 import events from 'node:events'
 import stream from 'node:stream'
 import tls from 'node:tls'
-import { inspect, promisify } from 'node:util'
+import { deprecate, inspect, promisify } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import type { Untyped } from '../../src/lab/simulate/patches.ts'
@@ -169,6 +169,17 @@ test("Node's warnings go to the host's listeners and log, and so does an unused 
     ])
     expect(b.log).toEqual([])
   }))
+
+test('a warning that Node gives only once makes no difference between two runs', async () => {
+  const logs: string[][] = []
+  await simulate({ ...QUIET, twice: true }, async sim => {
+    const host = await sim.host('a', PROBES)
+    await host.run(() => deprecate(() => {}, 'old', 'OLD2')())
+    await sim.sleep(1)
+    logs.push([...host.log])
+  })
+  expect(logs).toEqual([['[OLD2] DeprecationWarning: old'], []])
+})
 
 const NO_ID = 2 ** 31 - 2
 /** Arguments with which a refused name is called. The tests of the driver and of sockets have the others. */

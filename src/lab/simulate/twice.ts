@@ -5,6 +5,9 @@ import { IPPROTO_TCP, IPPROTO_UDP } from '../../stack/base/wire.ts'
 import { cidrAddress } from '../file/addressing.ts'
 import type { SeedRun } from './run.ts'
 
+/** Warnings that Node gives only once in a process, so that a second run lacks them. */
+const FIRST_USE = /^(\[\w+\] )?(Deprecation|Experimental)Warning: /
+
 /** Memory for the packets of one run, in bytes. Later packets count only in the hash. */
 const KEPT_BYTES_MAX = 128 * 2 ** 20
 const BYTES_PER_RECORD = 256
@@ -53,7 +56,12 @@ export function followCourse({ stage, programs }: SeedRun): (value: unknown) => 
     const names = new Map<string, string>()
     for (const { name, addresses } of stage.topology.nodes)
       for (const address of addresses) names.set(cidrAddress(address), name)
-    const texts = new Map([...programs].map(([name, { log }]) => [`the log of ${name}`, [...log]]))
+    const texts = new Map(
+      [...programs].map(([name, { log }]) => [
+        `the log of ${name}`,
+        log.filter(line => !FIRST_USE.test(line)),
+      ]),
+    )
     texts.set("the function's value", linesOf(value))
     return { hash: world.trace.text, ms: world.nowMs, packets, hasAllPackets: room >= 0, names, texts }
   }
