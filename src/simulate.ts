@@ -8,6 +8,7 @@ import { outlineOf } from './tools/view/outline.ts'
 export type {
   DrawOptions,
   PostgresOptions,
+  RedisOptions,
   SeedResult,
   ServerCommand,
   ServerDescription,
@@ -17,7 +18,7 @@ export type {
   SimServer,
   SimulateOptions,
 } from './lab/simulate/index.ts'
-export { postgres } from './lab/simulate/index.ts'
+export { postgres, redis } from './lab/simulate/index.ts'
 
 const encode: Parameters<typeof simulator>[0] = (topology, entries) =>
   headerLine(outlineOf(topology)) + entryLines(entries)
