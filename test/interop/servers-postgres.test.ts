@@ -159,7 +159,9 @@ describe.skipIf(reason)(titled('PostgreSQL as a host', reason), { timeout: 300_0
       env: { ...process.env, PGDATA: '/nowhere', PGPORT: '1' },
     })
     onTestFinished(() => void runner.kill('SIGKILL'))
-    const { data, hosts } = JSON.parse(String(await once(runner.stdout, 'data')))
+    const [line] = await Promise.race([once(runner.stdout, 'data'), once(runner, 'exit')])
+    expect(runner.exitCode).toBe(null)
+    const { data, hosts } = JSON.parse(String(line))
     const pids = childrenOf(String(runner.pid))
     const commandOf = (pid: string): string => readFileSync(`/proc/${pid}/cmdline`, 'latin1')
     await until(() => pids.some(pid => commandOf(pid).includes('[local] DO')))
