@@ -76,7 +76,6 @@ export class HostDisks {
     if (call.kind === 'change') return this.change(mirror, call.path, call.what, DEPTHS[call.what])
     if (call.kind === 'rename' || call.kind === 'link')
       return this.name(mirror, call.kind, call.from, call.to)
-    if (call.kind === 'temporary') return outcome => outcome && this.addTemporary(mirror, outcome.result)
     const file = this.files.get(call.fd)
     if (file === undefined) return undefined
     if (call.kind === 'sync') return outcome => outcome && file.sync()
@@ -140,18 +139,6 @@ export class HostDisks {
       if (mirror && isIn(mirror, source) && isIn(mirror, target)) mirror.name(call, source, target)
       else for (const end of ends) end(outcome)
     }
-  }
-
-  /** @param made - a path, or a path and a descriptor */
-  private addTemporary(mirror: FolderMirror | undefined, made: Untyped): void {
-    const [path, file] = [made].flat()
-    const real = locate(String(path), true)
-    if (file !== undefined) this.files.delete(file.fd ?? file)
-    if (mirror === undefined) return
-    if (!isIn(mirror, real)) return this.refuseOutside(real)
-    const entry = mirror.compare(real, 'name', true)
-    if (entry && file !== undefined)
-      this.files.set(file.fd ?? file, new MirroredFile(mirror, entry, file.fd ?? file, O_RDWR))
   }
 
   private refuseOutside(path: string): void {

@@ -9,7 +9,6 @@ export type BindingCall =
   | { kind: 'change'; path: string; what: PathChange }
   | { kind: 'rename'; from: string; to: string }
   | { kind: 'link'; from: string; to: string }
-  | { kind: 'temporary' }
   | { kind: 'read'; fd: number; count: (result: Untyped) => number }
   | { kind: 'write'; fd: number; data: () => Uint8Array; position: number | null }
   | { kind: 'resize'; fd: number; size: number }
@@ -49,8 +48,6 @@ const CALLS: Record<string, (args: Untyped[]) => BindingCall | undefined> = {
   cpSyncCopyDir: ([, path]) => change(path, 'tree'),
   rename: ([from, to]) => ({ kind: 'rename', from: String(from), to: String(to) }),
   link: ([from, to]) => ({ kind: 'link', from: String(from), to: String(to) }),
-  mkdtemp: () => ({ kind: 'temporary' }),
-  mkstemp: () => ({ kind: 'temporary' }),
   read: ([fd, , , , position]) => read(fd, position),
   readBuffers: ([fd, , position]) => read(fd, position),
   readFileUtf8: ([fd]) => ({ kind: 'read', fd, count: text => Buffer.byteLength(text) }),
