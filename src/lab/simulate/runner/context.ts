@@ -100,14 +100,21 @@ function joinClasses(global: Untyped): void {
 
 /** Lets lives read a property of the test's context from its `source` in the main one. */
 function forward(patches: Patches, target: Untyped, source: Untyped, key: PropertyKey): void {
-  // Jest defines some globals anew at their first use.
-  const own = outsideLives(() => target[key])
   const before = Object.getOwnPropertyDescriptor(target, key)
   if (before?.configurable === false) return
   const isForBody = key in source && !(source === main && RUNNER_GLOBALS.includes(key))
+  let isForwarded = true
+  const readOwn = (): unknown => {
+    if (before === undefined) return Reflect.get(Object.getPrototypeOf(target), key)
+    if (before.get === undefined) return before.value
+    const value = outsideLives(() => before.get!.call(target))
+    // Jest's getters replace themselves.
+    if (isForwarded) Object.defineProperty(target, key, { get, set })
+    return value
+  }
   const get = (): unknown => {
     const life = currentLife()
-    return life && (life.node || isForBody) ? source[key] : own
+    return life && (life.node || isForBody) ? source[key] : readOwn()
   }
   const set = (value: unknown): void => {
     if (currentLife()?.node) source[key] = value
@@ -115,6 +122,7 @@ function forward(patches: Patches, target: Untyped, source: Untyped, key: Proper
   }
   Object.defineProperty(target, key, { get, set, configurable: true })
   patches.onUndo(() => {
+    isForwarded = false
     if (Object.getOwnPropertyDescriptor(target, key)?.get !== get) return
     if (before) Object.defineProperty(target, key, before)
     else delete target[key]
