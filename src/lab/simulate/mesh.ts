@@ -1,11 +1,25 @@
 /** The lab of a simulated test: each pair of hosts has a link. */
+import type { Node } from '../../node/node.ts'
+import { SELF_LINK } from '../../stack/base/hosts.ts'
 import { overlayImpair } from '../../stack/module/impair/impair-keys.ts'
+import type { LinkAddresses } from '../../stack/transport/link-addresses.ts'
 import { parseLab } from '../file/lab-file.ts'
 import type { Topology } from '../file/topology.ts'
 import { notSimulated } from '../sim/lab.ts'
 import { readAsFile, refuse, type SimulateSettings } from './options.ts'
 
 const HOSTS_MAX = 32
+/** Prefix length of the pools from which hosts get their addresses, in both families. */
+const LAN_LENGTH = 16
+
+/** Lets a node's broadcasts and multicast reach all other hosts, each over its own link. */
+export const joinLan = (node: Node): void => node.network.makeLan?.(SELF_LINK, LAN_LENGTH)
+
+/** Shows a host's addresses with the LAN's netmask, from which programs compute the broadcast address. */
+export const shownOnLan = (link: LinkAddresses): LinkAddresses =>
+  link.name === SELF_LINK
+    ? { ...link, addresses: link.addresses.map(cidr => cidr.replace(/\d+$/, `${LAN_LENGTH}`)) }
+    : link
 
 /** @param nodes - as in a lab file. The links of later nodes come later, so a lab keeps its numbers as it grows. */
 export function meshOf({ link, lab, directory }: SimulateSettings, nodes: object, seed = 1): Topology {

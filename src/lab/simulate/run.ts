@@ -18,7 +18,7 @@ import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
 import { currentLife, Life } from './life.ts'
-import { meshOf } from './mesh.ts'
+import { joinLan, meshOf } from './mesh.ts'
 import { type RestartPolicy, refuse, restartPolicy, type SimulateSettings } from './options.ts'
 import { exitCodeOf } from './program/program.ts'
 import { asError, withMessage } from './report.ts'
@@ -67,7 +67,7 @@ export class SeedRun {
     const topology = meshOf(settings, settings.lab.nodes ?? {}, seed)
     return new SeedRun(
       settings,
-      await Simulation.start(topology, { world, say() {}, isSilent: true }),
+      await Simulation.start(topology, { world, say() {}, isSilent: true, onStarted: joinLan }),
       driver,
       folder,
     )

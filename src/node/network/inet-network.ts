@@ -126,6 +126,10 @@ export class InetNetwork implements Network {
     this.stack.releaseAddress(address)
   }
 
+  makeLan(link: string, length: number): void {
+    this.stack.makeLan(link, length)
+  }
+
   mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
     return this.stack.mirrorTo(mirror, onChange)
   }

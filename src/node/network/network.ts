@@ -115,6 +115,8 @@ export interface Network extends StreamNetwork {
   mirrorTo?: InetStack['mirrorTo']
   /** For a node with several processors: see `InetStack.share`. */
   share?: InetStack['share']
+  /** For simulated tests: see `InetStack.makeLan`. */
+  makeLan?: InetStack['makeLan']
   /** See `InetStack.filter`. */
   filter?: InetStack['filter']
   /** Makes this network a load balancer in front of other nodes. Call it only once. */

@@ -22,6 +22,7 @@ import { makeIcmpDriver } from './icmp/module.ts'
 import { RATE_LIMIT_DEFAULTS, type RateLimitOptions } from './icmp/rate-limit.ts'
 import type { AddressRole } from './ip/addresses/addresses.ts'
 import { groupsOf } from './ip/addresses/group-choice.ts'
+import { makeLan } from './ip/addresses/lan.ts'
 import { holdAddress, releaseAddress } from './ip/addresses/virtual-address.ts'
 import {
   addAddress,
@@ -168,6 +169,11 @@ export class InetStack {
     }
     this.links.delete(name)
     this.ipControl.unlink(id)
+  }
+
+  /** Not for programs: see {@link makeLan}. */
+  makeLan(link: string, length: number): void {
+    makeLan(this.ip, link, length)
   }
 
   addAddress(link: string, prefix: string, role?: AddressRole): void {

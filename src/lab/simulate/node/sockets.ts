@@ -10,6 +10,7 @@ import { Stream } from '../../../stack/streams/stream.ts'
 import type { LinkAddresses } from '../../../stack/transport/link-addresses.ts'
 import { isRealSocket } from '../internals.ts'
 import { currentLife } from '../life.ts'
+import { shownOnLan } from '../mesh.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { patchNames } from './names.ts'
 import { refuseNetwork, socketHostOf } from './socket-host.ts'
@@ -64,7 +65,7 @@ export function patchSockets(patches: Patches): void {
     const stream = Stream.open(socketHostOf(life).runtime, 'udp')
     const links = stream.ioctlNow('udp.links') as LinkAddresses[]
     stream.close()
-    return interfacesOf(links)
+    return interfacesOf(links.map(shownOnLan))
   })
   patchNames(patches)
 }

@@ -62,6 +62,8 @@ export class Ip implements RoutingTables {
   /** Interfaces by number, starting at 1. */
   readonly interfaces: (IpInterface | null)[] = [null]
   loopback: IpInterface | null = null
+  /** Null unless this node is a host of a simulated test; see `addresses/lan.ts`. */
+  lan: IpInterface | null = null
   /** Read queue of the stream bound to each protocol number. */
   readonly bound: (AnyQueue | null)[] = new Array<AnyQueue | null>(256).fill(null)
   /** Read queues of all streams above. */

@@ -169,7 +169,8 @@ export class AddressTable {
    */
   subnetOf(word: number): OwnAddress | null {
     for (const own of this.list) {
-      const { address, length } = own.prefix
+      const { address } = own.prefix
+      const length = own.interface.lanLength ?? own.prefix.length
       if (address.family !== 4 || length > 30 || own.interface.loopback || own.interface.isTunnel) continue
       const mask = maskWord(length)
       if (((word ^ address.words[3]) & mask) !== 0) continue

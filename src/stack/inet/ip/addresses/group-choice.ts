@@ -7,6 +7,7 @@ import type { Ip } from '../ip.ts'
 import { DEST_INTERFACE } from '../routing/destinations.ts'
 import { type JoinedGroup, sourcesOf } from './groups.ts'
 import type { IpInterface } from './interfaces.ts'
+import { lanOr } from './lan.ts'
 
 export function groupsOf(ip: Ip): GroupChoice {
   const notify = (joined: JoinedGroup | undefined): void => {
@@ -31,7 +32,7 @@ function linkFor(ip: Ip, group: IpAddress, at = ''): IpInterface {
     : percent < 0
       ? ip.addresses.interfaceOf(at)
       : ip.interfaces.find(each => each?.zone === readZone(at.slice(percent + 1)))
-  if (found) return found
+  if (found) return lanOr(ip, found)
   const known = ip.interfaces.flatMap(each => (each === null ? [] : [each.name]))
   throw new StackError('ERR_DEVICE_GONE', `this stack has no link that matches ${JSON.stringify(at)}`, {
     hint: `give an address of the link, or ::% and its name: ${known.join(', ')}`,

@@ -68,6 +68,8 @@ export class IpInterface {
   up = true
   /** Null on a link without neighbours. */
   keeper: AddressKeeper | null = null
+  /** Prefix length for broadcasts, if this link stands for a LAN. Its addresses have no route to their subnet. */
+  lanLength: number | null = null
   packetsIn = 0
   packetsOut = 0
   private linkMtu = MTU_MAX

@@ -7,12 +7,14 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { UD_GROUP_NO_LOOP, UD_GROUP_STAYS } from '../../../transport/unitdata.ts'
 import { KIND_BROADCAST, KIND_JOINED_GROUP } from '../addresses/addresses.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
+import { lanOr } from '../addresses/lan.ts'
 import type { Ip } from '../ip.ts'
 import { DEST_KIND } from '../routing/destinations.ts'
 import { transmitUnfiltered } from './transmit.ts'
 
 /** @param mp - consumed: the packet that `ip.request` describes, past the filter; @param size - its bytes */
-export function transmitToMany(ip: Ip, out: IpInterface, mp: Mblk, size: number): void {
+export function transmitToMany(ip: Ip, link: IpInterface, mp: Mblk, size: number): void {
+  const out = lanOr(ip, link)
   const { destinations, loopback, request } = ip
   const { family, flags, mtu, remote0, remote1, remote2, remote3 } = request
   // Make no extra copy on the loopback, where a sent datagram is received anyway.
@@ -22,7 +24,19 @@ export function transmitToMany(ip: Ip, out: IpInterface, mp: Mblk, size: number)
     if (kind === KIND_JOINED_GROUP || kind === KIND_BROADCAST) loopBack(ip, loopback, out, mp, family, size)
   }
   if ((flags & UD_GROUP_STAYS) !== 0 && !out.loopback) freemsg(mp)
+  else if (out === ip.lan) flood(ip, mp, family, size, mtu)
   else transmitUnfiltered(ip, out, mp, family, size, mtu)
+}
+
+/** Sends a copy on each link of the LAN. @param mp - consumed */
+function flood(ip: Ip, mp: Mblk, family: number, size: number, mtu: number): void {
+  for (const link of ip.interfaces) {
+    if (link === null || link === ip.lan || !link.up || lanOr(ip, link) !== ip.lan) continue
+    const copy = dupmsg(mp)
+    if (copy === null) ip.counters['no-buffers']++
+    else transmitUnfiltered(ip, link, copy, family, size, Math.min(mtu, link.mtu))
+  }
+  freemsg(mp)
 }
 
 /** @param mp - borrowed */
@@ -48,5 +62,5 @@ function loopBack(
  * outgoing link.
  */
 export function cameBy(ip: Ip, from: IpInterface, mp: Mblk): IpInterface {
-  return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : from
+  return from.loopback && mp.nextHop > 0 ? (ip.interfaces[mp.nextHop] ?? from) : lanOr(ip, from)
 }

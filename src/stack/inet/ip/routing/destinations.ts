@@ -62,6 +62,8 @@ export interface RoutingTables {
   readonly interfaces: readonly (IpInterface | null)[]
   /** The loopback interface. Null until it is linked. */
   readonly loopback: IpInterface | null
+  /** The link that stands for all others in broadcasts, if any. */
+  readonly lan: IpInterface | null
   readonly random: Random
   nowSeconds(): number
 }
@@ -267,7 +269,7 @@ export class Destinations {
       case KIND_BROADCAST: {
         if (wanted[3] === LOOPBACK_BROADCAST) return tables.loopback
         const way = tables.addresses.subnetOf(wanted[3]) ?? tables.routes.find(family, wanted, null)
-        const out = only ?? way?.interface ?? this.onlyInterface()
+        const out = only ?? way?.interface ?? tables.lan ?? this.onlyInterface()
         return out?.up === true ? out : null
       }
       case KIND_JOINED_GROUP:
