@@ -1,5 +1,5 @@
-// Writes the two files through which programs reach putnext/simulate. The simulator patches Node itself, so it must be loaded
-// once, in Node's main context. Jest and vitest's VM pools load only these files into the context of a test file.
+// Writes the two files through which programs reach putnext/simulate. The simulator patches Node itself, so it must
+// run in Node's main context. Jest and vitest's VM pools load these files into the context of a test file.
 // src/lab/simulate/runner/context.ts goes on from there.
 
 import { writeFileSync } from 'node:fs'
@@ -15,10 +15,12 @@ export function writeEntryFiles(folder, names) {
 ${findMain('__filename')}
 module.exports = load()
 `
-  // Node cannot require a module while an import() is loading a part of it, nor from the archives of Yarn.
+  // Node cannot require a module while an import() is loading a part of it, nor from the archives of Yarn. A top-level
+  // await would keep Node from requiring this file. So the import is static, and another context leaves its copy unused.
   const module = `import vm from 'node:vm'
+import * as here from './index.js'
 ${findMain('import.meta.url')}
-export const { ${names.join(', ')} } = main.Object === Object ? await import('./index.js') : load()
+export const { ${names.join(', ')} } = main.Object === Object ? here : load()
 `
   writeFileSync(`${folder}/entry.cjs`, common)
   writeFileSync(`${folder}/entry.mjs`, module)

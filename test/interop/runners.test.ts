@@ -43,6 +43,11 @@ it('has all exports for require and for import', async () => {
   expect(Object.keys(createRequire(ROOT)(`${entry}.cjs`))).toEqual(names)
 })
 
+it('lets Node require an ES module that imports it', () => {
+  const files = { 'helper.mjs': `${IMPORTED}export const kind = typeof putnext.simulate` }
+  expect(runProject(files, ['-p', "require('./helper.mjs').kind"]).output).toBe('function\n')
+})
+
 it('works under Jest without a flag, in several files of one process', () => {
   const checks = `${REQUIRED}require('./checks.cjs')(putnext, jest)`
   const asserts = `${REQUIRED}test('asserts', () => putnext.simulate(() => require('node:assert').equal(1, 2)))`
@@ -66,7 +71,7 @@ it("works in Jest's ES modules", () => {
   const test = `${IMPORTED}import checks from './checks.cjs'
     process.env.FROM_SETUP = 'yes'
     checks(putnext, import.meta.jest)
-    const copy = () => import('./node_modules/putnext/dist/simulate/index.js')
+    const copy = () => import('./node_modules/putnext/dist/simulate/index.js').then(one => one.simulate(() => {}))
     test('a copy is refused', () => expect(copy()).rejects.toHaveProperty('code', 'ERR_NOT_SUPPORTED'))`
   const args = ['--experimental-vm-modules', ...JEST, '--testMatch=**/*.test.mjs', '--testTimeout=60000']
   expect(runProject({ 'a.test.mjs': test }, args).output).toMatch(/Tests: +6 passed, 6 total/)

@@ -25,6 +25,7 @@ function probe<T>(name: string, find: () => T | false | null | undefined): T {
   } catch (error) {
     cause = error
   }
+  refuseOtherContexts()
   throw new StackError(
     'ERR_NOT_SUPPORTED',
     `putnext/simulate needs ${name}, which Node ${process.version} lacks. Use Node 20, 22, 24 or 26.`,
@@ -37,8 +38,7 @@ const setOwn = (object: object, key: string, value: unknown): boolean => Reflect
 
 // Timers and clocks
 
-// Another context and fake timers would fail the probes under a misleading name.
-refuseOtherContexts()
+// Fake timers would fail the probes under a misleading name.
 refuseFakeTimers()
 
 const sampleTimer = setTimeout(() => {}).close()

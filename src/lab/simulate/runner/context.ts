@@ -43,6 +43,7 @@ export function refuseOtherContexts(): void {
 
 /** Runs `work` with the test's `process.env`, of which Jest makes a copy for each file. */
 export async function inContextOf<T>(body: unknown, work: () => Promise<T>): Promise<T> {
+  refuseOtherContexts()
   const global = testGlobal()
   if (!(body instanceof Function || body instanceof global.Function))
     refuseContext("the test's function belongs to an unknown vm context")
