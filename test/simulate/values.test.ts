@@ -36,12 +36,13 @@ function collectWarnings(): () => string {
   return () => spy.mock.calls.map(([text]) => text).join('\n')
 }
 
-test('the temporary folder and the home of a host are its own folder, unless "env" names others', () =>
+test('a host has its own temporary folder and inherits the home, unless "env" names others', () =>
   simulate(QUIET, async sim => {
     const folders = () => [os.tmpdir(), os.homedir(), os.userInfo().homedir]
+    const home = await sim.outside(os.homedir)
     const a = await sim.host('a', IDLE)
     const b = await sim.host('b', IDLE, { env: { TMPDIR: '/scratch/', HOME: '/home/b' } })
-    expect(await a.run(folders)).toEqual([a.folder, a.folder, a.folder])
+    expect(await a.run(folders)).toEqual([a.folder, home, home])
     expect(await b.run(folders)).toEqual(['/scratch', '/home/b', '/home/b'])
     expect(sim.folder.startsWith(os.tmpdir())).toBe(true)
   }))

@@ -65,7 +65,7 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
     file,
     args,
     hooks: run.settings.hooks,
-    env: { PUTNEXT_DATA: folder, TMPDIR: folder, HOME: folder, ...env },
+    env: { PUTNEXT_DATA: folder, TMPDIR: folder, ...env },
   })
   return run.add(name, node, program, settings)
 }

@@ -108,10 +108,8 @@ function finalizationOf(own: Untyped): object {
 
 export function makeProcess(life: Life, file: string, options: LifeProgramOptions): Untyped {
   const real = outsideLives(() => process)
-  // The real network's proxies cannot be reached, and the real user's folders are not the host's.
-  const inherited = outsideLives(() => Object.entries(real.env)).filter(
-    ([name]) => !/_proxy$|^XDG_\w+_HOME$/i.test(name),
-  )
+  // The real network's proxies cannot be reached.
+  const inherited = outsideLives(() => Object.entries(real.env)).filter(([name]) => !/_proxy$/i.test(name))
   const env = { ...Object.fromEntries(inherited), HOSTNAME: life.name, ...options.env }
   const end = (code: number): never => {
     if (!life.isDead) outsideLives(() => options.onExit(code))
