@@ -262,3 +262,11 @@ describe('a failure', () => {
     expect((await failure({ record, ...options }, body)).message).toContain(text)
   })
 })
+
+it('PUTNEXT_SEED takes ranges within a bound, and PUTNEXT_SHARD divides them', async () => {
+  vi.stubEnv('PUTNEXT_SEED', '4-6,205')
+  vi.stubEnv('PUTNEXT_SHARD', '2/2')
+  expect(await simulate(sim => sim.seed)).toMatchObject([{ value: 5 }, { value: 205 }])
+  vi.stubEnv('PUTNEXT_SEED', '1-1000001')
+  await expect(simulate(() => {})).rejects.toThrow('write at most 1000000')
+})

@@ -12,11 +12,13 @@ const period = v.pipe(ms, v.minValue(1, 'must be at least 1ms'))
 const seed = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(2 ** 32 - 1))
 const modules = v.optional(v.array(v.union([v.string(), v.record(v.string(), v.unknown())])))
 const asInLab = v.optional(v.record(v.string(), v.unknown()))
+/** Most seeds of one test, whose results are all kept. */
+export const SEEDS_MAX = 1e6
 const NAMES_MAX = 256
 const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
 
 export const simulateSchema = v.strictObject({
-  seeds: v.optional(v.union([v.pipe(seed, v.maxValue(1e6)), v.pipe(v.array(seed), v.nonEmpty())]), 1),
+  seeds: v.optional(v.union([v.pipe(seed, v.maxValue(SEEDS_MAX)), v.pipe(v.array(seed), v.nonEmpty())]), 1),
   link: v.optional(v.strictObject({ ...impairSchema.entries, mtu: v.optional(v.number()), modules }), {}),
   lab: v.optional(v.strictObject({ nodes: asInLab, autopush: asInLab, modules }), {}),
   limit: v.optional(period, '24h'),

@@ -3,6 +3,7 @@ import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { eventText } from '../file/events.ts'
 import type { LabEvent, Topology } from '../file/topology.ts'
 import { Turns } from '../file/turns.ts'
+import { type SeedList, seedsIn, shardOf } from '../sim/seeds.ts'
 import { shrink } from '../sim/shrink.ts'
 import { currentLife, outsideLives, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
@@ -18,7 +19,14 @@ import { patchSqlite } from './node/sqlite.ts'
 import { patchTimers } from './node/timers.ts'
 import { patchWarnings } from './node/warnings.ts'
 import { patchWork } from './node/work.ts'
-import { checked, refuse, type SimulateOptions, type SimulateSettings, simulateSchema } from './options.ts'
+import {
+  checked,
+  refuse,
+  SEEDS_MAX,
+  type SimulateOptions,
+  type SimulateSettings,
+  simulateSchema,
+} from './options.ts'
 import { Patches } from './patches.ts'
 import { patchPrograms } from './program/program.ts'
 import { formatStacks } from './program/stacks.ts'
@@ -229,6 +237,13 @@ function isSet(variable: string): boolean {
   return /^[01]?$/.test(text) ? text === '1' : refuse(`${variable}=${text}: write 1 or 0`)
 }
 
+function seedsToRun({ seeds }: SimulateSettings): SeedList {
+  const all =
+    seedsIn(process.env) ?? (Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1))
+  if (all.length > SEEDS_MAX) refuse(`PUTNEXT_SEED has ${all.length} seeds: write at most ${SEEDS_MAX}`)
+  return shardOf(all, process.env)
+}
+
 function numbersIn(variable: string): number[] | undefined {
   const text = process.env[variable]?.trim()
   if (text && !/^\d{1,10}(,\d{1,10})*$/.test(text)) refuse(`${variable}=${text}: write numbers, as 17 or 3,5`)
@@ -236,9 +251,8 @@ function numbersIn(variable: string): number[] | undefined {
 }
 
 async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
-  const seeds = numbersIn('PUTNEXT_SEED') ?? test.seeds
   const results: SeedResult[] = []
-  for (const seed of Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1)) {
+  for (const seed of seedsToRun(test)) {
     const outcome = await runInTurn(test, seed)
     if (outcome.error !== undefined) throw await explained({ ...test, isExplaining: true }, outcome)
     if (test.twice) await checkRepeats(test, outcome)

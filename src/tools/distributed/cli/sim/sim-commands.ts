@@ -28,7 +28,12 @@ const simRun: CommandSpec = {
     'good-upgrade must reach all nodes while the centres die. --verbose shows each event.',
   arguments: [{ name: 'SCENARIO', summary: 'path of a lab file, tcp, bad-upgrade or good-upgrade' }],
   options: {
-    seeds: { type: 'string', value: 'N[-M]', summary: 'one seed, or all from N to M', fallback: '1-20' },
+    seeds: {
+      type: 'string',
+      value: 'N[-M],...',
+      summary: 'seeds and ranges, in place of PUTNEXT_SEED; PUTNEXT_SHARD=2/8 keeps every eighth',
+      fallback: '1-20',
+    },
     seconds: { ...SECONDS, summary: 'with a lab: virtual time with faults' },
     history: {
       type: 'string',

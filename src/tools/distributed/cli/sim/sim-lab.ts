@@ -8,6 +8,7 @@ import { readLab } from '../../../../lab/file/lab-file.ts'
 import type { LabEvent, Topology } from '../../../../lab/file/topology.ts'
 import { formatHistory } from '../../../../lab/sim/checkers/index.ts'
 import { shrink } from '../../../../lab/sim/for-players.ts'
+import type { SeedList } from '../../../../lab/sim/seeds.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import { replaceFile } from '../../../../stack/host/replace-file.ts'
 import { assertWritable } from '../../../cli/bench/bench-report.ts'
@@ -55,22 +56,18 @@ function printResult(out: Output, result: CampaignResult): void {
 const command = (name: string, { file, seconds }: Campaign, seed: number): string =>
   `putnext sim ${name} ${file} ${seed}${seconds === SECONDS ? '' : ` --seconds ${seconds}`}`
 
-/** @param seeds - first and last seed, inclusive */
-export async function runLab(
-  invocation: Invocation,
-  file: string,
-  [from, to]: readonly [number, number],
-): Promise<number> {
+export async function runLab(invocation: Invocation, file: string, seeds: SeedList): Promise<number> {
   const { args, out, signal, host } = invocation
   const campaign = campaignOf(invocation, file)
   const { topology, seconds } = campaign
   const path = args.string('history')
   if (path !== undefined) await assertWritable(path)
-  const progress = new SeedProgress(out, host, to - from + 1)
+  const progress = new SeedProgress(out, host, seeds.length)
   let runs = 0
   let failed = 0
   let kept: CampaignResult | null = null
-  for (let seed = from; seed <= to && !signal.aborted; seed++) {
+  for (const seed of seeds) {
+    if (signal.aborted) break
     progress.show(runs, failed)
     const result = await runCampaign(topology, seed, { seconds })
     runs++

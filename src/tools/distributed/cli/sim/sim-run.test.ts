@@ -26,6 +26,16 @@ describe('cli/sim-lab', () => {
     expect(said.stdout).toContain(`${events.filter(({ type }) => type === 'invoke').length} operations`)
   })
 
+  it('sim run takes its seeds and its shard from the environment', async () => {
+    const env = { PUTNEXT_SEED: '1-2,7', PUTNEXT_SHARD: '3/3' }
+    const line = 'sim run tcp'
+    expect((await runLine(PROGRAM, line, { env })).stdout).toMatch(/^seed 7: ok.*\n$/)
+    expect(await runLine(PROGRAM, line, { env: { PUTNEXT_SHARD: '0/3' } })).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('from 1/8 to 8/8'),
+    })
+  })
+
   it('what fails begins with its seed, and says how to see it again; replay and shrink do', async () => {
     const lab = join(folder, 'broken.yaml')
     writeFileSync(lab, BROKEN)

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import type { PacketListener } from '../../../../lab/sim/hardware.ts'
 import { decodePacket, type TcpFields } from '../../../../lab/sim/script/index.ts'
+import { parseSeeds, type SeedList, seedsIn, shardOf } from '../../../../lab/sim/seeds.ts'
 import { drawScenario, soak } from '../../../../lab/sim/soak/index.ts'
 import { similarFileHint } from '../../../../stack/host/text-file.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
@@ -12,12 +13,12 @@ import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-code
 export const simRun: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const scenario = args.required('SCENARIO')
-  const [from, to] = seedsOf(args.string('seeds') ?? '1-20')
+  const seeds = seedsOf(invocation)
   if (scenario === 'bad-upgrade' || scenario === 'good-upgrade')
     return (await import('./sim-upgrade.ts')).runUpgrades(
       invocation,
       scenario === 'bad-upgrade' ? 'bad' : 'good',
-      [from, to],
+      seeds,
     )
   if (scenario !== 'tcp') {
     if (!existsSync(scenario))
@@ -25,11 +26,12 @@ export const simRun: CommandRun = async invocation => {
         `there is no scenario "${scenario}"`,
         similarFileHint(scenario).hint ?? 'known: tcp, bad-upgrade, good-upgrade, and the path of a lab file',
       )
-    return (await import('./sim-lab.ts')).runLab(invocation, scenario, [from, to])
+    return (await import('./sim-lab.ts')).runLab(invocation, scenario, seeds)
   }
   let failed = 0
   let runs = 0
-  for (let seed = from; seed <= to && !signal.aborted; seed++) {
+  for (const seed of seeds) {
+    if (signal.aborted) break
     const result = soak(seed, drawScenario(seed), args.flag('packets') ? packetPrinter(invocation) : null)
     runs++
     if (result.problems.length > 0) failed++
@@ -48,14 +50,17 @@ export const simRun: CommandRun = async invocation => {
   return failed === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-function seedsOf(text: string): readonly [number, number] {
-  const found = /^(\d{1,10})(?:-(\d{1,10}))?$/.exec(text)
-  if (found === null)
-    throw new UsageError(`"${text}" is not a seed and no range of seeds`, 'write: --seeds 1-1000')
-  const from = Number(found[1])
-  const to = Number(found[2] ?? from)
-  if (to < from) throw new UsageError(`${text} has no seed in it`, `write: --seeds ${to}-${from}`)
-  return [from, to]
+function seedsOf({ args, host: { env }, out }: Invocation): SeedList {
+  const given = args.string('seeds')
+  try {
+    const all = (given === undefined && seedsIn(env)) || parseSeeds(given ?? '1-20', '--seeds ')
+    const own = shardOf(all, env)
+    if (own.length < all.length)
+      out.note(`shard ${env['PUTNEXT_SHARD']}: ${own.length} of ${all.length} seeds`)
+    return own
+  } catch (error) {
+    throw new UsageError((error as Error).message)
+  }
 }
 
 /** Prints a line per packet, with sequence numbers relative to each side's first. */

@@ -2,6 +2,7 @@
 
 import '../../../../with-node-parts.ts'
 import { runUpgrade } from '../../../../distributed/parts/centre/upgrade/run.ts'
+import type { SeedList } from '../../../../lab/sim/seeds.ts'
 import { counted } from '../../../../stack/base/counted.ts'
 import type { Invocation } from '../../../cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../cli/exit-codes.ts'
@@ -9,11 +10,12 @@ import { EXIT_CHECK_FAILED, EXIT_DONE } from '../../../cli/exit-codes.ts'
 export async function runUpgrades(
   { args, out, signal }: Invocation,
   kind: 'bad' | 'good',
-  [from, to]: readonly [number, number],
+  seeds: SeedList,
 ): Promise<number> {
   const options = { nodes: args.number('nodes') ?? 100, say: (text: string) => out.detail(text) }
   let [runs, failed] = [0, 0]
-  for (let seed = from; seed <= to && !signal.aborted; seed++) {
+  for (const seed of seeds) {
+    if (signal.aborted) break
     const result = await runUpgrade(kind, seed, options)
     const { problems, flaw, faults, upgrade } = result
     runs++
