@@ -41,9 +41,9 @@ test('a host has its own temporary folder and inherits the home, unless "env" na
     const folders = () => [os.tmpdir(), os.homedir(), os.userInfo().homedir]
     const home = await sim.outside(os.homedir)
     const a = await sim.host('a', IDLE)
-    const b = await sim.host('b', IDLE, { env: { TMPDIR: '/scratch/', HOME: '/home/b' } })
+    const b = await sim.host('b', IDLE, { env: { TMPDIR: '/scratch/', HOME: '/users/b' } })
     expect(await a.run(folders)).toEqual([a.folder, home, home])
-    expect(await b.run(folders)).toEqual(['/scratch', '/home/b', '/home/b'])
+    expect(await b.run(folders)).toEqual(['/scratch', '/users/b', '/users/b'])
     expect(sim.folder.startsWith(os.tmpdir())).toBe(true)
   }))
 
