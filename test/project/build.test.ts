@@ -25,7 +25,7 @@ describe('the inputs of the build', () => {
     const named = ['src', 'test', 'scripts', 'docs']
       .flatMap(folder => filesUnder(ROOT, folder, /\.(ts|mjs|md)$/))
       .filter(path => !/^test\/(project|released\/\d)/.test(path))
-      .flatMap(path => [...read(path).matchAll(/(?:\bdist\/|compiledFile\(')([\w/-]+)\.js\b/g)])
+      .flatMap(path => [...read(path).matchAll(/(?:(?<![\w-])dist\/|compiledFile\(')([\w/-]+)\.js\b/g)])
       .map(([, name]) => name!)
     expect(named).toContain('node/guard/main')
     const inputs = buildInputs(`${ROOT}/`)
