@@ -4,7 +4,7 @@ import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:f
 interface Thread {
   /** The open status file. It stays with its thread, even if the id is used again. */
   readonly fd: number
-  /** Counts of context switches when the thread was last seen asleep. */
+  /** State and counts of context switches when the thread was last seen asleep. */
   switches: string
   pid: number
   isZombie: boolean
@@ -25,6 +25,19 @@ export function unlessEnded<T>(read: () => T): T | undefined {
 
 const statusOf = ({ fd }: Thread): string | undefined =>
   unlessEnded(() => buffer.toString('latin1', 0, readSync(fd, buffer, 0, buffer.length, 0)))
+
+/**
+ * A thread shows the state S before it sleeps, and also within calls that do not sleep, such as waitpid with WNOHANG.
+ * For this file, Linux waits until the thread has left the processor, or reports that it goes on.
+ */
+function onlySeemsAsleep(tid: number): boolean {
+  try {
+    return readFileSync(`/proc/${tid}/task/${tid}/syscall`, 'latin1').startsWith('running')
+  } catch {
+    // Without the right to trace the thread, its state is all that we have.
+    return false
+  }
+}
 
 export class ServerThreads {
   readonly all = new Map<number, Thread>()
@@ -70,20 +83,24 @@ export class ServerThreads {
   private look(tid: number): boolean {
     const thread = this.all.get(tid)!
     const status = statusOf(thread)
+    const wasAwake = this.awake === tid
     this.awake = undefined
     if (status === undefined) {
       closeSync(thread.fd)
       return this.all.delete(tid)
     }
-    if (!/^State:\s+[SZ]/m.test(status)) {
+    const state = /^State:\s+(.)/m.exec(status)![1]
+    const switches = state + status.slice(status.indexOf('\nvoluntary_ctxt_switches'))
+    const hasRun = wasAwake || switches !== thread.switches
+    if (state !== 'Z' && (state !== 'S' || (hasRun && onlySeemsAsleep(tid)))) {
       this.awake = tid
       return true
     }
-    const switches = status.slice(status.indexOf('\nvoluntary_ctxt_switches'))
     if (switches === thread.switches) return false
     thread.switches = switches
     thread.pid = Number(/^Tgid:\s+(\d+)/m.exec(status)![1])
-    thread.isZombie = /^State:\s+Z/m.test(status)
+    thread.isZombie = state === 'Z'
+    // A process shows Z before its parent gets the signal. This read waits for the lock that covers both.
     const children = unlessEnded(() => readFileSync(`/proc/${tid}/task/${tid}/children`, 'latin1'))
     const siblings = /^Threads:\s+1$/m.test(status) ? [] : unlessEnded(() => readdirSync(`/proc/${tid}/task`))
     for (const id of [...(children?.match(/\d+/g) ?? []), ...(siblings ?? [])]) this.add(Number(id))
