@@ -144,8 +144,10 @@ function fileCall(name: string): Replacement {
     return activeDriver.queuePromise(life, what, async () => {
       const result = await start()
       // Node warns or throws when it collects an open handle.
-      if (life.node && result instanceof fsBinding.fileHandle.constructor)
-        life.onEnd(() => WORK.closeFile(result))
+      if (life.node && result instanceof fsBinding.fileHandle.constructor) {
+        if (life.isDead) WORK.closeFile(result)
+        else life.onEnd(() => WORK.closeFile(result))
+      }
       return result
     })
   }
