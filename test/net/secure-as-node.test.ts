@@ -78,8 +78,10 @@ const scenarios: Record<string, Scenario> = {
   'the peer says nothing, and the time is over': async ({ tlsConnect, net }, log) => {
     const server = net.createServer(socket => socket.on('error', () => {}).resume())
     const port = await listen(log, server)
-    const client = watchSecure(log, 'client', tlsConnect({ port, host: '127.0.0.1', timeout: 50 }))
-    await once(client, 'timeout')
+    const client = tlsConnect({ port, host: '127.0.0.1', timeout: 50 })
+    // On a busy machine the time may be over once before the connection is there. It then starts anew.
+    await once(client, 'connect')
+    await once(watchSecure(log, 'client', client), 'timeout')
     await new Promise(resolve => client.once('close', resolve).destroy())
     await stop(server)
   },

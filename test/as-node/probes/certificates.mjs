@@ -18,6 +18,20 @@ jWtTM0nhmRSqEQASImGUdnYlBmgoAP9QwHoo5ZdKk9PTHfyASyRfftE9
 -----END PRIVATE KEY-----
 `
 
+/**
+ * The same key under the passphrase "open". It is fixed, because with one random salt in 256 a wrong passphrase
+ * gives valid padding, and then another error.
+ */
+export const ENCRYPTED_KEY = `-----BEGIN EC PRIVATE KEY-----
+Proc-Type: 4,ENCRYPTED
+DEK-Info: AES-128-CBC,CB56647D512E1EB2A1A2C177DF143634
+
+PqcMQF4g8SYwwEeOJJeMKbBrSAP2FcR1bb4sZ6m/ELWZhzxTke2Rf+3AyBTy4k8A
+h9/FLLMNBvCaIwQoV/Of1B1vAklktcps6BoQDmAgYZ40+WDnzXIvJZrnEUjgg68a
+VR7VZnvZAgbI+N8ptwtCcOhMBW8AVHym3ECO6zN8Ev4=
+-----END EC PRIVATE KEY-----
+`
+
 /** Certificate for `origin.test`, `localhost`, 127.0.0.1 and ::1. */
 export const ORIGIN = `-----BEGIN CERTIFICATE-----
 MIIBmDCCAT6gAwIBAgIBBDAKBggqhkjOPQQDAjAUMRIwEAYDVQQDDAlyb290LnRl

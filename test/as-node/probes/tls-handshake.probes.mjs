@@ -1,6 +1,6 @@
 // The options that decide a TLS handshake.
-import { constants, createPrivateKey, getDiffieHellman } from 'node:crypto'
-import { CA, CRL, KEY, OTHER, PFX } from './certificates.mjs'
+import { constants, getDiffieHellman } from 'node:crypto'
+import { CA, CRL, ENCRYPTED_KEY, KEY, OTHER, PFX } from './certificates.mjs'
 import { next, outcome, received, record } from './observe.mjs'
 import { codeOf, forEach, HOST, IDENTITY, nextArguments, pick, securePair, TRUST } from './web.mjs'
 
@@ -76,18 +76,12 @@ export default [
     },
     async run(tools) {
       const passphrase = 'open'
-      const pem = createPrivateKey(KEY).export({
-        type: 'sec1',
-        format: 'pem',
-        cipher: 'aes-128-cbc',
-        passphrase,
-      })
       const secureContext = tools.tls.createSecureContext(TRUST)
       const noPem = { key: undefined, cert: undefined }
       const names = await handshakes(tools, serverName, {
-        encrypted: [{ key: pem, passphrase }],
-        listed: [{ key: [{ pem, passphrase }] }],
-        wrong: [{ key: pem, passphrase: 'shut' }],
+        encrypted: [{ key: ENCRYPTED_KEY, passphrase }],
+        listed: [{ key: [{ pem: ENCRYPTED_KEY, passphrase }] }],
+        wrong: [{ key: ENCRYPTED_KEY, passphrase: 'shut' }],
         pfx: [{ ...noPem, pfx: PFX, passphrase }, TO_OTHER],
         listedPfx: [{ ...noPem, pfx: [{ buf: PFX, passphrase }] }, TO_OTHER],
         context: [{}, { ca: OTHER, secureContext }],
