@@ -142,6 +142,7 @@ describe('loseUnsynced', () => {
   it('loses or tears each form of write', async () => {
     const changes: Record<string, Change> = {
       writeFileSync: at => fs.writeFileSync(at('f'), NEW),
+      'bytes as the path': at => fs.writeFileSync(new TextEncoder().encode(at('f')) as Buffer, NEW),
       appendFileSync: at => fs.appendFileSync(at('f'), NEW),
       writeFile: at => promisify(fs.writeFile)(at('f'), NEW),
       appendFile: at => fs.promises.appendFile(at('f'), NEW),

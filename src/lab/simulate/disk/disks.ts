@@ -14,8 +14,6 @@ const { O_CREAT, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants
 /** Most paths that the report of a power-off names. */
 const LOSSES_SHOWN = 8
 
-const DEPTHS: Record<PathChange, CompareDepth> = { name: 'name', tree: 'all', content: 'all' }
-
 /** Resolves the symbolic links in the part of a path that exists; in its last name only if `isFollowed`. */
 function locate(path: string, isFollowed: boolean): string {
   try {
@@ -73,7 +71,7 @@ export class HostDisks {
   /** @param mirror - that of the caller; none for the test's body */
   private follow(mirror: FolderMirror | undefined, call: BindingCall): CallEnd | undefined {
     if (call.kind === 'open') return this.open(mirror, call.path, call.flags)
-    if (call.kind === 'change') return this.change(mirror, call.path, call.what, DEPTHS[call.what])
+    if (call.kind === 'change') return this.change(mirror, call.path, call.what)
     if (call.kind === 'rename' || call.kind === 'link')
       return this.name(mirror, call.kind, call.from, call.to)
     const file = this.files.get(call.fd)
@@ -113,7 +111,7 @@ export class HostDisks {
     mirror: FolderMirror | undefined,
     path: string,
     what: PathChange,
-    depth: CompareDepth,
+    depth: CompareDepth = what === 'name' ? 'name' : 'all',
   ): CallEnd {
     const before = locate(path, what === 'content')
     const kindBefore = statOf(before)?.kind
@@ -132,8 +130,8 @@ export class HostDisks {
   private name(mirror: FolderMirror | undefined, call: 'rename' | 'link', from: string, to: string): CallEnd {
     const [source, target] = [locate(from, false), locate(to, false)]
     const isLink = call === 'link'
-    const ends = [this.change(mirror, to, 'tree', 'all')]
-    if (!isLink || (mirror && isIn(mirror, source))) ends.push(this.change(mirror, from, 'tree', 'all'))
+    const ends = [this.change(mirror, to, 'tree')]
+    if (!isLink || (mirror && isIn(mirror, source))) ends.push(this.change(mirror, from, 'tree'))
     return outcome => {
       if (outcome === undefined) return
       if (mirror && isIn(mirror, source) && isIn(mirror, target)) mirror.name(call, source, target)

@@ -20,10 +20,14 @@ const positionOf = (given: unknown): number | null =>
 const bytesOf = (view: ArrayBufferView): Uint8Array =>
   new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
 
-const open = ([path, flags]: Untyped[]): BindingCall => ({ kind: 'open', path: String(path), flags })
+/** Node takes any Uint8Array for a path. */
+const pathOf = (given: unknown): string =>
+  String(ArrayBuffer.isView(given) ? Buffer.from(bytesOf(given)) : given)
+
+const open = ([path, flags]: Untyped[]): BindingCall => ({ kind: 'open', path: pathOf(path), flags })
 const change = (path: unknown, what: PathChange): BindingCall => ({
   kind: 'change',
-  path: String(path),
+  path: pathOf(path),
   what,
 })
 const sync = ([fd]: Untyped[]): BindingCall => ({ kind: 'sync', fd })
@@ -46,8 +50,8 @@ const CALLS: Record<string, (args: Untyped[]) => BindingCall | undefined> = {
   copyFile: ([, path]) => change(path, 'content'),
   cpSyncOverrideFile: ([, path]) => change(path, 'tree'),
   cpSyncCopyDir: ([, path]) => change(path, 'tree'),
-  rename: ([from, to]) => ({ kind: 'rename', from: String(from), to: String(to) }),
-  link: ([from, to]) => ({ kind: 'link', from: String(from), to: String(to) }),
+  rename: ([from, to]) => ({ kind: 'rename', from: pathOf(from), to: pathOf(to) }),
+  link: ([from, to]) => ({ kind: 'link', from: pathOf(from), to: pathOf(to) }),
   read: ([fd, , , , position]) => read(fd, position),
   readBuffers: ([fd, , position]) => read(fd, position),
   readFileUtf8: ([fd]) => ({ kind: 'read', fd, count: text => Buffer.byteLength(text) }),
