@@ -4,15 +4,13 @@ import { describe, expect, it } from 'vitest'
 import { type Sim, type SimulateOptions, simulate } from '../src/simulate.ts'
 import { sized } from './support/run-size.ts'
 
-const IDLE = join(import.meta.dirname, 'simulate/idle-host.mjs')
 const COUNTER = join(import.meta.dirname, 'simulate/programs/counter.mjs')
 const BOTH = { workTime: '5ms', loseUnsynced: true }
 
 describe('a program that keeps a count in a file', () => {
   async function count(sim: Sim, way: string, kind: 'crash' | 'power-off'): Promise<string[]> {
     const host = await sim.host('a', COUNTER, { args: [way] })
-    await sim.host('b', IDLE)
-    await sim.faults({ for: '10s', every: '2s', kinds: [kind], hosts: [host] })
+    await sim.faults({ for: '10s', every: '2s', kinds: [kind] })
     return [...host.log]
   }
 

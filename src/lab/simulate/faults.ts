@@ -7,6 +7,7 @@ import { type drawSchema, refuse } from './options.ts'
 import type { SeedRun } from './run.ts'
 
 const FAULTS_MAX = 4_096
+const NETWORK_KINDS = ['partition', 'cut', 'impair']
 
 type FaultPlan = v.InferOutput<typeof drawSchema>
 
@@ -16,7 +17,9 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
   const random = new Prng(world.seed * FAULTS_MAX + drawn.length)
   const nodes = hosts.map(name => nodeOf(topology, name))
   const links = topology.links.filter(({ ends }) => ends.some(({ node }) => hosts.includes(node)))
-  if (links.length === 0) refuse('faults: start two hosts or more first')
+  if (nodes.length === 0) refuse('faults: start a host first')
+  if (links.length === 0 && kinds.some(kind => NETWORK_KINDS.includes(kind)))
+    refuse("faults: start two hosts or more first, or draw only kinds: ['crash', 'power-off', 'pause']")
   if (ms / every > FAULTS_MAX) refuse(`faults: at most ${FAULTS_MAX} are drawn: make "every" longer`)
   const times = Array.from({ length: Math.ceil(ms / every) }, () => Math.floor(random.unit() * ms))
   const busyUntil = new Map<string, number>()
