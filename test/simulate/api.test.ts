@@ -203,6 +203,7 @@ describe('a failure', () => {
     const printed = vi.spyOn(console, 'error').mockImplementation(() => {})
     onTestFinished(() => printed.mockRestore())
     let afterAbort: unknown
+    let hasFolder: unknown
     const error = await failure({ seeds: 1_000, signal: runner.signal }, async sim => {
       const [shop, till] = await pair(sim)
       await sim.partition(shop, till)
@@ -210,11 +211,12 @@ describe('a failure', () => {
       await sim.outside(() => {
         runner.abort(new Error('too slow'))
         afterAbort = Math.random
+        hasFolder = existsSync(sim.folder)
       })
       for (;;) await sim.sleep(1)
     })
     expect(error.message).toBe('too slow')
-    expect([afterAbort, Math.random]).toEqual([random, random])
+    expect([afterAbort, Math.random, hasFolder]).toEqual([random, random, false])
     const report = printed.mock.calls.join()
     expect(report).toMatch(
       /^seed 1 was given up at 2 s.*shop waits for a connection.*Again: PUTNEXT_SEED=1 /s,
@@ -226,6 +228,9 @@ describe('a failure', () => {
   it.for<[string, object, ((sim: Sim) => unknown)?]>([
     ['did you mean "seeds"', { seed: 3 }],
     ['simulate: seeds', { seeds: 0 }],
+    ['must be an AbortSignal', { signal: new AbortController() }],
+    ['start a host first', {}, sim => sim.faults({ for: '1s', kinds: ['crash'] })],
+    ['start two hosts', {}, sim => sim.host('a', {}).then(() => sim.faults({ for: '1s' }))],
     ['simulate: link', { link: { loss: 'much' } }],
     ['limit: must be a time', { limit: 'long' }],
     ['"soon" must be a time', {}, sim => sim.sleep('soon')],

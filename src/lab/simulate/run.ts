@@ -252,6 +252,10 @@ export class SeedRun {
     this.stop()
     for (const close of this.closings) await close()
     for (const name of lab.names) await lab.killNode(name)
+    this.removeFolder()
+  }
+
+  removeFolder(): void {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 })
   }
 }

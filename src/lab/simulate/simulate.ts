@@ -130,10 +130,11 @@ function giveUp(test: SimulatedTest, run: SeedRun, recorder: RunRecorder): void 
   watch.find({ text: error.message, isProblem: true })
   run.driver.fail(error)
   run.stop()
-  if (test.isExplaining) return
-  const recording = isRecorded ? [keepRecording(test, run, recorder)] : []
   const again = `Again: ${commandOf(test, world.seed)}`
-  console.error([error.message, again, ...recording, ...lastLinesOf(run)].join('\n'))
+  if (!test.isExplaining) console.error([error.message, again, ...lastLinesOf(run)].join('\n'))
+  // These steps take longer, and the process may be killed meanwhile.
+  if (isRecorded) console.error(keepRecording(test, run, recorder))
+  run.removeFolder()
 }
 
 async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
@@ -220,7 +221,7 @@ async function checkRepeats(
   { result: { seed }, folder, course }: RunOutcome,
 ): Promise<void> {
   const second = await runInTurn({ ...test, folder, record: false }, seed)
-  const again = `Again: PUTNEXT_SEED=${seed} PUTNEXT_TWICE=1 ${test.faults ? `PUTNEXT_FAULTS=${test.faults} ` : ''}${test.command}`
+  const again = `Again: ${commandOf({ ...test, command: `PUTNEXT_TWICE=1 ${test.command}` }, seed)}`
   const how = second.error
     ? `Only the second run failed: ${second.error.message}`
     : differenceOf(course!, second.course!)
@@ -281,6 +282,8 @@ export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): 
     if (currentLife() !== undefined) refuse('simulate() cannot be called inside a simulation')
     const caller = callingTest(body)
     const { signal, transform, resolve, ...plain } = options as SimulateOptions
+    if (signal && typeof signal.throwIfAborted !== 'function')
+      refuse('simulate: signal: must be an AbortSignal')
     const hooks = { transform, resolve }
     for (const [name, hook] of Object.entries(hooks))
       if (hook !== undefined && typeof hook !== 'function') refuse(`simulate: ${name}: must be a function`)

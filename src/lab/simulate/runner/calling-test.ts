@@ -17,9 +17,11 @@ interface RunnerTest {
   readonly signal?: AbortSignal | undefined
   /** The runner's time-out, in real ms. */
   readonly timeoutMs?: number | undefined
+  /** True if the runner sends no signal, so that the test must give itself up at `timeoutMs`. */
+  readonly isKilled?: boolean | undefined
 }
 
-export interface CallingTest extends Pick<RunnerTest, 'signal' | 'timeoutMs'> {
+export interface CallingTest extends Pick<RunnerTest, 'signal' | 'timeoutMs' | 'isKilled'> {
   readonly id: string
   readonly command: string
 }
@@ -110,6 +112,17 @@ function followMocha(): (() => RunnerTest) | undefined {
   }
 }
 
+/** Most real time that is set aside for a report before the runner kills the process, in ms. */
+const REPORT_MS = 1_000
+
+/** Before Node 24, `--test-timeout` kills a whole file and ignores its later output. @returns the ms left to run */
+function timeBeforeKill(): number {
+  const [, given] = /--test-timeout[= ](\d+)/.exec(process.execArgv.join(' ')) ?? []
+  const ms = Number(given)
+  if (!ms || Number.parseInt(process.versions.node, 10) >= 24) return Number.POSITIVE_INFINITY
+  return Math.max(1, ms - Math.min(REPORT_MS, ms / 5) - performance.now())
+}
+
 const NODE_TEST = Symbol('test')
 
 /** A test of node:test is an asynchronous resource. This hands it on to all resources that its code makes. */
@@ -122,7 +135,10 @@ function followNodeTests(): () => RunnerTest {
     createHook({ init }).enable()
   return () => {
     const { signal, timeout } = current()?.endTime ? {} : (current() ?? {})
-    return { runner: isUnderRunner ? 'node --test' : 'node', signal, timeoutMs: timeout }
+    if (!isUnderRunner) return { runner: 'node', signal, timeoutMs: timeout }
+    const leftMs = timeBeforeKill()
+    const isKilled = leftMs < (timeout ?? Number.POSITIVE_INFINITY)
+    return { runner: 'node --test', signal, timeoutMs: isKilled ? leftMs : timeout, isKilled }
   }
 }
 
@@ -131,13 +147,13 @@ export function followTests(): (body: unknown) => CallingTest {
   const otherTest = followMocha() ?? followNodeTests()
   return body => {
     const test = vitestTest() ?? jestTest() ?? otherTest()
-    const { runner, filter, signal, timeoutMs } = test
+    const { runner, filter, signal, timeoutMs, isKilled } = test
     const file = shown(test.file ?? process.argv[1] ?? '.')
     const selection = filter
       ? ` ${filter[0]} ${quoted(filter[1].replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))}`
       : ''
     const hash = createHash('sha256').update(`${file} ${test.id ?? body}`)
     const id = `test-${hash.digest('hex').slice(0, 8)}`
-    return { id, command: `${runner} ${file}${selection}`, signal, timeoutMs }
+    return { id, command: `${runner} ${file}${selection}`, signal, timeoutMs, isKilled }
   }
 }

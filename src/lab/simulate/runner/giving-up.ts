@@ -35,6 +35,11 @@ function forgetProcess(test: AbortController): void {
   if (unfinished.size === 0) for (const name of ENDINGS) process.off(name, abortAll)
 }
 
+function abortAfter(controller: AbortController, ms: number | undefined): NodeJS.Timeout | undefined {
+  if (!ms || ms > TIMER_MAX_MS) return undefined
+  return setTimeout(() => controller.abort(new Error("the runner's time-out is near")), ms).unref()
+}
+
 /** @param given - the option `signal` */
 export async function untilGivenUp<T>(
   caller: CallingTest,
@@ -46,14 +51,17 @@ export async function untilGivenUp<T>(
   const onAbort = ({ target }: Event): void => end.abort((target as AbortSignal).reason)
   const isDeadlineUnknown = given !== undefined && given !== caller.signal
   const afterMs = isDeadlineUnknown ? RECORD_AFTER_MS : (caller.timeoutMs ?? 0) * RECORD_AFTER_SHARE
-  const timer = setTimeout(() => warning.abort(), Math.min(afterMs || TIMER_MAX_MS, TIMER_MAX_MS)).unref()
   if (given === undefined) caller.signal?.throwIfAborted()
+  const timers = [
+    abortAfter(warning, afterMs),
+    abortAfter(end, caller.isKilled ? caller.timeoutMs : undefined),
+  ]
   for (const signal of [given, caller.signal]) signal?.addEventListener('abort', onAbort)
   followProcess(end)
   try {
     return await work({ signal: end.signal, warning: warning.signal })
   } finally {
-    clearTimeout(timer)
+    for (const timer of timers) clearTimeout(timer)
     for (const signal of [given, caller.signal]) signal?.removeEventListener('abort', onAbort)
     forgetProcess(end)
   }
