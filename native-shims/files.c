@@ -36,7 +36,7 @@
 /* src/stack/host/file-calls.ts has the same list. */
 enum operation {
   OPEN, OPEN_HANDLE, HANDLE, ACCESS, MKDIR, MKNOD, SYMLINK, LINK, RENAME, UNLINK, READLINK,
-  CHOWN, CHMOD, SET_TIMES, TRUNCATE, WRITE, GET_ATTRIBUTE, SET_ATTRIBUTE, FIND_DATA, LOCK, TEST_LOCK,
+  CHOWN, CHMOD, SET_TIMES, TRUNCATE, WRITE, GET_ATTRIBUTE, SET_ATTRIBUTE, FIND_DATA, LOCK, TEST_LOCK, READ,
 };
 
 enum { NUMBERS = 5, IDS_MAX = 64, OWN_GROUPS_MAX = 1024, PIECES_MAX = 1024, HANDLE_BYTES = 128 };
@@ -193,6 +193,7 @@ static int64_t perform(struct job *j) {
       return utimensat(AT_FDCWD, self, times, 0);
     }
     case TRUNCATE: return ftruncate(fd, n[1]);
+    case READ: return j->returns_data = true, pread(fd, j->data, PATH_BYTES, 0);
     case WRITE: return pwritev(fd, j->pieces, (int)j->piece_count, n[1]);
     case GET_ATTRIBUTE: return j->returns_data = true, getxattr(self, j->name, j->data, PATH_BYTES);
     case SET_ATTRIBUTE:

@@ -1,6 +1,6 @@
 /** The library that is preloaded into real servers, with a small C program in the place of a server. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { chmodSync, closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,6 +10,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 
 const SOURCE = fileURLToPath(new URL('servers/waits.c', import.meta.url))
+const REAPER = fileURLToPath(new URL('servers/reaper.mjs', import.meta.url))
 const EPOCH_US = Date.UTC(2026, 0, 1) * 1_000
 const compiler = findProgram(['cc', 'gcc', 'clang'])
 const reason = missing('shim') || (compiler ? '' : 'no C compiler')
@@ -78,6 +79,16 @@ describe.skipIf(reason)(titled("the servers' clock", reason), { timeout: 120_000
     expect(await run('./dynamic race')).toEqual(lines)
     const both = [...lines, ...(await run('./dynamic race', { seed: '2' }))]
     expect(new Set(both.flatMap(line => line.split(': ')[1]?.split(' ') ?? [])).size).toBe(16)
+  })
+
+  it('waits for a thread that only shows the state S, also without the right to trace it', () => {
+    // Root in a usual container lacks this capability, and starts the server as another user.
+    const container = process.getuid!() === 0 ? ['setpriv', '--bounding-set', '-sys_ptrace'] : []
+    const cpu = /Cpus_allowed_list:\s+(\d+)/.exec(readFileSync('/proc/self/status', 'latin1'))![1]!
+    const command = [...container, process.execPath, REAPER, join(folder, 'dynamic'), 'reap']
+    chmodSync(folder, 0o755)
+    const { stdout, stderr } = spawnSync('taskset', ['-c', cpu, ...command], { encoding: 'utf8' })
+    expect({ stdout, stderr }).toEqual({ stdout: 'reaping took 0\n', stderr: '' })
   })
 
   it('gives a program the same addresses in each run', async ({ skip }) => {

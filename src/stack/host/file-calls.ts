@@ -3,8 +3,8 @@
  * the kernel checks that user's permissions and quota.
  *
  * Names and other byte data are strings with one character per byte. `O_PATH` descriptors are accepted, except by
- * `write`, `truncate`, `seekData`, `lock` and `openHandle`. Errors have a `code` such as `ENOENT`, like those of
- * `node:fs`.
+ * `read`, `write`, `truncate`, `seekData`, `lock` and `openHandle`. Errors have a `code` such as `ENOENT`, like those
+ * of `node:fs`.
  */
 import { callInNode } from './file-calls-in-node.ts'
 import { ERRNO } from './host-error.ts'
@@ -40,7 +40,7 @@ export type LockType = (typeof LOCK_TYPES)[number]
 const OPERATIONS = [
   ...['open', 'openHandle', 'handle', 'access', 'mkdir', 'mknod', 'symlink', 'link', 'rename', 'unlink'],
   ...['readlink', 'chown', 'chmod', 'setTimes', 'truncate', 'write', 'getAttribute', 'setAttribute'],
-  ...['seekData', 'lock', 'testLock'],
+  ...['seekData', 'lock', 'testLock', 'read'],
 ] as const
 type Operation = (typeof OPERATIONS)[number]
 
@@ -131,6 +131,8 @@ export const fileCalls = {
     new FileCall('setTimes', user, [fd, ...accessed, ...modified]),
   truncate: (user: Identity, fd: number, size: number): FileCall =>
     new FileCall('truncate', user, [fd, size]),
+  /** Reads the first 4,096 bytes. Some files of `/proc` check the user in each read. It needs the native addon. */
+  read: (user: Identity, fd: number): FileCall<string> => new FileCall('read', user, [fd]),
   /** Writes up to 1,024 of the pieces, without a copy. */
   write: (user: Identity, fd: number, pieces: readonly Uint8Array[], offset: number): FileCall =>
     new FileCall('write', user, [fd, offset], '', '', pieces),

@@ -1,7 +1,9 @@
 /* Waits in every way that the servers' clock covers, and prints the microseconds that each wait took. */
+#define _GNU_SOURCE
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <stdio.h>
@@ -93,12 +95,33 @@ static void race(void) {
   for (pid_t pid; (pid = wait(NULL)) > 0;) printf("%d ended\n", pid);
 }
 
+/* A kernel without preemption shows a state within a call only to another CPU. With a single CPU, this does nothing. */
+static void leave_cpu(void) {
+  cpu_set_t others;
+  memset(&others, 0xff, sizeof others);
+  CPU_CLR(sched_getcpu(), &others);
+  sched_setaffinity(0, sizeof others, &others);
+}
+
+/* Linux shows the state S throughout each of these calls, though none of them sleeps. */
+static void reap(void) {
+  for (int child = 0; child < 20; child++)
+    if (fork() == 0) _exit(sleep(1));
+  usleep(1);
+  leave_cpu();
+  long start = now(CLOCK_MONOTONIC);
+  for (int call = 0; call < 100000; call++) waitpid(-1, NULL, WNOHANG);
+  printf("reaping took %ld\n", now(CLOCK_MONOTONIC) - start);
+  sleep(100);
+}
+
 int main(int count, char **words) {
   setbuf(stdout, NULL);
   const char *task = words[count - 1];
   if (!strcmp(task, "waits")) waits();
   if (!strcmp(task, "address")) printf("%p\n", (void *)&mutex);
   if (!strcmp(task, "race")) race();
+  if (!strcmp(task, "reap")) reap();
   if (!strcmp(task, "timerfd")) timerfd_settime(0, 0, &(struct itimerspec){0}, NULL);
   if (!strcmp(task, "sleep")) sleep(100);
   while (!strcmp(task, "compute")) continue;

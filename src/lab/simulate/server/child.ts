@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { InstalledServer } from './description.ts'
+import { unlessEnded } from './server-threads.ts'
 import { privateFolder, reportToWatchdog, SYSTEM_PATH } from './workspace.ts'
 
 /** Waits for a line, and then becomes the command. Without the line, the test runner has died. */
@@ -22,27 +23,16 @@ const running = new Set<ServerChild>()
 
 const reportRunning = (): void => reportToWatchdog('pids', [...running].map(({ pid }) => pid).join(' '))
 
-/** Returns the result of `work`, or `otherwise` if its process has gone. */
-function unlessGone<T>(work: () => T, otherwise: T): T {
-  try {
-    return work()
-  } catch (error) {
-    if (/^(ENOENT|ESRCH)$/.test((error as NodeJS.ErrnoException).code ?? '')) return otherwise
-    throw error
-  }
-}
+const readProc = (path: string): string => unlessEnded(() => readFileSync(`/proc/${path}`, 'latin1')) ?? ''
 
-const readProc = (path: string): string => unlessGone(() => readFileSync(`/proc/${path}`, 'latin1'), '')
-
-const signal = (pid: number, name: NodeJS.Signals): boolean =>
-  unlessGone(() => process.kill(pid, name), false)
+const signal = (pid: number, name: NodeJS.Signals): void => void unlessEnded(() => process.kill(pid, name))
 
 const isAlive = (pid: number): boolean => /^State:\s+[^ZX\s]/m.test(readProc(`${pid}/status`))
 
 /** Stops a process and its descendants. A group would not do: PostgreSQL gives each process its own. */
 function stopTree(pid: number): number[] {
   signal(pid, 'SIGSTOP')
-  const threads = unlessGone(() => readdirSync(`/proc/${pid}/task`), [])
+  const threads = unlessEnded(() => readdirSync(`/proc/${pid}/task`)) ?? []
   const children = threads.flatMap(thread => readProc(`${pid}/task/${thread}/children`).match(/\d+/g) ?? [])
   return [pid, ...children.map(Number).flatMap(stopTree)]
 }

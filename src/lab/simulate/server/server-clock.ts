@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { shimHint } from '../../../stack/host/shim.ts'
+import type { ServerOwner } from './description.ts'
 import { ServerThreads, unlessEnded } from './server-threads.ts'
 
 /** Saved, since a simulation replaces them. */
@@ -58,17 +59,18 @@ export class ServerClock {
   private readonly folder: string
   private readonly fd: number
   private readonly table = Buffer.alloc(offsetOf(SLOT_COUNT))
-  private readonly threads = new ServerThreads()
+  private readonly threads: ServerThreads
   /** Open FIFOs that give turns, by the index of their slot. */
   private readonly turns = new Map<number, number>()
   private nowUs = 0
   private isClosed = false
 
   /** @param seed - source of the server's random numbers; each start needs another */
-  constructor(folder: string, seed: string, owner?: { uid: number; gid: number }) {
+  constructor(folder: string, seed: string, owner?: ServerOwner) {
     const library = join(folder, LIBRARY)
     const file = join(folder, 'clock')
     this.folder = folder
+    this.threads = new ServerThreads(owner)
     this.env = { LD_PRELOAD: library, PUTNEXT_CLOCK: folder }
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
     // The server's user may be unable to read the package.
@@ -180,21 +182,12 @@ export class ServerClock {
   private checkPreloaded(slots: readonly Slot[]): void {
     for (const pid of this.pids) {
       const slot = slots.find(each => each.tid === pid)
-      if (slot && (slot.isParked || !hasDroppedLibrary(pid))) continue
+      // A process keeps its slot when it executes a program that ignores the preload.
+      if (slot && (slot.isParked || !this.threads.lacksLibrary(pid, LIBRARY))) continue
       const name = unlessEnded(() => fs.readFileSync(`/proc/${pid}/comm`, 'latin1').trim())
       throw new Error(
         `${name} did not load ${LIBRARY}, so it cannot follow virtual time. Use a build that is linked dynamically to glibc and is not setuid, and a TMPDIR that is not mounted noexec.`,
       )
     }
-  }
-}
-
-/** A process keeps its slot when it executes a program that ignores the preload. */
-function hasDroppedLibrary(pid: number): boolean {
-  try {
-    return !fs.readFileSync(`/proc/${pid}/maps`, 'latin1').includes(LIBRARY)
-  } catch {
-    // In a container, root may not read the maps of another user.
-    return false
   }
 }

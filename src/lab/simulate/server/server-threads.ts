@@ -1,55 +1,68 @@
 /** Finds out from /proc when all threads of a real server sleep. */
-import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs'
+import { closeSync, constants, openSync, readdirSync, readFileSync, readSync } from 'node:fs'
+import { fileCalls, hasCode, type Identity, OWN_IDENTITY } from '../../../stack/host/file-calls.ts'
+import type { ServerOwner } from './description.ts'
 
 interface Thread {
-  /** The open status file. It stays with its thread, even if the id is used again. */
-  readonly fd: number
+  /** The open files `status` and `syscall`. They stay with their thread, even if the id is used again. */
+  readonly status: number
+  readonly syscall: number | undefined
   /** State and counts of context switches when the thread was last seen asleep. */
   switches: string
   pid: number
   isZombie: boolean
+  /** True if `syscall` could not be read in the last look. */
+  isOpaque: boolean
 }
 
 const buffer = Buffer.alloc(16_384)
+let hasWarned = false
 
-/** A thread's files can vanish at any time. @returns `undefined` if the thread has ended */
-export function unlessEnded<T>(read: () => T): T | undefined {
+/** @returns `undefined` if `work` fails with one of the codes */
+function unless<T>(codes: readonly string[], work: () => T): T | undefined {
   try {
-    return read()
+    return work()
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' || code === 'ESRCH') return undefined
+    if (hasCode(error, ...codes)) return undefined
     throw error
   }
 }
 
-const statusOf = ({ fd }: Thread): string | undefined =>
-  unlessEnded(() => buffer.toString('latin1', 0, readSync(fd, buffer, 0, buffer.length, 0)))
+/** A thread and its files can vanish at any time. */
+export const unlessEnded = <T>(work: () => T): T | undefined => unless(['ENOENT', 'ESRCH'], work)
+const unlessHidden = <T>(work: () => T): T | undefined => unless(['ENOENT', 'ESRCH', 'EACCES', 'EPERM'], work)
 
-/**
- * A thread shows the state S before it sleeps, and also within calls that do not sleep, such as waitpid with WNOHANG.
- * For this file, Linux waits until the thread has left the processor, or reports that it goes on.
- */
-function onlySeemsAsleep(tid: number): boolean {
-  try {
-    return readFileSync(`/proc/${tid}/task/${tid}/syscall`, 'latin1').startsWith('running')
-  } catch {
-    // Without the right to trace the thread, its state is all that we have.
-    return false
-  }
+const textOf = (fd: number): string => buffer.toString('latin1', 0, readSync(fd, buffer, 0, buffer.length, 0))
+
+function warnOnce(): void {
+  if (hasWarned) return
+  hasWarned = true
+  process.emitWarning(
+    "simulate cannot read a server's /proc/PID/syscall, so runs of one seed can differ on a busy machine. Check that kernel.yama.ptrace_scope is 0 or 1, and that the server does not change its user.",
+  )
 }
 
 export class ServerThreads {
   readonly all = new Map<number, Thread>()
+  /** The server's user, who may trace it. Root may not, if it lacks CAP_SYS_PTRACE as in most containers. */
+  private readonly user: Identity
+  /** Set when this process was denied a read, and has to make it as the server's user. */
+  private readsAsUser = false
   /** The thread that was last seen awake. */
   private awake: number | undefined
+
+  constructor(owner: ServerOwner | undefined) {
+    this.user = owner ? Uint32Array.of(owner.uid, owner.gid) : OWN_IDENTITY
+  }
 
   /** @returns true if the thread exists and was not watched before */
   add(tid: number): boolean {
     if (this.all.has(tid)) return false
-    const fd = unlessEnded(() => openSync(`/proc/${tid}/task/${tid}/status`, 'r'))
-    if (fd !== undefined) this.all.set(tid, { fd, switches: '', pid: tid, isZombie: false })
-    return fd !== undefined
+    const status = unlessEnded(() => openSync(`/proc/${tid}/task/${tid}/status`, 'r'))
+    if (status === undefined) return false
+    const syscall = unlessHidden(() => openSync(`/proc/${tid}/task/${tid}/syscall`, 'r'))
+    this.all.set(tid, { status, syscall, switches: '', pid: tid, isZombie: false, isOpaque: false })
+    return true
   }
 
   expectAwake(tid: number): void {
@@ -63,39 +76,72 @@ export class ServerThreads {
   areAsleep(): boolean {
     if (this.awake) this.look(this.awake)
     if (this.awake) return false
-    for (;;) {
-      let hasChanged = false
+    for (let hasChanged = true; hasChanged; ) {
+      hasChanged = false
       for (const tid of this.all.keys()) {
         if (this.look(tid)) hasChanged = true
         if (this.awake) return false
       }
-      if (!hasChanged) return true
+    }
+    for (const { isOpaque, isZombie } of this.all.values()) if (isOpaque && !isZombie) warnOnce()
+    return true
+  }
+
+  /** @returns false also if the process's memory map is hidden */
+  lacksLibrary(pid: number, name: string): boolean {
+    const fd = unlessHidden(() =>
+      fileCalls.open(this.user, -1, `/proc/${pid}/maps`, constants.O_RDONLY).now(),
+    )
+    if (fd === undefined) return false
+    try {
+      return unlessHidden(() => readFileSync(fd, 'latin1'))?.includes(name) === false
+    } finally {
+      closeSync(fd)
     }
   }
 
   close(): void {
-    for (const { fd } of this.all.values()) closeSync(fd)
-    this.all.clear()
+    for (const tid of this.all.keys()) this.remove(tid)
     this.awake = undefined
+  }
+
+  private remove(tid: number): void {
+    const { status, syscall } = this.all.get(tid)!
+    closeSync(status)
+    if (syscall !== undefined) closeSync(syscall)
+    this.all.delete(tid)
+  }
+
+  /**
+   * A thread shows the state S before it sleeps, and also within calls that do not sleep, such as waitpid with WNOHANG.
+   * For the file `syscall`, Linux waits until the thread has left the CPU, or reports that it goes on.
+   */
+  private callOf({ syscall }: Thread): string | undefined {
+    if (syscall === undefined) return undefined
+    return unlessHidden(() => {
+      const call = this.readsAsUser ? undefined : unless(['EPERM'], () => textOf(syscall))
+      this.readsAsUser = call === undefined
+      return call ?? fileCalls.read(this.user, syscall).now()
+    })
   }
 
   /** @returns whether the thread has run since the last look */
   private look(tid: number): boolean {
     const thread = this.all.get(tid)!
-    const status = statusOf(thread)
-    const wasAwake = this.awake === tid
+    // This read comes first, so that the counts show each run that has ended before it.
+    const call = thread.isZombie ? '' : this.callOf(thread)
+    thread.isOpaque = call === undefined
+    this.awake = tid
+    if (call?.startsWith('running')) return true
+    const status = unlessEnded(() => textOf(thread.status))
+    const state = status && /^State:\s+(.)/m.exec(status)![1]
+    if (status && state !== 'S' && state !== 'Z') return true
     this.awake = undefined
-    if (status === undefined) {
-      closeSync(thread.fd)
-      return this.all.delete(tid)
-    }
-    const state = /^State:\s+(.)/m.exec(status)![1]
-    const switches = state + status.slice(status.indexOf('\nvoluntary_ctxt_switches'))
-    const hasRun = wasAwake || switches !== thread.switches
-    if (state !== 'Z' && (state !== 'S' || (hasRun && onlySeemsAsleep(tid)))) {
-      this.awake = tid
+    if (!status) {
+      this.remove(tid)
       return true
     }
+    const switches = state + status.slice(status.indexOf('\nvoluntary_ctxt_switches'))
     if (switches === thread.switches) return false
     thread.switches = switches
     thread.pid = Number(/^Tgid:\s+(\d+)/m.exec(status)![1])
