@@ -78,6 +78,17 @@ describe('a link', () => {
       expect(await transit(sim, a, b)).toEqual([1, 1])
     }))
 
+  it('stays cut in one direction when the cut of the other ends', () =>
+    withPair({}, async (sim, a, b) => {
+      await sim.cut(a, b, { from: a, for: '1m' })
+      await sim.cut(b, a, { from: b, for: '1s' })
+      await sim.sleep('2s')
+      expect(await transit(sim, a, b)).toEqual([])
+      expect(await transit(sim, b, a)).toEqual([1, 1])
+      await sim.sleep('1m')
+      expect(await transit(sim, a, b)).toEqual([1, 1])
+    }))
+
   it('that is cut has no detour through a third host', () =>
     withPair({}, async (sim, a, b) => {
       const c = await sim.host('c', IDLE)

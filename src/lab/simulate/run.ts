@@ -185,7 +185,16 @@ export class SeedRun {
 
   async undoLater(event: LabEvent): Promise<void> {
     await this.stage.world.delay(event.forMs!)
-    await this.play(...endingEvents(event, this.stage.topology))
+    await this.playInTurn(() => [...endingEvents(event, this.stage.topology), ...this.oppositeCut(event)])
+  }
+
+  /** A lab joins both directions at the end of a one-way cut. Returns the event that cuts the other one again. */
+  private oppositeCut({ action, targets, options: { from } }: LabEvent): LabEvent[] {
+    if (action !== 'cut' || from === undefined) return []
+    const { cuts, links } = this.stage.faultState()
+    if (!cuts.some(cut => cut.link === targets[0] && cut.from !== from)) return []
+    const other = links.find(({ name }) => name === targets[0])!.ends.find(({ node }) => node !== from)!
+    return [{ atMs: 0, action, targets, options: { from: other.node } }]
   }
 
   /** Drawn faults meet those of the test, so a host may already be down, or up. */
