@@ -38,12 +38,13 @@ function collectWarnings(): () => string {
 
 test('a host has its own temporary folder and inherits the home, unless "env" names others', () =>
   simulate(QUIET, async sim => {
-    const folders = () => [os.tmpdir(), os.homedir(), os.userInfo().homedir]
+    const folders = () => [os.tmpdir(), os.homedir()]
     const home = await sim.outside(os.homedir)
     const a = await sim.host('a', IDLE)
     const b = await sim.host('b', IDLE, { env: { TMPDIR: '/scratch/', HOME: '/users/b' } })
-    expect(await a.run(folders)).toEqual([a.folder, home, home])
-    expect(await b.run(folders)).toEqual(['/scratch', '/users/b', '/users/b'])
+    expect(await a.run(folders)).toEqual([a.folder, home])
+    expect(await b.run(folders)).toEqual(['/scratch', '/users/b'])
+    expect(await b.run(() => os.userInfo())).toEqual(os.userInfo())
     expect(sim.folder.startsWith(os.tmpdir())).toBe(true)
   }))
 
@@ -102,6 +103,11 @@ test('events, files, histograms, the console and new contexts have virtual time'
       expect(new File([], 'x', { lastModified: 7 }).lastModified).toBe(7)
       expect(vm.compileFunction('return +new Date()', [], { parsingContext: context })()).toBe(START + HOUR)
       expect(new vm.Script('Date.now()').runInNewContext()).toBe(START + HOUR)
+      expect(vm.runInNewContext('Date.now()', { Intl })).toBe(START + HOUR)
+      expect(new (PerformanceMark as Untyped)('x').startTime).toBe(HOUR)
+      expect(performance.measure('x', 'nodeStart').duration).toBe(HOUR)
+      performance.clearMarks(performance.mark('x').name)
+      expect(() => performance.measure('x', 'x')).toThrow('has not been set')
       expect(vm.runInNewContext('Date', { Date: 7 })).toBe(7)
       expect(Object.keys(context)).toEqual(['kept'])
       const own = new console.Console(fs.createWriteStream('', { fd: 1, autoClose: false }))
@@ -236,6 +242,7 @@ describe.runIf(Number.parseInt(process.versions.node, 10) >= 22)('node:sqlite', 
         database.exec("pragma trusted_schema = off; create table u (at check (date(at) < date('now')))")
         database.exec('insert into t default values')
         expect(valueIn(database, 'random()')).toBe('4.0')
+        expect(valueIn(database, "'pragma trusted_schema=off'")).toBe("'pragma trusted_schema=off'")
       })
     })
     expect(warnings()).toMatch(/'now' in a CHECK.*\n.*trusted_schema/)

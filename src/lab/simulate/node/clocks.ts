@@ -24,8 +24,8 @@ function mapGetter(patches: Patches, object: object, key: string, map: (value: U
   })
 }
 
-export function patchDates(patches: Patches, global: Untyped = globalThis): void {
-  const { Date: RealDate, Intl: intl, Temporal: temporal } = global
+export function patchDate(patches: Patches, global: Untyped): void {
+  const RealDate = global.Date
   patches.swap(RealDate, 'now', wallMs)
   // A proxy shares the prototype, so `instanceof` holds for dates from before, during and after a simulation.
   const virtual: DateConstructor = new Proxy(RealDate as DateConstructor, {
@@ -39,14 +39,17 @@ export function patchDates(patches: Patches, global: Untyped = globalThis): void
   })
   patches.set(RealDate.prototype, 'constructor', virtual)
   patches.set(global, 'Date', virtual)
+}
 
+export function patchFormats(patches: Patches, intl: Untyped): void {
   const formats = intl.DateTimeFormat.prototype
   mapGetter(patches, formats, 'format', format => (date: unknown) => format(orNow(date)))
   patches.swap(formats, 'formatToParts', function (_, [date], original) {
     return original.call(this, orNow(date))
   })
+}
 
-  const { Now, Instant } = temporal ?? { Now: {} }
+export function patchTemporal(patches: Patches, { Now, Instant }: Untyped): void {
   patches.swap(Now, 'instant', life => Instant.fromEpochMilliseconds(wallMs(life)))
   patches.swap(Now, 'zonedDateTimeISO', (_, [zone = Now.timeZoneId()]) =>
     Now.instant().toZonedDateTimeISO(zone),
@@ -57,6 +60,22 @@ export function patchDates(patches: Patches, global: Untyped = globalThis): void
 
 /** Times of a life's marks by name, in ms. Node has one table for all hosts. */
 const marksOf = perLife(() => new Map<unknown, number>())
+
+/** Names of Node's own marks, which all stand at the start of a life. */
+const MILESTONES = /^(?:nodeStart|v8Start|environment|bootstrapComplete|loopStart)$/
+
+/** The test's body may also name a mark of its runner, which Node looks up. */
+function timeOfMark(life: Life, name: string): number | string {
+  const ms = MILESTONES.test(name) ? 0 : marksOf(life).get(name)
+  if (ms === undefined && life.node)
+    throw new DOMException(`The "${name}" performance mark has not been set`, 'SyntaxError')
+  return ms ?? name
+}
+
+const withStart = (life: Life, [name, options]: Untyped[]): unknown[] => [
+  name,
+  { ...options, startTime: options?.startTime ?? uptimeMs(life) },
+]
 
 function patchPerformance(patches: Patches): void {
   const prototype = Object.getPrototypeOf(performance)
@@ -69,15 +88,24 @@ function patchPerformance(patches: Patches): void {
   })
   patches.swap(prototype, 'now', uptimeMs)
   mapGetter(patches, prototype, 'timeOrigin', real => currentLife()?.startWallMs ?? real)
-  patches.swap(prototype, 'mark', function (life, [name, options], original) {
-    const mark = original.call(this, name, { ...options, startTime: options?.startTime ?? uptimeMs(life) })
+  patches.swapClass([perfHooks, globalThis], ['PerformanceMark'], (life, args, construct) =>
+    construct(args.length === 0 ? args : withStart(life, args)),
+  )
+  patches.swap(prototype, 'clearMarks', function (life, [name], original) {
+    original.call(this, name)
+    if (name === undefined) marksOf(life).clear()
+    else marksOf(life).delete(`${name}`)
+  })
+  patches.swap(prototype, 'mark', function (life, args, original) {
+    const mark = original.apply(this, withStart(life, args))
     marksOf(life).set(mark.name, mark.startTime)
     return mark
   })
   patches.swap(prototype, 'measure', function (life, [name, from, to], original) {
     const span = { end: to, ...(typeof from === 'string' ? { start: from } : from) }
     if (span.start === undefined || span.duration === undefined) span.end ??= uptimeMs(life)
-    for (const side of ['start', 'end']) span[side] = marksOf(life).get(span[side]) ?? span[side]
+    for (const side of ['start', 'end'])
+      if (typeof span[side] === 'string') span[side] = timeOfMark(life, span[side])
     return original.call(this, name, span)
   })
 }
@@ -147,7 +175,9 @@ function patchHistograms(patches: Patches): void {
 }
 
 export function patchClocks(patches: Patches): void {
-  patchDates(patches)
+  patchDate(patches, globalThis)
+  patchFormats(patches, Intl)
+  if ('Temporal' in globalThis) patchTemporal(patches, Reflect.get(globalThis, 'Temporal'))
   patchStamps(patches)
   patchHistograms(patches)
   patchPerformance(patches)

@@ -3,7 +3,7 @@ import vm from 'node:vm'
 import { outsideLives } from '../life.ts'
 import { Patches, type Untyped } from '../patches.ts'
 import { fraction, spareRandomOf } from './chance.ts'
-import { patchDates } from './clocks.ts'
+import { patchDate, patchFormats, patchTemporal } from './clocks.ts'
 
 const patched = new WeakSet<object>()
 const FIND_GLOBAL = new vm.Script('[this, {}]')
@@ -17,7 +17,9 @@ function patchContext(context: vm.Context): vm.Context {
     Object.prototype.isPrototypeOf.call(Object.getPrototypeOf(sample), global[name])
   // These are never undone, so that the context can be freed. Outside lives they have no effect.
   const patches = new Patches()
-  if (isOwn('Date') && isOwn('Intl')) patchDates(patches, global)
+  if (isOwn('Date')) patchDate(patches, global)
+  if (isOwn('Intl')) patchFormats(patches, global.Intl)
+  if (isOwn('Temporal')) patchTemporal(patches, global.Temporal)
   if (isOwn('Math')) patches.swap(global.Math, 'random', life => fraction(spareRandomOf(life)))
   return context
 }

@@ -37,10 +37,6 @@ function patchOs(patches: Patches): void {
       return (TMPDIR || TMP || TEMP || '/tmp').replace(/(.)\/$/, '$1')
     },
     homedir: (_, __, original) => process.env['HOME'] ?? original(),
-    userInfo(_, [options], original) {
-      const homedir = options?.encoding === 'buffer' ? Buffer.from(os.homedir()) : os.homedir()
-      return Object.assign(original(options), { homedir })
-    },
     cpus: life => Array.from({ length: CPUS }, () => cpuOf(life)),
     availableParallelism: () => CPUS,
     loadavg: () => [0, 0, 0],

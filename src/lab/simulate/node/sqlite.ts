@@ -21,7 +21,9 @@ const CALL_FOR_NOW = /'now'|\b(?:date|time|datetime|julianday|unixepoch)\s*\(\s*
 /** Beginnings of the expressions in which SQLite forbids "now": constraints, generated columns and indexes. */
 const PURE_EXPRESSION =
   /\bcheck\s*\(|\bas\s*\((?!\s*(?:select|with|values)\b)|\bindex\b[^;(]*\bon\b[^;(]*\(/gi
-const DISTRUST_OF_SCHEMA = /(\bpragma\s+trusted_schema\s*[=(]\s*'?)(?:off|no|false|0)/gi
+/** Also matches strings and comments, so that their text is skipped. */
+const DISTRUST_OF_SCHEMA =
+  /'[^']*'|"[^"]*"|--.*|\/\*[\s\S]*?\*\/|(\bpragma\s+trusted_schema\s*[=(]\s*)(['"]?)(?:off|no|false|0)\2/gi
 
 let sqlite: Untyped
 let plain: SqliteConnection | undefined
@@ -98,7 +100,8 @@ function checkedSql(life: Life, sql: string): string {
         "'now' in a CHECK, index or generated column",
         'Outside a simulation, SQLite refuses its rows.',
       )
-  return sql.replace(DISTRUST_OF_SCHEMA, (_, start) => {
+  return sql.replace(DISTRUST_OF_SCHEMA, (text, start) => {
+    if (start === undefined) return text
     warn(life, "SQLite's trusted_schema", 'It stays on, since the simulated clock needs it.')
     return `${start}on`
   })
