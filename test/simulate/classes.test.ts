@@ -7,7 +7,7 @@ import stream from 'node:stream'
 import tls from 'node:tls'
 import { deprecate, inspect, promisify } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Untyped } from '../../src/lab/simulate/patches.ts'
 import type { Sim } from '../../src/lab/simulate/sim.ts'
 import { simulate } from '../../src/simulate.ts'
@@ -181,6 +181,38 @@ test('a warning that Node gives only once makes no difference between two runs',
   expect(logs).toEqual([['[OLD2] DeprecationWarning: old'], []])
 })
 
+test("a host that gives up root's rights runs on, and the runner keeps them", () =>
+  simulate(QUIET, async sim => {
+    const spies = [vi.spyOn(process, 'getuid').mockReturnValue(0), vi.spyOn(process, 'emitWarning')] as const
+    onTestFinished(() => spies.forEach(spy => void spy.mockRestore()))
+    spies[1].mockImplementation(() => {})
+    const host = await sim.host('a', PROBES)
+    await host.run(({ require }) => require('node:process').setuid('no such user'))
+    expect(spies[1].mock.lastCall?.[0]).toMatch(/host a uses process.setuid\(\). It has no effect/)
+  }))
+
+test("Node calls a host's replacement of a function, and a copy of the module is separate", () =>
+  simulate(QUIET, async sim => {
+    const [a, b] = await hostsOf(sim)
+    await a.run(({ require }) => {
+      const [dns, path] = [require('node:dns'), require('node:path')]
+      const { lookup } = dns
+      dns.lookup = (_: string, ...rest: unknown[]) => lookup('b', ...rest)
+      dns.added = 1
+      expect([path.posix === path, dns.promises === require('node:dns/promises')]).toEqual([true, true])
+    })
+    await b.run(({ require }) => {
+      const dns = require('node:dns')
+      const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(dns))
+      for (const other of [copy, Object.create(dns)]) other.lookup = null
+      expect([typeof dns.lookup, Reflect.ownKeys(dns).includes('added')]).toEqual(['function', false])
+      require('node:net').createServer().listen(80)
+    })
+    const connect = ({ require }: Untyped) => events.once(require('node:net').connect(80, 'any'), 'connect')
+    await a.run(connect)
+    await expect(b.run(connect)).rejects.toMatchObject({ code: 'ENOTFOUND' })
+  }))
+
 const NO_ID = 2 ** 31 - 2
 /** Arguments with which a refused name is called. The tests of the driver and of sockets have the others. */
 const REFUSED_CALLS: Record<string, unknown[]> = {
@@ -189,7 +221,6 @@ const REFUSED_CALLS: Record<string, unknown[]> = {
   'process.chdir': ['.'],
   'process._kill': [NO_ID, 0],
   'tty.WriteStream': [1],
-  'process.setuid': [],
   'process.execve': [],
   'process.openStdin': [],
 }

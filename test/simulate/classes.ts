@@ -52,7 +52,9 @@ Every global, and every export of a built-in module of Node 20, 22, 24 and 26, h
 
 The test's body keeps the runner's state, so its subscribers and hooks see all hosts.
 
-Built-in modules, classes and prototypes are the same objects for all hosts. If one host replaces a member, as in \`http.get = …\`, all hosts get the replacement until the run ends. It stays only if it was made through a setter or is not configurable. Hosts also share \`TZ\`, \`NODE_OPTIONS\` and \`NODE_EXTRA_CA_CERTS\`.
+A host that replaces or adds a member of a built-in module, as in \`http.get = …\`, changes it only for its own start.
+
+Classes, prototypes and global objects such as \`JSON\` are the same for all hosts. So are the modules that are functions, such as \`events\`, \`stream\` and \`module\`. If one host replaces a member there, all hosts get the replacement until the run ends. It stays only if it was made through a setter or is not configurable. Hosts also share \`TZ\`, \`NODE_OPTIONS\` and \`NODE_EXTRA_CA_CERTS\`.
 `
 
 /** Lists of more members stand as "most". */

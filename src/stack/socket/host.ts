@@ -46,7 +46,7 @@ export interface SocketHost {
    */
   findName?(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null>
   /** Resolves names like `dns.lookup`, for sockets without their own lookup. Default: `lookup.ts`. */
-  readonly lookup?: LookupFunction
+  readonly lookup?: LookupFunction | undefined
   /** Only for `putnext/simulate`. */
   readonly program?: HostedProgram
 }

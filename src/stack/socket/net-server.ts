@@ -36,11 +36,11 @@ const nodeListen2 = (net.Server.prototype as NodeServer)._listen2
 
 /** Stands in for `dns.lookup`, which `listen` calls with or without options. */
 const lookupOn =
-  (host: SocketHost) =>
+  (lookup: LookupFunction) =>
   (name: string, ...rest: unknown[]): void => {
     const callback = rest.pop() as Parameters<LookupFunction>[2]
     const [options = {}] = rest as [dns.LookupOptions?]
-    lookupOf(host)(name, options, (error, found, family = 4) =>
+    lookup(name, options, (error, found, family = 4) =>
       callback(
         error,
         options.all && typeof found === 'string' ? [{ address: found, family }] : found,
@@ -121,7 +121,7 @@ export class Server extends NodeServerClass {
     whileReplaced(
       dns,
       'lookup',
-      () => lookupOn(this.#host),
+      () => lookupOn(lookupOf(this.#host)),
       () => Reflect.apply(listen, server, forNode),
     )
   }

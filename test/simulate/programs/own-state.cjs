@@ -4,6 +4,7 @@ const asyncHooks = require('node:async_hooks')
 const cluster = require('node:cluster')
 const channels = require('node:diagnostics_channel')
 const dns = require('node:dns')
+const fs = require('node:fs')
 const http = require('node:http')
 const net = require('node:net')
 const tls = require('node:tls')
@@ -111,6 +112,16 @@ const probes = {
     change: () => performance.mark('probe'),
     look: () => performance.getEntriesByName('probe').length,
   },
+  'measure from a mark': {
+    change: () => performance.mark('start'),
+    look() {
+      try {
+        return performance.measure('since', 'start').name
+      } catch (error) {
+        return error.name
+      }
+    },
+  },
   'capture of errors': {
     change: () => process.setUncaughtExceptionCaptureCallback(() => {}),
     look: () => process.hasUncaughtExceptionCaptureCallback(),
@@ -126,6 +137,23 @@ const probes = {
   prepareStackTrace: {
     change: () => Reflect.set(Error, 'prepareStackTrace', () => 'changed'),
     look: () => new Error('probe').stack === 'changed',
+  },
+  'replaced function': {
+    change() {
+      const { get } = http
+      http.get = function wrapped(...args) {
+        return get(...args)
+      }
+    },
+    look: () => http.get.name,
+  },
+  'function defined anew': {
+    change: () => Object.defineProperty(fs.promises, 'statfs', { value: 'changed' }),
+    look: () => typeof require('node:fs/promises').statfs,
+  },
+  'added member': {
+    change: () => Object.defineProperty(fs, Symbol.for('probe'), { get: () => 1 }),
+    look: () => [Symbol.for('probe') in fs, fs[Symbol.for('probe')]],
   },
   title: property(process, 'title', 'changed'),
   'global symbol': property(globalThis, Symbol.for('probe'), 1),

@@ -6,7 +6,7 @@ import { lookupOf } from '../../../stack/socket/net-classes.ts'
 import { beforeRealLookup, dnsChannel } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { refuseNetwork, socketHostOf } from './socket-host.ts'
+import { refuseNetwork, simulatedLookups, socketHostOf } from './socket-host.ts'
 
 function lookup(life: Life, args: Untyped[], original: Untyped): unknown {
   const [name, given, callback] = typeof args[1] === 'function' ? [args[0], {}, args[1]] : args
@@ -25,7 +25,8 @@ function lookup(life: Life, args: Untyped[], original: Untyped): unknown {
     const all = mapsV4 ? asV6(sorted, (hints & dns.ALL) !== 0) : sorted
     return given?.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)
   }
-  return lookupOf(socketHostOf(life))(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
+  const find = lookupOf({ ...socketHostOf(life), lookup: undefined })
+  return find(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
     life.afterWorkTime(() => answer(error, found)),
   )
 }
@@ -76,10 +77,12 @@ function patchQueries(patches: Patches): void {
 
 export function patchNames(patches: Patches): void {
   patches.swap(dns, 'lookup', lookup)
+  const simulated = dns.lookup
+  simulatedLookups.add(simulated)
   patches.swap(dns.promises, 'lookup', (_life, [name, options], original) => {
     // This form has other rules for its options than the one with a callback.
     if (options !== undefined) void original('127.0.0.1', options)
-    return promisify(dns.lookup)(name, options)
+    return promisify(simulated)(name, options)
   })
   patchQueries(patches)
   patches.swap(dnsChannel.prototype, 'setServers', life =>

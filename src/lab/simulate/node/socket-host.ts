@@ -1,10 +1,12 @@
 /** A life's stack, as sockets see it. Their events run in the life, and they close when it ends. */
 import { AsyncResource } from 'node:async_hooks'
+import dns from 'node:dns'
+import type { LookupFunction } from 'node:net'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { HostedProgram, ProgramHandle, SocketHost } from '../../../stack/socket/host.ts'
 import { outsideCallbacks } from '../../../stack/socket/outside-callbacks.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { type Life, outsideLives, perLife } from '../life.ts'
+import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
 
 /** Fails the test, even if the program catches the error. Test runners print only its message. */
 export function refuseNetwork(life: Life, message: string, hint: string): never {
@@ -12,6 +14,9 @@ export function refuseNetwork(life: Life, message: string, hint: string): never 
   life.fail(error)
   throw error
 }
+
+/** The functions that stand for Node's `dns.lookup` in runs. */
+export const simulatedLookups = new WeakSet<object>()
 
 export const socketHostOf = perLife((life): SocketHost => {
   const { node } = life
@@ -21,6 +26,10 @@ export const socketHostOf = perLife((life): SocketHost => {
     keepalive: node.keepalive,
     get hosts() {
       return node.hosts
+    },
+    // As in Node, sockets use a program's replacement of `dns.lookup`.
+    get lookup() {
+      return currentLife() && !simulatedLookups.has(dns.lookup) ? (dns.lookup as LookupFunction) : undefined
     },
     findName: async (name, family) => {
       const found = await outsideLives(() => node.findName(name, family))

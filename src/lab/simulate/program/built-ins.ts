@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
 import { outsideLives } from '../life.ts'
+import { forgetViews, viewOf } from '../own/members.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 /** Shared objects of this run, with their properties from before a program could change them. */
@@ -40,7 +41,7 @@ function loadDomains(): void {
 
 export function loadBuiltIn(name: string, load: (name: string) => Untyped): Untyped {
   if (name === 'node:domain' && !(EventEmitter as Untyped).usingDomains) loadDomains()
-  return restoreLater(load(name))
+  return viewOf(restoreLater(load(name)))
 }
 
 function restore(): void {
@@ -57,6 +58,7 @@ function restore(): void {
 
 export function keepBuiltIns(patches: Patches): void {
   saved.clear()
+  forgetViews()
   saveClasses(propertiesOf(globalThis))
   // These are behind getters, or are no classes.
   for (const object of [Buffer, inspect.defaultOptions, inspect.styles, performance, crypto])

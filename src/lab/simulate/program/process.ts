@@ -8,6 +8,7 @@ import { format, parseEnv } from 'node:util'
 import { coded } from '../../../stack/socket/index.ts'
 import { passToDomain } from '../internals.ts'
 import { type Life, outsideLives } from '../life.ts'
+import { warn } from '../node/warnings.ts'
 import type { Untyped } from '../patches.ts'
 
 export interface LifeProgramOptions {
@@ -48,9 +49,15 @@ export function makeConsole({ stdout, stderr }: Untyped): Console {
 }
 
 /** Calls that would act on the runner's process, or on another of the machine. */
-const REFUSED_CALLS = 'setuid seteuid setgid setegid setgroups initgroups execve _kill _debugProcess'.split(
-  ' ',
-)
+const REFUSED_CALLS = ['execve', '_kill', '_debugProcess']
+const USER_CALLS = ['setuid', 'seteuid', 'setgid', 'setegid', 'setgroups', 'initgroups']
+
+/** Root must keep its rights, since they are those of all hosts. For other users these calls change nothing, or fail. */
+function keepUser(life: Life, own: Untyped): void {
+  if (own.getuid?.() !== 0 && own.geteuid?.() !== 0) return
+  for (const name of USER_CALLS)
+    own[name] = () => warn(life, `process.${name}()`, 'It has no effect: all hosts keep the rights of root.')
+}
 
 function refuseCalls(life: Life, own: Untyped): void {
   for (const name of REFUSED_CALLS.filter(one => one in own))
@@ -150,6 +157,7 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
   const own: Untyped = Object.setPrototypeOf(members, real)
   if ('finalization' in real) Object.defineProperty(own, 'finalization', { value: finalizationOf(own) })
   refuseCalls(life, own)
+  keepUser(life, own)
   catchErrors(life, own)
   return own.on('warning', printWarning)
 }
