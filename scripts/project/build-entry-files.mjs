@@ -4,22 +4,30 @@
 
 import { writeFileSync } from 'node:fs'
 
-/** @param {string} file an expression for the path or URL of the entry file */
-const findMain = file => `const main = vm.runInThisContext('globalThis')
+/** @param {string} file an expression for the path or URL of the entry file @param {string} jest one for Jest's object */
+const findMain = (file, jest) => `const main = vm.runInThisContext('globalThis')
 main[Symbol.for('putnext.testGlobal')] = new WeakRef(globalThis)
+if (main.Object !== Object) globalThis[Symbol.for('putnext.jest')] = ${jest}
 const load = () => main.process.getBuiltinModule('node:module').createRequire(${file})('./index.js')`
 
 /** @param {string} folder of the simulator's index.js @param {readonly string[]} names that it exports */
 export function writeEntryFiles(folder, names) {
   const common = `const vm = require('node:vm')
-${findMain('__filename')}
+function findJest() {
+  try {
+    return require('@jest/globals').jest
+  } catch {
+    // The context belongs to another runner.
+  }
+}
+${findMain('__filename', 'findJest()')}
 module.exports = load()
 `
   // Node cannot require a module while an import() is loading a part of it, nor from the archives of Yarn. A top-level
   // await would keep Node from requiring this file. So the import is static, and another context leaves its copy unused.
   const module = `import vm from 'node:vm'
 import * as here from './index.js'
-${findMain('import.meta.url')}
+${findMain('import.meta.url', 'import.meta.jest')}
 export const { ${names.join(', ')} } = main.Object === Object ? here : load()
 `
   writeFileSync(`${folder}/entry.cjs`, common)

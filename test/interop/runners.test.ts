@@ -1,6 +1,15 @@
 /** `putnext/simulate` in the projects of users, under each test runner. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -65,6 +74,31 @@ it('works under Jest without a flag, in several files of one process', () => {
   expect(run.output).toContain('Again: PUTNEXT_SEED=1 npx jest asserts.test.js -t asserts')
   expect(run.output).not.toContain('Warning')
   expectGivenUp(run, "npx jest hang.test.js -t 'a shop hangs'")
+})
+
+it("counts the code of hosts in Jest's coverage, and repeats a test with its configuration", () => {
+  const functions = ['hosts', 'direct', 'unused'].map(name => `exports.${name} = () => {\n  return 1\n}\n`)
+  const test = `${REQUIRED}test('covers', () => putnext.simulate({ seeds: 2, record: false }, async sim => {
+    await (await sim.host('a', 'counted.js')).run(({ hosts }) => hosts())
+    const b = await sim.host('b', 'counted.mjs')
+    await b.run(({ fail }) => fail())
+    require('./counted.js').direct()
+    expect(sim.seed).toBe(1)
+  }), 60_000)`
+  const files = {
+    'counted.js': functions.join(''),
+    'counted.mjs': "await null\nexport const fail = () => console.log(new Error('no stock').stack)",
+    'a.test.js': test,
+    'own.json': '{ "collectCoverage": true, "coverageReporters": ["lcovonly"] }',
+  }
+  const { output, project } = runProject(files, [...JEST, '--config', 'own.json'])
+  const lines = readFileSync(join(project, 'coverage/lcov.info'), 'utf8').match(/^(SF|DA):.*/gm)
+  // The failing seed runs twice, and the test's own import loads the file once more.
+  expect(lines!.join(' ')).toBe(
+    'SF:counted.js DA:1,4 DA:2,3 DA:4,4 DA:5,3 DA:7,4 DA:8,0 SF:counted.mjs DA:1,3 DA:2,3',
+  )
+  expect(output).toContain('Again: PUTNEXT_SEED=2 npx jest --config own.json a.test.js -t covers')
+  expect(output).toMatch(/b\| Error: no stock\n +b\| +at .*counted.mjs:2:39/)
 })
 
 it("works in Jest's ES modules", () => {

@@ -65,6 +65,17 @@ it.each([
   expect(await logOf(directory, 'src/main.ts')).toEqual(["Large 3 [ 'set' ] true", 'src/items/index.ts:6:32'])
 })
 
+it('takes the referenced configuration that includes a file', async () => {
+  const files = {
+    ...SHOP,
+    'tsconfig.json': '{ "files": [], "references": [{ "path": "./tools.json" }, { "path": "./app" }] }',
+    'tools.json': '{ "exclude": ["src"] }',
+    'app/tsconfig.json': '{ "extends": "../config/base", "include": ["../src/**/*.ts"] }',
+  }
+  const log = await logOf(project(files, ESBUILD), 'src/main.ts')
+  expect(log[0]).toBe("Large 3 [ 'set' ] true")
+})
+
 it('refuses metadata of decorators with esbuild, which would leave it out', async () => {
   const config = '{ "extends": "./config/base.json", "compilerOptions": { "emitDecoratorMetadata": true } }'
   const directory = project({ ...SHOP, 'tsconfig.json': config }, ESBUILD)
@@ -143,6 +154,17 @@ it('c8 and node --test report the lines that ran, together with those of the tes
     })
     expect(missed).toEqual(['7,8', '7,8', '7,8,10,11', '7,8,10,11'])
   }
+})
+
+it('counts a worker that is ended without the event exit, as those of Jest and vitest are', () => {
+  const test = `import { simulate } from 'putnext/simulate'
+    for (const name of ['used', 'direct'])
+      await simulate(async sim => (await sim.host('a', 'a.mjs')).run(all => all[name]('x')))
+    process.removeAllListeners('exit')`
+  const host = covered("import { join } from 'node:path'", () => 'export ')
+  const directory = project({ 'a.mjs': host, 'test.mjs': test }, { putnext: '.' })
+  const c8 = [resolve('node_modules/c8/bin/c8.js'), '--include=a.mjs', process.execPath, 'test.mjs']
+  expect(node(directory, c8)).toMatch(/a\.mjs .*\| 7-8 /)
 })
 
 it("hosts import and require packages from the zip files of Yarn's Plug'n'Play", () => {

@@ -36,6 +36,12 @@ function headOf(path: string): string {
   }
 }
 
+/** Returns the last three lines of a log. A stack keeps only its first frame, so that its message shows. */
+export function lastWordsOf(log: readonly string[]): string[] {
+  const isFrame = (line = ''): boolean => /^\s+at \S/.test(line)
+  return log.filter((line, at) => !(isFrame(line) && isFrame(log[at - 1]))).slice(-3)
+}
+
 export const asError = (thrown: unknown): Error =>
   thrown instanceof Error || types.isNativeError(thrown) ? thrown : new Error(inspect(thrown))
 

@@ -59,7 +59,9 @@ function addHost(run: SeedRun, name: string, source: string | object, options?: 
     /^file:/.test(`${source}`) ? fileURLToPath(source) : `${source}`,
   )
   if (!existsSync(file))
-    refuse(`host ${name}: there is no file ${file}; paths begin at the option "directory"`)
+    refuse(
+      `host ${name}: there is no file ${file}; paths begin at the working directory, or the option "directory"`,
+    )
   const folder = join(run.folder, name)
   const program = new HostProgram({
     file,

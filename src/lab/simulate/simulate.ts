@@ -28,10 +28,11 @@ import {
   simulateSchema,
 } from './options.ts'
 import { Patches } from './patches.ts'
+import { correctReports } from './program/coverage.ts'
 import { patchPrograms } from './program/program.ts'
 import { formatStacks } from './program/stacks.ts'
 import { RunRecorder } from './recorder.ts'
-import { asError, saveRecording, signatureOf, withMessage } from './report.ts'
+import { asError, lastWordsOf, saveRecording, signatureOf, withMessage } from './report.ts'
 import { SeedRun } from './run.ts'
 import { type CallingTest, followTests } from './runner/calling-test.ts'
 import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
@@ -112,7 +113,7 @@ const commandOf = ({ faults, command }: SimulatedTest, seed: number): string =>
 const lastLinesOf = ({ programs, disks }: SeedRun): string[] =>
   [...programs].flatMap(([name, { log }]) => {
     const loss = disks?.losses.get(name)
-    const last = log.slice(-3)
+    const last = lastWordsOf(log)
     return (loss && !last.includes(loss) ? [loss, ...last] : last).map(line => `${name}| ${line}`)
   })
 
@@ -295,6 +296,6 @@ export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): 
       const test = { ...settings, ...caller, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
       return untilGivenUp(caller, signal, signals => runTest({ ...test, ...signals }))
     })
-    return results as Promise<SeedResult<T>[]>
+    return results.finally(correctReports) as Promise<SeedResult<T>[]>
   }
 }

@@ -16,6 +16,9 @@ type CountedScript = { scriptId: string; url: string; functions: CountedFunction
 
 const FOLDER = process.env['NODE_V8_COVERAGE'] && resolve(process.env['NODE_V8_COVERAGE'])
 
+/** Scripts by V8's id, since only a script's first report has its whole length. */
+const known = new Map<string, HostScript>()
+
 /** Returns a function that moves a range into the source, or drops it if a compiler added its code. */
 function moverOf(script: HostScript): (range: CountedRange) => CountedRange[] {
   const starts = lineStartsOf(script.source)
@@ -55,8 +58,7 @@ function inSource(script: HostScript, functions: CountedFunction[]): CountedFunc
   return [{ ...body, functionName: '', ranges: [whole, ...blocks.flatMap(move)] }, ...own]
 }
 
-/** @param known - scripts by V8's id, since only a script's first report has its whole length */
-function correct(path: string, known: Map<string, HostScript>): void {
+function correct(path: string): void {
   const report = JSON.parse(readFileSync(path, 'utf8'))
   // The tools would apply the maps of a loader such as tsx to our offsets too.
   const mapped = Object.keys(report['source-map-cache'] ?? {}).filter(url => !url.includes('/node_modules/'))
@@ -76,13 +78,14 @@ function correct(path: string, known: Map<string, HostScript>): void {
   rmSync(path)
 }
 
-function correctReports(): void {
+/** Follows each test too, since Jest and vitest end their workers without the event `exit`. */
+export function correctReports(): void {
+  if (!FOLDER) return
   // Without child processes, Node's test runner has made its report and removed the folder by now.
   if (process.env['NODE_V8_COVERAGE']) takeCoverage()
-  if (!existsSync(FOLDER!)) return
+  if (!existsSync(FOLDER)) return
   const isOwn = new RegExp(`^coverage-${process.pid}-\\d+-${threadId}\\.json$`)
-  const known = new Map<string, HostScript>()
-  for (const name of readdirSync(FOLDER!).sort()) if (isOwn.test(name)) correct(join(FOLDER!, name), known)
+  for (const name of readdirSync(FOLDER).sort()) if (isOwn.test(name)) correct(join(FOLDER, name))
 }
 
 export function correctCoverageAtExit(): void {

@@ -16,6 +16,7 @@ import { LifeModules } from './modules.ts'
 import { type LifeProgramOptions, makeConsole, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
 import { resolveFile } from './resolve.ts'
+import { patchRunnerCoverage } from './runner-coverage.ts'
 import { ProgramSources } from './sources.ts'
 import { patchStacks } from './stacks.ts'
 
@@ -91,6 +92,7 @@ export function patchPrograms(patches: Patches): void {
   useEnvProxies = patchProxies(patches, globals.undiciOf)
   patchStacks(patches)
   correctCoverageAtExit()
+  patchRunnerCoverage(patches)
   patchOwnState(patches)
   keepBuiltIns(patches)
 }

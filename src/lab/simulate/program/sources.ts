@@ -7,6 +7,7 @@ import { outsideLives } from '../life.ts'
 import { type LoaderHooks, refuse, type TransformedCode } from '../options.ts'
 import { compilerFor, compileTypeScript } from './compilers.ts'
 import { isDeclaredModule, isTyped, type LoadingCall, resolveFile } from './resolve.ts'
+import { instrumenter, isCompiledToCommon } from './runner-coverage.ts'
 import { HostScript } from './script.ts'
 import { configAbove } from './tsconfig.ts'
 
@@ -49,10 +50,12 @@ const orAdvise: Translator = (text, file, isModule) => {
 
 function translate(file: string, translator: Translator): HostScript | undefined {
   const source = new TextDecoder().decode(readFileSync(file)).replace(/^#!/, '//')
-  const isModule = isDeclaredModule(file)
+  const isDeclared = isDeclaredModule(file)
   try {
-    const output = translator(source, file, isModule)
+    const output = translator(source, file, isDeclared)
     if (output === undefined) return undefined
+    // ts-jest makes CommonJS of ES modules too.
+    const isModule = isDeclared && (typeof output === 'string' || !isCompiledToCommon(output.code))
     try {
       return new HostScript(file, source, output, isModule)
     } catch (error) {
@@ -128,7 +131,14 @@ export class ProgramSources {
   }
 
   scriptOf(file: string): HostScript {
-    return outsideLives(() => this.transformed(file) ?? cached(file, this.translatorOf(file))!)
+    return outsideLives(
+      () => this.transformed(file) ?? this.counted(file) ?? cached(file, this.translatorOf(file))!,
+    )
+  }
+
+  private counted(file: string): HostScript | undefined {
+    const translator = instrumenter()
+    return translator && cached(file, translator)
   }
 
   private translatorOf(file: string): Translator {

@@ -1,7 +1,7 @@
 /** Reads the tsconfig.json that applies to a file. */
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, isAbsolute, join, resolve } from 'node:path'
+import { dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { refuse } from '../options.ts'
 import type { Untyped } from '../patches.ts'
 
@@ -12,11 +12,17 @@ export interface ProjectConfig {
   readonly options: Readonly<Record<string, Untyped>>
   /** Folder of the file that declares `paths`. */
   readonly pathsFolder?: string | undefined
+  /** `files`, `include` and `exclude`, as absolute patterns. */
+  readonly lists?: Readonly<Record<string, readonly string[]>>
+  /** Paths of the configurations that it refers to. */
+  readonly references?: readonly string[]
 }
 
 const STRING_OR_COMMENT = /("(?:\\.|[^"\\])*")|\/\/.*|\/\*[\s\S]*?\*\//g
 const STRING_OR_LAST_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[\]}])/g
+const WILDCARDS: Record<string, string> = { '**/': '(?:.*/)?', '*': '[^/]*', '?': '[^/]' }
 
+/** Configurations by folder, and referenced ones by file. Each is read once in a process. */
 const configs = new Map<string, ProjectConfig>()
 
 export const isFile = (path: string): boolean => {
@@ -55,21 +61,52 @@ function findBase(name: string, from: string): string {
 /** @param below - the files that extend this one, beginning with the project's own */
 function read(file: string, below: readonly string[] = []): ProjectConfig {
   if (below.includes(file)) refuse(`${file} extends itself`)
-  const { extends: names = [], compilerOptions: own = {} } = parse(file, below[0] ?? file)
+  const json = parse(file, below[0] ?? file)
+  const { extends: names = [], compilerOptions: own = {} } = json
+  const absolute = (path: string): string => resolve(dirname(file), path)
   const bases = [names].flat().map(name => read(findBase(name, file), [...below, file]))
-  if (own.baseUrl) own.baseUrl = resolve(dirname(file), own.baseUrl)
+  if (own.baseUrl) own.baseUrl = absolute(own.baseUrl)
   const options = Object.assign({}, ...bases.map(base => base.options), own)
   const pathsFolder = own.paths ? dirname(file) : bases.findLast(base => base.pathsFolder)?.pathsFolder
-  return { file, options, pathsFolder }
+  const lists = Object.assign({}, ...bases.map(base => base.lists))
+  for (const key of ['files', 'include', 'exclude']) if (json[key]) lists[key] = json[key].map(absolute)
+  const references = json.references?.map(({ path }: Untyped) => absolute(path))
+  return { file, options, pathsFolder, lists, references }
 }
 
-/** Returns the nearest tsconfig.json, which is read once in a process. */
-export function configAbove(path: string): ProjectConfig {
+function nearestConfig(path: string): ProjectConfig {
   const folder = dirname(path)
   if (folder === path) return { options: {} }
   const file = join(folder, 'tsconfig.json')
-  if (!configs.has(folder)) configs.set(folder, isFile(file) ? read(file) : configAbove(folder))
+  if (!configs.has(folder)) configs.set(folder, isFile(file) ? read(file) : nearestConfig(folder))
   return configs.get(folder)!
+}
+
+/** Returns true if a pattern of `include` or `exclude` names the file, or a folder above it. */
+function matches(pattern: string, file: string): boolean {
+  const slashed = (path: string): string => `${path.replaceAll(sep, '/')}/`
+  const source = slashed(pattern).replace(/\*\*\/|\W/g, sign => WILDCARDS[sign] ?? `\\${sign}`)
+  return new RegExp(`^${source}`).test(slashed(file))
+}
+
+function includes({ file: own, lists = {} }: ProjectConfig, file: string): boolean {
+  const { files, include = files ? [] : [dirname(own!)], exclude = [] } = lists
+  const isIn = (patterns: readonly string[]): boolean => patterns.some(one => matches(one, file))
+  return files?.includes(file) || (isIn(include) && !isIn(exclude))
+}
+
+function referenced(path: string): ProjectConfig[] {
+  const file = isFile(path) ? path : join(path, 'tsconfig.json')
+  if (!isFile(file)) return []
+  if (!configs.has(file)) configs.set(file, read(file))
+  return [configs.get(file)!]
+}
+
+/** Returns the nearest tsconfig.json, or else the first of its references that includes the file. */
+export function configAbove(file: string): ProjectConfig {
+  const nearest = nearestConfig(file)
+  if (!nearest.references || includes(nearest, file)) return nearest
+  return nearest.references.flatMap(referenced).find(one => includes(one, file)) ?? nearest
 }
 
 /** Returns the places that `paths` gives for a name. An exact key wins, and then the longest prefix. */

@@ -142,6 +142,19 @@ function followNodeTests(): () => RunnerTest {
   }
 }
 
+/** Returns the runner's option for its configuration. A worker lacks the arguments, but knows the script of npm. */
+function configOption(runner: string): string {
+  const name = /jest|vitest|mocha/.exec(runner)?.[0]
+  if (name === undefined) return ''
+  const commands = (process.env['npm_lifecycle_script'] ?? '')
+    .split(/[&|;]/)
+    .filter(one => one.includes(name))
+  const line = [...process.argv.map(quoted), commands.length === 1 ? commands[0] : ''].join(' ')
+  const option = name === 'mocha' ? '--config' : '--config|-c'
+  const value = new RegExp(` (?:${option})[ =]('[^']*'|"[^"]*"|\\S+)`).exec(line)?.[1]
+  return value ? ` --config ${value}` : ''
+}
+
 /** Must be called before the runner starts its tests. @returns a function that describes the calling test */
 export function followTests(): (body: unknown) => CallingTest {
   const otherTest = followMocha() ?? followNodeTests()
@@ -154,6 +167,7 @@ export function followTests(): (body: unknown) => CallingTest {
       : ''
     const hash = createHash('sha256').update(`${file} ${test.id ?? body}`)
     const id = `test-${hash.digest('hex').slice(0, 8)}`
-    return { id, command: `${runner} ${file}${selection}`, signal, timeoutMs, isKilled }
+    const command = `${runner}${configOption(runner)} ${file}${selection}`
+    return { id, command, signal, timeoutMs, isKilled }
   }
 }
