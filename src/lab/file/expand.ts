@@ -117,7 +117,6 @@ function expandNode(
   number: number,
   complain: Complain,
 ): LabNode {
-  const defaults = input.defaults?.node ?? {}
   const pool = poolOf(input, 'nodes')
   const assigned = (): string[] => [
     hostAt(subnetAt(pool.ipv4, 24, number), 2),
@@ -134,21 +133,20 @@ function expandNode(
     ['nodes', name, 'addresses'],
     complain,
   )
-  const offload = node.offload ?? defaults.offload ?? true
-  const joinDatagrams = isStack && (node.joinDatagrams ?? defaults.joinDatagrams) === true
+  const offload = node.offload ?? true
+  const joinDatagrams = isStack && node.joinDatagrams === true
   if (joinDatagrams && !offload)
     complain(
       ['nodes', name],
       '"joinDatagrams" needs "offload"; set {joinDatagrams: false} or {offload: true}',
     )
-  const dns = node.dns ?? defaults.dns
-  const services = node.services ?? (isStack ? (defaults.services ?? {}) : {})
+  const { dns, services = {} } = node
   return {
     name,
     kind: node.kind,
     addresses,
     kernel,
-    mtu: node.mtu ?? defaults.mtu ?? MTU_DEFAULT,
+    mtu: node.mtu ?? MTU_DEFAULT,
     offload,
     ...(joinDatagrams ? { joinDatagrams } : {}),
     ...((node.processors ?? 1) === 1 ? {} : { processors: node.processors! }),
@@ -159,10 +157,10 @@ function expandNode(
     ...(node.silent === undefined ? {} : { silent: node.silent }),
     ...(node.forward === undefined ? {} : { forward: node.forward }),
     ...(dns === undefined || node.kind === 'switch' ? {} : { dns }),
-    ipc: node.ipc ?? (isStack && defaults.ipc === true),
+    ipc: node.ipc ?? false,
     ...(node.ports === undefined ? {} : { ports: node.ports }),
     exec: node.exec ?? [],
-    congestion: node.congestion ?? defaults.congestion ?? null,
+    congestion: node.congestion ?? null,
     dependsOn: Object.entries(node.depends_on ?? {}).map(([on, condition]) => ({ node: on, condition })),
   }
 }

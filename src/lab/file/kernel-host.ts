@@ -29,8 +29,10 @@ const sysctl = v.pipe(
   ),
 )
 
+export const namedTexts = byName(variable, scalar)
+
 export const hostEntries = {
-  env: v.pipe(v.optional(byName(variable, scalar)), v.description("Variables of a linux host's programs")),
+  env: v.pipe(v.optional(namedTexts), v.description("Variables of a linux host's programs")),
   sysctls: v.pipe(
     v.optional(byName(sysctl, scalar)),
     v.description("Settings of a linux host's network namespace, as {net.ipv4.tcp_ecn: 1}"),

@@ -44,7 +44,9 @@ const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyNeed[]> =>
 /** Single `events` and `services` are named by the code that leaves them out. */
 export const KEY_SUPPORT = {
   lab: table(
-    ['version name seed mode ethernet addressing defaults modules verify routing nodes links events'],
+    [
+      'version name seed mode ethernet addressing variables defaults modules verify routing nodes links events',
+    ],
     ['cluster trust centre audit'],
     ['uplink', namespaces],
     ['autopush', usedDriver],
@@ -68,6 +70,13 @@ export const KEY_SUPPORT = {
   ),
 }
 
+/** False for a key that nodes of this kind refuse. Keys that the table lacks are passed on to stacks. */
+export function suitsKind(key: string, kind: NodeKind): boolean {
+  const needs = KEY_SUPPORT.node.get(key) ?? [stack]
+  const use: KeyUse = { mode: 'netns', ethernet: false, kind, value: null }
+  return ![stack, kernelHost, noSwitch].some(need => needs.includes(need) && need(use))
+}
+
 /** Names each key without an effect once, at its first place. @param input - as it is written */
 export function idleKeys(input: LabInput, mode: LabMode): Complaint[] {
   const ethernet = input.ethernet === true
@@ -81,11 +90,12 @@ export function idleKeys(input: LabInput, mode: LabMode): Complaint[] {
       found.set(key + message, [...(found.get(key + message) ?? []), { path: [...path, key], message }])
     }
   }
-  const kinds = Object.values(input.nodes).map(node => node?.kind ?? 'stack')
+  const usual = input.defaults?.node?.kind ?? 'stack'
+  const kinds = Object.values(input.nodes).map(node => node?.kind ?? usual)
   look('lab', input, [], ['stack'])
   look('node', input.defaults?.node ?? {}, ['defaults', 'node'], kinds)
   for (const [name, node] of Object.entries(input.nodes))
-    look('node', node ?? {}, ['nodes', name], [node?.kind ?? 'stack'])
+    look('node', node ?? {}, ['nodes', name], [node?.kind ?? usual])
   for (const [i, link] of (input.links ?? []).entries()) look('link', Object(link), ['links', i], ['stack'])
   return [...found.values()].map(([first, ...more]) =>
     more.length === 0 ? first! : { ...first!, message: `${first!.message} (and in ${more.length} more)` },

@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { idleImpairKeys, loadTraces } from '../../node/config/config.ts'
 import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
-import { ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
+import { type ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
 import { checkCongestion } from '../../node/modules/index.ts'
 import { checkOwnServices } from '../../node/services/check-own-services.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -19,11 +19,12 @@ import { hostField } from './kernel-host.ts'
 import { idleKeys } from './key-support.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
-import { passedIn } from './part-settings.ts'
+import { applyDefaults } from './node-defaults.ts'
 import { spellOutRanges } from './ranges.ts'
 import { type LabInput, labSchema } from './schema.ts'
 import { placeServices } from './service-places.ts'
 import { findLink, type LabEvent, type LabMode, type Topology } from './topology.ts'
+import { readWithVariables, type Variables } from './variables.ts'
 
 /** The places of services, whose options are checked with the file of each node. */
 function servicesInLab(): v.GenericSchema {
@@ -36,6 +37,8 @@ export interface LabFileOptions {
   readonly mode?: string
   /** Overrides the file's seed. */
   readonly seed?: number
+  /** Values for the file's `variables`, in place of their defaults. */
+  readonly variables?: Variables | undefined
   /** Overrides the file's name. The nodes of such a copy keep their data in folders of their own. */
   readonly name?: string | undefined
   /** Number that is added to each port of the host under `ports`. Default: that of the running lab. */
@@ -53,7 +56,7 @@ export interface LabFileOptions {
  * @throws {@link ConfigError} for a file that is wrong
  */
 export function parseLab(name: string, text: string, options: LabFileOptions = {}): Topology {
-  const file = new ConfigFile(name, text)
+  const { file, variables, unused } = readWithVariables(name, text, options.variables)
   const { input: written, refuse } = inputOf(file)
   const mode = labMode(options.mode ?? written.mode)
   // A simulation must give the same run for the same file, whatever other labs are up.
@@ -74,6 +77,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...expanded,
     nodes,
     ...(input.portOffset > 0 && { portOffset: input.portOffset }),
+    ...(input.variables && { variables }),
     ...(code && { code }),
     ...(events && { events }),
     ...(lengthensLinks && { lengthensLinks }),
@@ -92,6 +96,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   refuse(checkNodes(placed))
   if (options.warn !== undefined)
     for (const { path, message } of [
+      ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
       ...unitlessNumbers(file.value),
       ...idleImpairKeys(file.value),
       ...droppedByEvents(input, placed),
@@ -131,30 +136,23 @@ export async function checkOwnOptions(path: string, topology: Topology): Promise
   for (const node of nodes)
     for (const { path, message } of await checkCongestion(node, node.load ?? [], '/'))
       complaints.push({ path: ['nodes', node.name, ...path], message })
-  if (complaints.length > 0) inputOf(new ConfigFile(path, readTextFile(path))).refuse(complaints)
+  if (complaints.length > 0)
+    inputOf(readWithVariables(path, readTextFile(path), topology.variables).file).refuse(complaints)
 }
 
 /**
- * Checks a file's shape, and spells out its ranges. `refuse` reports complaints at their place in the file: under
- * `defaults` for services that a node inherits from there.
+ * Checks a file's shape, applies its defaults and spells out its ranges. `refuse` reports complaints at their place in
+ * the file.
  */
 function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
-  const written = file.check(labSchema(), servicesInLab())
-  // The node's own check gets passed keys as they are written, not as this one has converted them.
-  for (const [name, node] of Object.entries((file.value as LabInput).nodes))
-    Object.assign(written.nodes[name] ?? {}, passedIn(node))
+  const whole = applyDefaults(file.check(labSchema(), servicesInLab()), file.value as LabInput)
   const ofRanges: Complaint[] = []
   const { input, asWritten } = spellOutRanges(
-    written,
+    whole.input,
     (path, message) => void ofRanges.push({ path, message }),
   )
   file.refuse(ofRanges)
-  const placed = ({ path, message }: Complaint): Complaint => {
-    const [top, name = '', key] = path
-    const isDefault = top === 'nodes' && key === 'services' && written.nodes[name]?.services === undefined
-    return { path: isDefault ? ['defaults', 'node', ...path.slice(2)] : path, message }
-  }
-  return { input, refuse: complaints => file.refuse(complaints.map(asWritten).map(placed)) }
+  return { input, refuse: complaints => file.refuse(complaints.map(asWritten).map(whole.asWritten)) }
 }
 
 function labMode(mode: string): LabMode {

@@ -18,7 +18,7 @@ import { splitPortMapping } from '../../stack/base/port-mapping.ts'
 import { IPV6_MTU_MIN, MTU_MAX } from '../../stack/base/wire.ts'
 import { isCidr } from './addressing.ts'
 import { impairSchema } from './impair-schema.ts'
-import { hostEntries } from './kernel-host.ts'
+import { hostEntries, namedTexts } from './kernel-host.ts'
 import { costSchema, routesSchema, routingSchema } from './routing-schema.ts'
 
 /**
@@ -255,6 +255,8 @@ const segment = v.strictObject({
 
 const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
 
+const linkDefaults = v.strictObject({ mtu: v.optional(mtu), impair: v.optional(impairSchema) })
+
 const labEntries = {
   version: v.pipe(v.literal(1), v.description('Version of this format')),
   name,
@@ -294,21 +296,9 @@ const labEntries = {
   addressing: v.optional(
     v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),
   ),
-  defaults: v.optional(
-    v.strictObject({
-      node: v.optional(
-        v.strictObject({
-          mtu: v.optional(mtu),
-          offload: v.optional(v.boolean()),
-          joinDatagrams: v.optional(v.boolean()),
-          services: v.optional(services),
-          dns: v.optional(dnsSchema),
-          ipc: v.optional(v.boolean()),
-          congestion: v.optional(v.string()),
-        }),
-      ),
-      link: v.optional(v.strictObject({ mtu: v.optional(mtu), impair: v.optional(impairSchema) })),
-    }),
+  variables: v.pipe(
+    v.optional(namedTexts),
+    v.description('Names with their defaults. $NAME in this file stands for the value, which --set changes'),
   ),
   modules: v.pipe(
     v.optional(
@@ -341,6 +331,12 @@ type OutputOf<Entries extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSch
 export interface NodeInput extends OutputOf<typeof nodeEntries> {}
 export interface LabInput extends OutputOf<typeof labEntries & typeof linksAndEvents> {
   readonly nodes: Readonly<Record<string, NodeInput | null>>
+  readonly defaults?:
+    | {
+        readonly node?: NodeInput | undefined
+        readonly link?: v.InferOutput<typeof linkDefaults> | undefined
+      }
+    | undefined
 }
 
 const has = (set: KeySet | undefined, key: string): boolean => Object.hasOwn(set?.keys ?? {}, key)
@@ -359,8 +355,9 @@ export const labSchema = fromParts((parts: readonly LabKeysPart[]) => {
   const onNodes = [...parts.flatMap(part => part.labNodeKeys ?? []), { keys: passedKeys() }]
   const node = v.strictObject(withKeys(nodeEntries, onNodes))
   const nodes = v.pipe(byName(nameOrRange, v.nullable(node)), v.minEntries(1), v.maxEntries(NODES_MAX))
+  const defaults = v.optional(v.strictObject({ node: v.optional(node), link: v.optional(linkDefaults) }))
   const atTop = parts.flatMap(part => part.labKeys ?? [])
-  return v.strictObject(withKeys({ ...labEntries, nodes, ...linksAndEvents }, atTop))
+  return v.strictObject(withKeys({ ...labEntries, defaults, nodes, ...linksAndEvents }, atTop))
 })
 
 /** Returns true if a part has this key at the top level of lab files, and not on their nodes. */

@@ -192,6 +192,8 @@ export interface Topology {
   readonly links: readonly LabLink[]
   /** The numbering from which omitted addresses and interfaces are derived. Absent for a lab without a file. */
   readonly numbers?: GivenNumbers
+  /** The values of the file's `variables`; absent if it has none. */
+  readonly variables?: Readonly<Record<string, string>>
   /** The number that was added to the file's ports of the host; absent for 0. */
   readonly portOffset?: number
   /** Whether links carry frames between the stacks. Absent if they carry packets, or a kernel forwards them. */

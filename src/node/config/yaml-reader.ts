@@ -61,9 +61,10 @@ export class ConfigFile {
 
   /**
    * @param name - file name as the user gave it, for messages
+   * @param edit - may change the document before its values are read
    * @throws {@link ConfigError} if the text is not YAML or has a duplicate key
    */
-  constructor(name: string, text: string) {
+  constructor(name: string, text: string, edit?: (document: Document) => void) {
     this.name = name
     const { document, faults, lines } = parseYaml(text)
     this.lines = lines
@@ -71,6 +72,7 @@ export class ConfigFile {
     if (document === null) throw this.errorOf(faults)
     this.document = document
     if (this.root === null) throw this.errorOf([{ offset: 0, message: emptyText(text) }])
+    edit?.(document)
     const values = readValues(document)
     if (values.faults.length > 0) throw this.errorOf(values.faults)
     this.read = values.value

@@ -237,7 +237,7 @@ function missing(command: Syntax, name: string, summary: string, given: readonly
   return new UsageError(`${name} is missing: ${withPackagePaths(summary)}`)
 }
 
-const forShell = (word: string): string =>
+export const forShell = (word: string): string =>
   /^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 
 /** The hint for a word too many before another program's words. A proposed line keeps all options. */

@@ -2,6 +2,7 @@
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
 import { LAB_RECORD } from '../view/view-commands.ts'
 import { FAULT_FLAGS } from './fault-flags.ts'
+import { SET_OPTION } from './set-option.ts'
 
 const NODE_ARGUMENT: ArgumentSpec = {
   name: 'NODE',
@@ -38,6 +39,7 @@ const up: CommandSpec = {
       summary: 'repeats losses and jitter on the links',
       fallback: 'the file',
     },
+    set: SET_OPTION,
     seconds: {
       type: 'integer',
       value: 'N',
@@ -135,6 +137,7 @@ const draw: CommandSpec = {
   arguments: [LAB_ARGUMENT],
   options: {
     output: { type: 'string', short: 'o', value: 'FILE', summary: 'write to FILE', fallback: 'stdout' },
+    set: SET_OPTION,
   },
   examples: [
     {

@@ -18,6 +18,7 @@ import { drawLab } from '../../view/drawing.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { tableText } from '../output.ts'
+import { variablesOf } from './set-option.ts'
 
 /** Most nodes in a table. Wider tables are hard to read, so larger labs list only the failures. */
 const TABLE_NODES = 12
@@ -52,8 +53,10 @@ export const labNew: CommandRun = async ({ args, out }) => {
 
 export const labDraw: CommandRun = async ({ args, out }) => {
   const word = args.required('LAB')
-  const topology =
-    new LabDirectory(await labNameOf(word)).readTopology() ?? (existsSync(word) ? readLab(word) : null)
+  const settings = args.strings('set')
+  const running = settings.length > 0 ? null : new LabDirectory(await labNameOf(word)).readTopology()
+  const isRead = running === null && (existsSync(word) || settings.length > 0)
+  const topology = isRead ? readLab(word, { variables: variablesOf(settings) }) : running
   if (topology === null) {
     const similar = similarFileHint(word)
     if (similar.hint === undefined) throw noSuchLab(word)

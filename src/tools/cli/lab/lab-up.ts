@@ -24,6 +24,7 @@ import { EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED } from '../exit-codes.ts'
 import { type Output, tableText } from '../output.ts'
 import { bytesText, rateText } from '../traffic/iperf-text.ts'
 import type { PlayedLab } from './lab-play.ts'
+import { variablesOf } from './set-option.ts'
 import { timed } from './timed.ts'
 import type { WorkloadReports } from './workloads.ts'
 
@@ -39,6 +40,7 @@ export const labUp: CommandRun = async invocation => {
   const seed = args.number('seed')
   const topology = readLab(file, {
     name: args.string('name'),
+    variables: variablesOf(args.strings('set')),
     portOffset: args.number('port-offset'),
     // Keep the running lab's addresses where the file does not specify any.
     running: name => new LabDirectory(name).readTopology(),

@@ -11,6 +11,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Feed } from '../../view/feed.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { variablesOf } from '../lab/set-option.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
@@ -59,18 +60,23 @@ export async function feedAround(invocation: Invocation): Promise<{ feed: Feed; 
   return { feed: await runningFeed(lab!, state), node: node! }
 }
 
+const asksForRun = ({ args }: Invocation): boolean =>
+  args.string('mode') !== undefined || args.number('seed') !== undefined || args.strings('set').length > 0
+
 /** Reads a lab file for a run in this process. @returns its name alone if that lab is up, and no option asks for a run */
 async function readToRun(
-  { args, out }: Invocation,
+  invocation: Invocation,
   file: string,
   up: readonly string[],
 ): Promise<Topology | string> {
+  const { args, out } = invocation
   const { checkOwnOptions, readLab } = await import('../../../lab/file/lab-file.ts')
   const [mode, seed] = [args.string('mode'), args.number('seed')]
-  const options = { ...(mode !== undefined && { mode }), ...(seed !== undefined && { seed }) }
+  const variables = variablesOf(args.strings('set'))
+  const options = { variables, ...(mode !== undefined && { mode }), ...(seed !== undefined && { seed }) }
   const written = readLab(file, options)
   const { name } = written
-  if (up.includes(name) && mode === undefined && seed === undefined) return name
+  if (up.includes(name) && !asksForRun(invocation)) return name
   if (written.mode === 'netns')
     out.note(
       `${name} is not up, so it runs in one process; for namespaces, first run: putnext lab up ${file}`,
@@ -115,8 +121,8 @@ export async function findFeed(
     )
   if (typeof found === 'object')
     return (await import('../../view/inproc-feed.ts')).inprocFeed(found, state, text => out.detail(text))
-  if (args.string('mode') !== undefined || args.number('seed') !== undefined)
-    throw new UsageError('--mode and --seed are for a lab that this command starts', 'name a lab file')
+  if (asksForRun(invocation))
+    throw new UsageError('--mode, --seed and --set are for a lab that this command starts', 'name a lab file')
   if (up.includes(found)) return runningFeed(found, state)
   const nodes = knownNodes(host.env).filter(name => !name.includes('('))
   if (found.endsWith('.sock') || nodes.some(name => name === found || name.endsWith(`/${found}`)))

@@ -1,5 +1,6 @@
 /** Declarations of `view`, `connections` and `lab record`; see {@link CommandSpec}. */
 import type { CommandSpec, OptionSpec } from '../command.ts'
+import { SET_OPTION } from '../lab/set-option.ts'
 import { PAGE_OPTIONS } from './page-options.ts'
 
 const RUN_OPTIONS: Readonly<Record<string, OptionSpec>> = {
@@ -17,6 +18,7 @@ const RUN_OPTIONS: Readonly<Record<string, OptionSpec>> = {
     summary: 'seed with which a lab file runs',
     fallback: 'the file',
   },
+  set: SET_OPTION,
 }
 
 const view: CommandSpec = {

@@ -11,13 +11,15 @@ const FILE = '.last-failure.json'
 interface FailedCampaign {
   readonly file: string
   readonly seconds: number
+  /** The values of `--set`. */
+  readonly settings?: readonly string[]
 }
 
 /** A failure to write is ignored: the whole command is printed, too. */
-export function rememberFailure({ env }: CommandHost, { file, seconds }: FailedCampaign): void {
+export function rememberFailure({ env }: CommandHost, { file, seconds, settings }: FailedCampaign): void {
   try {
     makeStateDirectory(stateDirectory(env))
-    writeFileSync(join(stateDirectory(env), FILE), JSON.stringify({ file: resolve(file), seconds }))
+    writeFileSync(join(stateDirectory(env), FILE), JSON.stringify({ file: resolve(file), seconds, settings }))
   } catch {}
 }
 

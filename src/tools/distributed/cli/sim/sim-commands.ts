@@ -1,5 +1,6 @@
 /** Declarations of the simulation commands; see {@link CommandSpec}. */
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../../../cli/command.ts'
+import { SET_OPTION } from '../../../cli/lab/set-option.ts'
 import { PAGE_OPTIONS } from '../../../cli/view/page-options.ts'
 
 const SECONDS: OptionSpec = {
@@ -35,6 +36,7 @@ const simRun: CommandSpec = {
       fallback: '1-20',
     },
     seconds: { ...SECONDS, summary: 'with a lab: virtual time with faults' },
+    set: SET_OPTION,
     history: {
       type: 'string',
       value: 'FILE',
@@ -73,6 +75,7 @@ const simReplay: CommandSpec = {
   ],
   options: {
     seconds: SECONDS,
+    set: SET_OPTION,
     faults: {
       type: 'string',
       value: 'N,M',
@@ -104,7 +107,7 @@ const simShrink: CommandSpec = {
   description:
     'Runs the seed again and again, each time without some of its faults. Prints what is left as events of a lab file. Exit code 3 if the seed fails.',
   arguments: [LAB, SEED],
-  options: { seconds: SECONDS },
+  options: { seconds: SECONDS, set: SET_OPTION },
   examples: [{ command: 'sim shrink docs/examples/labs/stores.yaml 12', text: 'what seed 12 needs to fail' }],
   load: async () => (await import('./sim-lab.ts')).simShrink,
 }

@@ -14,7 +14,9 @@ import { replaceFile } from '../../../../stack/host/replace-file.ts'
 import { assertWritable } from '../../../cli/bench/bench-report.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
+import { variablesOf } from '../../../cli/lab/set-option.ts'
 import type { Output } from '../../../cli/output.ts'
+import { forShell } from '../../../cli/parse.ts'
 import { lastFailure, rememberFailure } from './last-failure.ts'
 import { SeedProgress } from './seed-progress.ts'
 
@@ -24,11 +26,23 @@ interface Campaign {
   readonly file: string
   readonly topology: Topology
   readonly seconds: number
+  /** The values of `--set`. */
+  readonly settings: readonly string[]
 }
 
-function campaignOf({ args, out }: Invocation, file: string, seconds = SECONDS): Campaign {
-  const topology = readLab(file, { mode: 'sim', warn: text => out.warn(text) })
-  return { file, topology, seconds: args.number('seconds') ?? seconds }
+function campaignOf(
+  { args, out }: Invocation,
+  file: string,
+  seconds = SECONDS,
+  before: readonly string[] = [],
+): Campaign {
+  const settings = args.strings('set').length > 0 ? args.strings('set') : before
+  const topology = readLab(file, {
+    mode: 'sim',
+    variables: variablesOf(settings),
+    warn: text => out.warn(text),
+  })
+  return { file, topology, settings, seconds: args.number('seconds') ?? seconds }
 }
 
 /** The machine-readable form of a run. */
@@ -53,8 +67,12 @@ function printResult(out: Output, result: CampaignResult): void {
 }
 
 /** The command line that reproduces a seed. */
-const command = (name: string, { file, seconds }: Campaign, seed: number): string =>
-  `putnext sim ${name} ${file} ${seed}${seconds === SECONDS ? '' : ` --seconds ${seconds}`}`
+const command = (name: string, { file, seconds, settings }: Campaign, seed: number): string =>
+  [
+    `putnext sim ${name} ${file} ${seed}`,
+    ...(seconds === SECONDS ? [] : [`--seconds ${seconds}`]),
+    ...settings.map(setting => `--set ${forShell(setting)}`),
+  ].join(' ')
 
 export async function runLab(invocation: Invocation, file: string, seeds: SeedList): Promise<number> {
   const { args, out, signal, host } = invocation
@@ -148,9 +166,9 @@ export const simReplay: CommandRun = async invocation => {
   const { args, out, host } = invocation
   const seed = seedOf(args.required('SEED'))
   const given = args.optional('LAB')
-  const last = given === undefined ? lastFailure(host) : { file: given, seconds: SECONDS }
+  const last = given === undefined ? lastFailure(host) : { file: given, seconds: SECONDS, settings: [] }
   if (given === undefined) out.note(`the last "sim run" that failed had ${last.file}`)
-  const campaign = campaignOf(invocation, last.file, last.seconds)
+  const campaign = campaignOf(invocation, last.file, last.seconds, last.settings)
   const faults = faultsOf(campaign, seed, args.string('faults'))
   const { topology, seconds } = campaign
   const path = args.string('history')

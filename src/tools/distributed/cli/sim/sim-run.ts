@@ -14,6 +14,8 @@ export const simRun: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const scenario = args.required('SCENARIO')
   const seeds = seedsOf(invocation)
+  if (args.strings('set').length > 0 && ['tcp', 'bad-upgrade', 'good-upgrade'].includes(scenario))
+    throw new UsageError(`${scenario} has no variables`, '--set is for a lab file')
   if (scenario === 'bad-upgrade' || scenario === 'good-upgrade')
     return (await import('./sim-upgrade.ts')).runUpgrades(
       invocation,

@@ -1,0 +1,105 @@
+/**
+ * The `variables` of a lab file. They are replaced within the words and texts that YAML has read, so a value never
+ * changes the structure of the file, and every message keeps its line.
+ */
+import { type Document, isMap, isNode, isScalar, type Node, type Scalar, visit } from 'yaml'
+import { ConfigFile } from '../../node/config/yaml-reader.ts'
+import { didYouMean } from '../../stack/base/did-you-mean.ts'
+import { StackError } from '../../stack/base/errors.ts'
+
+export type Variables = Readonly<Record<string, string>>
+
+export interface FileWithVariables {
+  readonly file: ConfigFile
+  /** The values in force. */
+  readonly variables: Variables
+  /** Names that are declared, and stand nowhere else. */
+  readonly unused: readonly string[]
+}
+
+/** Within `{…}` and `[…]`, YAML would take the braces of `${NAME}` for its own. These characters stand in for them. */
+const [OPEN, CLOSE] = ['\uE000', '\uE001']
+/** `$$` is matched only so that `$$NAME` stays as it is. */
+const USE = new RegExp(`\\$(?:\\$|(\\w+)|${OPEN}(\\w+)${CLOSE})`, 'g')
+
+const hideBraces = (text: string): string => text.replace(/(?<!\$)\$\{(\w+)\}/g, `$$${OPEN}$1${CLOSE}`)
+
+class Replacer {
+  readonly values = new Map<string, string>()
+  /** Names whose value is not their default. */
+  readonly changed = new Set<string>()
+  private readonly used = new Set<string>()
+
+  get unused(): string[] {
+    return [...this.values.keys()].filter(name => !this.used.has(name))
+  }
+
+  edit(document: Document, given: Variables): void {
+    const declared = isMap(document.contents) ? document.get('variables', true) : undefined
+    // The schema refuses what is skipped here.
+    for (const { key, value } of isMap(declared) ? declared.items : []) {
+      if (!isScalar(key) || !isNode(value)) continue
+      const [name, written] = [textOf(key), 'resolve' in value ? value.resolve(document) : value]
+      if (!isScalar(written)) continue
+      const usual = this.replaceIn(textOf(written))
+      this.values.set(name, Object.hasOwn(given, name) ? given[name]! : usual)
+      if (this.values.get(name) !== usual) this.changed.add(name)
+    }
+    visit(document, {
+      Node: (_, node: Node) => {
+        if (isScalar(node) && typeof node.value === 'string')
+          retype(node, this.replaceIn(node.value), document)
+      },
+    })
+  }
+
+  private replaceIn(text: string): string {
+    return text.replace(USE, (whole, bare?: string, braced?: string) => {
+      const name = bare ?? braced ?? ''
+      this.used.add(name)
+      return this.values.get(name) ?? (braced === undefined ? whole : `\${${braced}}`)
+    })
+  }
+}
+
+const textOf = (scalar: Scalar): string => scalar.source ?? String(scalar.value)
+
+/** Gives a scalar another text. Without quotes it may now be a number or a boolean, as if it had been written so. */
+function retype(scalar: Scalar, text: string, { schema, options }: Document): void {
+  if (text === scalar.value) return
+  scalar.source = text
+  scalar.value = text
+  if (scalar.type !== 'PLAIN') return
+  for (const tag of schema.tags)
+    if (tag.collection === undefined && /:(int|float|bool)$/.test(tag.tag) && tag.test?.test(text)) {
+      const value = tag.resolve(text, () => {}, options)
+      scalar.value = isScalar(value) ? value.value : value
+      return
+    }
+}
+
+/**
+ * @param given - values in place of the defaults
+ * @throws ConfigError if the text is not YAML; StackError if a given value would have no effect
+ */
+export function readWithVariables(name: string, text: string, given: Variables = {}): FileWithVariables {
+  const replacer = new Replacer()
+  const file = text.includes('variables')
+    ? new ConfigFile(name, hideBraces(text), document => replacer.edit(document, given))
+    : new ConfigFile(name, text)
+  const { values, changed, unused } = replacer
+  const unknown = Object.keys(given).find(key => !values.has(key))
+  if (unknown !== undefined)
+    throw new StackError('ERR_BAD_ARGUMENT', `${name} has no variable ${unknown}`, {
+      hint:
+        values.size > 0
+          ? didYouMean(unknown, [...values.keys()])
+          : `declare it there with its default, as "variables: {${unknown}: ${given[unknown]}}"`,
+    })
+  const idle = unused.find(key => changed.has(key))
+  if (idle !== undefined)
+    throw new StackError('ERR_BAD_ARGUMENT', `${name} does not use its variable ${idle}`, {
+      hint: `write $${idle} where its value belongs`,
+    })
+  return { file, variables: Object.fromEntries(values), unused }
+}
