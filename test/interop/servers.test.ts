@@ -1,11 +1,12 @@
 /** A real server that a user describes is a host like any other. */
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { dirname } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { finished } from 'node:stream/promises'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
+import { unlessEnded } from '../../src/lab/simulate/server/server-threads.ts'
 import { postgres, type ServerDescription, type Sim, simulate } from '../../src/simulate.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 
@@ -23,6 +24,10 @@ const notes: ServerDescription = {
   ready: /^listening/,
   url: host => `tcp://${host}:7000`,
   keepAlive: { idle: 60, interval: 10, count: 3 },
+}
+
+function statusOf(path: string): string {
+  return unlessEnded(() => readFileSync(path, 'latin1')) ?? ''
 }
 
 async function start(sim: Sim) {
@@ -93,6 +98,17 @@ describe.skipIf(reason)(titled('a server of the user', reason), { timeout: 180_0
       await sim.sleep('5s')
       expect(server.log.slice(3)).toEqual(['released'])
     })
+  })
+
+  it('ends a process that has lost its parent', async () => {
+    const [result] = await simulate(OPTIONS, async sim => {
+      const { server, ask } = await start(sim)
+      await ask('orphan')
+      const path = `${server.log.at(-1)}/status`
+      expect(statusOf(path)).toMatch(/^Name:\s+sleep/)
+      return path
+    })
+    expect(statusOf(result!.value)).not.toMatch(/^State:\s+[^ZX\s]/m)
   })
 
   it('fails the test with its log if it ends by itself', async () => {

@@ -25,6 +25,9 @@ async def serve(reader, writer):
         print('released')
     elif command == 'stat':
         writer.write(b'%d' % os.stat('.').st_ctime_ns)
+    elif command == 'orphan':
+        # The shell sees a virtual id, but /proc has the real one.
+        os.system("setsid sh -c 'cd -P /proc/self; pwd; exec sleep 1d' &")
     elif command == 'die':
         print('out of paper')
         os._exit(3)

@@ -21,7 +21,8 @@ const OUTPUT_BYTES_MAX = 16 * 2 ** 20
 
 const running = new Set<ServerChild>()
 
-const reportRunning = (): void => reportToWatchdog('pids', [...running].map(({ pid }) => pid).join(' '))
+const reportRunning = (): void =>
+  reportToWatchdog('pids', [...running].flatMap(({ roots }) => roots).join(' '))
 
 const readProc = (path: string): string => unlessEnded(() => readFileSync(`/proc/${path}`, 'latin1')) ?? ''
 
@@ -50,6 +51,7 @@ export class ServerChild {
   private readonly child: ChildProcess
   /** A file has all output as soon as it is written, and never blocks the writer. */
   private readonly output: number
+  private descendants: readonly number[] = []
   private ending: Promise<void> | undefined
 
   constructor({ description, owner }: InstalledServer, command: readonly string[], options: ChildOptions) {
@@ -90,6 +92,20 @@ export class ServerChild {
     return this.ending === undefined && this.child.exitCode === null && isAlive(this.pid)
   }
 
+  /** The processes from which a kill begins. The id of a reaped process may belong to another one. */
+  get roots(): readonly number[] {
+    const isReaped = this.child.exitCode !== null || this.child.signalCode !== null
+    return isReaped ? this.descendants : [this.pid, ...this.descendants]
+  }
+
+  /** Records the live processes, so that a kill also finds those that have lost their parent. */
+  track(pids: readonly number[]): void {
+    const descendants = pids.filter(pid => pid !== this.pid)
+    if (this.ending || String(descendants) === String(this.descendants)) return
+    this.descendants = descendants
+    reportRunning()
+  }
+
   signal(name: NodeJS.Signals): void {
     this.child.kill(name)
   }
@@ -104,18 +120,14 @@ export class ServerChild {
     return bytes.toString('utf8', 0, length)
   }
 
-  /**
-   * Sends SIGKILL at once, and resolves when all processes have ended.
-   * @param orphans - descendants that may have lost their parent
-   */
-  kill(orphans: readonly number[] = []): Promise<void> {
-    this.ending ??= this.end(orphans)
+  /** Sends SIGKILL at once, and resolves when all processes have ended. */
+  kill(): Promise<void> {
+    this.ending ??= this.end()
     return this.ending
   }
 
-  private async end(orphans: readonly number[]): Promise<void> {
-    const isReaped = this.child.exitCode !== null || this.child.signalCode !== null
-    const pids = isAlive(this.pid) && !isReaped ? stopTree(this.pid) : orphans.flatMap(stopTree)
+  private async end(): Promise<void> {
+    const pids = [...new Set(this.roots.flatMap(stopTree))]
     for (const pid of pids.reverse()) signal(pid, 'SIGKILL')
     closeSync(this.output)
     await this.exit

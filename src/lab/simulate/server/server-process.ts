@@ -67,6 +67,8 @@ export class ServerProcess {
       await this.clock.rest(this.child.pid, this.start.limitMs)
     } catch (error) {
       if (this.child.isAlive) throw this.failure(`failed: ${(error as Error).message}`)
+    } finally {
+      this.child.track(this.clock.pids)
     }
     if (!this.isEnding && !this.child.isAlive) throw await this.death
     for (const line of this.takeLines()) {
@@ -100,7 +102,8 @@ export class ServerProcess {
 
   kill(): Promise<void> {
     this.isEnding = true
-    const killed = this.child.kill(this.clock.pids)
+    this.child.track(this.clock.pids)
+    const killed = this.child.kill()
     this.clock.close()
     return killed
   }
