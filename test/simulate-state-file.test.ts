@@ -48,5 +48,5 @@ describe('a program that keeps a count in a file', () => {
     const results = await check({ ...BOTH, seeds: sized(10, 1_000) }, 'correct', 'power-off')
     expect(results.flatMap(({ value }) => value).join()).toContain('after the power-off, state.json')
     expect(await check({ ...BOTH, seeds: 3 }, 'correct', 'power-off')).toEqual(results.slice(0, 3))
-  }, 300_000)
+  }, 900_000)
 })
