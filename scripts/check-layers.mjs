@@ -56,7 +56,8 @@ export const ALLOWED = {
   'tools/page': ['stack/base', 'node', 'tools/map', 'tools/timeline'],
   'tools/view': [...CORE, 'tools/map', 'tools/timeline'],
   'tools/bench': [...CORE, ...on('tools', 'timeline view')],
-  'tools/cli': [...CORE, ...on('tools', 'timeline view bench')],
+  'tools/sweep': [...CORE, 'tools/timeline'],
+  'tools/cli': [...CORE, ...on('tools', 'timeline view bench sweep')],
   tools: [...CORE, ...on('tools', 'view bench cli')],
   'tools/distributed': [...CORE, ...LAYER, 'tools', ...on('tools', 'timeline view bench cli')],
 }
@@ -102,6 +103,7 @@ const BUILTINS = {
   'distributed/parts': ANY_BUILTIN,
   'tools/view': ANY_BUILTIN,
   'tools/bench': ANY_BUILTIN,
+  'tools/sweep': ANY_BUILTIN,
   'tools/cli': ANY_BUILTIN,
   'tools/distributed': ANY_BUILTIN,
 }

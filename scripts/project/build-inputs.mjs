@@ -29,6 +29,7 @@ export const PROGRAMS = {
   'node/guard/main': 'src/node/guard/main.ts',
   'node/processors/thread': 'src/processor.ts',
   'service/mapreduce/thread': 'src/distributed/service/mapreduce/thread.ts',
+  'sweep/sim-thread': 'src/tools/sweep/sim-thread.ts',
   'view/kernel-probe': 'src/tools/view/kernel-probe.ts',
 }
 

@@ -1,6 +1,6 @@
 /** Numbers for people. */
 
-export { bitsText, bytesText } from '../timeline/figures.ts'
+export { bitsText, bytesText, msText } from '../timeline/figures.ts'
 
 /** The first use of `toLocaleString` would delay a click by 20 ms. */
 export const countText = (count: number): string => `${Math.round(count)}`.replace(/\B(?=(\d{3})+$)/g, ',')

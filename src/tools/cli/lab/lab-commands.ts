@@ -91,6 +91,51 @@ const up: CommandSpec = {
   load: async () => (await import('./lab-up.ts')).labUp,
 }
 
+const sweep: CommandSpec = {
+  name: 'lab sweep',
+  summary: 'run a lab for every combination of values, and plot the results',
+  description:
+    'Writes a CSV file with a row for each run and flow, and a page of plots with confidence intervals. ' +
+    'After Ctrl-C, the same command goes on. Exit code 3 if a run failed. See docs/reference/sweep.md.',
+  arguments: [{ name: 'FILE', summary: 'a lab file with variables, and events iperf or ping' }],
+  options: {
+    set: {
+      ...SET_OPTION,
+      value: 'NAME=A,B',
+      summary: 'the values of a variable; the first with several values is the x axis',
+    },
+    seeds: {
+      type: 'string',
+      value: 'LIST',
+      summary: 'one run of each combination for each seed',
+      fallback: '1-5',
+    },
+    mode: up.options!['mode']!,
+    output: { type: 'string', short: 'o', value: 'DIR', summary: 'the folder for the results; required' },
+    beside: {
+      type: 'string',
+      value: 'FILE',
+      repeat: true,
+      summary: 'also draw this CSV file: a reference curve, or the results of another sweep',
+    },
+    jobs: {
+      type: 'integer',
+      value: 'N',
+      min: 1,
+      max: 1_024,
+      summary: 'mode sim: how many runs at a time',
+      fallback: 'one for each core',
+    },
+  },
+  examples: [
+    {
+      command: 'lab sweep lossy.yaml --mode sim --set loss=0.1%,1%,5% --set cc=cubic,bbr -o results',
+      text: 'six combinations with five seeds each; then open results/index.html',
+    },
+  ],
+  load: async () => (await import('./lab-sweep.ts')).labSweep,
+}
+
 const down: CommandSpec = {
   name: 'lab down',
   summary: 'stop a lab and remove all of it',
@@ -224,5 +269,5 @@ const fault: CommandSpec = {
 
 export const LAB_COMMANDS: readonly CommandSpec[] = [
   ...[fresh, draw, up, down, status, ping],
-  ...[exec, logs, fault, LAB_RECORD, prune],
+  ...[exec, logs, fault, sweep, LAB_RECORD, prune],
 ]

@@ -1,6 +1,6 @@
 /** The content of a connection's five charts. */
 import type { PlotsAnswer, PlotValues, SequenceMark } from '../../timeline/connection-answers.ts'
-import { bitsText, bytesText, countText } from '../format.ts'
+import { bitsText, bytesText, countText, msText } from '../format.ts'
 
 export interface Curve {
   readonly label: string
@@ -22,7 +22,6 @@ export interface ChartContent {
 }
 
 const QUEUE_COLOURS = ['warn', 'pink', 'teal']
-const msText = (ms: number): string => `${Number(ms.toPrecision(3))} ms`
 
 export const chartsOf = ({ lines, sacks, retransmissions, queues }: PlotsAnswer): ChartContent[] => [
   {

@@ -1,0 +1,132 @@
+/** `lab sweep`. */
+import '../../../with-node-parts.ts'
+import { availableParallelism, release, type } from 'node:os'
+import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { checkModuleFiles, passUplinkSubnet, trialConfigs } from '../../../lab/bring-up.ts'
+import { checkOwnOptions } from '../../../lab/file/lab-file.ts'
+import type { Topology } from '../../../lab/file/topology.ts'
+import { accessFor, isInside, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
+import { parseSeeds } from '../../../lab/sim/seeds.ts'
+import { VERSION } from '../../../node/node.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { readTextFile } from '../../../stack/host/text-file.ts'
+import { RECORD_VERSION, SweepFolder, type SweepRecord } from '../../sweep/folder.ts'
+import { SweepInputs } from '../../sweep/inputs.ts'
+import { combinationText, planSweep, type SweepPlan } from '../../sweep/plan.ts'
+import { SweepPlots } from '../../sweep/plots.ts'
+import { type SweepSummary, writeResults } from '../../sweep/results.ts'
+import { parseCsv } from '../../sweep/rows.ts'
+import { runSweep } from '../../sweep/run-sweep.ts'
+import { SimRunner } from '../../sweep/sim-runner.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
+import { tryStartAll } from '../node/try-start.ts'
+import type { Output } from '../output.ts'
+import { variablesOf } from './set-option.ts'
+import { checkPlayable, realTimeRunner } from './sweep-real-time.ts'
+
+export const labSweep: CommandRun = async invocation => {
+  const { args, out, signal } = invocation
+  const path = args.string('output')
+  if (!path) throw new UsageError('a sweep needs a folder for its results', 'name one, as -o results')
+  const seeds = args.string('seeds') ?? '1-5'
+  const plan = planSweep(variablesOf(args.strings('set')), parseSeeds(seeds, '--seeds '))
+  const besides = new Map(args.strings('beside').map(file => [file, parseCsv(file, readTextFile(file))]))
+  for (const [file, rows] of besides) new SweepPlots(plan).checkBeside(file, rows)
+  const inputs = inputsOf(invocation)
+  const first = await checkAll(plan, inputs, invocation)
+  const { mode } = first
+  if (mode !== 'sim' && args.number('jobs') !== undefined)
+    throw new UsageError('in real time, runs would disturb each other', 'leave --jobs out, or use --mode sim')
+  if (mode === 'netns') passUplinkSubnet(first)
+  if (mode === 'netns' && accessFor(first).way === 'user-namespace') {
+    out.handOver()
+    return await runInNewUserNamespace(signal)
+  }
+  const versions = { putnext: VERSION, node: process.versions.node, kernel: `${type()} ${release()}` }
+  const values = Object.entries(plan.values)
+  const record: SweepRecord = {
+    version: RECORD_VERSION,
+    ...versions,
+    mode,
+    seeds,
+    values,
+    ...inputs.hashes(),
+  }
+  const folder = await SweepFolder.open(path, record, plan.runs)
+  try {
+    const jobs = args.number('jobs') ?? availableParallelism()
+    const runners =
+      mode === 'sim' ? Array.from({ length: jobs }, () => new SimRunner()) : [realTimeRunner(path, out)]
+    await runSweep({ plan, inputs, folder, runners, signal, onFinished: showProgress(plan, folder, out) })
+    return report(await writeResults(folder, plan, record, besides), path, out)
+  } finally {
+    await folder.close()
+  }
+}
+
+function inputsOf({ args, out }: Invocation): SweepInputs {
+  const [file, mode] = [args.required('FILE'), args.string('mode')]
+  const warned = new Set<string>()
+  const warn = (text: string): void => {
+    if (!warned.has(text) && !isInside()) out.warn(text)
+    warned.add(text)
+  }
+  return new SweepInputs(file, { warn, ...(mode === undefined ? {} : { mode }) })
+}
+
+/** Checks each combination as `lab up --dry-run` does. @returns the first lab */
+async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invocation): Promise<Topology> {
+  const { args, out, signal } = invocation
+  let first: Topology | undefined
+  for (const combination of plan.combinations) {
+    const done = out.waiting(`checking ${combinationText(combination)}`)
+    try {
+      const topology = inputs.labOf(combination)
+      first ??= topology
+      if (topology.mode !== first.mode) throw new UsageError('the mode differs', 'make a sweep for each mode')
+      await checkOwnOptions(args.required('FILE'), topology)
+      await checkModuleFiles(topology, topology.nodes)
+      await tryStartAll(trialConfigs(topology))
+      if (topology.mode !== 'sim') checkPlayable(topology)
+    } catch (error) {
+      if (error instanceof Error && plan.combinations.length > 1)
+        error.message = `with ${combinationText(combination)}: ${error.message}`
+      throw error
+    } finally {
+      done()
+    }
+    await nextTurn(null, { signal })
+  }
+  return first!
+}
+
+/** @returns a function to call after each run */
+function showProgress({ runs }: SweepPlan, folder: SweepFolder, out: Output): () => void {
+  const [before, startMs] = [folder.finished, performance.now()]
+  if (before > 0) out.note(`${folder.path} has ${before} of ${counted(runs, 'run')} already`)
+  if (before < runs) out.progress(`${before} of ${counted(runs, 'run')}`)
+  return () => {
+    const { finished } = folder
+    const seconds = Math.ceil(
+      (((performance.now() - startMs) / (finished - before)) * (runs - finished)) / 1_000,
+    )
+    const left = seconds > 120 ? `${Math.round(seconds / 60)} min` : `${seconds} s`
+    out.progress(`${finished} of ${counted(runs, 'run')}, about ${left} left`)
+  }
+}
+
+function report({ unused, ...summary }: SweepSummary, path: string, out: Output): number {
+  const { runs, finished, failed, failures, plots } = summary
+  const [table, page] = [join(path, 'results.csv'), join(path, 'index.html')]
+  out.progressDone()
+  for (const failure of failures) out.warn(failure)
+  if (plots.length > 0)
+    for (const file of unused) out.warn(`${file} is not drawn: none of its columns is a figure of ${table}`)
+  const count = `${finished} of ${counted(runs, 'run')} finished${failed > 0 ? `, ${failed} failed` : ''}`
+  out.report({ ...summary, table, page }, `${count}\ntable: ${table}\nplots: ${page}`)
+  if (finished === runs) return failed > 0 ? EXIT_CHECK_FAILED : EXIT_DONE
+  out.note('repeat the command to go on')
+  return EXIT_INTERRUPTED
+}

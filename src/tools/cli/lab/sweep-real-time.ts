@@ -1,0 +1,82 @@
+/** The runs of a sweep in real time: each brings the lab up, plays its events, and removes it. */
+import { createHash } from 'node:crypto'
+import { realpathSync } from 'node:fs'
+import { bringUp } from '../../../lab/bring-up.ts'
+import type { Topology } from '../../../lab/file/topology.ts'
+import { runInForeground } from '../../../lab/inproc/inproc-foreground.ts'
+import { LabDirectory } from '../../../lab/lab-directory.ts'
+import { applyEvent } from '../../../lab/netns/faults.ts'
+import { isInside } from '../../../lab/netns/privileges.ts'
+import { RunningLab } from '../../../lab/running-lab.ts'
+import { removeLab } from '../../../lab/take-down.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { loadShim, tryShim } from '../../../stack/host/shim.ts'
+import type { FlowReports } from '../../sweep/rows.ts'
+import type { LabRunner } from '../../sweep/sim-runner.ts'
+import type { Output } from '../output.ts'
+import { type PlayedLab, playableEvents, playEvents } from './lab-play.ts'
+
+type Say = (text: string) => void
+
+/** A lab without one of its events would be another experiment. @throws StackError `ERR_BAD_CONFIG` */
+export function checkPlayable(topology: Topology): void {
+  const refuse = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', text, { hint: 'change the events, or use --mode sim' })
+  }
+  if (!playableEvents(topology, refuse).some(({ action }) => action === 'iperf' || action === 'ping'))
+    refuse('the lab measures nothing: it has no event iperf or ping')
+}
+
+/** @throws the error of the first event that could not be played */
+async function play(topology: Topology, lab: PlayedLab, say: Say, signal: AbortSignal): Promise<FlowReports> {
+  const errors: unknown[] = []
+  const apply: PlayedLab['apply'] = event => lab.apply(event).catch(error => void errors.push(error))
+  const reports = await playEvents(topology, { ...lab, apply }, say, signal)
+  if (errors.length > 0) throw errors[0]
+  return reports
+}
+
+async function inNamespaces(topology: Topology, say: Say, signal: AbortSignal): Promise<FlowReports> {
+  const shim = loadShim()
+  await bringUp(topology, { shim, inUserNamespace: isInside(), say, signal })
+  const running = new RunningLab(topology.name, shim)
+  const reports = await play(
+    topology,
+    { running, apply: event => applyEvent(running, event, signal) },
+    say,
+    signal,
+  )
+  if (!running.directory.exists) throw new Error('another command has removed the lab')
+  return reports
+}
+
+async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal): Promise<FlowReports> {
+  let reports: FlowReports | undefined
+  await runInForeground(topology, {
+    say,
+    // The lab is to stay only until `onUp` has ended.
+    signal: AbortSignal.abort(),
+    onUp: async lab => {
+      reports = await play(topology, { running: null, apply: event => lab.perform(event) }, say, signal)
+    },
+  })
+  return reports!
+}
+
+/** @param folder - of the sweep. The lab is named after it, so that a lab of the user's is never touched. */
+export function realTimeRunner(folder: string, out: Output): LabRunner {
+  const name = `sweep-${createHash('sha256').update(realpathSync(folder)).digest('hex').slice(0, 8)}`
+  const say: Say = text => out.detail(text)
+  const remove = async (): Promise<void> => {
+    const directory = new LabDirectory(name)
+    if (directory.exists) await removeLab(directory, tryShim(), say)
+  }
+  return {
+    async run(topology, signal) {
+      // A sweep that was killed has left its lab.
+      await remove()
+      const run = topology.mode === 'netns' ? inNamespaces : inThisProcess
+      return await run({ ...topology, name }, say, signal).finally(remove)
+    },
+  }
+}

@@ -1,0 +1,166 @@
+/** The folder of a sweep: its record, and a journal with a line for each finished run, from which it resumes. */
+import { appendFileSync, closeSync, existsSync, ftruncateSync, mkdirSync, openSync, readSync } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
+import { join } from 'node:path'
+import { StackError } from '../../stack/base/errors.ts'
+import { lockFile } from '../../stack/host/file-lock.ts'
+import { replaceFile } from '../../stack/host/replace-file.ts'
+import { tryShim } from '../../stack/host/shim.ts'
+import { readTextFile } from '../../stack/host/text-file.ts'
+import { writeError } from '../../stack/host/write-error.ts'
+import type { SweepRow } from './rows.ts'
+
+export const RECORD_VERSION = 1
+
+/** The content of `sweep.json`: all that decides the results. */
+export interface SweepRecord {
+  readonly version: number
+  readonly putnext: string
+  readonly node: string
+  readonly kernel: string
+  readonly mode: string
+  readonly seeds: string
+  readonly values: readonly (readonly [name: string, values: readonly string[]])[]
+  readonly files: Readonly<Record<string, string>>
+  readonly labs: string
+}
+
+const FIELD_NAMES: Readonly<Record<keyof SweepRecord, string>> = {
+  version: 'the version of the format',
+  putnext: 'the version of Putnext',
+  node: 'the version of Node',
+  kernel: 'the version of the kernel',
+  mode: 'the mode',
+  seeds: '--seeds',
+  values: '--set',
+  files: 'a file',
+  labs: 'a trace or another file that the lab names',
+}
+
+function jsonOf<T>(text: string): T | null {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return null
+  }
+}
+
+/** @returns the first difference, for a message; null if there is none */
+function differenceOf(old: Partial<SweepRecord>, record: SweepRecord): string | null {
+  const fields = Object.keys(FIELD_NAMES) as (keyof SweepRecord)[]
+  const field = fields.find(key => JSON.stringify(old[key]) !== JSON.stringify(record[key]))
+  if (field === undefined) return null
+  const file = Object.keys(record.files).find(path => old.files?.[path] !== record.files[path])
+  return (field === 'files' && file) || FIELD_NAMES[field]
+}
+
+function claim(path: string, record: SweepRecord): void {
+  const refuse = (problem: string): never => {
+    throw new StackError('ERR_BAD_ARGUMENT', `${path} ${problem}`, {
+      hint: 'name another folder with -o, or remove this one to start again',
+    })
+  }
+  const file = join(path, 'sweep.json')
+  if (existsSync(file)) {
+    const old = jsonOf<SweepRecord>(readTextFile(file)) ?? refuse('has a damaged sweep.json')
+    const difference = differenceOf(old, record)
+    if (difference !== null) refuse(`has the results of another sweep: ${difference} has changed`)
+    return
+  }
+  const foreign = ['runs.jsonl', 'results.csv', 'index.html'].find(name => existsSync(join(path, name)))
+  if (foreign !== undefined) refuse(`has a file ${foreign}, but no sweep.json`)
+  replaceFile(file, `${JSON.stringify(record, null, 2)}\n`)
+}
+
+export class SweepFolder {
+  readonly path: string
+  finished = 0
+  private readonly lock: FileHandle
+  private readonly journalPath: string
+  private readonly journal: number
+  /** Place of each run's line in the journal, in bytes. The rows stay on disk, so that memory does not grow. */
+  private readonly offsets: Float64Array
+  private readonly lengths: Uint32Array
+  private size = 0
+
+  /** @throws StackError if the folder has other results, or another sweep is using it */
+  static async open(path: string, record: SweepRecord, runs: number): Promise<SweepFolder> {
+    try {
+      mkdirSync(path, { recursive: true })
+    } catch (error) {
+      throw writeError(path, error)
+    }
+    const lock = await lockFile(join(path, '.lock'), 0o666, tryShim()).catch(error => {
+      if (error.code !== 'ERR_BUSY') throw error
+      throw new StackError('ERR_BUSY', `another sweep is writing to ${path}`, { hint: 'wait until it ends' })
+    })
+    try {
+      claim(path, record)
+      const folder = new SweepFolder(path, lock, runs)
+      await folder.recover()
+      return folder
+    } catch (error) {
+      await lock.close()
+      throw error
+    }
+  }
+
+  private constructor(path: string, lock: FileHandle, runs: number) {
+    this.path = path
+    this.lock = lock
+    this.journalPath = join(path, 'runs.jsonl')
+    this.journal = openSync(this.journalPath, 'a+')
+    this.offsets = new Float64Array(runs)
+    this.lengths = new Uint32Array(runs)
+  }
+
+  /** A kill may have torn the last line. The journal is cut there, and that run is repeated. */
+  private async recover(): Promise<void> {
+    const file = await open(this.journalPath)
+    const { size } = await file.stat()
+    for await (const line of file.readLines()) {
+      const run = jsonOf<{ run: number }>(line)?.run ?? -1
+      const length = Buffer.byteLength(line) + 1
+      if (this.lengths[run] !== 0 || this.size + length > size) break
+      this.index(run, length)
+    }
+    await file.close()
+    ftruncateSync(this.journal, this.size)
+  }
+
+  private index(run: number, length: number): void {
+    this.offsets[run] = this.size
+    this.lengths[run] = length
+    this.size += length
+    this.finished++
+  }
+
+  has(run: number): boolean {
+    return this.lengths[run] !== 0
+  }
+
+  add(run: number, rows: readonly SweepRow[]): void {
+    const line = Buffer.from(`${JSON.stringify({ run, rows })}\n`)
+    try {
+      appendFileSync(this.journal, line)
+    } catch (error) {
+      throw writeError(this.journalPath, error)
+    }
+    this.index(run, line.length)
+  }
+
+  /** The rows of each finished run, in the order of the plan. */
+  *runs(): Generator<readonly SweepRow[]> {
+    for (const [run, length] of this.lengths.entries()) {
+      if (length === 0) continue
+      const line = Buffer.allocUnsafe(length)
+      readSync(this.journal, line, 0, length, this.offsets[run]!)
+      yield JSON.parse(line.toString()).rows
+    }
+  }
+
+  async close(): Promise<void> {
+    closeSync(this.journal)
+    await this.lock.close()
+  }
+}

@@ -1,0 +1,83 @@
+/** The labs of a sweep, and hashes of the files from which they come, so that results of two versions never mix. */
+import { createHash } from 'node:crypto'
+import { readFileSync, statSync } from 'node:fs'
+import { dirname, relative, resolve } from 'node:path'
+import { type LabFileOptions, parseLab } from '../../lab/file/lab-file.ts'
+import type { Topology } from '../../lab/file/topology.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { readTextFile } from '../../stack/host/text-file.ts'
+import type { Combination } from './plan.ts'
+
+const SCRIPT_IN_JSON = /"([^"]+\.[cm]?[jt]s)"/g
+const RELATIVE_IMPORT = /\b(?:from|import|require)\s*\(?\s*['"](\.\.?\/[^'"]+)['"]/g
+
+const sha256 = (content: string | Buffer): string => createHash('sha256').update(content).digest('hex')
+
+function hashOfFile(path: string): string | null {
+  try {
+    return statSync(path).isFile() ? sha256(readFileSync(path)) : null
+  } catch {
+    return null
+  }
+}
+
+export class SweepInputs {
+  private readonly file: string
+  private readonly text: string
+  private readonly directory: string
+  private readonly options: LabFileOptions
+  /** Hashes of modules and of the files that they import, by path. */
+  private readonly scripts = new Map<string, string>()
+  /** Hashes of the expanded labs, which contain their traces and filter rules. */
+  private readonly labs = new Map<Combination, string>()
+  private latest: readonly [Combination, Topology] | null = null
+
+  constructor(file: string, options: LabFileOptions) {
+    this.file = file
+    this.text = readTextFile(file)
+    this.directory = resolve(dirname(file))
+    this.options = options
+  }
+
+  /** @throws ConfigError for a wrong lab; StackError if it differs from that of an earlier call */
+  labOf(variables: Combination): Topology {
+    if (this.latest?.[0] === variables) return this.latest[1]
+    const topology = parseLab(this.file, this.text, { ...this.options, directory: this.directory, variables })
+    const json = JSON.stringify(topology)
+    // Without the folder, so that a sweep can go on after its files have moved.
+    const hash = sha256(json.replaceAll(`"${this.directory}`, '"'))
+    if ((this.labs.get(variables) ?? hash) !== hash) throw changed(`a file that ${this.file} names`)
+    this.labs.set(variables, hash)
+    for (const [, path] of json.matchAll(SCRIPT_IN_JSON)) this.addScript(resolve(this.directory, path!))
+    this.latest = [variables, topology]
+    return topology
+  }
+
+  private addScript(path: string): void {
+    const hash = this.scripts.has(path) ? null : hashOfFile(path)
+    if (hash === null) return
+    this.scripts.set(path, hash)
+    for (const [, imported] of readFileSync(path, 'utf8').matchAll(RELATIVE_IMPORT))
+      for (const name of [imported!, imported!.replace(/js$/, 'ts')])
+        this.addScript(resolve(dirname(path), name))
+  }
+
+  /** Each run loads an edited module anew. @throws StackError if one was edited */
+  checkScripts(): void {
+    for (const [path, hash] of this.scripts) if (hashOfFile(path) !== hash) throw changed(path)
+  }
+
+  /** The hashes of all labs that were read so far. */
+  hashes(): { files: Record<string, string>; labs: string } {
+    const files = [[resolve(this.file), sha256(this.text)] as const, ...this.scripts]
+    return {
+      files: Object.fromEntries(files.map(([path, hash]) => [relative(this.directory, path), hash])),
+      labs: sha256([...this.labs.values()].join()),
+    }
+  }
+}
+
+const changed = (file: string): StackError =>
+  new StackError('ERR_BAD_CONFIG', `${file} has changed during the sweep`, {
+    hint: 'undo the change and repeat the command to go on, or start again in another folder',
+  })

@@ -1,0 +1,112 @@
+/** Writes the table, the plots and their page from the runs in a sweep's folder. */
+import { createWriteStream } from 'node:fs'
+import { rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { counted } from '../../stack/base/counted.ts'
+import { csvLine } from '../../stack/base/csv.ts'
+import { replaceFile } from '../../stack/host/replace-file.ts'
+import { writeError } from '../../stack/host/write-error.ts'
+import type { SweepFolder, SweepRecord } from './folder.ts'
+import { combinationText, type SweepPlan } from './plan.ts'
+import { escapeXml, plotSvg } from './plot-svg.ts'
+import { SweepPlots } from './plots.ts'
+import type { SweepRow } from './rows.ts'
+
+/** Most failures that are named outside the table. */
+const FAILURES_SHOWN = 5
+
+export interface SweepSummary {
+  readonly runs: number
+  readonly finished: number
+  /** Number of runs that failed as a whole or in a flow. */
+  readonly failed: number
+  readonly failures: readonly string[]
+  /** Names of the SVG files. */
+  readonly plots: readonly string[]
+  /** Files of `--beside` that have no figure of any plot. */
+  readonly unused: readonly string[]
+}
+
+async function writeTable(folder: SweepFolder, columns: readonly string[]): Promise<void> {
+  function* lines(): Generator<string> {
+    yield csvLine(columns)
+    for (const rows of folder.runs()) for (const row of rows) yield csvLine(columns.map(name => row[name]))
+  }
+  const [path, draft] = [join(folder.path, 'results.csv'), join(folder.path, '.results.tmp')]
+  try {
+    await pipeline(lines, createWriteStream(draft))
+    await rename(draft, path)
+  } catch (error) {
+    throw writeError(path, error)
+  }
+}
+
+function pageOf(record: SweepRecord, notes: readonly string[], svgs: ReadonlyMap<string, string>): string {
+  const title = escapeXml(`Sweep of ${Object.keys(record.files)[0]}`)
+  const settings = record.values.map(([name, values]) => `--set ${name}=${values.join()} `).join('')
+  const origin = [
+    `${settings}--seeds ${record.seeds} --mode ${record.mode}`,
+    `Putnext ${record.putnext}, Node ${record.node}, ${record.kernel}`,
+  ]
+  const figures = [...svgs].map(([name, svg]) => {
+    const link = `<a download="${name}" href="data:image/svg+xml,${encodeURIComponent(svg)}">Save as SVG</a>`
+    return `<figure>${svg}<figcaption>${link}</figcaption></figure>`
+  })
+  return [
+    `<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>${title}</title>`,
+    '<style>body{font-family:sans-serif;margin:2rem}figure{display:inline-block;margin:1rem;vertical-align:top}</style>',
+    `<h1>${title}</h1>`,
+    ...[...origin, ...notes].map(line => `<p>${escapeXml(line)}</p>`),
+    ...figures,
+    '</html>\n',
+  ].join('\n')
+}
+
+/** The first plots of the page. */
+const isMain = (name: string): boolean => /-(bitsPerSecond|p50Ms|p99Ms)$/.test(name)
+
+/** @param besides - the rows of other files to draw, by their names */
+export async function writeResults(
+  folder: SweepFolder,
+  plan: SweepPlan,
+  record: SweepRecord,
+  besides: ReadonlyMap<string, readonly SweepRow[]>,
+): Promise<SweepSummary> {
+  const naming = [...Object.keys(plan.values), 'seed']
+  const columns = new Set([...naming, 'kind', 'flow'])
+  const plots = new SweepPlots(plan)
+  const failures: string[] = []
+  let failed = 0
+  for (const rows of folder.runs()) {
+    for (const row of rows) {
+      for (const column of Object.keys(row)) if (column !== 'failed') columns.add(column)
+      plots.add(row)
+    }
+    const bad = rows.find(row => 'failed' in row)
+    if (bad === undefined || ++failed > FAILURES_SHOWN) continue
+    const run = combinationText(Object.fromEntries(naming.map(name => [name, String(bad[name])])))
+    failures.push([run, bad['flow'], bad['failed']].filter(Boolean).join(': '))
+  }
+  await writeTable(folder, [...columns, 'failed'])
+
+  const { runs, seeds } = plan
+  const caption = [
+    seeds.length > 1
+      ? `Means of ${seeds.length} runs in mode ${record.mode}, with 95 % confidence intervals.`
+      : `One run for each point in mode ${record.mode}, so no confidence intervals.`,
+  ]
+  if (failed > 0) caption.push(`${failed} of ${counted(runs, 'run')} failed. Failed flows are left out.`)
+  if (folder.finished < runs) caption.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)
+  const unused: string[] = []
+  for (const [file, rows] of besides) {
+    if (!plots.addBeside(file, rows)) unused.push(file)
+    const lost = rows.filter(row => 'failed' in row).length
+    if (lost > 0) caption.push(`Left out of ${file}: ${counted(lost, 'failed row')}.`)
+  }
+  const ordered = [...plots.plots].sort(([a], [b]) => Number(isMain(b)) - Number(isMain(a)))
+  const svgs = new Map(ordered.map(([name, plot]) => [`${name}.svg`, plotSvg(plots, plot, caption)]))
+  for (const [name, svg] of svgs) replaceFile(join(folder.path, name), svg)
+  replaceFile(join(folder.path, 'index.html'), pageOf(record, [...caption.slice(1), ...failures], svgs))
+  return { runs, finished: folder.finished, failed, failures, plots: [...svgs.keys()], unused }
+}

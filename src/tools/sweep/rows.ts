@@ -1,0 +1,61 @@
+/** The table of results: rows from the reports of a run, and from a CSV file (RFC 4180). */
+import { StackError } from '../../stack/base/errors.ts'
+import type { Combination } from './plan.ts'
+
+/** Cells by column. An empty cell is absent. */
+export type SweepRow = Readonly<Record<string, string | number>>
+
+export interface FlowReports {
+  readonly iperf: readonly object[]
+  readonly traffic: readonly object[]
+}
+
+function flatten(report: object, prefix = ''): [string, string | number][] {
+  return Object.entries(report).flatMap(([key, value]): [string, string | number][] => {
+    if (value === null || value === undefined || Array.isArray(value)) return []
+    if (typeof value === 'object') return flatten(value, `${prefix}${key}.`)
+    if (typeof value === 'number') return Number.isFinite(value) ? [[prefix + key, value]] : []
+    return [[prefix + key, String(value)]]
+  })
+}
+
+/** Returns a row for each flow. A failed flow keeps no number, since none was measured to the end. */
+export function flowRows({ iperf, traffic }: FlowReports): SweepRow[] {
+  const rows = [...iperf, ...traffic].map((report): SweepRow => {
+    const { kind = 'iperf', name, ...fields } = Object.fromEntries(flatten(report))
+    const kept = Object.entries(fields).filter(
+      ([, value]) => !('failed' in fields) || typeof value === 'string',
+    )
+    return { kind, flow: name ?? `${fields['from']}->${fields['to']}`, ...Object.fromEntries(kept) }
+  })
+  return rows.length > 0 ? rows : [{ failed: 'the run measured nothing: it needs an event iperf or ping' }]
+}
+
+/** Puts a run's values before a flow's. A field with the name of a variable becomes `flow.NAME`. */
+export function withRun(row: SweepRow, combination: Combination, seed: number): SweepRow {
+  const columnOf = (field: string): string => (Object.hasOwn(combination, field) ? `flow.${field}` : field)
+  const fields = Object.entries(row).map(([field, value]) => [columnOf(field), value])
+  return { ...combination, seed, ...Object.fromEntries(fields) }
+}
+
+/** @param name - for messages @throws StackError `ERR_BAD_ARGUMENT` */
+export function parseCsv(name: string, text: string): SweepRow[] {
+  const cell = /(?:"((?:[^"]|"")*)"|([^",\r\n]*))(,|\r?\n|$)/y
+  const lines: string[][] = [[]]
+  const refuse = (line: number, problem: string): never => {
+    throw new StackError('ERR_BAD_ARGUMENT', `${name}: row ${line} ${problem}`, {
+      hint: 'write it as results.csv: a row with the names of the columns, and commas between cells',
+    })
+  }
+  for (let end = ','; end !== ''; ) {
+    const [, quoted, plain, separator] = cell.exec(text) ?? refuse(lines.length, 'has a stray quote')
+    lines.at(-1)!.push(quoted?.replaceAll('""', '"') ?? plain!.trim())
+    end = separator!
+    if (end !== ',') lines.push([])
+  }
+  const [columns = [], ...rows] = lines.filter(cells => cells.some(one => one !== ''))
+  return rows.map((cells, at) => {
+    if (cells.length !== columns.length) refuse(at + 2, `has ${cells.length} cells, not ${columns.length}`)
+    return Object.fromEntries(columns.map((column, i) => [column, cells[i]]).filter(([, one]) => one !== ''))
+  })
+}
