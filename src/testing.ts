@@ -10,6 +10,7 @@ export {
   type MeasuredFlow,
   runFlows,
 } from './lab/sim/share/index.ts'
+export * from './lab/sim/testing/queue-compliance.ts'
 export * from './lab/sim/testing/transport-compliance.ts'
 export * from './stack/streams/testing/index.ts'
 export type { BenchArm } from './tools/bench/copies/arm-format.ts'

@@ -21,6 +21,7 @@ const KINDS = {
     "give sockets `withTransport(node, '%NAME%')` in place of the node",
   ],
   congestion: ['vegas.ts', 'congestion.md', 'give a node `tcp: { congestion: %NAME% }`'],
+  queue: ['red.ts', 'queues.md', 'give a link `impair: { rate: 10mbit, queue: %NAME% }`'],
 }
 
 /** @param {string} file @param {string} page @param {string} use */

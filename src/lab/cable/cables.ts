@@ -70,6 +70,10 @@ export class Cables {
     }
   }
 
+  restartTrace(name: string, senders: readonly string[]): void {
+    for (const { link, span } of this.spans.values()) if (link === name) span.restartTrace(senders)
+  }
+
   /** Loads the files of modules, and puts the modules' names in their place. */
   private async loaded(ends: readonly SpanEnd[]): Promise<SpanEnd[]> {
     const { node } = this

@@ -15,9 +15,9 @@ import { loadShim } from '../../stack/host/shim.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import { Uncaught } from '../../stack/host/uncaught.ts'
 import { modulesConfig } from '../file/node-file.ts'
-import { FABRIC, type LabLink } from '../file/topology.ts'
+import { FABRIC } from '../file/topology.ts'
 import { Turns } from '../file/turns.ts'
-import { cableSocket } from '../netns/cable.ts'
+import { type CableRequest, cableSocket } from '../netns/cable.ts'
 import { recordOf } from '../netns/marks.ts'
 import { RunningLab } from '../running-lab.ts'
 import { Cables } from './cables.ts'
@@ -51,8 +51,9 @@ export async function runCable(name: string, state: string): Promise<void> {
   const server = createServer(async (request, response) => {
     try {
       const text = await readText(request)
-      if (text !== '')
-        await turns.take(() => cables.update(openLab(), (parseJson(text) as { link: LabLink | null }).link))
+      const asked = text === '' ? null : (parseJson(text) as CableRequest)
+      if (asked !== null && 'link' in asked) await turns.take(() => cables.update(openLab(), asked.link))
+      else if (asked !== null) cables.restartTrace(asked.restartTrace, asked.senders)
       sendJson(response, 200, cables.read())
     } catch (error) {
       const { status, document } = errorAnswer(error)

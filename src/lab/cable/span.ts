@@ -151,6 +151,11 @@ export class CableSpan {
     q.state.out.shareRate(medium)
   }
 
+  restartTrace(senders: readonly string[]): void {
+    for (const [at, { node }] of this.ends.entries())
+      if (senders.includes(node)) this.directions[at]?.q.state.restartTrace('out')
+  }
+
   private openDirection(at: number): SpanDirection {
     const { lab } = this
     const { node, device } = this.ends[at]!

@@ -50,6 +50,7 @@ export function readEvent(when: string, what: string, topology: Topology): LabEv
     targets,
     options,
     ...(time === undefined ? {} : { forMs: readDuration(action, time) }),
+    ...(action === 'impair' && options['trace'] ? { restartsTrace: true as const } : {}),
   }
   checkTargets(event, topology)
   checkOptions(event, topology)

@@ -20,6 +20,7 @@ import { idleKeys } from './key-support.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
 import { applyDefaults } from './node-defaults.ts'
+import { namesOwnQueue, queueComplaints, queuesOfLab } from './queues.ts'
 import { spellOutRanges } from './ranges.ts'
 import { type LabInput, labSchema } from './schema.ts'
 import { placeServices } from './service-places.ts'
@@ -94,6 +95,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   refuse(complaints)
   // Node files can be built and checked only for a consistent lab.
   refuse(checkNodes(placed))
+  if (input.modules === undefined) refuse(queueComplaints(input))
   if (options.warn !== undefined)
     for (const { path, message } of [
       ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
@@ -122,7 +124,7 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
 
 /**
  * Loads the user-defined services that a lab file names, and checks their options and those of kernel hosts.
- * Also checks the names of congestion controls.
+ * Also checks the names of congestion controls, and users' queues.
  * @param topology - as read from that file
  * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
  */
@@ -136,8 +138,9 @@ export async function checkOwnOptions(path: string, topology: Topology): Promise
   for (const node of nodes)
     for (const { path, message } of await checkCongestion(node, node.load ?? [], '/'))
       complaints.push({ path: ['nodes', node.name, ...path], message })
-  if (complaints.length > 0)
-    inputOf(readWithVariables(path, readTextFile(path), topology.variables).file).refuse(complaints)
+  if (complaints.length === 0 && !namesOwnQueue(topology)) return
+  const { input, refuse } = inputOf(readWithVariables(path, readTextFile(path), topology.variables).file)
+  refuse([...complaints, ...queueComplaints(input, await queuesOfLab(topology))])
 }
 
 /**

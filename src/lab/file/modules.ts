@@ -105,8 +105,8 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     const path = ['nodes', node.name]
     const code = { ...(load.length === 0 ? {} : { load }), ...signingOf(node), ...verify }
     if (node.kind === 'linux' && topology.mode === 'netns') return node
-    // In one process, the stack that stands for a kernel host runs the modules of its links.
-    if (node.kind === 'linux') return { ...node, ...(hasLinkModules ? code : verify) }
+    // In one process, the stack that stands for a kernel host runs the modules and queues of its links.
+    if (node.kind === 'linux') return { ...node, ...(hasLinkModules || load.length > 0 ? code : verify) }
     const autopush = { ...ofAll, ...placeAll([...path, 'autopush'], node.autopush ?? {}) }
     return {
       ...node,

@@ -33,13 +33,32 @@ function keptValues(base: LabLink['impair'], values: LabEvent['options']): LabLi
   return kept.length === 0 ? null : Object.fromEntries(kept)
 }
 
-function keeping({ targets, options }: LabEvent, { mode }: Topology, state: FaultState): UntimedEvent[] {
+function keeping(
+  { targets, options, restartsTrace }: LabEvent,
+  { mode }: Topology,
+  state: FaultState,
+): UntimedEvent[] {
   const { from, keep: _, ...values } = options
   const link = state.links.find(({ name }) => name === targets[0])!
   const steps = from === undefined ? impairSteps(link) : [[impairOf(link, from), from] as const]
-  const events = steps.map(([impair, sender]) => impairEvent(link.name, keptValues(impair, values), sender))
+  const events = steps.map(([impair, sender]) => ({
+    ...impairEvent(link.name, keptValues(impair, values), sender),
+    ...(restartsTrace && { restartsTrace }),
+  }))
   return mode === 'netns' ? events : [...events, ...repeatCut(link.name, state)]
 }
+
+/** The events that start all traces anew, and change nothing else. */
+export const traceRestarts = ({ links }: Topology): LabEvent[] =>
+  links
+    .filter(link => impairSteps(link).some(([impair]) => impair?.trace !== undefined))
+    .map(({ name }) => ({
+      atMs: 0,
+      action: 'impair',
+      targets: [name],
+      options: { keep: 'yes' },
+      restartsTrace: true,
+    }))
 
 /** The event that cuts a link as it is cut now, if any. In one process, a new impairment also joins its link. */
 export function repeatCut(link: string, { cuts }: FaultState): UntimedEvent[] {

@@ -156,6 +156,8 @@ export interface LabEvent {
   readonly options: Readonly<Record<string, string>>
   /** Time in ms after which the event is undone. Absent for never. */
   readonly forMs?: number
+  /** Set for an `impair` whose own words name a trace, which then starts anew. Kept values do not count. */
+  readonly restartsTrace?: true
   /** Folder of the lab file, for an event with the option `file`. */
   readonly directory?: string
 }

@@ -70,3 +70,13 @@ it('warns of released keys that do nothing', () => {
     expect.stringContaining('gap does nothing without reorder'),
   ])
 })
+
+it('warns of a bare number in an event', () => {
+  const warnings: string[] = []
+  labWith(
+    'delay: 1ms',
+    'events:\n  - at 1s: impair a--b keep=yes loss=0.50',
+    text => void warnings.push(text),
+  )
+  expect(warnings).toEqual([expect.stringMatching(/:8:\d+: .*loss: 0.50 is 50%; write 50%/)])
+})

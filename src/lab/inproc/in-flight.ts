@@ -30,7 +30,7 @@ class Arrivals {
     for (let level = 0; level < count; level++) {
       const { out, q, runtime } = lowestFirst[level]!
       const offsetUs = startUs - runtime.clock.now()
-      out.emptyFair()
+      out.emptyQueue()
       for (let due = out.line.firstDue; due !== null; due = out.line.firstDue) {
         // Going through the wire checks, counts and copies the packet.
         const before = this.q.last

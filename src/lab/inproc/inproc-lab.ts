@@ -292,7 +292,8 @@ export class InprocLab implements LiveLab {
       case 'join':
         return this.setLink(first, 'up')
       case 'impair':
-        return this.impair(first, values, from)
+        this.impair(first, values, from)
+        return event.restartsTrace && this.faults.restartTrace(first, from)
       case 'clear':
         return this.impair(first, null, from)
       case 'partition':

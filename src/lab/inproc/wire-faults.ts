@@ -2,6 +2,7 @@
 
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { checkQueues, ownQueuesOf } from '../../stack/module/impair/disciplines.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import type { AnyQueue, Queue, Stream } from '../../stack/streams/index.ts'
@@ -55,10 +56,24 @@ export class WireFaults {
 
   /** @param impair - null removes the impairment @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   impair(link: string, impair: ImpairInput | null, from?: string): void {
-    parseImpairOptions(impair)
+    const options = parseImpairOptions(impair)
+    for (const { node } of this.link(link).ends) {
+      const runtime = this.nodeOf(node)?.runtime
+      if (runtime !== undefined) checkQueues(options, ownQueuesOf(runtime))
+    }
     this.links.set(link, withImpairment(this.link(link), impair, from))
     this.down.delete(link)
     this.apply()
+  }
+
+  /** @param from - only for the packets that this node sends */
+  restartTrace(link: string, from?: string): void {
+    for (const wire of this.wires.filter(one => one.link.name === link))
+      for (const name of wire.nodes.filter(one => one === (from ?? one))) {
+        const end = this.nodeOf(name)?.links.get(wireLinkName(this.wires, wire, name))
+        const instance: Queue<Impair> | null = end ? this.instanceAt(end.stream, wire, name) : null
+        instance?.state.restartTrace('out')
+      }
   }
 
   /** @param from - drop only the packets that this node sends @throws StackError `ERR_NOT_FOUND` */

@@ -8,7 +8,7 @@ import type { RunningLab } from '../running-lab.ts'
 import { updateCable } from './cable.ts'
 import { hostProblem } from './hosts/state.ts'
 import { linkFaults, oneWaySender, setLink, setPartition } from './link-faults.ts'
-import { clearImpairment, impairLink } from './live-impairments.ts'
+import { clearImpairment, impairLink, restartTrace } from './live-impairments.ts'
 import { continueNode, killNode, pauseNode, powerOffNode, processState, startAgain } from './node-faults.ts'
 import { routerState, startRouter } from './router-state.ts'
 import { updateUplink } from './uplink.ts'
@@ -18,7 +18,10 @@ type ApplyFault = (lab: RunningLab, target: string, event: LabEvent, signal?: Ab
 const FAULTS: Partial<Record<LabAction, ApplyFault>> = {
   cut: (lab, link, { options }) => setLink(lab, link, 'down', options['from']),
   join: (lab, link) => setLink(lab, link, 'up'),
-  impair: (lab, link, { options: { from, ...values } }) => impairLink(lab, link, values, from),
+  impair: async (lab, link, { options: { from, ...values }, restartsTrace }) => {
+    await impairLink(lab, link, values, from)
+    if (restartsTrace) await restartTrace(lab, link, from)
+  },
   clear: (lab, link, { options }) => clearImpairment(lab, link, options['from']),
   partition: (lab, _, { targets }) =>
     setPartition(

@@ -34,6 +34,10 @@ export interface CableReading {
   readonly counters?: Readonly<Counters>
 }
 
+export type CableRequest =
+  | { readonly link: LabLink | null }
+  | { readonly restartTrace: string; readonly senders: readonly string[] }
+
 export const cableSocket = ({ path }: LabDirectory): string => join(path, `${FABRIC}.cable`)
 
 /** @returns nothing unless a cable process answers */
@@ -69,6 +73,16 @@ export async function updateCable(lab: RunningLab, link: LabLink | null = null):
   if (starts) await startCable(lab)
   if (starts && link !== null) await client.json('POST', '/', { link: null })
   await client.json('POST', '/', { link })
+}
+
+/** Starts the trace of a link anew, for the frames of these nodes. */
+export async function restartCableTrace(
+  lab: RunningLab,
+  link: string,
+  senders: readonly string[],
+): Promise<void> {
+  const request: CableRequest = { restartTrace: link, senders }
+  await new ControlClient(cableSocket(lab.directory), UPDATE_MS).json('POST', '/', request)
 }
 
 async function startCable(lab: RunningLab): Promise<void> {

@@ -6,6 +6,7 @@ import {
   IMPAIR_FAULT,
   type ImpairStep,
   impairedNow,
+  impairOf,
   impairSteps,
   isImpairedInCable,
   stackImpairment,
@@ -15,7 +16,7 @@ import type { ImpairInput } from '../file/schema.ts'
 import type { LabLink, Topology } from '../file/topology.ts'
 import type { JournalSummary } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
-import { updateCable } from './cable.ts'
+import { restartCableTrace, updateCable } from './cable.ts'
 
 const IMPAIR = 'impair'
 /**
@@ -54,6 +55,18 @@ export async function clearImpairment(lab: RunningLab, name: string, from?: stri
 /** Gives a link the impairments of the lab file again. */
 export async function resetImpairment(lab: RunningLab, name: string): Promise<void> {
   await change(lab, name, impairSteps(lab.link(name)))
+}
+
+/** Starts a link's trace anew. @param from - only for the packets that this node sends */
+export async function restartTrace(lab: RunningLab, name: string, from?: string): Promise<void> {
+  const link = impairedNow(lab.link(name), lab.summary().faults)
+  const senders = link.ends.map(({ node }) => node).filter(node => node === (from ?? node))
+  if (senders.every(node => impairOf(link, node)?.trace === undefined)) return
+  if (isImpairedInCable(lab.topology, link)) return restartCableTrace(lab, name, senders)
+  // A stack also impairs the packets of a kernel host at the other end, as they come in.
+  await changeEnds(lab, link, node => ({
+    restartTrace: from === undefined ? 'both' : from === node ? 'out' : 'in',
+  }))
 }
 
 /** Gives a link the impairments of a changed file. The cable follows later, once all links are made. */
@@ -99,8 +112,9 @@ async function journalled(
 /**
  * Changes the impairment at each end of an Ethernet link. The lab's `impair` instance is the lowest; others may sit
  * above it.
+ * @param more - further options for a node's instance
  */
-async function changeEnds(lab: RunningLab, link: LabLink): Promise<void> {
+async function changeEnds(lab: RunningLab, link: LabLink, more?: (node: string) => object): Promise<void> {
   const { topology } = lab
   if (isImpairedInCable(topology, link)) return
   const before = impairedNow(lab.link(link.name), lab.summary().faults)
@@ -130,7 +144,7 @@ async function changeEnds(lab: RunningLab, link: LabLink): Promise<void> {
         op: 'configure',
         stream,
         module: there.label,
-        options: { ...options, reset: true },
+        options: { ...options, reset: true, ...more?.(node) },
       })
   }
 }

@@ -75,7 +75,7 @@ export const notSimulated = (): string[] =>
 
 /**
  * Runs a lab from start to end.
- * @throws StackError if a node cannot be started; Error if memory was leaked
+ * @throws StackError if a node cannot be started, or a user's queue fails; Error if memory was leaked
  */
 export async function simulateLab(
   topology: Topology,
@@ -94,6 +94,8 @@ export async function simulateLab(
     await simulation.runAt(pace, endMs ?? Number.POSITIVE_INFINITY)
   }
   const report = await simulation.end()
+  const [queueFault] = simulation.queueFaults
+  if (queueFault !== undefined) throw new StackError('ERR_MODULE_FAULT', queueFault)
   for (const { text } of simulation.players.flatMap(player => player.lines?.() ?? []))
     options.onResult?.(text)
   return report
@@ -113,11 +115,12 @@ function simulated(node: LabNode, say: (text: string) => void): LabNode {
 }
 
 /** Creates a world that prints the events of nodes' logs that the parts name. */
-function loggingWorld(seed: number, say: (text: string) => void): World {
+function loggingWorld(seed: number, say: (text: string) => void, queueFaults: Set<string>): World {
   const printed = givenParts<SimPart>().flatMap(({ simLog = [] }) => simLog)
   const world: World = new World({
     seed,
     onEvent: (node, { name, text }) => {
+      if (name === 'impair.queue-fault') queueFaults.add(`${node}: ${text}`)
       const [, verb] = printed.find(([event]) => event.test(name)) ?? []
       // A node that is stopping logs such events too: do not print those.
       if (verb !== undefined && world.nodes.some(one => one.name === node))
@@ -149,6 +152,8 @@ export class Simulation implements LiveLab, SimStage {
   lab!: InprocLab
   /** Virtual seconds per real second; null unless {@link runAt} runs the lab. */
   pace: number | null = null
+  /** The reasons for which users' queues have failed. */
+  readonly queueFaults = new Set<string>()
   private findings!: LabFindings
   readonly say: (text: string) => void
   readonly traffic: LabTraffic
@@ -183,7 +188,8 @@ export class Simulation implements LiveLab, SimStage {
     this.say = say
     this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, say)) }
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
-    this.world = world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)))
+    this.world =
+      world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)), this.queueFaults)
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
     this.traffic = new LabTraffic(this)

@@ -2,6 +2,8 @@
 import { type Instant, milliseconds } from '../../stack/base/time.ts'
 import { impairModule, makeWire, type WireOptions } from '../../stack/driver/index.ts'
 import { InetStack } from '../../stack/inet/stack.ts'
+import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
+import { registerQueue } from '../../stack/module/impair/disciplines.ts'
 import {
   type AnyDriver,
   Arena,
@@ -33,6 +35,8 @@ export interface StacksOptions {
   readonly wire?: WireOptions
   /** Options of the module `impair`, for what the client sends and what the server sends. Without it the wire is perfect. */
   readonly impair?: readonly [object, object]
+  /** Users' queues that `impair` may name. */
+  readonly queues?: readonly AnyDiscipline[]
   /** TCP settings that override the defaults, for the client and the server. */
   readonly tcp?: readonly [Partial<TcpSettings>, Partial<TcpSettings>]
 }
@@ -58,7 +62,11 @@ export class Stacks extends Lockstep {
     this.settle()
   }
 
-  private makeSide(end: AnyDriver | null, i: number, { seed = 0, impair, tcp }: StacksOptions): StackSide {
+  private makeSide(
+    end: AnyDriver | null,
+    i: number,
+    { seed = 0, impair, tcp, queues = [] }: StacksOptions,
+  ): StackSide {
     const events: StackEvent[] = []
     const salted = seed * 2 + i + 1
     const runtime = this.add(salted, event => events.push(event))
@@ -66,6 +74,7 @@ export class Stacks extends Lockstep {
     if (end === null) return { runtime, stack, link: null, address: '127.0.0.1', address6: '::1', events }
     const [address, address6] = [`10.77.0.${i + 1}`, `fd77::${i + 1}`]
     const link = Stream.open(runtime, end, { name: 'wire0' })
+    for (const queue of queues) registerQueue(link.runtime, queue)
     // Each side impairs what it sends, so that nothing is impaired twice.
     if (impair !== undefined) link.push(impairModule, { direction: 'out', seed: salted, ...impair[i] })
     stack.attachLink(link, { name: 'wire0', addresses: [`${address}/24`, `${address6}/64`] })

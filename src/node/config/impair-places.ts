@@ -7,7 +7,7 @@ export interface ImpairRemark {
   readonly message: string
 }
 
-type ImpairPlace = readonly [path: ConfigPath, values: Record<string, unknown>]
+export type ImpairPlace = readonly [path: ConfigPath, values: Record<string, unknown>]
 
 export function impairPlaces(value: unknown, path: ConfigPath = []): ImpairPlace[] {
   if (typeof value !== 'object' || value === null || /^x-/.test(String(path[0]))) return []

@@ -1,6 +1,6 @@
 /** The words of impairments and events, and the warnings for values that are easy to misread. It loads no stack. */
 import { withUnits } from '../../stack/module/impair/impair-options.ts'
-import { type ImpairRemark, idleImpairKeys, impairPlaces } from './impair-places.ts'
+import { type ImpairPlace, type ImpairRemark, idleImpairKeys, impairPlaces } from './impair-places.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
@@ -8,16 +8,32 @@ const SPACE_BEFORE_UNIT =
 
 export const splitWords = (text: string): string[] => text.replace(SPACE_BEFORE_UNIT, '').match(/\S+/g) ?? []
 
-/** @returns a warning for each number without a unit in a file's content */
-export const unitlessNumbers = (content: unknown): ImpairRemark[] =>
-  impairPlaces(content).flatMap(([path, values]) =>
-    Object.entries(withUnits(values))
-      .filter(([key, meant]) => meant !== values[key])
-      .map(([key, meant]) => ({
-        path: [...path, key],
-        message: `${values[key]} is ${meant}; write ${meant}`,
-      })),
+/** Finds the events `impair` in the content of a lab file, each with its values. */
+export function eventPlaces(content: unknown): ImpairPlace[] {
+  const { events = [] } = content as { events?: Record<string, string>[] }
+  return events.flatMap((event, i) =>
+    Object.entries(event).flatMap(([when, what]): ImpairPlace[] => {
+      const [action, ...words] = splitWords(what)
+      const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s))
+      return action === 'impair' ? [[['events', i, when], Object.fromEntries(pairs)]] : []
+    }),
   )
+}
+
+const unitless = (values: ImpairPlace[1]): [key: string, message: string][] =>
+  Object.entries(withUnits(values))
+    .filter(([key, meant]) => meant !== values[key])
+    .map(([key, meant]) => [key, `${values[key]} is ${meant}; write ${meant}`])
+
+/** @returns a warning for each number without a unit in a file's content */
+export const unitlessNumbers = (content: unknown): ImpairRemark[] => [
+  ...impairPlaces(content).flatMap(([path, values]) =>
+    unitless(values).map(([key, message]) => ({ path: [...path, key], message })),
+  ),
+  ...eventPlaces(content).flatMap(([path, values]) =>
+    unitless(values).map(([key, message]) => ({ path, message: `${key}: ${message}` })),
+  ),
+]
 
 /**
  * The warnings of a lab file, for values from a command or a program.

@@ -2,6 +2,9 @@
 
 import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
+import { checkQueues } from '../../stack/module/impair/disciplines.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { OUTBOUND } from '../../stack/module/outbound.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
 import { CONGESTION_NAMES, congestionNamed } from '../../stack/transport/congestion/controls.ts'
@@ -31,8 +34,10 @@ export async function checkModules(
   const registry = new Registry()
   registerBuiltinModules(registry)
   const own = new Set<string>()
+  const ownQueues = new Map<string, AnyDiscipline>()
   const load = async (file: string): Promise<string[]> => {
-    const { modules } = await loadModuleFile(file, directory, code)
+    const { modules, queues } = await loadModuleFile(file, directory, code)
+    for (const queue of queues) ownQueues.set(queue.name, queue)
     for (const info of modules.filter(({ name }) => !own.has(name))) {
       if (isProtocol(info) && processors !== 1) throw needsOneProcessor(info.name)
       registry.register(info)
@@ -52,6 +57,8 @@ export async function checkModules(
     { links: [], autopush: Object.fromEntries(toName) },
     { registry, directory, load },
   )
+  for (const { module, options } of Object.values(pushes).flat())
+    if (module === 'impair') checkQueues(parseImpairOptions(options), ownQueues)
   for (const [place, specs] of Object.entries(named.autopush))
     for (const { module } of specs)
       if (!registry.has(module))

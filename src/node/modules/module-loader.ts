@@ -5,6 +5,8 @@ import { realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
+import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
+import { checkedQueue, isQueue } from '../../stack/module/impair/disciplines.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
@@ -37,9 +39,10 @@ export function isModuleInfo(value: unknown): value is AnyModule {
 
 /** The result of loading a module file. */
 interface ModuleFile {
-  /** Modules that the file exports; at least one, unless it has a congestion control. */
+  /** Modules that the file exports; at least one, unless it has a congestion control or a queue. */
   readonly modules: readonly AnyModule[]
   readonly controls: readonly CongestionControl[]
+  readonly queues: readonly AnyDiscipline[]
   /** Names under which the file appears in stack traces. */
   readonly names: readonly string[]
   /** All exports of the file. */
@@ -122,8 +125,11 @@ export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModul
 export const controlsOf = (exported: Readonly<Record<string, unknown>>): CongestionControl[] =>
   [...new Set(Object.values(exported))].filter(isCongestionControl).map(defineCongestionControl)
 
+export const queuesOf = (exported: Readonly<Record<string, unknown>>): AnyDiscipline[] =>
+  [...new Set(Object.values(exported))].filter(isQueue).map(checkedQueue)
+
 /**
- * Loads protocol modules and congestion controls as {@link importFile} does.
+ * Loads protocol modules, congestion controls and queues as {@link importFile} does.
  * @throws StackError also `ERR_BAD_CONFIG` if it exports none
  */
 export async function loadModuleFile(
@@ -134,14 +140,15 @@ export async function loadModuleFile(
   const { path, names, exported } = await importFile(file, directory, code)
   const modules = modulesOf(exported)
   const controls = controlsOf(exported)
+  const queues = queuesOf(exported)
   for (const { name } of controls)
     if (congestionNamed(name) !== undefined)
       throw new StackError('ERR_BAD_CONFIG', `${path}: ${name} is built in; give your control another name`)
-  if (modules.length + controls.length === 0)
+  if (modules.length + controls.length + queues.length === 0)
     throw new StackError('ERR_BAD_CONFIG', `the module file ${path} exports no ModuleInfo`, {
-      hint: 'export an object with name, hiwat, lowat, open, close, read and write, or the result of defineCongestionControl; "putnext module new" writes one',
+      hint: 'export an object with name, hiwat, lowat, open, close, read and write, or the result of defineCongestionControl or defineQueue; "putnext module new" writes one',
     })
-  return { modules, controls, names, exported }
+  return { modules, controls, queues, names, exported }
 }
 
 export function noModuleFile(name: string, directory: string): StackError {

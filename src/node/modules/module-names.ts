@@ -52,9 +52,13 @@ export async function nameOfModule(
   }
   const loaded = (await load(module)).filter(name => registry.has(name))
   if (loaded.length === 0)
-    throw new StackError('ERR_BAD_CONFIG', `${module} has a congestion control, which cannot be pushed`, {
-      hint: 'list the file under "modules" at the top, and choose it with "tcp: {congestion: NAME}"',
-    })
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `${module} has a congestion control or a queue, which cannot be pushed`,
+      {
+        hint: 'list the file under "modules" at the top, and choose it with "tcp: {congestion: NAME}" or "impair: {queue: NAME}"',
+      },
+    )
   if (loaded.length === 1) return loaded[0]!
   throw new StackError('ERR_BAD_CONFIG', `${module} has ${loaded.length} modules: ${loaded.join(', ')}`, {
     hint: `load it with "modules: [${module}]" of the node, and push them by these names`,

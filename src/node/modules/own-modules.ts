@@ -3,6 +3,8 @@
 import { basename } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
+import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
+import { registerQueue } from '../../stack/module/impair/disciplines.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
@@ -13,7 +15,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { type CodeGate, type CodeSource, signatures } from './code-source.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
-import { type Reloaded, reloadedControl, replaceInstances, trySuccessors } from './reload.ts'
+import { type Reloaded, reloadedControl, reloadedQueue, replaceInstances, trySuccessors } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
@@ -64,7 +66,7 @@ export class OwnModules {
   /** Checks and imports a file. Its modules are not in use yet. */
   async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
     const { runtime } = this
-    const { modules, controls, names } = await loadModuleFile(
+    const { modules, controls, queues, names } = await loadModuleFile(
       file,
       directory,
       this.source(allowsOlder),
@@ -77,8 +79,8 @@ export class OwnModules {
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
     const load = (): string[] => {
       answersFor(runtime, names, modules)
-      this.register(modules, controls)
-      const loaded = [...modules, ...controls].map(({ name }) => name)
+      this.register(modules, controls, queues)
+      const loaded = [...modules, ...controls, ...queues].map(({ name }) => name)
       this.note({ action: 'code.loaded', detail: { file, modules: loaded } })
       return loaded
     }
@@ -93,8 +95,12 @@ export class OwnModules {
     }
     const reload = (): Reloaded[] => {
       admit()
-      const reloaded = [...replaceInstances(runtime, modules), ...controls.map(reloadedControl)]
-      this.register(modules, controls)
+      const reloaded = [
+        ...replaceInstances(runtime, modules),
+        ...controls.map(reloadedControl),
+        ...queues.map(reloadedQueue),
+      ]
+      this.register(modules, controls, queues)
       this.note({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
@@ -150,7 +156,12 @@ export class OwnModules {
     await Promise.all(this.early.splice(0).map(action => auditOf(this.runtime)?.record(action)))
   }
 
-  private register(modules: readonly AnyModule[], controls: readonly CongestionControl[]): void {
+  private register(
+    modules: readonly AnyModule[],
+    controls: readonly CongestionControl[],
+    queues: readonly AnyDiscipline[],
+  ): void {
+    for (const queue of queues) registerQueue(this.runtime, queue)
     for (const control of controls) registerCongestionControl(this.runtime, control)
     const { registry } = this.runtime
     for (const info of modules) {

@@ -18,13 +18,19 @@ export interface Reloaded {
   readonly restored: number
   /** Number of instances of this version that a fault has removed. */
   readonly fallen: number
-  readonly kind?: 'congestion' | 'protocol'
+  readonly kind?: 'congestion' | 'protocol' | 'queue'
 }
 
 /** A connection keeps the version of a congestion control that it has, so nothing is replaced. */
 export function reloadedControl({ name }: { readonly name: string }): Reloaded {
   return { module: name, kind: 'congestion', instances: 0, current: 0, restored: 0, fallen: 0 }
 }
+
+/** A link keeps the version of its queue until its impairment changes. */
+export const reloadedQueue = (queue: { readonly name: string }): Reloaded => ({
+  ...reloadedControl(queue),
+  kind: 'queue',
+})
 
 interface Change {
   readonly old: AnyQueue

@@ -86,6 +86,8 @@ export interface RateQueueEntry extends NodeEntry {
   /** Totals: bytes that have passed, and packets that the queue has dropped or marked. A change may reset them. */
   readonly bytes: number
   readonly dropped: number
+  /** The marks among `dropped`. Absent in older recordings. */
+  readonly marked?: number
 }
 
 export interface PlumbingQueue {

@@ -2,10 +2,12 @@
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { RateQueueEntry } from './entries.ts'
 
-export type RateQueue = Pick<RateQueueEntry, 'rate' | 'queued' | 'bytes' | 'dropped'>
+export type RateQueue = Required<Pick<RateQueueEntry, 'rate' | 'queued' | 'bytes' | 'dropped' | 'marked'>>
 
 /** Follows an interface's name for the queue of the packets that it receives. */
 export const INBOUND = ' (in)'
+
+const DROPS = ['dropped-limit', 'dropped-codel', 'dropped-early', 'dropped-queue-fault']
 
 /** @param described - the result of `describe` of an `impair` @returns null if that side has no rate */
 export function rateQueueOf(
@@ -17,8 +19,9 @@ export function rateQueueOf(
   const { rate = 0, bytes: queued = 0 } = bottleneck?.[side] ?? {}
   if (rate === 0 && queued === 0) return null
   const count = (name: string): number => counters[`${side}-${name}`] ?? 0
-  const dropped = count('dropped-limit') + count('dropped-codel') + count('marked')
-  return { rate, queued, bytes: Math.max(0, count('bytes') - queued), dropped }
+  const marked = count('marked')
+  const dropped = DROPS.reduce((sum, name) => sum + count(name), marked)
+  return { rate, queued, bytes: Math.max(0, count('bytes') - queued), dropped, marked }
 }
 
 export function rateQueuesOf(

@@ -124,7 +124,12 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       pacingRate: optional(count),
       sacks: optional(listOf(range, SACKS_MAX)),
     },
-    queue: { ...ofNode, link: text, ...counts('rate', 'queued', 'bytes', 'dropped') },
+    queue: {
+      ...ofNode,
+      link: text,
+      ...counts('rate', 'queued', 'bytes', 'dropped'),
+      marked: optional(count),
+    },
     plumbing: {
       ...ofNode,
       more: count,

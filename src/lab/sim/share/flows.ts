@@ -1,6 +1,7 @@
 /** Measures bulk flows, each with its congestion control, on one link in virtual time. */
 import { withTrace } from '../../../node/config/trace-file.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import { checkImpairValues, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
 import { type ControlChoice, controlName, SharedRun } from './run.ts'
@@ -10,6 +11,8 @@ export interface FlowsOptions {
   readonly controls: readonly ControlChoice[]
   /** Words of `impair`, as `rate=10mbit delay=20ms`. The way back has only the delay. */
   readonly link: string
+  /** Queues of your own, for `link` to name. */
+  readonly queues?: readonly AnyDiscipline[] | undefined
   /** Virtual time, 20 s by default. Rates and round trips leave out the first fifth. */
   readonly seconds?: number | undefined
   readonly seed?: number | undefined
@@ -70,7 +73,7 @@ export function* flowSteps(options: FlowsOptions): Stepwise<MeasuredFlow[]> {
   if (!(seconds >= 1 && seconds <= RUN_SECONDS_MAX))
     throw new StackError('ERR_BAD_ARGUMENT', `seconds has to be 1 to ${RUN_SECONDS_MAX}`)
   const link = readLink(options.link)
-  const run = new SharedRun({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, TCP)
+  const run = new SharedRun({ seed, link, delay: link['delay'] ?? '0', turnUs: TURN_US }, TCP, options.queues)
   for (const control of controls) run.connect(control)
   const samples = controls.map((): FlowSample[] => [])
   for (let step = 0; step < RUN_STEPS; step++) {

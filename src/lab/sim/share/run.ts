@@ -3,6 +3,7 @@
  * intervals, as in a real process; otherwise phase effects would decide the shares.
  */
 import { Prng } from '../../../stack/base/prng.ts'
+import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import { TcpConnection, TcpListener } from '../../../stack/socket/tcp-endpoint.ts'
 import { allocb, dupmsg, freemsg, LINK_CSUM, type Mblk } from '../../../stack/streams/index.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
@@ -47,13 +48,14 @@ export class SharedRun {
   private readonly stacks: Stacks
   private readonly chunk: Mblk
 
-  constructor(plan: SharedLink, tcp: Partial<TcpSettings> = {}) {
+  constructor(plan: SharedLink, tcp: Partial<TcpSettings> = {}, queues: readonly AnyDiscipline[] = []) {
     this.plan = plan
     const { seed, link, delay } = plan
     this.random = new Prng(seed)
     this.stacks = new Stacks({
       seed,
       tcp: [tcp, tcp],
+      queues,
       arena: { sizeBytes: ARENA_BYTES, poison: false },
       // No segmentation offload, so that packets enter the link's queue one by one.
       wire: { capabilities: LINK_CSUM },
@@ -64,11 +66,11 @@ export class SharedRun {
     })
     this.chunk = allocb(this.stacks.arena, CHUNK_BYTES)!
     this.chunk.wptr += CHUNK_BYTES
-    this.discard()
+    this.discard({ port: PORT })
   }
 
-  private discard(): void {
-    const listener = TcpListener.open(this.stacks.server.runtime, { port: PORT })
+  private discard(options: Parameters<typeof TcpListener.open>[1]): void {
+    const listener = TcpListener.open(this.stacks.server.runtime, options)
     listener.onConnection = () => {
       for (let each = listener.accept(); each !== null; each = listener.accept()) {
         const connection = each
@@ -79,6 +81,15 @@ export class SharedRun {
     }
   }
 
+  /** A control with `exactEcn` needs a receiver that has it too. @returns the port */
+  private receiverFor(control: ControlChoice): number {
+    if (typeof control === 'string' || !control.exactEcn) return PORT
+    const port = PORT + 1 + this.connections.length
+    registerCongestionControl(this.stacks.server.runtime, control)
+    this.discard({ port, settings: { congestion: control.name } })
+    return port
+  }
+
   connect(control: ControlChoice): void {
     const { runtime } = this.stacks.client
     const congestion = controlName(control)
@@ -86,7 +97,7 @@ export class SharedRun {
       registerCongestionControl(runtime, control)
     const connection = TcpConnection.connect(runtime, {
       address: this.stacks.server.address,
-      port: PORT,
+      port: this.receiverFor(control),
       settings: { congestion },
     })
     const more = (): void => {

@@ -2,6 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseTimeMs } from '../../../stack/base/units.ts'
+import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { IMPAIR_PRESETS } from '../../../stack/module/impair/impair-presets.ts'
 import { splitWords } from '../../config/impair-words.ts'
@@ -68,7 +69,7 @@ function readEvent(text: string): FaultEvent {
   if (action === 'impair' && Object.keys(values).length === 0)
     throw badEvent(text, `needs KEY=VALUE, or one of ${Object.keys(IMPAIR_PRESETS).join(', ')}`)
   try {
-    parseImpairOptions(values)
+    checkQueues(parseImpairOptions(values))
   } catch (error) {
     // With `keep`, only the values in force at that time show whether all go together.
     if (keep === undefined || !/ needs (a rate|loss|the queue)/.test(String(error))) throw error

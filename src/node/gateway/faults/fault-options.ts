@@ -2,6 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { readWord } from '../../../stack/base/json.ts'
+import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { impairPlaces } from '../../config/impair-places.ts'
 import { impairWarnings, splitWords } from '../../config/impair-words.ts'
@@ -45,7 +46,7 @@ export function readFaults(faults: GatewayFault | readonly GatewayFault[]): Reco
       '.',
     )
     destinationsOf(String(to))
-    parseImpairOptions(values)
+    checkQueues(parseImpairOptions(values))
     return { to: String(to), ...values }
   })
 }

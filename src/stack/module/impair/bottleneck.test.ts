@@ -81,6 +81,23 @@ describe.each(['droptail', 'fq_codel'])('the queue %s', queue => {
     expect(times).toEqual([2, 2, 2, 5, 10, 10, 12, 26, 31])
   })
 
+  it('does not count Ethernet headers against a trace', () => {
+    const { send, wait, times } = linkWith({ ...traced(10), queue })
+    send(3, packet({ size: 1_014, link: `${'02'.repeat(12)}0800` }))
+    wait(40)
+    expect(times).toEqual([10, 20, 20])
+  })
+
+  it('gives waiting packets the first opportunities of a trace that starts anew', () => {
+    const { send, wait, times, near } = linkWith({ ...traced(2, 4, 6, 1_000), queue })
+    wait(10)
+    send(3, packet({ size: 1_500 }))
+    wait(10)
+    impairModule.configure!(near.find('impair'), { restartTrace: 'out' })
+    wait(10)
+    expect(times).toEqual([22, 24, 26])
+  })
+
   it.each([{ rate: '12mbit' }, traced(1)])('keeps to %j and its limit while other values change', rate => {
     const { send, wait, change, times, impair } = linkWith({ ...rate, queue, limit: 10 })
     for (const gap of [1, 2, 3, 4]) {

@@ -44,6 +44,12 @@ export function flowHash(mp: BorrowedMblk, salt: number): number {
   return isFragment || packet.sourcePort < 0 ? hash : mix(hash, packet.transportAt, 4)
 }
 
+/** DSCP and ECN; -1 if the packet is not IP. */
+export const trafficClassOf = (mp: BorrowedMblk): number => (readIp(mp) ? packet.trafficClass : -1)
+
+/** Bytes of the Ethernet header and its tags in front of an IP packet; 0 for anything else. */
+export const framingBytes = (mp: BorrowedMblk): number => (readAs(mp, true) ? packet.networkAt : 0)
+
 export const isEcnCapable = (mp: BorrowedMblk): boolean => readIp(mp) && (packet.trafficClass & ECN_CE) !== 0
 
 /**

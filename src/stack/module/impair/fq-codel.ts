@@ -1,10 +1,5 @@
 /** FQ-CoDel (RFC 8290): a queue for each flow, served in turn with new flows first, each under CoDel (RFC 8289). */
-import type { Counters } from '../../base/counters.ts'
-import type { Instant } from '../../base/time.ts'
-import { freemsg, type Mblk, messageBytes } from '../../streams/index.ts'
-import { flowHash, isEcnCapable, markCongestion } from './flow-fields.ts'
-import { ImpairLine } from './impair-line.ts'
-import type { ImpairSettings } from './impair-options.ts'
+import { type LinkQueue, PacketFifo, type QueueDiscipline, type QueuedPacket } from './discipline.ts'
 
 const FLOWS = 1_024
 /** Bytes that a flow may send in its turn. */
@@ -12,10 +7,17 @@ const QUANTUM = 1_514
 /** Most packets dropped for one search of the longest queue (RFC 8290 §4.1). */
 const DROP_BATCH = 64
 
-type QueueCounters = Counters<'marked' | 'dropped-codel' | 'dropped-limit' | 'dropped-no-buffers'>
+/** Times are in µs. */
+interface CodelOptions {
+  readonly target: number
+  readonly interval: number
+  readonly ecn: boolean
+}
 
-/** The times in its line are those of arrival. CoDel's variables have the names of RFC 8289 §5. */
-class FlowQueue extends ImpairLine {
+type FairQueue = LinkQueue<FqCodel, CodelOptions>
+
+/** CoDel's variables have the names of RFC 8289 §5. */
+class FlowQueue extends PacketFifo {
   next: FlowQueue | null = null
   isListed = false
   credits = 0
@@ -46,51 +48,33 @@ class FlowList {
   }
 }
 
-export class FqCodel {
-  packets = 0
-  bytes = 0
-  private readonly flows: FlowQueue[]
+class FqCodel {
+  private readonly flows = Array.from({ length: FLOWS }, () => new FlowQueue())
   private readonly newFlows = new FlowList()
   private readonly oldFlows = new FlowList()
-  private readonly counters: QueueCounters
-  private readonly salt: number
   private maxPacket = 0
   /** The second result of {@link take}. */
   private okToDrop = false
 
-  constructor(holderName: string, counters: QueueCounters, salt: number) {
-    const pool = { free: null }
-    this.flows = Array.from({ length: FLOWS }, () => new FlowQueue(holderName, pool))
-    this.counters = counters
-    this.salt = salt
-  }
-
-  /** @param mp - consumed; no super-packet */
-  enqueue(mp: Mblk, now: Instant): void {
-    const flow = this.flows[flowHash(mp, this.salt) & (FLOWS - 1)]!
-    const size = messageBytes(mp)
-    this.packets++
-    this.bytes += size
-    this.maxPacket = Math.max(this.maxPacket, size)
-    flow.add(mp, now)
+  enqueue(packet: QueuedPacket): void {
+    const flow = this.flows[packet.flowHash & (FLOWS - 1)]!
+    this.maxPacket = Math.max(this.maxPacket, packet.bytes)
+    flow.push(packet)
     if (flow.isListed) return
     flow.credits = QUANTUM
     this.newFlows.push(flow)
   }
 
   /** Makes room: drops up to half of the longest queue, from its head. */
-  shed(): void {
+  shed(queue: FairQueue): void {
     let longest = this.flows[0]!
     for (let i = 1; i < FLOWS; i++)
       if (this.flows[i]!.bytes > longest.bytes || longest.packets === 0) longest = this.flows[i]!
-    for (let left = Math.min(DROP_BATCH, Math.max(1, longest.packets >> 1)); left > 0; left--) {
-      this.counters['dropped-limit']++
-      freemsg(this.shift(longest))
-    }
+    for (let left = Math.min(DROP_BATCH, Math.max(1, longest.packets >> 1)); left > 0; left--)
+      queue.drop(longest.shift()!)
   }
 
-  /** @returns an owned packet, or null if none is left */
-  dequeue(now: number, settings: ImpairSettings): Mblk | null {
+  dequeue(queue: FairQueue): QueuedPacket | null {
     const { newFlows, oldFlows } = this
     for (;;) {
       const list = newFlows.first === null ? oldFlows : newFlows
@@ -101,10 +85,10 @@ export class FqCodel {
         oldFlows.push(list.shift())
         continue
       }
-      const mp = this.codel(flow, now, settings)
-      if (mp !== null) {
-        flow.credits -= messageBytes(mp)
-        return mp
+      const packet = this.codel(flow, queue)
+      if (packet !== null) {
+        flow.credits -= packet.bytes
+        return packet
       }
       list.shift()
       // An emptied new flow passes through the old ones, or it could starve them.
@@ -112,15 +96,17 @@ export class FqCodel {
     }
   }
 
-  /** Empties all queues. @param each - gets each packet, owned */
-  drain(each: (mp: Mblk) => void): void {
-    for (const flow of this.flows) while (flow.packets > 0) each(this.shift(flow))
+  drain(): QueuedPacket[] {
+    const packets: QueuedPacket[] = []
+    for (const flow of this.flows) while (flow.packets > 0) packets.push(flow.shift()!)
+    return packets
   }
 
-  private codel(flow: FlowQueue, now: number, settings: ImpairSettings): Mblk | null {
-    const { interval, ecn } = settings
-    let mp = this.take(flow, now, settings)
-    while (mp !== null && this.okToDrop && (!flow.dropping || now >= flow.dropNext)) {
+  private codel(flow: FlowQueue, queue: FairQueue): QueuedPacket | null {
+    const { interval, ecn } = queue.options
+    const now = queue.nowUs
+    let packet = this.take(flow, queue)
+    while (packet !== null && this.okToDrop && (!flow.dropping || now >= flow.dropNext)) {
       if (flow.dropping) flow.count++
       else {
         // Soon after the last dropping state, resume at the rate that controlled the queue then.
@@ -130,33 +116,31 @@ export class FqCodel {
         flow.dropping = true
       }
       flow.dropNext += interval / Math.sqrt(flow.count)
-      if (ecn && isEcnCapable(mp)) {
-        const marked = markCongestion(mp)
-        this.counters[marked === null ? 'dropped-no-buffers' : 'marked']++
-        return marked
-      }
-      this.counters['dropped-codel']++
-      freemsg(mp)
-      mp = this.take(flow, now, settings)
+      if (ecn && queue.mark(packet)) return packet
+      queue.drop(packet)
+      packet = this.take(flow, queue)
     }
     if (!this.okToDrop) flow.dropping = false
-    return mp
+    return packet
   }
 
   /** The RFC's `dodequeue`. */
-  private take(flow: FlowQueue, now: number, { target, interval }: ImpairSettings): Mblk | null {
-    const sojourn = now - (flow.firstDue ?? now)
-    const mp = flow.packets === 0 ? null : this.shift(flow)
-    if (sojourn < target || this.bytes <= this.maxPacket) flow.firstAboveTime = 0
-    else if (flow.firstAboveTime === 0) flow.firstAboveTime = now + interval
+  private take(flow: FlowQueue, { nowUs: now, bytes, options }: FairQueue): QueuedPacket | null {
+    const packet = flow.shift()
+    if (packet === null || now - packet.arrivedUs < options.target || bytes - packet.bytes <= this.maxPacket)
+      flow.firstAboveTime = 0
+    else if (flow.firstAboveTime === 0) flow.firstAboveTime = now + options.interval
     this.okToDrop = flow.firstAboveTime !== 0 && now >= flow.firstAboveTime
-    return mp
+    return packet
   }
+}
 
-  private shift(flow: FlowQueue): Mblk {
-    const mp = flow.shift()
-    this.packets--
-    this.bytes -= messageBytes(mp)
-    return mp
-  }
+export const fqCodel: QueueDiscipline<FqCodel, CodelOptions> = {
+  name: 'fq_codel',
+  options: { target: 5_000, interval: 100_000, ecn: true },
+  init: () => new FqCodel(),
+  enqueue: ({ state }, packet) => state.enqueue(packet),
+  dequeue: queue => queue.state.dequeue(queue),
+  shed: queue => queue.state.shed(queue),
+  drain: ({ state }) => state.drain(),
 }

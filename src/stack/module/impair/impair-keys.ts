@@ -22,7 +22,7 @@ export const IMPAIR_KEYS = {
   trace: { value: 'FILE', summary: "a rate that follows a trace in Mahimahi's format" },
   burst: { value: 'SIZE', summary: 'bytes that pass before the rate applies' },
   limit: { value: 'N', summary: 'size of the queue in front of the rate: 100 (packets), 64kb or 50ms' },
-  queue: { value: 'KIND', summary: 'droptail or fq_codel' },
+  queue: { value: 'KIND', summary: 'droptail, fq_codel, or a queue of your own as red:min=5:max=15' },
   target: { value: 'TIME', summary: 'queueing delay that fq_codel aims for' },
   interval: { value: 'TIME', summary: 'how long fq_codel lets the delay exceed its target' },
   ecn: { value: null, summary: 'fq_codel marks packets that allow it, and drops only others' },
@@ -48,7 +48,8 @@ export function overlayImpair<T extends WrittenValues>(base: T | null | undefine
   if (over['preset'] !== undefined) gone.push('delay', 'rate', 'trace', 'traceData', 'limit')
   if (isOff('loss')) gone.push('lossBurst')
   if (isOff('rate')) gone.push('queue', 'limit')
-  if (isOff('rate') || /^drop/i.test(String(over['queue']))) gone.push('target', 'interval', 'ecn')
+  if (isOff('rate') || !/^fq[-_]?codel$/i.test(String(over['queue'] ?? 'fq_codel')))
+    gone.push('target', 'interval', 'ecn')
   return { ...Object.fromEntries(Object.entries(base ?? {}).filter(([key]) => !gone.includes(key))), ...over }
 }
 

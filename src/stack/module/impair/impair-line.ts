@@ -15,13 +15,11 @@ export class ImpairLine implements Holder {
   readonly holderName: string
   private first: Entry | null = null
   private last: Entry | null = null
-  private readonly pool: { free: Entry | null }
+  private free: Entry | null = null
   packets = 0
   bytes = 0
 
-  /** @param pool - unused entries. Many lines share them, or each would keep as many as it has ever held */
-  constructor(holderName: string, pool = { free: null }) {
-    this.pool = pool
+  constructor(holderName: string) {
     this.holderName = holderName
   }
 
@@ -42,8 +40,8 @@ export class ImpairLine implements Holder {
 
   /** Queues a packet after all those due earlier or at the same time. @param mp - consumed */
   add(mp: Mblk, due: Instant): void {
-    const entry = this.pool.free ?? { mp: null, due, bytes: 0, previous: null, next: null }
-    this.pool.free = entry.next
+    const entry = this.free ?? { mp: null, due, bytes: 0, previous: null, next: null }
+    this.free = entry.next
     let before = this.last
     while (before !== null && before.due > due) before = before.previous
     const next = before === null ? this.first : before.next
@@ -70,8 +68,8 @@ export class ImpairLine implements Holder {
     if (this.first === null) this.last = null
     else this.first.previous = null
     entry.mp = null
-    entry.next = this.pool.free
-    this.pool.free = entry
+    entry.next = this.free
+    this.free = entry
     this.packets--
     this.bytes -= entry.bytes
     mp.at = null

@@ -42,7 +42,8 @@ export interface ImpairSettings {
   readonly queueBytes: number
   /** Size of that queue if `limit` was written as a time, or else 0. */
   readonly queueTime: number
-  readonly queue: 'droptail' | 'fq_codel'
+  /** `droptail`, `fq_codel`, or a user's queue with its options, as `red:min=5:max=15`. */
+  readonly queue: string
   /** Parameters of CoDel (RFC 8289). */
   readonly target: number
   readonly interval: number
@@ -159,12 +160,19 @@ const gemodel: Reader = value => {
   return [toBad, toGood, lossIfBad, lossIfGood]
 }
 
-const queueKind: Reader = value =>
-  /^fq[-_]?codel$/i.test(String(value))
-    ? 'fq_codel'
-    : /^drop[-_]?tail$/i.test(String(value))
-      ? 'droptail'
-      : undefined
+const FQ_CODEL = /^fq[-_]?codel$/i
+const DROP_TAIL = /^drop[-_]?tail$/i
+const OWN_QUEUE = /^([a-z][a-z0-9-]{0,31})(?::\w+=[^\s:=]+){0,32}$/
+
+export const isBuiltinQueue = (name: string): boolean => FQ_CODEL.test(name) || DROP_TAIL.test(name)
+
+/** Only a stack knows its users' queues, so `checkQueues` checks their names and options. */
+const queueKind: Reader = value => {
+  if (typeof value !== 'string') return undefined
+  if (isBuiltinQueue(value)) return FQ_CODEL.test(value) ? 'fq_codel' : 'droptail'
+  const name = OWN_QUEUE.exec(value)?.[1]
+  return name === undefined || isBuiltinQueue(name) ? undefined : value
+}
 
 /** For each key of {@link ImpairSettings}: its parser, and the expected format for error messages. */
 const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = {
@@ -186,7 +194,7 @@ const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = {
     whole(1, LIMIT_MAX),
     `a number of packets from 1 to ${LIMIT_MAX}, bytes such as 64kb, or a time such as 50ms`,
   ],
-  queue: [queueKind, 'droptail or fq_codel'],
+  queue: [queueKind, 'droptail or fq_codel, or the name of a queue under "modules", as in red:min=5:max=15'],
   target: [period, 'a time such as 5ms'],
   interval: [period, 'a time such as 100ms'],
   ecn: [flag, 'true or false'],

@@ -2,8 +2,8 @@
  * One direction of an impaired link. Delayed packets wait in a bounded delay queue. Due packets go through the module's
  * queue, so flow control applies to the delay queue too.
  *
- * Behind a drop-tail queue, a packet's due time is known when it arrives, so it enters the delay queue at once. FQ-CoDel
- * chooses a packet only when the link is free, and holds the others.
+ * A queue's discipline chooses a packet when the link is free, and holds the others. The choices of `dropTail` are known
+ * in advance, so it is not called: a packet gets its due time when it arrives, and enters the delay queue at once.
  */
 
 import { type Counters, makeCounters } from '../../base/counters.ts'
@@ -25,10 +25,13 @@ import {
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
 import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
-import { FqCodel } from './fq-codel.ts'
+import { dropTail } from './discipline.ts'
+import { chooseQueue, ownQueuesOf } from './disciplines.ts'
+import { framingBytes } from './flow-fields.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
 import { LossModel } from './loss-model.ts'
+import { QueueRunner } from './queue-runner.ts'
 import { Transmitter } from './transmitter.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
@@ -48,6 +51,9 @@ const COUNTERS = [
   'partitioned',
   'marked',
   'dropped-codel',
+  /** Dropped by the decision of a user's queue. */
+  'dropped-early',
+  'dropped-queue-fault',
   'dropped-limit',
   'dropped-no-buffers',
   'dropped-corrupt-super',
@@ -65,8 +71,9 @@ export class ImpairSide {
   private settings: ImpairSettings
   private readonly loss = new LossModel()
   private readonly transmitter: Transmitter
-  private fair: FqCodel | null = null
-  /** When the link takes the next packet from `fair`. */
+  /** Null for drop-tail. */
+  private queue: QueueRunner | null = null
+  /** When the link takes the next packet from `queue`. */
   private freeAt = 0 as Instant
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
@@ -82,7 +89,7 @@ export class ImpairSide {
     this.settings = settings
     this.harmless = isHarmless(settings)
     this.random = new Prng(seed)
-    this.changeQueue(q.stream.runtime.clock.now())
+    this.changeQueue(q.stream.runtime.clock.now(), false)
   }
 
   /** Whether no impairment is active and no packet is queued, so that packets pass straight through. */
@@ -92,16 +99,21 @@ export class ImpairSide {
 
   /** All that this direction holds. */
   get waiting(): { packets: number; bytes: number } {
-    const { line, fair } = this
-    return { packets: line.packets + (fair?.packets ?? 0), bytes: line.bytes + (fair?.bytes ?? 0) }
+    const { line, queue } = this
+    return { packets: line.packets + (queue?.packets ?? 0), bytes: line.bytes + (queue?.bytes ?? 0) }
   }
 
   /** The bytes in front of the rate, without those that are only delayed, and the current rate in bit/s. */
   bottleneck(now: Instant): { bytes: number; rate: number } {
-    const { transmitter, fair, line } = this
+    const { transmitter, queue, line } = this
     // The backlog is that of all processors, and outlasts a flush.
-    const bytes = Math.min(line.bytes, transmitter.backlog(now)) + (fair?.bytes ?? 0)
+    const bytes = Math.min(line.bytes, transmitter.backlog(now)) + (queue?.bytes ?? 0)
     return { bytes, rate: transmitter.rateAt(now) }
+  }
+
+  /** The reason why the queue drops everything; null if it works. */
+  get queueFault(): string | null {
+    return this.queue?.fault ?? null
   }
 
   /** Shares the rate or trace with all that get the same number; each keeps its queue. Null ends that. */
@@ -116,26 +128,54 @@ export class ImpairSide {
   /** Applies new settings to future packets. A partition drops the queued packets; removing the delay delivers them. */
   change(settings: ImpairSettings, now: Instant): void {
     this.serve(now)
+    const isSameQueue = settings.queue === this.settings.queue
     this.settings = settings
     this.harmless = isHarmless(settings)
     if (settings.partition) this.counters.partitioned += this.discard()
-    this.changeQueue(now)
+    this.changeQueue(now, isSameQueue)
     if (settings.delay + settings.jitter === 0 && !this.transmitter.isLimited) this.expire(now, true)
   }
 
-  private changeQueue(now: Instant): void {
+  private changeQueue(now: Instant, isSameQueue: boolean): void {
     if (!this.transmitter.change(this.settings, now)) this.freeAt = now
-    if (this.settings.queue === 'fq_codel')
-      this.fair ??= new FqCodel(`${this.q.holderName} fq_codel`, this.counters, this.random.int32())
-    else {
-      this.emptyFair()
-      this.fair = null
+    const { runtime, name } = this.q.stream
+    const chosen = chooseQueue(this.settings, ownQueuesOf(runtime))
+    if (isSameQueue && this.queue?.discipline === chosen.discipline) {
+      this.queue.options = chosen.options
+      return
     }
+    this.emptyQueue()
+    this.queue = null
+    if (chosen.discipline === dropTail) return
+    this.queue = new QueueRunner(chosen, {
+      holderName: this.q.holderName,
+      counters: this.counters,
+      random: () => this.random,
+      rateAt: at => this.transmitter.rateAt(at),
+      onFault: text =>
+        runtime.event('error', 'impair.queue-fault', `${name} drops all packets, since ${text}`),
+    })
   }
 
-  /** Moves all packets of FQ-CoDel to the delay queue. */
-  emptyFair(): void {
-    this.fair?.drain(mp => this.transmit(mp))
+  /** Moves all packets of the discipline to the delay queue. */
+  emptyQueue(): void {
+    this.queue?.drain(mp => this.transmit(mp))
+  }
+
+  /** Starts the trace anew, if there is one. Packets that wait for an opportunity get the first new ones. */
+  restartTrace(now: Instant): void {
+    const { line, settings, transmitter } = this
+    if (settings.traceData === null) return
+    this.serve(now)
+    transmitter.rewind(now)
+    this.freeAt = now
+    const delayed: [Mblk, Instant][] = []
+    for (let due = line.firstDue; due !== null; due = line.firstDue) delayed.push([line.shift(), due])
+    for (const [mp, due] of delayed) {
+      const isSent = due <= now + settings.delay + settings.jitter
+      if (!isSent) this.freeAt = instant(transmitter.send(1, messageBytes(mp) - this.uncounted(mp), now))
+      line.add(mp, isSent ? due : this.dueAt(this.freeAt, now))
+    }
   }
 
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
@@ -155,7 +195,7 @@ export class ImpairSide {
   }
 
   private takesWhole(mp: Mblk, packets: number, now: Instant): boolean {
-    if (actsByChance(this.settings) || this.fair !== null || this.settings.traceData !== null) return false
+    if (actsByChance(this.settings) || this.queue !== null || this.settings.traceData !== null) return false
     return this.transmitter.hasRoom(packets, messageBytes(mp), now)
   }
 
@@ -182,37 +222,48 @@ export class ImpairSide {
   private enter(mp: Mblk, now: Instant): void {
     const { line } = this
     const size = messageBytes(mp)
-    if (this.fair !== null) return this.enterFair(this.fair, mp, now)
+    if (this.queue !== null) return this.enterQueue(this.queue, mp, now)
     if (!this.transmitter.hasRoom(1, size, now) || this.isFull(line.packets, line.bytes + size))
       return this.drop(mp, 'dropped-limit')
     this.counters.bytes += size
     const packets = packetsIn(mp)
     const repeated = packets === 1 ? 0 : (packets - 1) * (mp.csumStart + segmentHeaderBytes(mp, mp.csumStart))
-    const due = this.dueAt(this.transmitter.send(packets, size + repeated, now), now)
+    const due = this.dueAt(this.transmitter.send(packets, size + repeated - this.uncounted(mp), now), now)
     if (due <= now && line.packets === 0 && bcanput(this.q, mp.band)) return this.release(mp, now)
     this.counters.delayed += packets
     line.add(mp, due)
   }
 
-  private enterFair(fair: FqCodel, mp: Mblk, now: Instant): void {
+  private enterQueue(queue: QueueRunner, mp: Mblk, now: Instant): void {
     this.serve(now)
     if (this.freeAt < now) this.freeAt = now
-    fair.enqueue(mp, now)
-    while (fair.packets > 0 && this.overflows(fair)) fair.shed()
+    const sheds = queue.discipline.shed !== undefined
+    if (!sheds && !this.fits(queue, messageBytes(mp), now)) return this.drop(mp, 'dropped-limit')
+    queue.enqueue(mp, now)
+    while (sheds && queue.packets > 0 && this.overflows(queue)) queue.shed()
     this.serve(now)
   }
 
-  private overflows({ packets, bytes }: FqCodel): boolean {
+  /** The limit of drop-tail, which includes the packet that is being sent. */
+  private fits({ packets, bytes }: QueueRunner, size: number, now: Instant): boolean {
+    const { transmitter, line } = this
+    if (this.isFull(line.packets + packets, line.bytes + bytes + size)) return false
+    if (transmitter.queueBytes === 0) return packets + (this.freeAt > now ? 1 : 0) < this.settings.limit
+    const backlog = transmitter.backlog(now) + bytes
+    return backlog === 0 || backlog + size <= transmitter.queueBytes
+  }
+
+  private overflows({ packets, bytes }: QueueRunner): boolean {
     const { queueBytes } = this.transmitter
     if (queueBytes === 0 ? packets > this.settings.limit : packets > 1 && bytes > queueBytes) return true
     return this.isFull(this.line.packets + packets - 1, this.line.bytes + bytes)
   }
 
-  /** Takes packets from FQ-CoDel, each at the time when the link became free, however late this call is. */
+  /** Takes packets from the queue, each at the time when the link became free, however late this call is. */
   private serve(now: Instant): void {
-    const { fair } = this
-    while (fair !== null && this.freeAt <= now) {
-      const mp = fair.dequeue(this.freeAt, this.settings)
+    const { queue } = this
+    while (queue !== null && this.freeAt <= now) {
+      const mp = queue.dequeue(this.freeAt)
       if (mp === null) return
       this.transmit(mp)
     }
@@ -221,10 +272,15 @@ export class ImpairSide {
   private transmit(mp: Mblk): void {
     const size = messageBytes(mp)
     const start = this.freeAt
-    this.freeAt = instant(this.transmitter.send(1, size, start))
+    this.freeAt = instant(this.transmitter.send(1, size - this.uncounted(mp), start))
     this.counters.bytes += size
     this.counters.delayed++
     this.line.add(mp, this.dueAt(this.freeAt, start))
+  }
+
+  /** The opportunities of a trace are for IP packets, as in Mahimahi. */
+  private uncounted(mp: Mblk): number {
+    return this.settings.traceData === null ? 0 : framingBytes(mp)
   }
 
   /** @param packets - held before a new one. @param bytes - held with it */
@@ -283,7 +339,10 @@ export class ImpairSide {
 
   /** When to call {@link expire} next; null if no packet is waiting, or while the module's queue is full. */
   pollAt(): Instant | null {
-    const due = earlier(this.line.firstDue, this.fair !== null && this.fair.packets > 0 ? this.freeAt : null)
+    const due = earlier(
+      this.line.firstDue,
+      this.queue !== null && this.queue.packets > 0 ? this.freeAt : null,
+    )
     const first = due !== null && bcanput(this.q, this.line.firstBand) ? due : null
     if (this.held === null || !bcanput(this.q, this.held.band)) return first
     return earlier(first, this.heldUntil)
@@ -291,8 +350,8 @@ export class ImpairSide {
 
   /** Frees all queued packets. @returns the number freed */
   discard(): number {
-    let count = this.fair?.packets ?? 0
-    this.fair?.drain(freemsg)
+    let count = this.queue?.packets ?? 0
+    this.queue?.discard()
     while (this.line.packets > 0) {
       const mp = this.line.shift()
       count += packetsIn(mp)
@@ -310,7 +369,7 @@ export class ImpairSide {
    */
   finish(): void {
     const { q, line } = this
-    this.emptyFair()
+    this.emptyQueue()
     while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) putnext(q, line.shift())
     const { held } = this
     if (held !== null && line.packets === 0 && q.first === null && bcanputnext(q, held.band)) {

@@ -4,7 +4,7 @@
  * addresses. Randomness is seeded, so the same packets at the same times get the same treatment.
  *
  * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance, a trace
- * or FQ-CoDel decides, or only a part fits the queue.
+ * or a queue's discipline decides, or only a part fits the queue.
  *
  * While an impairment other than delay applies to outgoing packets, the module hides TSO and
  * USO from the link's capabilities.
@@ -53,6 +53,7 @@ import {
 } from '../../streams/index.ts'
 import { instanceName } from '../../streams/instance.ts'
 import { isFrom, remoteMatches } from '../impair-packet.ts'
+import { checkQueues, ownQueuesOf } from './disciplines.ts'
 import {
   actsPerPacket,
   describeImpairOptions,
@@ -92,7 +93,7 @@ export class Impair {
     this.q = q
     this.outward = outward
     this.runtime = q.stream.runtime
-    this.options = options
+    this.options = checkQueues(options, ownQueuesOf(this.runtime))
     const { siblings } = this.runtime
     const name = instanceName(q)
     const seed = this.ownSeed(options.seed ?? this.runtime.random.int32())
@@ -154,6 +155,7 @@ export class Impair {
 
   /** Applies new options, and reports the link's capabilities again if they change. */
   change(options: ImpairOptions): void {
+    checkQueues(options, ownQueuesOf(this.runtime))
     const before = this.masked
     if (options.seed !== null && options.seed !== this.options.seed) {
       this.out.reseed(this.ownSeed(options.seed))
@@ -168,6 +170,14 @@ export class Impair {
     const capabilities = this.link.capabilities & ~this.masked
     const mp = makeLinkInfo(this.runtime.arena, { ...this.link, capabilities })
     if (mp !== null) putnext(this.q, mp)
+  }
+
+  /** Starts the traces of these directions anew. */
+  restartTrace(direction: ImpairOptions['direction']): void {
+    const now = this.runtime.clock.now()
+    if (direction !== 'in') this.out.restartTrace(now)
+    if (direction !== 'out') this.in.restartTrace(now)
+    this.arm()
   }
 
   /** Link capability bits to hide while the current impairments are active. */
@@ -197,7 +207,7 @@ export const impairModule: ModuleInfo<Impair> = {
   read: { put, service },
   write: { put, service },
   counters,
-  configure: ({ state }, options) => state.change(parseImpairOptions(options, state.options)),
+  configure,
   describe,
 }
 
@@ -211,6 +221,15 @@ export function mustBeLink({ stream }: Queue<Impair>): void {
   throw new StackError('ERR_PLUMBING', `impair is for links: stream ${stream.name} ends in ${name}`, {
     hint: 'push it on the stream of the link below, for all packets or with match for those of one address',
   })
+}
+
+/** The option `restartTrace` is a request and no setting: it names the directions whose trace starts anew. */
+function configure({ state }: Queue<Impair>, options: unknown): void {
+  const { restartTrace, ...settings } = (options ?? {}) as Record<string, unknown>
+  if (restartTrace === undefined) return state.change(parseImpairOptions(options, state.options))
+  const { direction } = parseImpairOptions({ direction: restartTrace })
+  state.change(parseImpairOptions(settings, state.options))
+  state.restartTrace(direction)
 }
 
 function put(q: Queue<Impair>, mp: Mblk): void {
@@ -278,5 +297,11 @@ function describe({ options, out, in: into, runtime }: Impair): Record<string, u
   const now = runtime.clock.now()
   const waiting = { out: out.waiting, in: into.waiting }
   const bottleneck = { out: out.bottleneck(now), in: into.bottleneck(now) }
-  return { ...describeImpairOptions(options), bottleneck, waiting }
+  const queueFault = out.queueFault ?? into.queueFault
+  return {
+    ...describeImpairOptions(options),
+    bottleneck,
+    waiting,
+    ...(queueFault !== null && { queueFault }),
+  }
 }

@@ -72,6 +72,12 @@ export class Transmitter {
     return backlog + bytes <= this.queueBytes || (backlog === 0 && packets === 1)
   }
 
+  /** Starts the trace anew, and forgets the backlog. */
+  rewind(now: number): void {
+    this.restart(now)
+    this.leavesAt.fill(0)
+  }
+
   /** Adds packets to the backlog. @returns when their last byte is sent */
   send(packets: number, bytes: number, now: number): number {
     if (!this.isLimited) return now

@@ -85,6 +85,9 @@ export type CongestionEvent =
   /** Sending resumes after a pause longer than the retransmission timeout. */
   | 'idle'
 
+/** The reason for a reduction: an echoed ECN mark, a loss that ACKs revealed, or the retransmission timer. */
+export type CongestionCause = 'ecn' | 'loss' | 'timeout'
+
 /** A control has `grow` and `ssthresh` and keeps TCP's slow start and recovery, or has `ownsWindow` and `ack`. */
 export interface CongestionControl<State = unknown> {
   readonly name: string
@@ -99,7 +102,7 @@ export interface CongestionControl<State = unknown> {
   /** Grows the window after slow start, outside fast recovery, while it limits the sender. */
   grow?(flow: CongestionFlow<State>, ackedBytes: number): void
   /** Returns the window to shrink to, after a loss or an ECN mark. */
-  ssthresh?(flow: CongestionFlow<State>, flightBytes: number): number
+  ssthresh?(flow: CongestionFlow<State>, flightBytes: number, cause: CongestionCause): number
   /** Called last for each ACK that delivers data, also in recovery. */
   ack?(flow: CongestionFlow<State>, sample: AckSample): void
   /** Called for each piece that TCP marks as lost. */

@@ -1,6 +1,13 @@
 /// <reference types="node" preserve="true" />
 /** `putnext/congestion`: congestion controls of your own. */
-export type { AckSample, CongestionControl, CongestionEvent, CongestionFlow, LossSample } from './control.ts'
+export type {
+  AckSample,
+  CongestionCause,
+  CongestionControl,
+  CongestionEvent,
+  CongestionFlow,
+  LossSample,
+} from './control.ts'
 export { cubic } from './cubic.ts'
 export { defineCongestionControl, registerCongestionControl } from './define.ts'
 export { newreno } from './newreno.ts'

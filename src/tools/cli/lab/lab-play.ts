@@ -1,6 +1,7 @@
 /** `lab up --play`: the events of a lab file in real time. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { eventWords } from '../../../lab/file/events.ts'
+import { traceRestarts } from '../../../lab/file/plain-events.ts'
 import type { LabEvent, Topology } from '../../../lab/file/topology.ts'
 import { canApply, endingEvents } from '../../../lab/netns/faults.ts'
 import type { RunningLab } from '../../../lab/running-lab.ts'
@@ -45,6 +46,8 @@ export async function playEvents(
 ): Promise<WorkloadReports> {
   const workloads = new Workloads(topology, lab.running, signal)
   const due = [...(topology.events ?? [])]
+  // The traces have run while the nodes started.
+  for (const restart of traceRestarts(topology)) await lab.apply(restart)
   const beganMs = performance.now()
   const nowMs = (): number => performance.now() - beganMs
   const id = lab.running?.summary().id

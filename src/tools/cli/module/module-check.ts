@@ -4,8 +4,9 @@ import '../../../with-node-parts.ts'
 import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { congestionCompliance } from '../../../lab/sim/share/index.ts'
+import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
-import { controlsOf, loadModuleFile, modulesOf } from '../../../node/modules/module-loader.ts'
+import { controlsOf, loadModuleFile, modulesOf, queuesOf } from '../../../node/modules/module-loader.ts'
 import { didYouMean } from '../../../stack/base/did-you-mean.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/json.ts'
@@ -75,7 +76,8 @@ const isTransport = (info: AnyModule): info is CustomTransport =>
 
 /** Whether a file exports anything that a suite checks. */
 export const hasRules = (exported: Readonly<Record<string, unknown>>): boolean =>
-  controlsOf(exported).length > 0 || modulesOf(exported).some(info => isTransport(info) || !isDriver(info))
+  controlsOf(exported).length + queuesOf(exported).length > 0 ||
+  modulesOf(exported).some(info => isTransport(info) || !isDriver(info))
 
 /** Runs the suite on each module that a file exports, and prints the results. */
 export function checkExports(
@@ -98,6 +100,9 @@ export function checkExports(
       .filter(isTransport)
       .flatMap(one => checkRules(invocation, one.name, transportCompliance(one))),
     ...controlsOf(exported).flatMap(one => checkRules(invocation, one.name, congestionCompliance(one))),
+    ...queuesOf(exported).flatMap(one =>
+      checkRules(invocation, one.name, queueCompliance(one, options.open ?? {})),
+    ),
   ]
 }
 

@@ -16,7 +16,7 @@ const moduleNew: CommandSpec = {
     kind: {
       type: 'string',
       value: 'KIND',
-      choices: ['packet', 'connection', 'transport', 'congestion'],
+      choices: ['packet', 'connection', 'transport', 'congestion', 'queue'],
       summary: 'the kind of module',
       fallback: 'a plain STREAMS module',
     },
@@ -44,6 +44,7 @@ export const moduleCheck: CommandSpec = {
     'Every module that FILE exports must keep the rules of put and service procedures, flow control, control messages and memory, and pass on packets with right lengths and checksums. ' +
     'A transport must deliver what TCP delivers, on links that lose, reorder and double packets. ' +
     'A congestion control must not stall or fall back to CUBIC. ' +
+    'A queue must send or drop each packet exactly once. ' +
     'FILE may export "compliance", the options of the suite: open, options to open the module with; bad, a list of options that it must refuse; ' +
     'transparent, false if it changes, joins or drops ordinary messages; patience, microseconds that it holds them back at the most; ' +
     'addresses and ports, lists of those that it acts on; message, a function that makes a message it passes on. Exit code 3 if a rule is broken. ' +

@@ -29,7 +29,7 @@ export const moduleNew: CommandRun = async ({ args, out }) => {
   if (kind === undefined && language === 'ts')
     throw new UsageError(
       '--language ts needs --kind',
-      'add --kind packet, connection, transport or congestion',
+      'add --kind packet, connection, transport, congestion or queue',
     )
   const plain = moduleTemplate(name, packageVersion(), findsPutnext(directory) ? null : PACKAGE_ROOT)
   const files =

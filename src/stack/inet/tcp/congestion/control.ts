@@ -1,5 +1,6 @@
 /** TCP's part of congestion control: when the window grows, shrinks and decays. */
 
+import type { CongestionCause } from '../../../transport/congestion/control.ts'
 import { initialWindow } from '../open/start.ts'
 import { capAges } from '../recover/old-marks.ts'
 import type { Flight } from '../send/flight.ts'
@@ -33,12 +34,12 @@ function isLimiting(tcb: Tcb, flight: Flight): boolean {
 }
 
 /** Sets the new slow start threshold for a window reduction. */
-export function congestionSsthresh(tcp: Tcp, tcb: Tcb, flight: Flight): void {
+export function congestionSsthresh(tcp: Tcp, tcb: Tcb, flight: Flight, cause: CongestionCause): void {
   const out = (tcb.sndNxt - tcb.sndUna) | 0
   // RFC 5681 §3.1: use the bytes in flight, not the congestion window.
   const bytes = flight.cwndLimited ? tcb.cwnd : Math.min(tcb.cwnd, Math.max(out, flight.maxFlight))
   flight.cssRounds = 0
-  ask(tcp, tcb, flight, 'ssthresh', bytes)
+  ask(tcp, tcb, flight, 'ssthresh', bytes, cause)
 }
 
 /**
@@ -63,9 +64,16 @@ export function congestionIdle(tcp: Tcp, tcb: Tcb, flight: Flight): void {
 }
 
 /** Calls the connection's control, which is started if it is lazy. If it fails, CUBIC is asked in its place. */
-function ask(tcp: Tcp, tcb: Tcb, flight: Flight, hook: 'grow' | 'ssthresh', bytes: number): void {
+function ask(
+  tcp: Tcp,
+  tcb: Tcb,
+  flight: Flight,
+  hook: 'grow' | 'ssthresh',
+  bytes: number,
+  cause?: CongestionCause,
+): void {
   for (let tries = 0; tries < 2; tries++) {
     if (flight.controller === null) attachControl(tcp, tcb, flight, true)
-    if (flight.ownsWindow || flight.controller?.call(hook, bytes)) return
+    if (flight.ownsWindow || flight.controller?.call(hook, bytes, cause)) return
   }
 }

@@ -1,6 +1,7 @@
 /** Runs the congestion control of one connection. The control sees only copies, and CUBIC replaces it if it fails. */
 
 import type {
+  CongestionCause,
   CongestionControl,
   CongestionEvent,
   CongestionFlow,
@@ -65,7 +66,11 @@ class Controller implements FlightController {
     }
   }
 
-  call(hook: CongestionHook, argument: number | CongestionEvent | AckResult): boolean {
+  call(
+    hook: CongestionHook,
+    argument: number | CongestionEvent | AckResult,
+    cause?: CongestionCause,
+  ): boolean {
     const { tcp, tcb, control, flow, rate } = this
     try {
       if (hook === 'ack') this.sampleAck(argument as AckResult)
@@ -78,7 +83,7 @@ class Controller implements FlightController {
       else if (hook === 'lost') result = control.lost?.(flow, rate!.sample)
       else if (hook === 'event') result = control.event?.(flow, argument as CongestionEvent)
       else if (hook === 'init') result = flow.state = control.init?.(flow)
-      else result = flow.ssthresh = control.ssthresh!(flow, argument as number)
+      else result = flow.ssthresh = control.ssthresh!(flow, argument as number, cause!)
       if (result instanceof Promise) {
         result.catch(ignore)
         throw new TypeError('it returned a Promise, and TCP cannot wait')

@@ -13,7 +13,7 @@ import { endUndo } from './undo.ts'
 export function ecnEcho(tcp: Tcp, tcb: Tcb, flight: Flight, delivered: number): void {
   if (flight.caState >= CA_CWR) return
   endUndo(flight)
-  beginReduction(tcp, tcb, flight, delivered)
+  beginReduction(tcp, tcb, flight, delivered, 'ecn')
   flight.caState = CA_CWR
   flight.recoveryPoint = tcb.sndNxt
   tcb.flags |= F_CWR_OUT

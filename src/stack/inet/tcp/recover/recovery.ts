@@ -3,6 +3,7 @@
  * 5681 §3.2, 6582, 6675, 8985, 9937). The states are Linux's; see `flight.ts`.
  */
 
+import type { CongestionCause } from '../../../transport/congestion/control.ts'
 import { congestionAcked, congestionSsthresh } from '../congestion/control.ts'
 import {
   CA_CWR,
@@ -122,7 +123,7 @@ export function enterRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckRes
   doubtMinRtt(tcp, tcb, flight)
   if (flight.caState < CA_CWR) {
     beginUndo(tcb, flight)
-    beginReduction(tcp, tcb, flight, result.delivered)
+    beginReduction(tcp, tcb, flight, result.delivered, 'loss')
   } else flight.mayUndo = false
   flight.caState = CA_RECOVERY
   flight.recoveryPoint = tcb.sndNxt
@@ -130,13 +131,19 @@ export function enterRecovery(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckRes
 }
 
 /** Starts PRR, which reduces the window to the threshold in proportion to delivered data (RFC 9937 §6). */
-export function beginReduction(tcp: Tcp, tcb: Tcb, flight: Flight, delivered: number): void {
+export function beginReduction(
+  tcp: Tcp,
+  tcb: Tcb,
+  flight: Flight,
+  delivered: number,
+  cause: CongestionCause,
+): void {
   const { board } = flight
   flight.recoverBytes = ((tcb.sndNxt - tcb.sndUna) | 0) - board.sackedBytes + delivered
   flight.prrDelivered = 0
   flight.prrOut = 0
   flight.probeOut = false
-  congestionSsthresh(tcp, tcb, flight)
+  congestionSsthresh(tcp, tcb, flight, cause)
 }
 
 /** For recovery started by a timer: allows one retransmission now. The rest wait for the next ACK. */
@@ -237,7 +244,7 @@ export function enterLoss(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const over = ((tcb.sndUna - flight.recoveryPoint) | 0) >= 0
   if (flight.caState < CA_CWR || over || (flight.caState === CA_LOSS && tcb.backoff === 0)) {
     beginUndo(tcb, flight)
-    congestionSsthresh(tcp, tcb, flight)
+    congestionSsthresh(tcp, tcb, flight, 'timeout')
     // RFC 9438 §4.8: forget W_max after a timeout.
     tcb.wMax = 0
   }

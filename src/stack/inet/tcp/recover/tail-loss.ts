@@ -59,7 +59,7 @@ export function probeAnswered(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckRes
     flight.probeOut = false
   } else if (past > 0) {
     flight.probeOut = false
-    congestionSsthresh(tcp, tcb, flight)
+    congestionSsthresh(tcp, tcb, flight, 'loss')
     if (!flight.ownsWindow) tcb.cwnd = Math.min(tcb.cwnd, tcb.ssthresh)
     flight.controller?.notify('tail-loss')
   } else if (result.advanced === 0 && result.sacked === 0) {

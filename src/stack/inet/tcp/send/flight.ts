@@ -2,7 +2,11 @@
  * State that a connection needs only while it has data to send or in flight: queue, scoreboard, recovery and congestion
  * state. Pooled; state that outlives an idle period (windows, round trip, W_max) is in the {@link Tcb}.
  */
-import type { CongestionControl, CongestionEvent } from '../../../transport/congestion/control.ts'
+import type {
+  CongestionCause,
+  CongestionControl,
+  CongestionEvent,
+} from '../../../transport/congestion/control.ts'
 import type { RateSampler } from '../congestion/rate.ts'
 import type { AckResult } from '../recover/ack-result.ts'
 import { ResentRanges } from '../recover/resent.ts'
@@ -40,7 +44,7 @@ export interface FlightController {
   /** The sender last stopped for the pacing rate, and not for the window or the program. */
   isHeld: boolean
   /** Calls the control, and applies what it set. @returns false if it failed */
-  call(hook: CongestionHook, argument: number): boolean
+  call(hook: CongestionHook, argument: number, cause?: CongestionCause): boolean
   notify(event: CongestionEvent): void
   acked(result: AckResult): void
   lost(slot: number): void

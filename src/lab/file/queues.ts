@@ -1,0 +1,45 @@
+/** Checks the users' queues that a lab file's links and events name. */
+import { impairPlaces } from '../../node/config/impair-places.ts'
+import { eventPlaces } from '../../node/config/impair-words.ts'
+import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { checkQueues, type OwnQueues } from '../../stack/module/impair/disciplines.ts'
+import { isBuiltinQueue, parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import type { Complaint } from './complaints.ts'
+import { impairSteps } from './impairments.ts'
+import type { Topology } from './topology.ts'
+
+export function namesOwnQueue({ links, nodes, events = [] }: Topology): boolean {
+  const queues = [
+    ...links.flatMap(impairSteps).map(([impair]) => impair?.queue),
+    ...impairPlaces(nodes).map(([, { queue }]) => queue),
+    ...events.map(({ options }) => options['queue']),
+  ]
+  return queues.some(queue => queue && !isBuiltinQueue(String(queue)))
+}
+
+/** Loads the queues in the files under `modules`. */
+export async function queuesOfLab({ code, nodes }: Topology): Promise<OwnQueues> {
+  const { load = [], signing } = code ?? nodes.find(node => node.load !== undefined) ?? {}
+  const gate = await trialCode(signing, '/')
+  const queues = []
+  for (const file of load) queues.push(...(await loadModuleFile(file, '/', gate)).queues)
+  return new Map(queues.map(queue => [queue.name, queue]))
+}
+
+/** @param content - of a lab file whose impairments are valid apart from these queues */
+export function queueComplaints(content: unknown, own?: OwnQueues): Complaint[] {
+  const places = [
+    ...impairPlaces(content).map(([path, { queue }]) => ({ path: [...path, 'queue'], queue })),
+    ...eventPlaces(content).map(([path, { queue }]) => ({ path, queue })),
+  ]
+  return places.flatMap(({ path, queue }) => {
+    try {
+      if (queue) checkQueues(parseImpairOptions({ rate: '1mbit', queue }), own)
+      return []
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+      return { path, message: error.hint === undefined ? error.message : `${error.message}; ${error.hint}` }
+    }
+  })
+}

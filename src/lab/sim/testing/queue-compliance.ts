@@ -1,0 +1,144 @@
+/** The rules of queues: under each kind of traffic nothing is leaked, sent twice or stuck, and the counts are true. */
+import { fold, sumBytes } from '../../../stack/base/checksum.ts'
+import { milliseconds } from '../../../stack/base/time.ts'
+import { ECN_CE, IPPROTO_UDP } from '../../../stack/base/wire.ts'
+import { type Impair, impairModule, makeWire, packTrace } from '../../../stack/driver/index.ts'
+import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
+import { registerQueue } from '../../../stack/module/impair/disciplines.ts'
+import { freemsg, type Queue, Stream } from '../../../stack/streams/index.ts'
+import { chainOf, flat, makeTestRuntime } from '../../../stack/streams/testing/index.ts'
+
+const LINK = { direction: 'out', rate: '8mbit', limit: 100 }
+const ARENA_BYTES = 4 * 2 ** 20
+const ROUNDS = 1_000
+const NUMBER_AT = 28
+
+interface QueueTraffic {
+  readonly flows: number
+  /** Packets that arrive in this millisecond. The link sends about two. */
+  arrivals(ms: number): number
+  readonly link?: object
+  /** Changes of the link, which take turns every 100 ms. */
+  readonly changes?: readonly object[]
+}
+
+const TRAFFIC: Readonly<Record<string, QueueTraffic>> = {
+  'on an idle link': { flows: 3, arrivals: ms => Number(ms % 10 === 0) },
+  'with one flow above the rate': { flows: 1, arrivals: () => 3 },
+  'with 2,000 flows above the rate': { flows: 2_000, arrivals: () => 4 },
+  'with bursts and pauses': { flows: 5, arrivals: ms => (ms % 250 === 0 ? 300 : 0) },
+  'with a limit of one packet': { flows: 5, arrivals: () => 3, link: { limit: 1 } },
+  'with a limit in bytes, on a trace with outages': {
+    flows: 5,
+    arrivals: () => 2,
+    link: { rate: undefined, limit: '20kb', trace: 'outages', traceData: packTrace([1, 2, 2, 3, 5, 8, 40]) },
+  },
+  'while the link changes and is cut': {
+    flows: 5,
+    arrivals: () => 3,
+    changes: [{ rate: '2mbit' }, { partition: true }, { partition: false, rate: '8mbit' }, { limit: 10 }],
+  },
+}
+
+/** A UDP packet that carries its number. Sizes vary, and a third of the packets is not ECN-capable. */
+function numbered(number: number, flows: number, ecn = number % 3): Buffer {
+  const packet = Buffer.alloc([64, 1_500, 200, 576][number % 4]!)
+  packet.set([
+    0x45,
+    ecn,
+    packet.length >> 8,
+    packet.length,
+    0,
+    0,
+    0,
+    0,
+    64,
+    IPPROTO_UDP,
+    0,
+    0,
+    10,
+    0,
+    0,
+    1,
+    10,
+  ])
+  packet.writeUInt16BE(0xffff - fold(sumBytes(packet, 0, 20)), 10)
+  packet.writeUInt16BE(1_024 + (number % flows), 20)
+  packet.writeUInt16BE(packet.length - 20, 24)
+  packet.writeUInt32BE(number, NUMBER_AT)
+  return packet
+}
+
+function runTraffic(discipline: AnyDiscipline, queue: string, traffic: QueueTraffic): void {
+  const test = makeTestRuntime({ seed: 1, arenaOptions: { sizeBytes: ARENA_BYTES } })
+  registerQueue(test.runtime, discipline)
+  const [near, far] = makeWire().map(end => Stream.open(test.runtime, end)) as [Stream, Stream]
+  near.push(impairModule, { ...LINK, queue, ...traffic.link })
+  const q: Queue<Impair> = near.find('impair')
+  const arrived: Buffer[] = []
+  far.onReadable = () => {
+    for (let mp = far.getmsg(); mp !== null; mp = far.getmsg()) {
+      arrived.push(Buffer.from(flat(mp)))
+      freemsg(mp)
+    }
+  }
+  const changes = [...(traffic.changes ?? [])]
+  let sent = 0
+  for (let ms = 0; ms < ROUNDS; ms++) {
+    if (ms % 100 === 99 && changes.length > 0) impairModule.configure!(q, changes.shift())
+    for (let left = traffic.arrivals(ms); left > 0; left--) {
+      near.putmsg(chainOf(test.arena, numbered(sent++, traffic.flows)))
+      test.settle()
+    }
+    test.advance(milliseconds(1))
+  }
+  test.advance(milliseconds(10_000))
+  const { queueFault, waiting, counters } = q.state.out
+  if (queueFault !== null) throw new Error(queueFault)
+  if (waiting.packets > 0) throw new Error(`${waiting.packets} packets are stuck`)
+  checkArrivals(arrived, sent, traffic.flows, counters)
+  test.finish()
+}
+
+function checkArrivals(
+  arrived: Buffer[],
+  sent: number,
+  flows: number,
+  counters: Impair['out']['counters'],
+): void {
+  const numbers = new Set<number>()
+  let marked = 0
+  for (const packet of arrived) {
+    const number = packet.readUInt32BE(NUMBER_AT)
+    if (numbers.has(number)) throw new Error(`packet ${number} arrived twice`)
+    numbers.add(number)
+    if (packet.equals(numbered(number, flows))) continue
+    if (number % 3 === 0 || !packet.equals(numbered(number, flows, ECN_CE)))
+      throw new Error(`packet ${number} was changed: only queue.mark() may do that`)
+    marked++
+  }
+  if (numbers.size === 0) throw new Error(`none of ${sent} packets arrived`)
+  const dropped = counters['dropped-limit'] + counters['dropped-early'] + counters.partitioned
+  // A cut also loses the packet that is being sent, whose mark has been counted.
+  const lostMarks = counters.marked - marked
+  if (numbers.size + dropped !== sent || lostMarks < 0 || lostMarks > Math.min(1, counters.partitioned))
+    throw new Error(
+      `of ${sent} packets, ${numbers.size} arrived, ${marked} with a mark; ` +
+        `but the link counts ${dropped} drops and ${counters.marked} marks`,
+    )
+}
+
+/**
+ * For any test runner: `for (const { name, run } of queueCompliance(mine)) it(name, run)`.
+ * @param options - replace the queue's defaults
+ */
+export function queueCompliance(
+  discipline: AnyDiscipline,
+  options: object = {},
+): { readonly name: string; run(): void }[] {
+  const queue = [discipline.name, ...Object.entries(options).map(pair => pair.join('='))].join(':')
+  return Object.entries(TRAFFIC).map(([name, traffic]) => ({
+    name: `accounts for every packet ${name}`,
+    run: () => runTraffic(discipline, queue, traffic),
+  }))
+}

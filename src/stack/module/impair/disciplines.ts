@@ -1,0 +1,116 @@
+/** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
+import { StackError } from '../../base/errors.ts'
+import type { Runtime } from '../../streams/index.ts'
+import { type AnyDiscipline, dropTail, type QueueOptions } from './discipline.ts'
+import { fqCodel } from './fq-codel.ts'
+import { type ImpairOptions, type ImpairSettings, isBuiltinQueue } from './impair-options.ts'
+
+/** Users' disciplines, by name. */
+export type OwnQueues = ReadonlyMap<string, AnyDiscipline>
+
+const tables = new WeakMap<Runtime, Map<string, AnyDiscipline>>()
+
+export function ownQueuesOf(runtime: Runtime): Map<string, AnyDiscipline> {
+  if (!tables.has(runtime)) tables.set(runtime, new Map())
+  return tables.get(runtime)!
+}
+
+const HOOKS = ['init', 'enqueue', 'dequeue', 'shed', 'drain']
+const OPTION_TYPES = ['number', 'boolean', 'string']
+
+function problemOf(discipline: AnyDiscipline): string | null {
+  const { name, options = {}, init, enqueue, dequeue } = discipline
+  if (typeof name !== 'string' || !/^[a-z][a-z0-9-]{0,31}$/.test(name))
+    return 'needs a name of 1 to 32 lower-case letters, digits and dashes'
+  if (isBuiltinQueue(name)) return 'is built in: give yours another name'
+  for (const [key, value] of Object.entries(discipline)) {
+    if (['name', 'kind', 'options'].includes(key) || value === undefined) continue
+    if (!HOOKS.includes(key)) return `has an unknown key "${key}"; known: options, ${HOOKS.join(', ')}`
+    if (typeof value !== 'function') return `needs a function for ${key}`
+  }
+  for (const [key, value] of Object.entries(options))
+    if (!OPTION_TYPES.includes(typeof value))
+      return `needs a number, a boolean or a string as the default of the option ${key}`
+  return [init, enqueue, dequeue].includes(undefined as never) ? 'needs init, enqueue and dequeue' : null
+}
+
+/** @returns a frozen copy, marked as a queue. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
+export function checkedQueue(discipline: AnyDiscipline): AnyDiscipline {
+  const copy = Object.freeze({ ...discipline, kind: 'queue' })
+  const problem = problemOf(copy)
+  if (problem === null) return copy
+  throw new StackError('ERR_BAD_ARGUMENT', `the queue "${String(copy.name ?? '')}" ${problem}`)
+}
+
+/** True for a result of `defineQueue`, of any copy of Putnext. */
+export const isQueue = (value: unknown): value is AnyDiscipline =>
+  (value as { kind?: unknown } | null)?.kind === 'queue'
+
+/** Adds or replaces a queue of a stack. A link keeps the earlier version until its impairment changes. */
+export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void {
+  ownQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))
+}
+
+/** @returns undefined if the text is not of the default's type */
+function optionValue(text: string, usual: unknown): QueueOptions[string] | undefined {
+  if (typeof usual === 'string') return text
+  if (typeof usual === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
+  return Number.isFinite(Number(text)) ? Number(text) : undefined
+}
+
+function readOptions({ name, options: defaults = {} }: AnyDiscipline, words: string[]): QueueOptions {
+  const options = { ...defaults }
+  for (const word of words) {
+    const [key = '', text = ''] = word.split('=')
+    if (!Object.hasOwn(defaults, key))
+      throw new StackError('ERR_BAD_CONFIG', `impair: the queue ${name} has no option "${key}"`, {
+        hint: `known: ${Object.keys(defaults).join(', ') || 'none'}`,
+      })
+    options[key] = optionValue(text, defaults[key])
+    if (options[key] === undefined)
+      throw new StackError(
+        'ERR_BAD_CONFIG',
+        `impair: the queue ${name} needs a ${typeof defaults[key]} for ${key}, as in ${key}=${defaults[key]}`,
+      )
+  }
+  return Object.freeze(options)
+}
+
+export interface ChosenQueue {
+  readonly discipline: AnyDiscipline
+  readonly options: QueueOptions
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` for an unknown name or option */
+export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, own: OwnQueues): ChosenQueue {
+  if (queue === dropTail.name) return { discipline: dropTail, options: {} }
+  if (queue === fqCodel.name) return { discipline: fqCodel, options: { target, interval, ecn } }
+  const [name = '', ...words] = queue.split(':')
+  const discipline = own.get(name)
+  if (discipline !== undefined) return { discipline, options: readOptions(discipline, words) }
+  const known = [dropTail.name, fqCodel.name, ...own.keys()].join(' or ')
+  throw new StackError('ERR_BAD_CONFIG', `impair: queue: "${name}" is not ${known}`, {
+    hint: 'the file of a queue of your own belongs under "modules" at the top of a lab file or node file',
+  })
+}
+
+/**
+ * Tries the queues of both directions, so that wrong ones are refused before anything changes.
+ * @returns `options`
+ * @throws StackError `ERR_BAD_CONFIG`
+ */
+export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()): ImpairOptions {
+  for (const settings of [options.out, options.in]) {
+    if (isBuiltinQueue(settings.queue)) continue
+    const chosen = chooseQueue(settings, own)
+    try {
+      chosen.discipline.init(chosen.options)
+    } catch (cause) {
+      const text = cause instanceof Error ? cause.message : String(cause)
+      throw new StackError('ERR_BAD_CONFIG', `impair: the queue ${settings.queue} does not start: ${text}`, {
+        cause,
+      })
+    }
+  }
+  return options
+}

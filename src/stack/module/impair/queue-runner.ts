@@ -1,0 +1,241 @@
+/**
+ * Runs the discipline of one direction. The messages stay here and the discipline gets handles, so a wrong discipline
+ * can neither leak a message nor send one twice. After a fault the link drops everything: with another queue in its
+ * place, an experiment would give plausible and wrong results.
+ */
+import type { Counters } from '../../base/counters.ts'
+import type { Random } from '../../base/prng.ts'
+import { ECN_CE } from '../../base/wire.ts'
+import { freemsg, type Holder, type Mblk, messageBytes } from '../../streams/index.ts'
+import type { AnyDiscipline, LinkQueue, QueuedPacket, QueueOptions } from './discipline.ts'
+import type { ChosenQueue } from './disciplines.ts'
+import { flowHash, isEcnCapable, markCongestion, trafficClassOf } from './flow-fields.ts'
+import { fqCodel } from './fq-codel.ts'
+
+type DropCounter = 'dropped-limit' | 'dropped-codel' | 'dropped-early' | 'dropped-queue-fault'
+
+/** The link, as its queue needs it. */
+export interface QueueLink {
+  readonly holderName: string
+  readonly counters: Counters<DropCounter | 'marked' | 'dropped-no-buffers'>
+  random(): Random
+  rateAt(now: number): number
+  onFault(text: string): void
+}
+
+class PacketHandle implements QueuedPacket {
+  mp!: Mblk
+  bytes = 0
+  arrivedUs = 0
+  tag = 0
+  next: QueuedPacket | null = null
+  /** Null while the handle is unused. */
+  owner: QueueRunner | null = null
+  isMarked = false
+  /** Its neighbours by time of arrival. Unused handles are linked through `newer`. */
+  older: PacketHandle | null = null
+  newer: PacketHandle | null = null
+
+  get flowHash(): number {
+    return flowHash(this.mp, this.owner!.salt) >>> 0
+  }
+
+  get trafficClass(): number {
+    const bits = trafficClassOf(this.mp)
+    return this.isMarked ? bits | ECN_CE : bits
+  }
+}
+
+export class QueueRunner implements LinkQueue, Holder {
+  readonly holderName: string
+  readonly discipline: AnyDiscipline
+  readonly salt: number
+  options: QueueOptions
+  state: unknown
+  nowUs = 0
+  packets = 0
+  bytes = 0
+  /** The reason why the link drops everything; null while the discipline works. */
+  fault: string | null = null
+  private readonly link: QueueLink
+  private readonly earlyDrops: DropCounter
+  private drops: DropCounter
+  private oldest: PacketHandle | null = null
+  private newest: PacketHandle | null = null
+  private unused: PacketHandle | null = null
+
+  constructor({ discipline, options }: ChosenQueue, link: QueueLink) {
+    this.holderName = `${link.holderName} ${discipline.name}`
+    this.discipline = discipline
+    this.options = options
+    this.link = link
+    this.salt = link.random().int32()
+    this.drops = this.earlyDrops = discipline === fqCodel ? 'dropped-codel' : 'dropped-early'
+    this.init()
+  }
+
+  get bitsPerSecond(): number {
+    return this.link.rateAt(this.nowUs)
+  }
+
+  random(): number {
+    return this.link.random().unit()
+  }
+
+  drop(packet: QueuedPacket): void {
+    freemsg(this.release(this.held(packet)))
+    this.link.counters[this.drops]++
+  }
+
+  mark(packet: QueuedPacket): boolean {
+    const handle = this.held(packet)
+    handle.isMarked = isEcnCapable(handle.mp)
+    return handle.isMarked
+  }
+
+  /** @param mp - consumed; no super-packet */
+  enqueue(mp: Mblk, now: number): void {
+    const handle = this.hold(mp, now)
+    if (this.fault !== null) return this.drop(handle)
+    this.nowUs = now
+    try {
+      refusePromise(this.discipline.enqueue(this, handle))
+    } catch (error) {
+      this.fail('enqueue', error)
+    }
+  }
+
+  shed(): void {
+    const before = this.packets
+    this.drops = 'dropped-limit'
+    try {
+      refusePromise(this.discipline.shed!(this))
+      if (this.packets === before) throw new Error('it dropped nothing')
+      this.drops = this.earlyDrops
+    } catch (error) {
+      this.fail('shed', error)
+    }
+  }
+
+  /** @returns an owned packet, or null if none is left */
+  dequeue(now: number): Mblk | null {
+    this.nowUs = now
+    try {
+      while (this.fault === null) {
+        const packet = this.discipline.dequeue(this)
+        if (packet === null && this.packets === 0) return null
+        if (packet === null)
+          throw new Error(`it returned null, but ${this.packets} packets were neither sent nor dropped`)
+        const mp = this.leave(this.held(packet))
+        if (mp !== null) return mp
+      }
+    } catch (error) {
+      this.fail('dequeue', error)
+    }
+    return null
+  }
+
+  /** Empties the queue. @param each - gets each packet, owned */
+  drain(each: (mp: Mblk) => void): void {
+    if (this.packets === 0) return
+    const left: (Mblk | null)[] = []
+    try {
+      for (const packet of this.discipline.drain?.(this) ?? this.byArrival())
+        left.push(this.leave(this.held(packet)))
+      if (this.packets > 0) throw new Error(`it kept ${this.packets} packets`)
+      if (this.discipline.drain === undefined) this.init()
+    } catch (error) {
+      this.fail('drain', error)
+    }
+    for (const mp of left) if (mp !== null) each(mp)
+  }
+
+  /** Frees all packets. Their marks never leave, and so do not count. */
+  discard(): void {
+    for (const handle of this.byArrival()) handle.isMarked = false
+    this.drain(freemsg)
+  }
+
+  private init(): void {
+    try {
+      this.state = this.discipline.init(this.options)
+      refusePromise(this.state)
+    } catch (error) {
+      this.fail('init', error)
+    }
+  }
+
+  private byArrival(): PacketHandle[] {
+    const handles: PacketHandle[] = []
+    for (let handle = this.oldest; handle !== null; handle = handle.newer) handles.push(handle)
+    return handles
+  }
+
+  private fail(hook: string, error: unknown): void {
+    const text = error instanceof Error ? error.message : String(error)
+    this.fault = `the queue ${this.discipline.name} failed in ${hook}: ${text}`
+    this.drops = 'dropped-queue-fault'
+    while (this.oldest !== null) this.drop(this.oldest)
+    this.link.onFault(this.fault)
+  }
+
+  private held(packet: QueuedPacket): PacketHandle {
+    if (packet instanceof PacketHandle && packet.owner === this) return packet
+    refusePromise(packet)
+    throw new Error(
+      packet instanceof PacketHandle
+        ? 'it used a packet that was already sent or dropped'
+        : `it gave ${String(packet)} in place of a packet`,
+    )
+  }
+
+  private hold(mp: Mblk, now: number): PacketHandle {
+    const handle = this.unused ?? new PacketHandle()
+    this.unused = handle.newer
+    handle.mp = mp
+    handle.bytes = messageBytes(mp)
+    handle.arrivedUs = now
+    handle.tag = 0
+    handle.isMarked = false
+    handle.owner = this
+    handle.older = this.newest
+    handle.newer = null
+    if (this.newest === null) this.oldest = handle
+    else this.newest.newer = handle
+    this.newest = handle
+    mp.at = this
+    this.packets++
+    this.bytes += handle.bytes
+    return handle
+  }
+
+  private release(handle: PacketHandle): Mblk {
+    const { mp, older, newer } = handle
+    if (older === null) this.oldest = newer
+    else older.newer = newer
+    if (newer === null) this.newest = older
+    else newer.older = older
+    handle.owner = null
+    handle.newer = this.unused
+    this.unused = handle
+    mp.at = null
+    this.packets--
+    this.bytes -= handle.bytes
+    return mp
+  }
+
+  /** Marks are written and counted only here, since a marked packet may still be dropped. */
+  private leave(handle: PacketHandle): Mblk | null {
+    const mp = this.release(handle)
+    if (!handle.isMarked) return mp
+    const marked = markCongestion(mp)
+    this.link.counters[marked === null ? 'dropped-no-buffers' : 'marked']++
+    return marked
+  }
+}
+
+function refusePromise(result: unknown): void {
+  if (!(result instanceof Promise)) return
+  result.catch(() => {})
+  throw new TypeError('it returned a Promise, and the link cannot wait')
+}
