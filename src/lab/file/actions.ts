@@ -5,8 +5,8 @@
 
 import { fromParts, type Part } from '../../node/given-parts.ts'
 import type { Node } from '../../node/node.ts'
-import { parseRate } from '../../stack/base/units.ts'
 import type { LabAction, LabEvent, LabNode, PartActions, Topology } from './topology.ts'
+import { checkIperf, checkPing } from './workload-options.ts'
 
 /** A lab in one process, as an event sees it. */
 interface EventLab {
@@ -58,6 +58,8 @@ const NODE = ['node', 1] as const
 const PAIR = ['node', 2] as const
 /** Matches any value. For options that `events.ts` checks itself, with its own message. */
 const ANY = /^/
+/** The name of a flow in the reports, of a congestion control or of a transport. */
+const NAME = /^\w[\w.:%+-]{0,63}$/
 
 const OWN: LabActions<PartActions['core']> = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
@@ -94,29 +96,22 @@ const OWN: LabActions<PartActions['core']> = {
     },
     undo: 'disk',
   },
-  ping: { targets: PAIR, options: { every: ANY }, undo: 'stop-ping', isProgram: true, isOnPage: true },
+  ping: {
+    targets: PAIR,
+    options: { every: ANY, timeout: ANY, name: NAME },
+    check: checkPing,
+    undo: 'stop-ping',
+    isProgram: true,
+    isOnPage: true,
+  },
   'stop-ping': { targets: PAIR, isOnPage: true },
   iperf: {
     targets: PAIR,
     lastsMs: 1_000,
     isProgram: true,
     isOnPage: true,
-    options: { rate: ANY },
-    check({ options: { rate } }) {
-      if (rate !== undefined && !(parseRate(rate) >= 1))
-        throw new RangeError(`iperf: "${rate}" is not a rate: write "rate=2mbit"`)
-    },
-    checkNodes([, server], mode) {
-      const { name, kind, services, exec } = server!
-      // A kernel host may start iperf3 itself.
-      if (services['iperf'] || (mode !== 'sim' && exec.length > 0)) return
-      const onHost =
-        mode === 'netns'
-          ? 'start "iperf3 -s -D" in its "exec"'
-          : `mode ${mode} runs no "exec", so replace its "kind: linux" and the keys of a kernel host with "services: [iperf]"`
-      const advice = kind === 'linux' ? onHost : 'write "services: [iperf]" there'
-      throw new RangeError(`iperf: ${name} has no server for it; ${advice}`)
-    },
+    options: { rate: ANY, window: ANY, udp: /^(yes|no)$/, congestion: NAME, transport: NAME, name: NAME },
+    check: checkIperf,
   },
   reload: {
     targets: NODE,

@@ -43,8 +43,12 @@ it.each([
   ['down main', 'sim', 'did you mean "cut"?'],
   ['cut b--a', 'sim', 'say which: main, lte'],
   ['impair main queue=fq_codel', 'sim', 'keep=yes'],
-  ['iperf a b', 'sim', 'replace its "kind: linux"'],
-  ['iperf a b', 'netns', 'iperf3 -s'],
+  ['iperf a b transport=sr', 'netns', 'b is a kernel host'],
+  ['iperf a b udp=yes', 'sim', 'add "rate=2mbit"'],
+  ['iperf a b udp=yes rate=1mbit congestion=bbr', 'sim', '"congestion" has no effect on UDP'],
+  ['iperf a b window=1KiB', 'sim', 'from 4KiB to 64MiB'],
+  ['iperf a b for=0s', 'sim', 'write "for=10s"'],
+  ['ping a b timeout=2min', 'sim', 'write "timeout=5s"'],
 ])('refuses "%s" in mode %s with advice', (event, mode, advice) => {
   expect(() => parseLab('f', withEvent(event), { mode })).toThrow(advice)
 })

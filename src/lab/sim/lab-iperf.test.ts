@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { parseLab } from '../file/lab-file.ts'
 import { simulateLab } from './lab.ts'
@@ -8,6 +9,68 @@ it('lab/iperf: a sender keeps its rate, and a rate that is none is refused', asy
   const withRate = (rate: string) =>
     parseLab('f', `${LAB}events: [at 0s: iperf a b rate=${rate}]`, { mode: 'sim' })
   const { iperf } = await simulateLab(withRate('1Mbps'), { seconds: 2 })
-  expect(iperf[0]!.bitsPerSecond / 1e6).toBeCloseTo(1, 1)
+  expect(iperf[0]!.bitsPerSecond! / 1e6).toBeCloseTo(1, 1)
   for (const rate of ['fast', '0mbit']) expect(() => withRate(rate)).toThrow(/f:5:\d+.*is not a rate/)
+})
+
+/** Runs events between the stack a and the node b, which has no server. */
+function play(impair: string, events: string[], more = 'nodes: {a: , b: {kind: linux}}', seconds?: number) {
+  const text = `version: 1\nname: x\n${more}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
+  const lab = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
+  return simulateLab(lab, seconds === undefined ? {} : { seconds })
+}
+
+it('lab/iperf: flows to one node keep their own protocol, window and name', async () => {
+  const { iperf } = await play('delay: 50ms, rate: 20mbit, loss: 2%', [
+    'at 0s: iperf a b for=5s congestion=reno',
+    'at 0s: iperf a b for=5s congestion=bbr name=bbr',
+    'at 0s: iperf a b for=5s congestion=bbr window=4KiB',
+    'at 0s: iperf a b for=5s udp=yes rate=2mbit name=voice',
+    'at 0s: iperf a b congestion=none',
+  ])
+  const [reno, bbr, small, udp, unknown] = iperf
+  expect(iperf.map(({ name }) => name)).toEqual(['a->b', 'bbr', 'a->b#2', 'voice', 'a->b#3'])
+  expect(bbr!.bitsPerSecond).toBeGreaterThan(1.5 * reno!.bitsPerSecond!)
+  expect(small!.bitsPerSecond).toBeLessThan((8 * 4_096) / 0.1)
+  expect(udp).toMatchObject({ retransmits: null, failed: null })
+  expect(udp!.lostPercent).toBeGreaterThan(1)
+  expect(udp!.sent! / 1.25e6).toBeCloseTo(1, 1)
+  expect(unknown).toMatchObject({ bitsPerSecond: null, failed: expect.stringContaining('cubic') })
+})
+
+it("lab/iperf: a user's transport carries the test", async () => {
+  const module = fileURLToPath(new URL('../../../docs/examples/modules/selective-repeat.ts', import.meta.url))
+  const events = ['at 0s: iperf a b transport=sr', 'at 0s: iperf a b transport=other']
+  const { iperf } = await play('delay: 5ms, rate: 2mbit', events, `modules: [${module}]\nnodes: {a: , b: }`)
+  expect(iperf[0]).toMatchObject({ retransmits: null, failed: null })
+  expect(iperf[0]!.bitsPerSecond).toBeGreaterThan(1e6)
+  expect(iperf[1]!.failed).toContain('no transport named "other"')
+})
+
+it.each([
+  ['rate: 150mbit', []],
+  ['rate: 1mbit', ['at 1ms: impair a--b rate=150mbit']],
+])('lab/iperf: the link with %s and %j limits the sender, also above 100 Mbit/s', async (impair, faults) => {
+  const [report] = (await play(impair, ['at 0s: iperf a b for=500ms', ...faults])).iperf
+  expect(report!.bitsPerSecond).toBeGreaterThan(130e6)
+  expect(report!.isCapped).toBe(false)
+})
+
+it('lab/iperf: the time of a short queue counts, so no result exceeds the rate of the link', async () => {
+  const [report] = (await play('rate: 2mbit, limit: 50ms', ['at 0s: iperf a b udp=yes rate=2.2mbit'])).iperf
+  expect(report!.bitsPerSecond).toBeGreaterThan(1.8e6)
+  expect(report!.bitsPerSecond).toBeLessThan(2e6)
+})
+
+it('lab/iperf: a run waits for its test, and a test without a result has no figures', async () => {
+  const [far, test] = ['delay: 300ms, rate: 2mbit', 'at 0s: iperf a b for=10s']
+  expect((await play(far, [test])).iperf[0]!.bitsPerSecond).toBeGreaterThan(1e6)
+  const failed = (text: string) => ({
+    bitsPerSecond: null,
+    sent: null,
+    failed: expect.stringContaining(text),
+  })
+  expect((await play(far, [test], undefined, 3)).iperf).toMatchObject([failed('--seconds')])
+  expect((await play(far, ['at 0s: kill b', test])).iperf).toMatchObject([failed('no node b runs')])
+  expect((await play(far, [test, 'at 4s: cut a--b'])).iperf).toMatchObject([failed('no results')])
 })

@@ -1,41 +1,36 @@
-/** Throughput tests between nodes of a simulated lab, against their iperf servers. */
+/** Throughput tests between nodes of a simulated lab. */
 
 import type { Node } from '../../node/node.ts'
 import {
   type EndLine,
-  iperfPort,
+  IperfServer,
   runClient,
-  TCP_BLOCK_BYTES,
   TcpNetwork,
   type TestParameters,
+  TIMELESS_BITS_PER_SECOND,
 } from '../../node/services/iperf/index.ts'
-import { endSum } from '../../node/services/iperf/report.ts'
-import { parseRate } from '../../stack/base/units.ts'
-import { rulesOf } from '../file/actions.ts'
 import type { LabEvent } from '../file/topology.ts'
+import { flowTitle } from './flow-names.ts'
+import {
+  IPERF_STEP_MS,
+  type IperfFigures,
+  type IperfReport,
+  IperfServers,
+  iperfFigures,
+  iperfParameters,
+  iperfRemarks,
+  iperfReport,
+} from './iperf-plan.ts'
 import { runtimeEnd } from './lab-programs.ts'
+import { pathRate } from './path-rate.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'
 
-export interface IperfReport {
-  readonly from: string
-  readonly to: string
-  /** Virtual time in which the receiver got `received` bytes. */
-  readonly seconds: number
-  readonly sent: number
-  readonly received: number
-  readonly bitsPerSecond: number
-  /** Segments that were sent again. */
-  readonly retransmits: number
-  /** Why the test failed; null if it succeeded. */
-  readonly failed: string | null
-}
-
-/** Timeout for the server's reply in each step, in ms. */
-const TIMEOUT_MS = 10_000
 const INTERVAL_SECONDS = 1
-/** Fewest writes of a sender with a rate. Whole blocks would leave in bursts. */
-const WRITES_PER_SECOND = 50
-export const NO_FIGURES = { seconds: 0, sent: 0, received: 0, bitsPerSecond: 0, retransmits: 0 }
+/** Share of its limit from which a sender counts as held back by it. */
+const CAPPED_SHARE = 0.98
+
+/** The reason of a test that was still running at the end of the simulation. */
+const CUT_SHORT = 'the lab ended before it; let the lab run longer (--seconds), or shorten "for="'
 
 declare module './player.ts' {
   interface PlayerReports {
@@ -46,9 +41,8 @@ declare module './player.ts' {
 export class LabIperf extends Player {
   override readonly order = 20
   override readonly endingTurn = 1
-  readonly plays: Plays = {
-    iperf: event => this.begin(event.targets[0]!, event.targets[1]!, iperfParameters(event)),
-  }
+  readonly plays: Plays = { iperf: event => this.begin(event) }
+  private readonly servers = new IperfServers()
   private readonly runs: Promise<IperfReport>[] = []
   /** Reports of the tests that have ended. */
   private readonly reported: IperfReport[] = []
@@ -56,16 +50,10 @@ export class LabIperf extends Player {
   private all: IperfReport[] = []
   private readonly over = new AbortController()
 
-  /** @throws StackError `ERR_NOT_FOUND` if one of the nodes does not run */
-  private begin(from: string, to: string, parameters: TestParameters): void {
-    const node = this.lab.node(from)
-    // The topology guarantees that the target node has the iperf service.
-    const port = iperfPort(this.lab.node(to).config.services.iperf!)
-    const address = this.addressOf(to)
-    const run = this.measure(node, address, port, parameters).then(
-      result => ({ from, to, ...result, failed: null }),
-      (error: Error) => ({ from, to, ...NO_FIGURES, failed: error.message }),
-    )
+  private begin(event: LabEvent): void {
+    const [from = '', to = ''] = event.targets
+    const test = this.servers.use(event, this.stage.topology, (port, isOwn) => this.test(event, port, isOwn))
+    const run = iperfReport(this.stage.flowNames.take(from, to, event.options['name']), test)
     this.runs.push(run)
     void run.then(report => {
       this.reported.push(report)
@@ -73,13 +61,35 @@ export class LabIperf extends Player {
     })
   }
 
+  private async test(event: LabEvent, port: number, isOwn: boolean): Promise<IperfFigures> {
+    const [client, server] = event.targets.map(name => this.lab.node(name))
+    const asked = iperfParameters(event)
+    // Computing takes no virtual time, so a sender needs a limit. On a fast path it must be well above the path's rate.
+    const rate = pathRate(this.stage.topology, this.lab.faultState().links, client!.name, server!.name)
+    const bitsPerSecond = asked.bitsPerSecond || (rate > TIMELESS_BITS_PER_SECOND ? Math.ceil(2 * rate) : 0)
+    const { transport } = event.options
+    const closeServer = isOwn ? await serve(server!, port, transport) : null
+    try {
+      const address = this.addressOf(server!.name)
+      const figures = await this.measure(client!, address, port, { ...asked, bitsPerSecond }, transport)
+      const limit = bitsPerSecond || TIMELESS_BITS_PER_SECOND
+      return {
+        ...figures,
+        isCapped: asked.bitsPerSecond === 0 && figures.bitsPerSecond > CAPPED_SHARE * limit,
+      }
+    } finally {
+      closeServer?.()
+    }
+  }
+
   private async measure(
     node: Node,
     address: string,
     port: number,
     parameters: TestParameters,
-  ): Promise<typeof NO_FIGURES> {
-    const network = new TcpNetwork(node.runtime)
+    transport: string | undefined,
+  ): Promise<IperfFigures> {
+    const network = new TcpNetwork(node.runtime, transport)
     let end: EndLine | null = null
     const options = {
       network,
@@ -87,7 +97,7 @@ export class LabIperf extends Player {
       port,
       parameters,
       intervalSeconds: INTERVAL_SECONDS,
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs: IPERF_STEP_MS,
       report: (line: { readonly kind: string }) => {
         if (line.kind === 'end') end = line as EndLine
       },
@@ -98,9 +108,12 @@ export class LabIperf extends Player {
     } finally {
       network.close()
     }
-    if (end === null)
-      throw new Error(this.over.signal.aborted ? 'the lab ended before it' : `${node.name} has died`)
-    return iperfFigures(end)
+    if (end === null) throw new Error(this.over.signal.aborted ? CUT_SHORT : `${node.name} has died`)
+    return iperfFigures(end, parameters)
+  }
+
+  override isBusy(): boolean {
+    return this.reported.length < this.runs.length
   }
 
   override findings(): (readonly [unknown, ResultLine])[] {
@@ -118,33 +131,23 @@ export class LabIperf extends Player {
   }
 }
 
-export function iperfFigures(end: EndLine): typeof NO_FIGURES {
-  const sent = endSum(end, true, 'sent')
-  const { seconds, bytes: received, bitsPerSecond } = endSum(end, true, 'received')
-  return { seconds, sent: sent.bytes, received, bitsPerSecond, retransmits: sent.retransmits ?? 0 }
+/** Starts a server, which ends with its node at the latest. @returns a function that closes it */
+async function serve({ runtime }: Node, port: number, transport: string | undefined): Promise<() => void> {
+  const network = new TcpNetwork(runtime, transport)
+  const server = await IperfServer.start({ network, port, intervalSeconds: INTERVAL_SECONDS, report() {} })
+  const close = (): void => {
+    runtime.ends.delete(close)
+    server.close()
+    network.close()
+  }
+  runtime.ends.add(close)
+  return close
 }
 
-export const iperfParameters = ({ options, forMs = rulesOf('iperf').lastsMs! }: LabEvent): TestParameters =>
-  parametersOf(forMs / 1_000, Math.round(parseRate(options['rate'] ?? '0bit')))
-
-function iperfLine({ from, to, bitsPerSecond, retransmits, failed }: IperfReport): ResultLine {
-  const result = failed ?? `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s, ${retransmits} sent again`
-  return { text: `iperf ${from} -> ${to}: ${result}`, isProblem: failed !== null }
+function iperfLine(report: IperfReport): ResultLine {
+  const title = flowTitle('iperf', report)
+  if (report.failed !== null) return { text: `${title}: ${report.failed}`, isProblem: true }
+  const again = report.retransmits === null ? '' : `, ${report.retransmits} sent again`
+  const rate = `${(report.bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
+  return { text: `${title}: ${rate}${again}${iperfRemarks(report)}`, isProblem: false }
 }
-
-/** @param bitsPerSecond - 0 for no limit */
-const parametersOf = (seconds: number, bitsPerSecond: number): TestParameters => ({
-  protocol: 'tcp',
-  direction: 'forward',
-  parallel: 1,
-  seconds,
-  bytes: 0,
-  blocks: 0,
-  omitSeconds: 0,
-  blockBytes: Math.min(TCP_BLOCK_BYTES, Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND) || TCP_BLOCK_BYTES),
-  bitsPerSecond,
-  noDelay: false,
-  maxSegment: 0,
-  windowBytes: 0,
-  wideCounters: false,
-})

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { parseLab } from '../file/lab-file.ts'
-import { Simulation } from './lab.ts'
+import { Simulation, simulateLab } from './lab.ts'
 
 it('pings beyond what a node lets wait count as unanswered, and the lab goes on', async () => {
   const text = `version: 1
@@ -17,4 +17,26 @@ events:
   const [first] = (await simulation.end()).traffic
   expect(first!.answered).toBeGreaterThan(0)
   expect(first!.answered).toBeLessThan(first!.sent)
+})
+
+it('pings give percentiles, and no times at all if none is answered in time', async () => {
+  const text = `version: 1
+name: steps
+mode: sim
+nodes: { a: , b: }
+links: [{ endpoints: [a, b], impair: { delay: 1ms } }]
+events:
+  - at 0s: ping a b every=100ms for=9950ms name=steps
+  - at 4950ms: impair a--b delay=2ms
+  - at 8950ms: impair a--b delay=3ms
+  - at 9850ms: impair a--b delay=4ms
+  - at 11s: impair a--b delay=600ms
+  - at 11s: ping a b
+  - at 11s: ping a b timeout=2s
+`
+  const [steps, hasty, patient] = (await simulateLab(parseLab('steps.yaml', text))).traffic
+  expect(steps).toMatchObject({ name: 'steps', sent: 100, minMs: 2, p50Ms: 2, p90Ms: 4, p99Ms: 6, maxMs: 8 })
+  expect(hasty).toMatchObject({ answered: 0, meanMs: null, p50Ms: null, maxMs: null })
+  expect(hasty!.failed).toContain('timeout=')
+  expect(patient).toMatchObject({ name: 'a->b#2', p50Ms: 1_200, failed: null })
 })

@@ -4,25 +4,26 @@ import { StackError } from '../../stack/base/errors.ts'
 import { readTimeMs } from '../file/events.ts'
 import { asRouted } from '../file/switched.ts'
 import type { LabEvent } from '../file/topology.ts'
+import { flowTitle, type LabFlow } from './flow-names.ts'
 import type { SimStage } from './player.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from './player.ts'
 import {
   type Companion,
   type LabRequests,
   type Requester,
-  TIMEOUT_MS,
   type TrafficReport,
+  timeoutOf,
+  trafficReport,
 } from './requests.ts'
+import { AnswerTimes } from './round-trips.ts'
 
 const EVERY = '1s'
 const PING_BYTES = 56
 
-const pinger = (address: string): Requester => ({
+const pinger = (address: string, timeoutMs: number): Requester => ({
   async ask({ network }, sequence) {
     try {
-      return (
-        (await network.ping({ address, sequence, bytes: PING_BYTES, timeoutMs: TIMEOUT_MS })).kind === 'reply'
-      )
+      return (await network.ping({ address, sequence, bytes: PING_BYTES, timeoutMs })).kind === 'reply'
     } catch (error) {
       // The node cannot send it: too many wait already, or no block is left.
       if (error instanceof StackError) return false
@@ -33,7 +34,7 @@ const pinger = (address: string): Requester => ({
 
 /** Repeated requests from one node to another. A node that is down sends none. */
 class Flow {
-  readonly report = { sent: 0, answered: 0, meanMs: 0, maxMs: 0 }
+  readonly times = new AnswerTimes()
   readonly kind: string
   readonly from: string
   readonly to: string
@@ -44,7 +45,7 @@ class Flow {
   endsMs: number | null = null
   readonly requester: Requester
   private readonly stage: SimStage
-  private sumMs = 0
+  private sent = 0
   private unanswered = 0
   /** The fate of the request that ended last; null before the first. */
   private wasAnswered: boolean | null = null
@@ -61,21 +62,16 @@ class Flow {
     const { lab, world } = this.stage
     if (!lab.names.includes(this.from)) return
     const beganMs = world.nowMs
-    const isAnswered = await this.requester.ask(lab.node(this.from), ++this.report.sent)
+    const isAnswered = await this.requester.ask(lab.node(this.from), ++this.sent)
     if (isAnswered !== this.wasAnswered) this.onChange?.(isAnswered)
     this.wasAnswered = isAnswered
-    if (!isAnswered) return void this.unanswered++
-    const tookMs = world.nowMs - beganMs
-    this.sumMs += tookMs
-    this.report.answered++
-    this.report.meanMs = this.sumMs / this.report.answered
-    this.report.maxMs = Math.max(this.report.maxMs, tookMs)
+    if (isAnswered) this.times.add(world.nowMs - beganMs)
+    else this.unanswered++
   }
 
-  /** The report without the requests that still wait for their answers. */
-  get settled(): TrafficReport {
-    const { kind, from, to, report } = this
-    return { kind, from, to, ...report, sent: report.answered + this.unanswered }
+  /** Leaves out the requests that still wait for their answers. */
+  report(named: LabFlow): TrafficReport {
+    return trafficReport(this.kind, named, this.times.count + this.unanswered, this.times)
   }
 }
 
@@ -87,9 +83,9 @@ export class LabTraffic extends Player implements LabRequests {
     'stop-ping': event => this.stop('ping', event),
   }
   readonly kinds = new Map([['ping', pinger]])
-  private readonly flows: Flow[] = []
+  private readonly flows = new Map<Flow, LabFlow>()
   /** The flows that events began. */
-  private readonly ordered: Flow[] = []
+  private readonly ordered = new Set<Flow>()
   private readonly asked = new Set<Promise<void>>()
   private readonly companions: Companion[] = []
   private ended = false
@@ -97,11 +93,12 @@ export class LabTraffic extends Player implements LabRequests {
   /** Makes each node send all kinds of requests to all its neighbours. */
   betweenNeighbours(): void {
     for (const [from, to] of this.neighbours())
-      for (const kind of this.kinds.keys()) this.repeat(this.flow(kind, from, to), EVERY)
+      for (const kind of this.kinds.keys()) this.repeat(this.flow(kind, from, to))
   }
 
-  private flow(kind: string, from: string, to: string, address = this.addressOf(to)): Flow {
-    return new Flow(this.stage, kind, from, to, this.kinds.get(kind)!(address))
+  private flow(kind: string, from: string, to: string, options: LabEvent['options'] = {}): Flow {
+    const requester = this.kinds.get(kind)!(options['at'] ?? this.addressOf(to), timeoutOf(options))
+    return new Flow(this.stage, kind, from, to, requester)
   }
 
   private neighbours(): (readonly [from: string, to: string])[] {
@@ -114,12 +111,12 @@ export class LabTraffic extends Player implements LabRequests {
   async silence(): Promise<string[]> {
     const flows = this.neighbours().map(([from, to]) => this.flow('ping', from, to))
     await Promise.all(flows.map(flow => flow.ask()))
-    return flows.filter(({ report }) => report.answered === 0).map(({ from, to }) => `${from} to ${to}`)
+    return flows.filter(({ times }) => times.count === 0).map(({ from, to }) => `${from} to ${to}`)
   }
 
   /** Begins the requests of an event. Its `at=` is an address in place of the node's own, as that of a farm. */
   begin(kind: string, { targets: [from = '', to = ''], options, atMs, forMs }: LabEvent): void {
-    const flow = this.flow(kind, from, to, options['at'])
+    const flow = this.flow(kind, from, to, options)
     if (forMs !== undefined) flow.endsMs = atMs + forMs
     // Other requests have marks of their own.
     if (kind === 'ping')
@@ -128,8 +125,8 @@ export class LabTraffic extends Player implements LabRequests {
           text: `ping ${from} -> ${to} ${isAnswered ? 'is answered' : 'gets no answer'}`,
           isProblem: !isAnswered,
         })
-    this.ordered.push(flow)
-    this.repeat(flow, options['every'] ?? EVERY)
+    this.ordered.add(flow)
+    this.repeat(flow, options)
   }
 
   /**
@@ -137,7 +134,9 @@ export class LabTraffic extends Player implements LabRequests {
    * @throws StackError `ERR_NOT_FOUND` if there are none
    */
   stop(kind: string, { targets: [from, to], atMs }: LabEvent): void {
-    const all = this.flows.filter(flow => flow.kind === kind && flow.from === from && flow.to === to)
+    const all = [...this.flows.keys()].filter(
+      flow => flow.kind === kind && flow.from === from && flow.to === to,
+    )
     const due = all.find(({ endsMs }) => endsMs === atMs)
     if (due !== undefined) due.endsMs = null
     const flows = due === undefined ? all.filter(({ isStopped }) => !isStopped) : [due]
@@ -145,8 +144,8 @@ export class LabTraffic extends Player implements LabRequests {
     for (const flow of flows) flow.isStopped = true
   }
 
-  private repeat(flow: Flow, every: string): void {
-    this.flows.push(flow)
+  private repeat(flow: Flow, { every = EVERY, name }: LabEvent['options'] = {}): void {
+    this.flows.set(flow, this.stage.flowNames.take(flow.from, flow.to, name))
     const everyMs = readTimeMs(every)!
     const beganMs = this.world.nowMs
     let count = 0
@@ -171,20 +170,26 @@ export class LabTraffic extends Player implements LabRequests {
     this.ended = true
     await Promise.all(this.companions.map(program => program.end()))
     await Promise.all(this.asked)
-    for (const { requester } of this.flows) requester.close?.()
+    for (const { requester } of this.flows.keys()) requester.close?.()
   }
 
   override summary(): ResultLine[] {
-    return this.ordered.map(({ settled }) => trafficLine(settled))
+    return [...this.ordered].map(flow => trafficLine(flow.report(this.flows.get(flow)!)))
   }
 
   override report(): Partial<PlayerReports> {
-    return { traffic: this.flows.map(({ kind, from, to, report }) => ({ kind, from, to, ...report })) }
+    // The requests between neighbours are no measurement that the file asked for, so they cannot fail.
+    const traffic = [...this.flows].map(([flow, named]) =>
+      this.ordered.has(flow) ? flow.report(named) : { ...flow.report(named), failed: null },
+    )
+    return { traffic }
   }
 }
 
-export function trafficLine({ kind, from, to, sent, answered, meanMs, maxMs }: TrafficReport): ResultLine {
-  const times = answered === 0 ? '' : `, ${meanMs.toFixed(3)} ms on average, ${maxMs.toFixed(3)} ms at most`
-  const text = `${kind} ${from} -> ${to}: ${answered} of ${sent} answered${times}`
+export function trafficLine(report: TrafficReport): ResultLine {
+  const { kind, sent, answered, meanMs, maxMs, p50Ms, p90Ms, p99Ms } = report
+  const [mean, max, ...percentiles] = [meanMs, maxMs, p50Ms, p90Ms, p99Ms].map(ms => ms?.toFixed(3))
+  const times = `, ${mean} ms on average, ${max} ms at most, p50/p90/p99 ${percentiles.join('/')} ms`
+  const text = `${flowTitle(kind, report)}: ${answered} of ${sent} answered${answered === 0 ? '' : times}`
   return { text, isProblem: answered < sent }
 }

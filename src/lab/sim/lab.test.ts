@@ -31,7 +31,7 @@ describe('sim/lab', () => {
     ])
   })
 
-  it('iperf: a link without a limit has what a sender may, others what the link lets through; one server has one test at a time', async () => {
+  it('iperf: a link without a limit has what a sender may, others what the link lets through; tests share a server node', async () => {
     const run = (impair: string) => {
       const text = `version: 1\nname: x\nnodes: {a: , b: {services: {iperf: {port: 5000}}}}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
       const events = ['at 0s: iperf a b for=2s', 'at 1s: iperf a b']
@@ -39,10 +39,10 @@ describe('sim/lab', () => {
     }
     const free = await run('')
     expect(free.iperf).toMatchObject([
-      { from: 'a', to: 'b', seconds: 2, retransmits: 0, failed: null },
-      { received: 0, failed: expect.stringContaining('busy with another test') as string },
+      { from: 'a', to: 'b', seconds: 2, retransmits: 0, isCapped: true, failed: null },
+      { name: 'a->b#2', seconds: 1, failed: null },
     ])
-    expect(Math.round(free.iperf[0]!.bitsPerSecond / 1e6)).toBe(100)
+    expect(Math.round(free.iperf[0]!.bitsPerSecond! / 1e6)).toBe(100)
     expect(free.iperf[0]!.received).toBe(free.iperf[0]!.sent)
     // From its beginning: the last event ends when two seconds are over.
     expect(free.seconds).toBe(7)
@@ -63,10 +63,11 @@ describe('sim/lab', () => {
     const text = 'version: 1\nname: x\nnodes: {a: , b: {services: [iperf]}}\nlinks: [a -- b]\n'
     const topology = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
     const { iperf } = await simulateLab(topology, { seconds: 8 })
-    expect(iperf.map(({ failed }) => failed)).toEqual(['a has died', null, 'the lab ended before it'])
-    expect(() => parseLab('f', `${text}events: [at 0s: iperf b a]`, { mode: 'sim' })).toThrow(
-      'iperf: a has no server for it; write "services: [iperf]" there',
-    )
+    expect(iperf.map(({ failed }) => failed)).toEqual([
+      'a has died',
+      null,
+      expect.stringContaining('the lab ended before it'),
+    ])
   })
 
   it('faults of machines and links, each undone after its time', async () => {

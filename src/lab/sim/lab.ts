@@ -19,6 +19,8 @@ import type { NodePlace } from '../inproc/node-place.ts'
 import type { WireStatus } from '../inproc/wire-faults.ts'
 import type { LiveLab } from '../lab-port.ts'
 import { LabWatch } from '../lab-watch.ts'
+import { FlowNames } from './flow-names.ts'
+import { OVERTIME_MS } from './iperf-plan.ts'
 import { LabFindings } from './lab-findings.ts'
 import { LabIperf } from './lab-iperf.ts'
 import { LabMachines } from './lab-machines.ts'
@@ -30,8 +32,8 @@ import { World } from './world.ts'
 
 export interface SimulationOptions {
   /**
-   * Seconds of virtual time to run. Default: until five seconds after the last event; with `pace`, until `pace.signal`
-   * aborts.
+   * Seconds of virtual time to run. Default: until five seconds after the last event, and on until its workloads
+   * end; with `pace`, until `pace.signal` aborts.
    */
   readonly seconds?: number
   /** Called with one line of text for each event. */
@@ -63,7 +65,9 @@ export interface SimulationReport extends PlayerReports {
 }
 
 /** Time that a run goes on after its last event, in ms. */
-export const AFTER_LAST_MS = 5_000
+const AFTER_LAST_MS = 5_000
+/** Step by which a run is lengthened while a workload is busy, in ms. */
+const LONGER_MS = 1_000
 /**
  * Services left out of simulations. They need the host's files and Node's streams, whose ordering differs between
  * versions.
@@ -86,9 +90,8 @@ export async function simulateLab(
     say,
     ...(pace === undefined ? {} : { sockets: pace.site.sockets }),
   })
-  const { lastMs } = simulation
   const endMs = seconds === undefined ? null : seconds * 1_000
-  if (pace === undefined) await simulation.runTo(endMs ?? lastMs + AFTER_LAST_MS)
+  if (pace === undefined) await (endMs === null ? simulation.runToEnd() : simulation.runTo(endMs))
   else {
     await pace.site.up(simulation)
     await simulation.runAt(pace, endMs ?? Number.POSITIVE_INFINITY)
@@ -157,6 +160,7 @@ export class Simulation implements LiveLab, SimStage {
   private findings!: LabFindings
   readonly say: (text: string) => void
   readonly traffic: LabTraffic
+  readonly flowNames = new FlowNames()
   /** In the order of their results. */
   readonly players: readonly Player[]
   /** The file's events, in the order of their times. */
@@ -286,6 +290,24 @@ export class Simulation implements LiveLab, SimStage {
   }
 
   /**
+   * Plays all events, and goes on until the workloads have ended, for {@link OVERTIME_MS} at most.
+   * @param runTo - advances the time
+   */
+  async runToEnd(runTo = (ms: number): Promise<void> => this.runTo(ms)): Promise<void> {
+    const { lastMs } = this
+    let ms = lastMs + AFTER_LAST_MS
+    await runTo(ms)
+    while (this.waitsAt(ms, lastMs)) {
+      ms += LONGER_MS
+      await runTo(ms)
+    }
+  }
+
+  private waitsAt(ms: number, lastMs: number): boolean {
+    return ms < lastMs + OVERTIME_MS && this.players.some(player => player.isBusy?.())
+  }
+
+  /**
    * Advances virtual time in step with real time, in whole milliseconds, and runs commands in between. Ends on a whole
    * second.
    */
@@ -347,9 +369,15 @@ export class Simulation implements LiveLab, SimStage {
     }
   }
 
-  /** Sums up the run on the timeline, while it goes on. The players ask the nodes for that, as in {@link end}. */
-  concludeAt(ms: number): void {
-    this.world.at(ms, () => void this.ask().then(() => this.findings.conclude()))
+  /** Sums up the run on the timeline when {@link runToEnd} would end it, while it goes on. */
+  concludeAtEnd(): void {
+    const { lastMs } = this
+    const concludeAt = (ms: number): void =>
+      this.world.at(ms, () => {
+        if (this.waitsAt(ms, lastMs)) concludeAt(ms + LONGER_MS)
+        else void this.ask().then(() => this.findings.conclude())
+      })
+    concludeAt(lastMs + AFTER_LAST_MS)
   }
 
   private ask(): Promise<unknown> {

@@ -21,7 +21,7 @@ describe('sim/links', () => {
     const rates = async (from: string): Promise<number> => {
       const link = `{segment: s, members: [a, b, c, d], impair: {rate: 2mbit, limit: 20}, from: {${from}}}`
       const report = await simulate(link, ['at 0s: iperf a b for=4s', 'at 0s: iperf c d for=4s'])
-      return report.iperf.reduce((sum, { bitsPerSecond }) => sum + bitsPerSecond / 1e6, 0)
+      return report.iperf.reduce((sum, { bitsPerSecond }) => sum + bitsPerSecond! / 1e6, 0)
     }
     expect(await rates('')).toBeCloseTo(1.87, 1)
     expect(await rates('c: {impair: {rate: 3mbit}}')).toBeGreaterThan(3.5)

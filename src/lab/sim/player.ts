@@ -6,6 +6,7 @@ import type { Random } from '../../stack/base/prng.ts'
 import { cidrAddress } from '../file/addressing.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from '../file/topology.ts'
 import type { InprocLab } from '../inproc/inproc-lab.ts'
+import type { FlowNames } from './flow-names.ts'
 import type { LabRequests, TrafficReport } from './requests.ts'
 import type { World } from './world.ts'
 
@@ -25,6 +26,7 @@ export interface SimStage {
   /** There once the nodes have started. */
   readonly lab: InprocLab
   readonly traffic: LabRequests
+  readonly flowNames: FlowNames
   /** For faults. */
   readonly random: Random
   readonly say: (text: string) => void
@@ -64,6 +66,8 @@ export abstract class Player {
   abstract readonly plays: Plays
   /** The results so far. The timeline shows the first one of each key. */
   findings?(): readonly (readonly [key: unknown, line: ResultLine])[]
+  /** True while a workload that ends by itself is running. A run without a given length waits for it. */
+  isBusy?(): boolean
   /** The run goes on until this resolves. */
   finish?(): Promise<unknown>
   /** Asks the nodes for what its summary and its report need. */

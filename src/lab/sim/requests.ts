@@ -1,22 +1,35 @@
 /** The repeated requests between the nodes of a simulated lab, as players see them. */
 import type { Node } from '../../node/node.ts'
+import { parseTimeMs } from '../../stack/base/units.ts'
 import type { LabEvent } from '../file/topology.ts'
+import type { LabFlow } from './flow-names.ts'
+import type { AnswerTimes, RoundTripFigures } from './round-trips.ts'
 
-export interface TrafficReport {
+export interface TrafficReport extends LabFlow, RoundTripFigures {
   /** `ping`, or a kind that a player adds. */
   readonly kind: string
-  readonly from: string
-  readonly to: string
   readonly sent: number
   readonly answered: number
-  /** Mean time of the answered requests, in virtual time. */
-  readonly meanMs: number
-  readonly maxMs: number
+  /** The reason why the requests of an event gave no times; otherwise null. */
+  readonly failed: string | null
+}
+
+export function trafficReport(kind: string, flow: LabFlow, sent: number, times: AnswerTimes): TrafficReport {
+  const remedy = kind === 'ping' ? 'check the path, or raise "timeout="' : 'check the path and the server'
+  const reason = sent === 0 ? `${flow.from} did not run` : `no answer came in time; ${remedy}`
+  return {
+    kind,
+    ...flow,
+    sent,
+    answered: times.count,
+    ...times.figures,
+    failed: times.count > 0 ? null : reason,
+  }
 }
 
 /** Sends the requests of one flow. */
 export interface Requester {
-  /** @returns whether an answer came within {@link TIMEOUT_MS} */
+  /** @returns whether an answer came in time */
   ask(node: Node, sequence: number): Promise<boolean>
   close?(): void
 }
@@ -29,9 +42,13 @@ export interface Companion {
 
 export const TIMEOUT_MS = 1_000
 
+/** Time for which each request of an event waits for its answer, in ms. */
+export const timeoutOf = ({ timeout }: LabEvent['options']): number =>
+  timeout === undefined ? TIMEOUT_MS : parseTimeMs(timeout)
+
 export interface LabRequests {
   /** The kinds of requests. A player may add one in its constructor. */
-  readonly kinds: Map<string, (address: string) => Requester>
+  readonly kinds: Map<string, (address: string, timeoutMs: number) => Requester>
   begin(kind: string, event: LabEvent): void
   stop(kind: string, event: LabEvent): void
   accompany(program: Companion): void

@@ -20,7 +20,7 @@ import type { IperfRequest } from './requests.ts'
 
 export async function postIperf({ node, body, response, signal }: ControlContext): Promise<void> {
   const request = body as IperfRequest
-  const network = new TcpNetwork(node.runtime)
+  const network = new TcpNetwork(node.runtime, request.transport)
   // Send the headers with the first line, so that a test that fails to start can still get an error status.
   const report = (line: IperfLine): void => {
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' })

@@ -169,6 +169,9 @@ export const serveRequest = v.strictObject({
 
 const intervalSeconds = v.optional(v.pipe(v.number(), v.minValue(0.1), v.maxValue(60)), 1)
 
+/** A user's transport in place of TCP. */
+const transport = v.optional(text)
+
 /** POST /iperf */
 export const iperfRequest = v.variant('role', [
   v.strictObject({
@@ -176,6 +179,7 @@ export const iperfRequest = v.variant('role', [
     port: v.optional(port, IPERF_PORT),
     address: v.optional(text),
     intervalSeconds,
+    transport,
     /** Stop the server after one test. */
     once: v.optional(v.boolean(), false),
   }),
@@ -184,6 +188,7 @@ export const iperfRequest = v.variant('role', [
     address: text,
     port: v.optional(port, IPERF_PORT),
     protocol: v.optional(v.picklist(['tcp', 'udp']), 'tcp'),
+    transport,
     direction: v.optional(v.picklist(['forward', 'reverse', 'both']), 'forward'),
     parallel: v.optional(whole(1, STREAMS_MAX), 1),
     seconds: v.optional(whole(1, SECONDS_MAX)),

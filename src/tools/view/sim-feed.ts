@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { Topology } from '../../lab/file/topology.ts'
 import { type LabSite, withSite } from '../../lab/inproc/inproc-foreground.ts'
 import { LabWatch } from '../../lab/lab-watch.ts'
-import { AFTER_LAST_MS, Simulation } from '../../lab/sim/lab.ts'
+import { Simulation } from '../../lab/sim/lab.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
 import type { Feed } from './feed.ts'
 import { outlineOf } from './outline.ts'
@@ -45,7 +45,7 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
   const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
     const simulation = await start(topology, sink, say, site)
     await site?.up(simulation)
-    simulation.concludeAt(simulation.lastMs + AFTER_LAST_MS)
+    simulation.concludeAtEnd()
     controls.attach(simulation, simulation.lab)
     await simulation.runAt({ secondsPerSecond: controls.pace!, signal }, Number.POSITIVE_INFINITY)
     simulation.watch.close()
@@ -63,7 +63,7 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
 
 /**
  * The run of `lab up --mode sim`, as fast as possible.
- * @param seconds - of virtual time; by default until five after the last event
+ * @param seconds - of virtual time; by default as long as `lab up` runs
  * @param hasRoom - resolves when the sink can take more
  */
 export function fastSimFeed(
@@ -76,11 +76,14 @@ export function fastSimFeed(
     controls: null,
     async run(sink, signal) {
       const simulation = await start(topology, sink, () => {})
-      const endMs = seconds === undefined ? simulation.lastMs + AFTER_LAST_MS : seconds * 1_000
-      for (let ms = 0; ms < endMs && !signal.aborted; await hasRoom()) {
-        ms = Math.min(endMs, ms + STEP_MS)
-        await simulation.runTo(ms)
+      let ms = 0
+      const runTo = async (endMs: number): Promise<void> => {
+        for (; ms < endMs && !signal.aborted; await hasRoom()) {
+          ms = Math.min(endMs, ms + STEP_MS)
+          await simulation.runTo(ms)
+        }
       }
+      await (seconds === undefined ? simulation.runToEnd(runTo) : runTo(seconds * 1_000))
       await simulation.end()
     },
   }

@@ -12,7 +12,7 @@ declare module '../../../lab/file/topology.ts' {
 export const RPC_EVENTS: LabActions<PartActions['rpc']> = {
   call: {
     targets: ['node', 2],
-    options: { every: /^/, at: /^/ },
+    options: { every: /^/, at: /^/, name: /^\w[\w.:%+-]{0,63}$/ },
     undo: 'stop-call',
     isProgram: true,
     isOnPage: true,

@@ -134,7 +134,8 @@ export function wireParameters(parameters: TestParameters): Record<string, unkno
   return {
     [protocol]: true,
     omit: parameters.omitSeconds,
-    time: parameters.seconds,
+    // The protocol has whole seconds. The client ends the test, so it may do that sooner.
+    time: Math.ceil(parameters.seconds),
     num: parameters.bytes,
     blockcount: parameters.blocks,
     ...(maxSegment === 0 ? {} : { MSS: maxSegment }),

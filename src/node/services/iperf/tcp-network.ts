@@ -123,10 +123,13 @@ export class TcpNetwork implements BulkNetwork {
   readonly blockBytes = PREPARED_BYTES_MAX
   readonly time: BulkTime
   private readonly runtime: Runtime
+  private readonly transport: string
   private block: PreparedBlock | null = null
 
-  constructor(runtime: Runtime) {
+  /** @param transport - a user's transport, which then carries all connections in place of TCP */
+  constructor(runtime: Runtime, transport = 'tcp') {
     this.runtime = runtime
+    this.transport = transport
     this.time = stackTime(runtime)
   }
 
@@ -143,7 +146,12 @@ export class TcpNetwork implements BulkNetwork {
     this.shared()
     return new TcpBulk(
       this,
-      TcpConnection.connect(this.runtime, { address, port, settings: settingsOf(settings) }),
+      TcpConnection.connect(this.runtime, {
+        address,
+        port,
+        transport: this.transport,
+        settings: settingsOf(settings),
+      }),
     )
   }
 
@@ -151,6 +159,7 @@ export class TcpNetwork implements BulkNetwork {
     const opened = TcpListener.open(this.runtime, {
       port,
       service: null,
+      transport: this.transport,
       ...(address === undefined ? {} : { address }),
     })
     const listener: BulkListener = {

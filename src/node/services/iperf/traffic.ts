@@ -89,6 +89,7 @@ export class Traffic {
   readonly beganAt: Instant
   private countedAt: Instant
   private intervalAt: Instant
+  private firstReceivedAt: Instant
   private usedBefore: ProcessorUsage | null
   private sent = 0
   private received = 0
@@ -108,6 +109,7 @@ export class Traffic {
     this.countedAt = this.beganAt
     this.intervalAt = this.beganAt
     this.progressAt = this.beganAt
+    this.firstReceivedAt = this.beganAt
     const zero = { bytes: 0, intervalBytes: 0, allBytes: 0, retransmits: 0, intervalRetransmits: 0 }
     this.flows = streams.map(stream => ({
       ...stream,
@@ -153,8 +155,9 @@ export class Traffic {
     if (!this.running || flow.sending || bytes === 0) return
     flow.bytes += bytes
     flow.intervalBytes += bytes
-    this.received += bytes
     this.progressAt = this.time.now()
+    if (this.received === 0) this.firstReceivedAt = this.progressAt
+    this.received += bytes
     if (!this.omitting && this.limitBytes > 0 && this.received >= this.limitBytes) this.usedUp()
   }
 
@@ -286,7 +289,9 @@ export class Traffic {
     this.reportLastInterval(now)
     this.stop()
     const elapsed = between(this.countedAt, now)
-    const counted = between(this.countedAt, this.intervalAt) || elapsed
+    // A last interval too short to be reported has bytes too. Without their time, a result could exceed the link's rate.
+    const arriving = this.received === 0 ? 0 : between(this.firstReceivedAt, this.progressAt)
+    const counted = Math.max(between(this.countedAt, this.intervalAt) || elapsed, arriving)
     for (const flow of this.flows) this.countRetransmits(flow)
     const senders = this.flows.filter(({ sending }) => sending)
     return {

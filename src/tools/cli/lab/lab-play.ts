@@ -7,12 +7,14 @@ import { canApply, endingEvents } from '../../../lab/netns/faults.ts'
 import type { RunningLab } from '../../../lab/running-lab.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
-import { iperfObstacle, type WorkloadReports, Workloads } from './workloads.ts'
+import { iperfObstacle } from './played-iperf.ts'
+import { type WorkloadReports, Workloads } from './workloads.ts'
 
 /** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
 const PINGS_GO_ON_MS = 5_000
 /** Interval between checks that no other command has removed the lab, in ms. */
 const CHECK_MS = 1_000
+const WORKLOADS = ['ping', 'stop-ping', 'iperf']
 
 export interface PlayedLab {
   /** Null for a lab in this process. */
@@ -22,18 +24,19 @@ export interface PlayedLab {
 
 const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
 
-/** Picks the events that the lab's mode can play, and names the others. */
+/**
+ * Picks the events that the lab's mode can play, and names the others.
+ * @throws StackError `ERR_NOT_SUPPORTED` for a throughput test that it cannot play
+ */
 export function playableEvents(topology: Topology, warn: (text: string) => void): LabEvent[] {
-  const obstacleOf = (event: LabEvent): string | null => {
-    if (event.action === 'iperf') return iperfObstacle(event, topology)
-    const isPing = event.action === 'ping' || event.action === 'stop-ping'
-    return isPing || canApply(event.action, topology.mode) ? null : 'it needs --mode sim'
-  }
   if (topology.events === undefined) warn(`${topology.name} has no events to play`)
   return (topology.events ?? []).filter(event => {
-    const obstacle = obstacleOf(event)
-    if (obstacle !== null) warn(`"at ${event.atMs / 1_000}s: ${shown(event)}" is left out: ${obstacle}`)
-    return obstacle === null
+    const words = `"at ${event.atMs / 1_000}s: ${shown(event)}"`
+    const obstacle = event.action === 'iperf' ? iperfObstacle(event, topology) : null
+    if (obstacle !== null) throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
+    const isPlayable = WORKLOADS.includes(event.action) || canApply(event.action, topology.mode)
+    if (!isPlayable) warn(`${words} is left out: it needs --mode sim`)
+    return isPlayable
   })
 }
 

@@ -14,18 +14,16 @@ import { LabDirectory } from '../../../lab/lab-directory.ts'
 import { applyEvent } from '../../../lab/netns/faults.ts'
 import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { RunningLab } from '../../../lab/running-lab.ts'
-import type { IperfReport } from '../../../lab/sim/for-players.ts'
-import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { differenceLines, isHealthy, labStatus } from '../../../lab/status.ts'
 import { counted } from '../../../stack/base/counted.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED } from '../exit-codes.ts'
 import { type Output, tableText } from '../output.ts'
-import { bytesText, rateText } from '../traffic/iperf-text.ts'
 import type { PlayedLab } from './lab-play.ts'
 import { variablesOf } from './set-option.ts'
 import { timed } from './timed.ts'
+import { workloadExitCode, workloadLines } from './workload-results.ts'
 import type { WorkloadReports } from './workloads.ts'
 
 function describe(topology: Topology): object {
@@ -84,7 +82,7 @@ export const labUp: CommandRun = async invocation => {
   out.report({ ...describe(topology), result, ...played })
   if (running.directory.exists)
     say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
-  return signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE
+  return signal.aborted ? EXIT_INTERRUPTED : workloadExitCode(played, out)
 }
 
 /** Names the faults of a lab that was up before. @returns whether it is healthy */
@@ -146,15 +144,16 @@ async function runHere(
 ): Promise<number> {
   await out.beginDaemon()
   const { runInForeground } = await import('../../../lab/inproc/inproc-foreground.ts')
-  const result = { ...describe(topology), result: 'ended' }
+  let played: WorkloadReports | undefined
   await runInForeground(topology, {
     say: timed(out),
     signal,
-    onUp: async lab =>
-      Object.assign(result, await play?.({ running: null, apply: event => lab.perform(event) })),
+    onUp: async lab => {
+      played = await play?.({ running: null, apply: event => lab.perform(event) })
+    },
   })
-  out.report(result)
-  return EXIT_DONE
+  out.report({ ...describe(topology), result: 'ended', ...played })
+  return played === undefined ? EXIT_DONE : workloadExitCode(played, out)
 }
 
 /** Played events are the result, so they are output instead of progress. */
@@ -162,11 +161,6 @@ const eventPrinter =
   (out: Output) =>
   (text: string): void =>
     out.json || out.quiet ? out.note(text) : out.line(text)
-
-const workloadLines = ({ traffic, iperf }: WorkloadReports): string[] => [
-  ...traffic.map(one => trafficLine(one).text),
-  ...iperf.map(iperfText),
-]
 
 async function simulate(topology: Topology, { args, out, signal }: Invocation): Promise<number> {
   const { simulateLab } = await import('../../../lab/sim/lab.ts')
@@ -190,12 +184,5 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
     { name: topology.name, mode: topology.mode, ...report },
     [...lines, `${report.packets} packets in ${report.seconds} s, trace ${report.trace}`].join('\n'),
   )
-  return EXIT_DONE
-}
-
-function iperfText({ from, to, seconds, received, bitsPerSecond, retransmits, failed }: IperfReport): string {
-  const result =
-    failed ??
-    `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}, ${counted(retransmits, 'segment')} sent again`
-  return `iperf ${from} -> ${to}: ${result}`
+  return workloadExitCode(report, out)
 }

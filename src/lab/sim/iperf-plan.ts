@@ -1,0 +1,158 @@
+/** The parameters, the server and the report of an `iperf` event. They are the same in virtual and in real time. */
+
+import {
+  type EndLine,
+  IPERF_PORT,
+  TCP_BLOCK_BYTES,
+  type TestParameters,
+} from '../../node/services/iperf/index.ts'
+import { datagramSum, endSum } from '../../node/services/iperf/report.ts'
+import { parseBytes } from '../../stack/base/size.ts'
+import { parseRate } from '../../stack/base/units.ts'
+import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import { rulesOf } from '../file/actions.ts'
+import { type LabEvent, nodeOf, type Topology } from '../file/topology.ts'
+import type { LabFlow } from './flow-names.ts'
+
+export interface IperfFigures {
+  /** Time in which the receiver got `received` bytes. */
+  readonly seconds: number
+  readonly sent: number
+  readonly received: number
+  readonly bitsPerSecond: number
+  /** Segments that were sent again; null unless the test used TCP. */
+  readonly retransmits: number | null
+  /** Share of the datagrams that did not arrive; null unless the test used UDP. */
+  readonly lostPercent: number | null
+  /** Jitter as in RFC 3550, in ms; null unless datagrams arrived. */
+  readonly jitterMs: number | null
+  /** True if the simulation's limit for a sender without `rate=` set the throughput, and not the network. */
+  readonly isCapped: boolean
+}
+
+/** A test has either its figures, or the reason why it failed. */
+export type IperfReport = LabFlow &
+  (
+    | (IperfFigures & { readonly failed: null })
+    | (Readonly<Record<keyof IperfFigures, null>> & { readonly failed: string })
+  )
+
+const NO_FIGURES = {
+  seconds: null,
+  sent: null,
+  received: null,
+  bitsPerSecond: null,
+  retransmits: null,
+  lostPercent: null,
+  jitterMs: null,
+  isCapped: null,
+}
+
+/** Timeout for the server's reply in each step, in ms. The last one waits behind a full queue. */
+export const IPERF_STEP_MS = 30_000
+/** Time by which a workload may outlast its `for=`, in ms. */
+export const OVERTIME_MS = 120_000
+/** Fewest writes of a sender with a rate. Whole blocks would leave in bursts. */
+const WRITES_PER_SECOND = 50
+/** The ports of servers that events start, used in turn. */
+const FIRST_OWN_PORT = 15_201
+const OWN_PORTS = 10_000
+
+export function iperfParameters({ options, forMs = rulesOf('iperf').lastsMs! }: LabEvent): TestParameters {
+  const bitsPerSecond = Math.round(parseRate(options['rate'] ?? '0bit'))
+  const writeBytes = Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND) || TCP_BLOCK_BYTES
+  const isUdp = options['udp'] === 'yes'
+  return {
+    protocol: isUdp ? 'udp' : 'tcp',
+    direction: 'forward',
+    parallel: 1,
+    seconds: forMs / 1_000,
+    bytes: 0,
+    blocks: 0,
+    omitSeconds: 0,
+    blockBytes: isUdp ? 0 : Math.min(TCP_BLOCK_BYTES, writeBytes),
+    bitsPerSecond,
+    noDelay: false,
+    congestion: congestionNamed(options['congestion']) ?? options['congestion'],
+    maxSegment: 0,
+    windowBytes: options['window'] === undefined ? 0 : parseBytes(options['window']),
+    wideCounters: false,
+  }
+}
+
+/** @throws Error if the sender did not keep the congestion control of the test, as after a fault of its module */
+export function iperfFigures(end: EndLine, { congestion }: TestParameters): IperfFigures {
+  const { bytes: sent, retransmits } = endSum(end, true, 'sent')
+  const { seconds, bytes: received, bitsPerSecond } = endSum(end, true, 'received')
+  if (congestion !== undefined && end.congestion.own !== congestion)
+    throw new Error(
+      `${end.congestion.own} took over from ${congestion}; "putnext module check" finds its fault`,
+    )
+  const datagrams = datagramSum(end.streams, true)
+  return {
+    seconds,
+    sent,
+    received,
+    bitsPerSecond,
+    retransmits,
+    ...datagramFigures(datagrams, received),
+    isCapped: false,
+  }
+}
+
+/** A receiver finds losses by the gaps between datagrams, so it finds none if nothing arrives. */
+export function datagramFigures(
+  datagrams: { readonly packets: number; readonly lost: number; readonly jitterMs: number } | null,
+  received: number,
+): Pick<IperfFigures, 'lostPercent' | 'jitterMs'> {
+  if (datagrams === null) return { lostPercent: null, jitterMs: null }
+  if (received === 0) return { lostPercent: 100, jitterMs: null }
+  return { lostPercent: (100 * datagrams.lost) / datagrams.packets, jitterMs: datagrams.jitterMs }
+}
+
+export function iperfReport(flow: LabFlow, test: Promise<IperfFigures>): Promise<IperfReport> {
+  return test.then(
+    figures => ({ ...flow, ...figures, failed: null }),
+    (error: Error) => ({ ...flow, ...NO_FIGURES, failed: error.message }),
+  )
+}
+
+/** The end of a result's line, behind the throughput. */
+export function iperfRemarks({ lostPercent, jitterMs, isCapped }: IperfFigures): string {
+  const lost = lostPercent === null ? '' : `, ${lostPercent.toFixed(2)} % lost`
+  const jitter = jitterMs === null ? '' : `, jitter ${jitterMs.toFixed(3)} ms`
+  const cap = isCapped ? ' (the limit of a simulated sender: give a link or the event a rate)' : ''
+  return lost + jitter + cap
+}
+
+/** @returns the port of the server that the lab file gives the event's target; null if it has none for the event */
+export function declaredPort({ targets, options }: LabEvent, topology: Topology): number | null {
+  const { services, exec } = nodeOf(topology, targets[1]!)
+  if ((options['transport'] ?? 'tcp') !== 'tcp') return null
+  if (services['iperf']) return (services['iperf'] as { port?: number }).port ?? IPERF_PORT
+  const startsServer = exec.some(command => /\biperf3\b.* (-[1D]*s|--server)/.test(command))
+  return topology.mode === 'netns' && startsServer ? IPERF_PORT : null
+}
+
+/** A server takes one test at a time. So a test that finds the file's server missing or busy starts its own. */
+export class IperfServers {
+  /** The nodes whose declared server has a test. */
+  private readonly busy = new Set<string>()
+  private started = 0
+
+  /** @param test - starts a server on the port if `isOwn`, and measures */
+  async use(
+    event: LabEvent,
+    topology: Topology,
+    test: (port: number, isOwn: boolean) => Promise<IperfFigures>,
+  ): Promise<IperfFigures> {
+    const node = event.targets[1]!
+    const port = declaredPort(event, topology)
+    if (port === null || this.busy.has(node)) return test(FIRST_OWN_PORT + (this.started++ % OWN_PORTS), true)
+    this.busy.add(node)
+    // After a failure the server counts as busy for good: it may still wait for that client.
+    const figures = await test(port, false)
+    this.busy.delete(node)
+    return figures
+  }
+}

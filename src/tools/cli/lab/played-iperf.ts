@@ -1,0 +1,153 @@
+/** The event `iperf` in real time. A stack runs its end for its control port, and a kernel host runs iperf3. */
+
+import { execFile, spawn } from 'node:child_process'
+import { promisify } from 'node:util'
+import { cidrAddress } from '../../../lab/file/addressing.ts'
+import { type LabEvent, nodeOf, type Topology } from '../../../lab/file/topology.ts'
+import { LabDirectory } from '../../../lab/lab-directory.ts'
+import type { RunningLab } from '../../../lab/running-lab.ts'
+import {
+  datagramFigures,
+  declaredPort,
+  IPERF_STEP_MS,
+  type IperfFigures,
+  IperfServers,
+  iperfFigures,
+  iperfParameters,
+  OVERTIME_MS,
+} from '../../../lab/sim/for-players.ts'
+import { ControlClient } from '../../../node/control/client.ts'
+import type { TestParameters } from '../../../node/services/iperf/index.ts'
+import { insideNamespace } from '../../../stack/host/namespace.ts'
+import { findProgram } from '../../../stack/host/privilege.ts'
+
+const NO_RESULT = 'it ended without a result'
+
+const isKernel = (topology: Topology, node: string): boolean =>
+  topology.mode === 'netns' && nodeOf(topology, node).kind === 'linux'
+
+/** @returns the remedy if this test cannot run in real time; null if it can */
+export function iperfObstacle(event: LabEvent, topology: Topology): string | null {
+  const { targets, forMs = 1_000 } = event
+  if (forMs % 1_000 !== 0)
+    return 'in real time, iperf counts in whole seconds: change "for=", or use --mode sim'
+  const started = declaredPort(event, topology) === null ? targets : targets.slice(0, 1)
+  const needsProgram = started.some(node => isKernel(topology, node))
+  return needsProgram && findProgram(['iperf3']) === null ? 'install iperf3 for kernel hosts' : null
+}
+
+export class PlayedIperf {
+  private readonly topology: Topology
+  private readonly running: RunningLab | null
+  private readonly signal: AbortSignal
+  private readonly servers = new IperfServers()
+
+  constructor(topology: Topology, running: RunningLab | null, signal: AbortSignal) {
+    this.topology = topology
+    this.running = running
+    this.signal = signal
+  }
+
+  measure(event: LabEvent): Promise<IperfFigures> {
+    return this.servers.use(event, this.topology, async (port, isOwn) => {
+      const over = new AbortController()
+      const late = AbortSignal.timeout(iperfParameters(event).seconds * 1_000 + OVERTIME_MS)
+      const signal = AbortSignal.any([this.signal, over.signal, late])
+      try {
+        if (isOwn) await this.serve(event, port, signal)
+        return await this.send(event, port, signal)
+      } catch (error) {
+        if (this.signal.aborted) throw new Error('it was interrupted')
+        if (late.aborted)
+          throw new Error(`it had no result ${OVERTIME_MS / 1_000} s after its time: check the path`)
+        throw error
+      } finally {
+        over.abort()
+      }
+    })
+  }
+
+  private controlOf(node: string): ControlClient {
+    return new ControlClient(new LabDirectory(this.topology.name).socket(node))
+  }
+
+  private inside<T>(host: string, start: () => T): T {
+    return insideNamespace(this.running!.site.shim, this.running!.namespacePath(host), start)
+  }
+
+  /** Resolves when the server listens. It ends after one test, or with the signal. */
+  private async serve({ targets, options }: LabEvent, port: number, signal: AbortSignal): Promise<void> {
+    const node = targets[1]!
+    if (isKernel(this.topology, node)) return this.inside(node, () => iperf3Server(port, signal))
+    const request = { role: 'server', port, once: true, transport: options['transport'] } as const
+    const lines = this.controlOf(node).iperf(request, signal)
+    await lines.next()
+    const drain = async (): Promise<void> => {
+      for await (const _ of lines);
+    }
+    // The client reports the failures of its test.
+    drain().catch(() => {})
+  }
+
+  private async send(event: LabEvent, port: number, signal: AbortSignal): Promise<IperfFigures> {
+    const [from = '', to = ''] = event.targets
+    const address = cidrAddress(nodeOf(this.topology, to).addresses[0]!)
+    const parameters = iperfParameters(event)
+    if (isKernel(this.topology, from))
+      return this.inside(from, () => iperf3Client(address, port, parameters, signal))
+    const { protocol, seconds, bitsPerSecond, blockBytes, congestion, windowBytes } = parameters
+    const request = {
+      ...({ role: 'client', address, port, timeoutMs: IPERF_STEP_MS } as const),
+      ...{ protocol, seconds, bitsPerSecond, congestion, windowBytes },
+      blockBytes: blockBytes || undefined,
+      transport: event.options['transport'],
+    }
+    for await (const line of this.controlOf(from).iperf(request, signal))
+      if (line.kind === 'end') return iperfFigures(line, parameters)
+    throw new Error(NO_RESULT)
+  }
+}
+
+function iperf3Server(port: number, signal: AbortSignal): Promise<void> {
+  const child = spawn('iperf3', `-s -1 -i 0 --forceflush -p ${port}`.split(' '), {
+    signal,
+    killSignal: 'SIGKILL',
+  })
+  let complaint = ''
+  child.stderr.on('data', chunk => (complaint += chunk))
+  return new Promise((resolve, reject) => {
+    // Its first output says that it listens.
+    child.stdout.on('data', () => resolve())
+    child.on('error', reject)
+    child.on('close', () => reject(new Error(`its server did not start: ${complaint.trim()}`)))
+  })
+}
+
+async function iperf3Client(
+  address: string,
+  port: number,
+  { protocol, seconds, bitsPerSecond, blockBytes, congestion, windowBytes }: TestParameters,
+  signal: AbortSignal,
+): Promise<IperfFigures> {
+  const isUdp = protocol === 'udp'
+  const words = `-J -i 0 -c ${address} -p ${port} -t ${seconds} -b ${bitsPerSecond}`.split(' ')
+  words.push(...(isUdp ? ['-u'] : ['-l', `${blockBytes}`]))
+  if (congestion !== undefined) words.push('-C', congestion === 'newreno' ? 'reno' : congestion)
+  if (windowBytes > 0) words.push('-w', `${windowBytes}`)
+  const { stdout } = await promisify(execFile)('iperf3', words, { signal }).catch(error => error)
+  const { error, end } = JSON.parse(stdout || '{}')
+  if (error !== undefined || end === undefined) throw new Error(error ?? NO_RESULT)
+  if (end.sum_received === undefined)
+    throw new Error('this iperf3 is too old to report what arrived: update it')
+  const { bytes: sent, packets, retransmits = null } = end.sum_sent
+  const { bytes: received, lost_packets: lost, jitter_ms: jitterMs } = end.sum_received
+  return {
+    seconds: end.sum_received.seconds,
+    sent,
+    received,
+    bitsPerSecond: end.sum_received.bits_per_second,
+    retransmits,
+    ...datagramFigures(isUdp ? { packets, lost, jitterMs } : null, received),
+    isCapped: false,
+  }
+}

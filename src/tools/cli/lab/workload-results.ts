@@ -1,0 +1,33 @@
+/** The results of a lab's pings and throughput tests, as a command shows them. */
+
+import { flowTitle, hasOwnName, type IperfReport, iperfRemarks } from '../../../lab/sim/for-players.ts'
+import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
+import { counted } from '../../../stack/base/counted.ts'
+import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
+import type { Output } from '../output.ts'
+import { bytesText, rateText } from '../traffic/iperf-text.ts'
+import type { WorkloadReports } from './workloads.ts'
+
+export const workloadLines = ({ traffic, iperf }: WorkloadReports): string[] => [
+  ...traffic.map(one => trafficLine(one).text),
+  ...iperf.map(one => `${flowTitle('iperf', one)}: ${iperfText(one)}`),
+]
+
+function iperfText(report: IperfReport): string {
+  if (report.failed !== null) return report.failed
+  const { seconds, received, bitsPerSecond, retransmits } = report
+  const again = retransmits === null ? '' : `, ${counted(retransmits, 'segment')} sent again`
+  return `${bytesText(received)} in ${seconds.toFixed(3)} s, ${rateText(bitsPerSecond)}${again}${iperfRemarks(report)}`
+}
+
+/**
+ * Warns of each measurement that has no result. Requests count only if their event has a name: many labs ping just to
+ * show that nothing gets through.
+ */
+export function workloadExitCode({ traffic, iperf }: WorkloadReports, out: Output): number {
+  const failures = [...traffic.filter(hasOwnName), ...iperf.map(one => ({ ...one, kind: 'iperf' }))].filter(
+    one => one.failed !== null,
+  )
+  for (const one of failures) out.warn(`${flowTitle(one.kind, one)} has no result: ${one.failed}`)
+  return failures.length === 0 ? EXIT_DONE : EXIT_FAILED
+}
