@@ -25,6 +25,8 @@ events:
   - at 0s: ping b c every=10min for=100ms
   - at 0s: ping a b every=200ms for=1s
   - at 0s: iperf a b rate=1mbit
+  - at 0s: iperf a b udp=yes rate=100kbit name=udp
+  - at 0s: iperf b a congestion=bbr window=16KiB rate=1mbit name=back
   - at 0s: impair a--b from=a delay=1ms for=200ms
   - at 0s: start b
   - at 1s: clock b speed=2
@@ -50,7 +52,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
     const child = spawn('env', wordsOf(`up --play --mode ${mode} lab.yaml`))
     for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (said += chunk))
     ended = once(child, 'close')
-    await (mode === 'netns' ? ended : until(() => said.includes('iperf a -> b')))
+    await (mode === 'netns' ? ended : until(() => said.includes('iperf b -> a')))
   })
   afterAll(async () => {
     lab('prune --all')
@@ -63,6 +65,8 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
     expect(said).toMatch(/^(the node )?b .*runs/m)
     expect(said).toMatch(/ping b -> c: 0 of 1 answered\nping a -> b: [1-9]/)
     expect(said).toMatch(/iperf a -> b: +[1-9].* sent again/)
+    expect(said).toMatch(/iperf a -> b \(udp\): +[1-9].* % lost, jitter/)
+    expect(said).toMatch(/iperf b -> a \(back\): +[1-9].* sent again/)
     expect(status().differences).toEqual([{ kind: 'cut', target: 'w', text: 'w is cut' }])
   })
 

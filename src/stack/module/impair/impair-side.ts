@@ -32,6 +32,7 @@ import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
 import { LossModel } from './loss-model.ts'
 import { QueueRunner } from './queue-runner.ts'
+import { spill } from './spill.ts'
 import { Transmitter } from './transmitter.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
@@ -231,7 +232,7 @@ export class ImpairSide {
     const due = this.dueAt(this.transmitter.send(packets, size + repeated - this.uncounted(mp), now), now)
     if (due <= now && line.packets === 0 && bcanput(this.q, mp.band)) return this.release(mp, now)
     this.counters.delayed += packets
-    line.add(mp, due)
+    line.add(spill(this.q, mp), due)
   }
 
   private enterQueue(queue: QueueRunner, mp: Mblk, now: Instant): void {
@@ -275,7 +276,7 @@ export class ImpairSide {
     this.freeAt = instant(this.transmitter.send(1, size - this.uncounted(mp), start))
     this.counters.bytes += size
     this.counters.delayed++
-    this.line.add(mp, this.dueAt(this.freeAt, start))
+    this.line.add(spill(this.q, mp), this.dueAt(this.freeAt, start))
   }
 
   /** The opportunities of a trace are for IP packets, as in Mahimahi. */
