@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { Topology } from '../../lab/file/topology.ts'
 import { type LabSite, withSite } from '../../lab/inproc/inproc-foreground.ts'
 import { LabWatch } from '../../lab/lab-watch.ts'
-import { Simulation } from '../../lab/sim/lab.ts'
+import { Simulation, type SimulationReport } from '../../lab/sim/lab.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
 import type { Feed } from './feed.ts'
 import { outlineOf } from './outline.ts'
@@ -65,11 +65,13 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
  * The run of `lab up --mode sim`, as fast as possible.
  * @param seconds - of virtual time; by default as long as `lab up` runs
  * @param hasRoom - resolves when the sink can take more
+ * @param onReport - called with the results at the end
  */
 export function fastSimFeed(
   topology: Topology,
   seconds?: number,
   hasRoom: () => Promise<unknown> = setImmediate,
+  onReport?: (report: SimulationReport) => void,
 ): Feed {
   return {
     ...describe(topology),
@@ -84,7 +86,8 @@ export function fastSimFeed(
         }
       }
       await (seconds === undefined ? simulation.runToEnd(runTo) : runTo(seconds * 1_000))
-      await simulation.end()
+      const report = await simulation.end()
+      onReport?.(report)
     },
   }
 }

@@ -1,5 +1,6 @@
 /** The results of a lab's pings and throughput tests, as a command shows them. */
 
+import '../../../with-node-parts.ts'
 import { flowTitle, hasOwnName, type IperfReport, iperfRemarks } from '../../../lab/sim/for-players.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { counted } from '../../../stack/base/counted.ts'

@@ -2,6 +2,7 @@
 import { RecordingFile } from '../../view/recording-file.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
+import type { WorkloadReports } from '../lab/workloads.ts'
 import { findFeed } from './find-feed.ts'
 
 const PROGRESS_MS = 200
@@ -11,9 +12,16 @@ export const labRecord: CommandRun = async invocation => {
   const [path, seconds] = [args.string('output'), args.number('seconds')]
   if (path === undefined) throw new UsageError('the file is missing', 'write: -o lab.jsonl.gz')
   await out.beginDaemon()
-  const feed = await findFeed(invocation, async topology =>
-    (await import('../../view/sim-feed.ts')).fastSimFeed(topology, seconds, () => file.hasRoom()),
-  )
+  let exitCode: number = EXIT_DONE
+  const feed = await findFeed(invocation, async topology => {
+    const { fastSimFeed } = await import('../../view/sim-feed.ts')
+    const { workloadExitCode } = await import('../lab/workload-results.ts')
+    const judge = (reports: WorkloadReports): void => {
+      // A recording that is cut short on purpose is no failure. Its timeline shows the unfinished tests.
+      if (seconds === undefined && !signal.aborted) exitCode = workloadExitCode(reports, out)
+    }
+    return fastSimFeed(topology, seconds, () => file.hasRoom(), judge)
+  })
   const file: RecordingFile = new RecordingFile(path, feed.outline)
   const isLive = feed.controls !== null
   const over = new AbortController()
@@ -33,5 +41,5 @@ export const labRecord: CommandRun = async invocation => {
     { file: path, entries: file.entries, seconds: file.seconds },
     `${sum()}; see them with: putnext view ${path}`,
   )
-  return EXIT_DONE
+  return exitCode
 }
