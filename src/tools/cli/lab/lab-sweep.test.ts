@@ -1,0 +1,106 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { runLine } from '../../../../test/support/cli/run-line.ts'
+import { readLab } from '../../../lab/file/lab-file.ts'
+import { simulateLab } from '../../../lab/sim/lab.ts'
+import { SweepInputs } from '../../sweep/inputs.ts'
+import { parseCsv } from '../../sweep/rows.ts'
+import { COMMANDS, GROUPS } from '../commands.ts'
+
+const FILES = {
+  'lab.yaml': `version: 1
+name: swept
+mode: sim
+variables: { delay: 1ms, mtu: 1500 }
+nodes: { a: { modules: [./pass.mjs] }, b: }
+links:
+  - { endpoints: [a, b], mtu: $mtu, impair: { delay: $delay, jitter: 1ms } }
+  - { endpoints: [a, b], impair: { trace: link.trace } }
+events: [at 0s: ping a b every=100ms for=1s]
+`,
+  'pass.mjs': `import { put } from './put.mjs'
+import { isMainThread } from 'node:worker_threads'
+const open = () => (process.env.SWEEP_TEST_EXIT && !isMainThread ? process.exit(1) : {})
+export default { name: 'pass', hiwat: 1024, lowat: 0, open, close() {}, read: { put }, write: { put } }
+`,
+  'put.mjs': `export { putnext as put } from '${new URL('../../../../dist/index.js', import.meta.url)}'\n`,
+  'link.trace': '1\n2\n',
+}
+
+describe('lab sweep', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'putnext-sweep-'))
+  const at = (name: string): string => join(folder, name)
+  const read = (name: string): string => readFileSync(at(name), 'utf8')
+  const sweep = (words: string, output = 'out') =>
+    runLine({ commands: COMMANDS, groups: GROUPS }, `lab sweep ${at('lab.yaml')} -o ${at(output)} ${words}`)
+  const WORDS = '--set delay=20ms,5ms --seeds 1-2'
+
+  beforeAll(async () => {
+    for (const [name, text] of Object.entries(FILES)) writeFileSync(at(name), text)
+    const { code, stderr } = await sweep(`${WORDS} --jobs 2`)
+    expect(code, stderr).toBe(0)
+  }, 120_000)
+  afterAll(() => rmSync(folder, { recursive: true }))
+
+  it('writes the figures of each run in order, its record, and a page with the plots', async () => {
+    const rows = parseCsv('', read('out/results.csv'))
+    expect(rows.map(row => `${row['delay']} ${row['seed']}`)).toEqual(['20ms 1', '20ms 2', '5ms 1', '5ms 2'])
+    expect(new Set(rows.map(row => row['meanMs'])).size).toBe(4)
+    const { traffic } = await simulateLab(readLab(at('lab.yaml'), { variables: { delay: '5ms' }, seed: 2 }))
+    expect(rows[3]).toMatchObject({ kind: 'ping', flow: 'a->b', meanMs: String(traffic[0]!.meanMs) })
+    expect(JSON.parse(read('out/sweep.json'))).toMatchObject({ version: 1, node: process.versions.node })
+    expect(read('out/index.html')).toContain(encodeURIComponent(read('out/ping-meanMs.svg')))
+  })
+
+  it('resumes after a kill that tore a line, and repeats no finished run', async () => {
+    const [table, lines] = [read('out/results.csv'), read('out/runs.jsonl').split('\n')]
+    writeFileSync(at('out/runs.jsonl'), `${lines[2]}\n${lines[0]}\n${lines[1]}`)
+    expect((await sweep(`${WORDS} --jobs 1`)).stderr).toContain('has 2 of 4 runs already')
+    expect(read('out/results.csv')).toBe(table)
+    expect(read('out/runs.jsonl').split('\n').sort()).toEqual(lines.sort())
+  })
+
+  it.each([
+    ['lab.yaml', '# edited', 'lab.yaml has changed'],
+    ['put.mjs', '// edited', 'put.mjs has changed'],
+    ['link.trace', '3\n', 'a trace or another file'],
+  ])('refuses to go on after %s has changed', async (name, more, message) => {
+    const before = read(name)
+    writeFileSync(at(name), before + more)
+    const said = await sweep(WORDS).finally(() => writeFileSync(at(name), before))
+    expect(said).toMatchObject({ code: 2, stderr: expect.stringContaining(message) })
+  })
+
+  it('refuses other seeds, and the results of another version', async () => {
+    expect((await sweep('--set delay=20ms,5ms --seeds 2-3')).stderr).toContain('--seeds has changed')
+    writeFileSync(at('out/sweep.json'), read('out/sweep.json').replace('"putnext": "', '"putnext": "1'))
+    expect((await sweep(WORDS)).stderr).toContain('the version of Putnext has changed')
+  })
+
+  it('notices a module that changes between two runs', () => {
+    const inputs = new SweepInputs(at('lab.yaml'), {})
+    inputs.labOf({})
+    inputs.checkScripts()
+    writeFileSync(at('put.mjs'), `${FILES['put.mjs']}\n`)
+    expect(() => inputs.checkScripts()).toThrow('put.mjs has changed during the sweep')
+  })
+
+  it('runs nothing if the last combination is wrong', async () => {
+    const said = await sweep('--set mtu=1500,3', 'wrong')
+    expect(said).toMatchObject({ code: 78, stderr: expect.stringContaining('with mtu=3: ') })
+    expect(existsSync(at('wrong'))).toBe(false)
+  })
+
+  it('reports a run that ends its thread as failed, and goes on', async () => {
+    process.env['SWEEP_TEST_EXIT'] = '1'
+    const said = await sweep('--seeds 1-2 --jobs 1', 'failed').finally(
+      () => delete process.env['SWEEP_TEST_EXIT'],
+    )
+    expect(said.code).toBe(3)
+    const failed = 'the simulation ended without a result'
+    expect(read('failed/results.csv')).toBe(`seed,kind,flow,failed\n1,,,${failed}\n2,,,${failed}\n`)
+    expect(read('failed/index.html')).toContain('2 of 2 runs failed')
+  })
+})
