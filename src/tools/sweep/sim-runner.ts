@@ -4,6 +4,9 @@ import { compiledFile } from '../../lab/compiled-file.ts'
 import type { Topology } from '../../lab/file/topology.ts'
 import type { FlowReports } from './rows.ts'
 
+/** With a limit of 2 GiB or more, V8 lets garbage grow to four times the live heap before it collects. */
+const resourceLimits = { maxYoungGenerationSizeMb: 12, maxOldGenerationSizeMb: 2_000 }
+
 /** Runs one lab at a time. */
 export interface LabRunner {
   /** Ends early if `signal` aborts. @throws the reason why the run failed */
@@ -16,7 +19,11 @@ export class SimRunner implements LabRunner {
   private pending: { resolve(reports: FlowReports): void; reject(error: unknown): void } | null = null
 
   private start(): Worker {
-    const thread = new Worker(compiledFile('sweep/sim-thread.js'), { execArgv: [], stdout: true })
+    const thread = new Worker(compiledFile('sweep/sim-thread.js'), {
+      execArgv: [],
+      stdout: true,
+      resourceLimits,
+    })
     const fail = (error: unknown): void => {
       if (this.thread !== thread) return
       this.thread = null

@@ -25,7 +25,7 @@ import { isMainThread } from 'node:worker_threads'
 const open = () => (process.env.SWEEP_TEST_EXIT && !isMainThread ? process.exit(1) : {})
 export default { name: 'pass', hiwat: 1024, lowat: 0, open, close() {}, read: { put }, write: { put } }
 `,
-  'put.mjs': `export { putnext as put } from '${new URL('../../../../dist/index.js', import.meta.url)}'\n`,
+  'put.mjs': `export { putnext as put } from '${new URL('../../../../dist/streams/index.js', import.meta.url)}'\n`,
   'link.trace': '1\n2\n',
 }
 
