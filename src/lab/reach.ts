@@ -4,6 +4,7 @@
  */
 
 import { createSocket, type Socket } from 'node:dgram'
+import { StackError } from '../stack/base/errors.ts'
 import { onKernel } from '../stack/base/on-kernel.ts'
 import { insideNamespace } from '../stack/host/namespace.ts'
 import type { Shim } from '../stack/host/shim.ts'
@@ -22,8 +23,16 @@ function openProbe(address: string): Socket {
     }),
   )
   socket.bind({ port: 0, exclusive: true })
-  // Throws if the socket was not created synchronously.
-  socket.address()
+  try {
+    // Throws if the socket was not created synchronously.
+    socket.address()
+  } catch (cause) {
+    socket.on('error', () => {}).close()
+    throw new StackError('ERR_HOST', `cannot open a socket to probe ${address}`, {
+      hint: 'a large lab needs many open files: raise the limit of "ulimit -Hn"',
+      cause,
+    })
+  }
   return socket
 }
 

@@ -200,7 +200,8 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
 export function isHealthy(status: LabStatus): boolean {
   return (
     ![status.cable, status.router, status.gateway].includes('dead') &&
-    status.nodes.every(node => node.healthy)
+    status.nodes.every(node => node.healthy) &&
+    (status.wrongPackets ?? []).length === 0
   )
 }
 

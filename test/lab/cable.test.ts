@@ -151,6 +151,23 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     ])
   })
 
+  it('shows its modules the packets of other MAC addresses, and broadcasts', async () => {
+    const commands = [
+      ['b', 'ip link set eth0 address 02:00:00:00:00:0b'],
+      ['b', 'ip address add 10.9.0.2/24 dev eth0'],
+      ['a', 'ip link add inner link eth0 up type macvlan'],
+      ['a', 'ip address add 10.9.0.1/24 dev inner'],
+      ['a', 'ping -c1 -W20 10.9.0.2'],
+      ['b', 'sysctl net.ipv4.icmp_echo_ignore_broadcasts=0'],
+      ['a', 'ping -c1 -W20 -b 10.9.0.255'],
+    ] as const
+    for (const [node, line] of commands) expect(inside(node, ...line.split(' ')).code, line).toBe(0)
+    expect(await counters('fabric', 'tally')).toEqual([
+      { up: 0, down: 3 },
+      { up: 3, down: 3 },
+    ])
+  })
+
   it('delivers thousands of packets that a module has held', async () => {
     await change('endpoints: [a, b], from: {a: {modules: [{./tally.mjs: {hold: 3000}}]}}')
     const send = `import socket\ns = socket.socket(2, 2)\nfor _ in range(3000): s.sendto(b'x', ('${B}', 9))`

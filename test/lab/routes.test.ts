@@ -174,6 +174,38 @@ links: [a:near -- b, b -- c:near, { endpoints: ["a:far", "c:far"], cost: ${cost}
     expect(await way('race/h1', 'h2')).toBe('eth0')
   })
 
+  it('a route with several next hops comes back hop by hop', async () => {
+    const lab = await up('hops', 'nodes: { a: { kind: linux }, b: { kind: linux } }\nlinks: [a -- b, a -- b]')
+    const byHand = [
+      '10.9.0.0/16 nexthop via 10.76.0.2 weight 3 nexthop via 10.76.0.6',
+      '10.9.0.0/16 table 700 nexthop via 10.76.0.2 nexthop via 10.76.0.6',
+      'fd09::/64 nexthop via fd76:1::2 nexthop via fd76:2::2',
+    ]
+    expect(byHand.map(words => ip(`hops-a route add ${words}`)).join('')).toBe('')
+    const shown = (): string[] =>
+      ['route show 10.9.0.0/16', 'route show table 700', '-6 route show fd09::/64'].map(words =>
+        ip(`hops-a ${words}`).replaceAll(' linkdown', ''),
+      )
+    const devices = (): unknown[] => shown().map(text => text.match(/eth\d/g)?.join())
+    const before = shown()
+    setPartition(lab, [['a']])
+    setPartition(lab, null)
+    expect(shown()).toEqual(before)
+    for (const link of ['a--b', 'a--b-2']) setLink(lab, link, 'down')
+    setLink(lab, 'a--b', 'up')
+    expect(devices()).toEqual(['eth0', 'eth0', 'eth0'])
+    setLink(lab, 'a--b', 'down')
+    setLink(lab, 'a--b-2', 'up')
+    expect(devices()).toEqual(['eth1', 'eth1', 'eth1'])
+    ip('hops-a route replace blackhole 10.9.0.0/16 table 700')
+    setLink(lab, 'a--b', 'up')
+    expect(shown()).toEqual([before[0], expect.stringContaining('blackhole'), before[2]])
+    await putnext('lab fault kill hops/a')
+    setPartition(lab, [['a']])
+    setPartition(lab, null)
+    expect(devices()).toEqual(['eth0,eth1', undefined, 'eth0,eth1'])
+  })
+
   it('a fault touches only its link, whose routes come back as they were', async () => {
     const file = (routes: string): string =>
       `nodes: { a: { kind: linux, routes: [${routes}] }, h1..3: { kind: linux } }\nlinks: [a -- h1, h1 -- h2, h2 -- h3, a -- h1]`

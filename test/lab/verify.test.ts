@@ -92,8 +92,8 @@ describe.skipIf(reason !== '')(titled('a module with wrong unfinished checksums'
     expect(blamedAfter('a')).toEqual(['fabric a:eth0:packets/narrow'])
     expect(putnext('plumb', 'pnverify/b', 'push', 'tun0', 'narrow')).toMatchObject({ code: 0 })
     expect(blamedAfter('c')).toEqual(['b tun0/narrow', 'fabric a:eth0:packets/narrow'])
-    expect(putnext('lab', 'status').text).toMatch(
-      /b: tun0\/narrow: wrong-packets \d+, going up: the unfinished TCP/,
-    )
+    const { code, text } = putnext('lab', 'status')
+    expect(code).toBe(3)
+    expect(text).toMatch(/b: tun0\/narrow: wrong-packets \d+, going up: the unfinished TCP/)
   })
 })

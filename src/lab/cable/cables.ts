@@ -13,12 +13,13 @@ import { CableSpan, type SpanEnd } from './span.ts'
 
 /** The ends of each veth pair of a link. */
 function pairsOf(topology: Topology, link: LabLink): SpanEnd[][] {
-  const spanEnd = ({ node, interface: device, addresses }: LinkEnd): SpanEnd => {
+  const spanEnd = (end: LinkEnd): SpanEnd => {
+    const { node, interface: device } = end
     const { above, below } = cableModules(topology, link, node)
     return {
       node,
       device,
-      mac: macOfEnd(addresses) ?? '',
+      mac: macOfEnd(end) ?? '',
       above: above.map(pushSpecOf),
       below: below.map(pushSpecOf),
     }

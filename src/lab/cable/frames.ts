@@ -11,6 +11,7 @@ import {
 } from '../../stack/base/wire.ts'
 import {
   type BorrowedMblk,
+  freemsg,
   LINK_CSUM,
   LINK_TSO4,
   LINK_TSO6,
@@ -23,6 +24,7 @@ import {
 import { byteAt } from '../../stack/streams/mblk/byte-at.ts'
 import { completeChecksum } from '../../stack/streams/mblk/complete-checksum.ts'
 import { segment } from '../../stack/streams/mblk/segmentation.ts'
+import type { MacPairs } from './mac-pairs.ts'
 import type { CableStage, FrameSink } from './stage.ts'
 
 export const OFFLOADS = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO
@@ -42,10 +44,8 @@ export function withinOffloads(stage: CableStage, next: FrameSink): FrameSink {
   }
 }
 
-function isPacket(mp: BorrowedMblk, macs: Uint8Array): boolean {
+function isPacket(mp: BorrowedMblk): boolean {
   const { bytes, rptr } = mp
-  if (mp.wptr - rptr < ETHERNET_HEADER_SIZE) return false
-  for (let i = 0; i < MACS_BYTES; i++) if (bytes[rptr + i] !== macs[i]) return false
   const type = u16(bytes, rptr + MACS_BYTES)
   return type === ETHERTYPE_IPV4 || (type === ETHERTYPE_IPV6 && !findsNeighbours(mp))
 }
@@ -60,29 +60,38 @@ export function findsNeighbours(mp: BorrowedMblk): boolean {
 }
 
 /**
- * Takes the header off IP packets from one end to the other. All have the same one, so a module may hold, reorder or
- * make packets at will.
- * @param macs - destination and source
+ * Takes the header off IP packets, whatever their addresses.
+ * @param way - `SENT` or `RECEIVED`
  */
 export const unframing =
-  (macs: Uint8Array, packets: FrameSink, others: FrameSink): FrameSink =>
+  (macs: MacPairs, way: number, packets: FrameSink, others: FrameSink): FrameSink =>
   mp => {
-    if (!isPacket(mp, macs)) return others(mp)
+    if (mp.wptr - mp.rptr < ETHERNET_HEADER_SIZE) return others(mp)
+    const pair = macs.read(mp.bytes, mp.rptr, way)
+    if (!isPacket(mp)) return others(mp)
     mp.rptr += ETHERNET_HEADER_SIZE
     mp.csumStart -= ETHERNET_HEADER_SIZE
-    if (mp.rptr < mp.wptr || mp.cont === null) return packets(mp)
-    const whole = pullupmsg(mp, -1)
-    if (whole !== null) packets(whole)
+    const packet = mp.rptr < mp.wptr || mp.cont === null ? mp : pullupmsg(mp, -1)
+    if (packet === null) return
+    const outer = macs.current
+    packet.nextHop = pair
+    macs.current = pair
+    packets(packet)
+    macs.current = outer
   }
 
+/** Puts the header back. @param stage - counts the packets whose addresses are forgotten */
 export const framing =
-  (macs: Uint8Array, next: FrameSink): FrameSink =>
+  (macs: MacPairs, way: number, stage: CableStage, next: FrameSink): FrameSink =>
   mp => {
     const type = byteAt(mp, 0) >> 4 === 6 ? ETHERTYPE_IPV6 : ETHERTYPE_IPV4
+    const { nextHop } = mp
     const frame = prepend(mp, ETHERNET_HEADER_SIZE)
     if (frame === null) return
     const { bytes } = frame.dblk
-    for (let i = 0; i < MACS_BYTES; i++) bytes[frame.rptr + i] = macs[i]!
+    frame.nextHop = 0
     putU16(bytes, frame.rptr + MACS_BYTES, type)
-    next(frame)
+    if (macs.write(bytes, frame.rptr, way, nextHop)) return next(frame)
+    stage.lost++
+    freemsg(frame)
   }

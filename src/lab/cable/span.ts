@@ -17,11 +17,13 @@ import type { Tun } from '../../stack/driver/tun.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { freemsg, LINK_FRAMES, putnext, type Queue, type Runtime } from '../../stack/streams/index.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'
+import { macBytes } from '../file/end-mac.ts'
 import type { ImpairInput } from '../file/schema.ts'
 import type { CableReading } from '../netns/cable.ts'
 import { setIfThere } from '../netns/namespaces.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { findsNeighbours, framing, OFFLOADS, unframing, withinOffloads } from './frames.ts'
+import { MacPairs, RECEIVED, SENT } from './mac-pairs.ts'
 import { CableStage, type FrameSink } from './stage.ts'
 
 /** Frames that the kernel holds for an end while the cable is busy. */
@@ -52,9 +54,6 @@ interface SpanDirection {
   /** Its module, if the delay is so short that the process must not sleep. */
   short: Impair | null
 }
-
-const macsOf = (to: SpanEnd, from: SpanEnd): Uint8Array =>
-  Buffer.from(`${to.mac}${from.mac}`.replaceAll(':', ''), 'hex')
 
 export class CableSpan {
   private readonly lab: RunningLab
@@ -119,10 +118,11 @@ export class CableSpan {
       down = withinOffloads(frames, frames.down)
     }
     if (packets !== null) {
-      packets.below = framing(macsOf(other, end), down)
-      packets.above = framing(macsOf(end, other), up)
-      down = withinOffloads(packets, unframing(macsOf(other, end), packets.down, down))
-      up = unframing(macsOf(end, other), packets.up, up)
+      const macs = new MacPairs(macBytes(other.mac), macBytes(end.mac))
+      packets.below = framing(macs, SENT, packets, down)
+      packets.above = framing(macs, RECEIVED, packets, up)
+      down = withinOffloads(packets, unframing(macs, SENT, packets.down, down))
+      up = unframing(macs, RECEIVED, packets.up, up)
     }
     if (frames !== null) frames.above = up
     return { down, up: frames?.up ?? up }

@@ -3,6 +3,7 @@ import { didYouMean } from '../../stack/base/did-you-mean.ts'
 import { overlayImpair } from '../../stack/module/impair/impair-keys.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { attempt, type Complain, type LabKeyPath } from './complaints.ts'
+import { checkMacs } from './end-mac.ts'
 import { cableModules } from './link-modules.ts'
 import type { LinkInput } from './schema.ts'
 import { type LabLink, nodeOf, type Topology } from './topology.ts'
@@ -24,6 +25,10 @@ export function withDirections(
   }
   return {
     ...link,
+    ends: link.ends.map(end => {
+      const mac = input.at?.[end.node]?.mac
+      return mac === undefined ? end : { ...end, mac: mac.toLowerCase() }
+    }),
     ...field('impairFrom', input.from, ({ impair }) => impair && overlayImpair(link.impair, impair)),
     ...field('modulesFrom', input.from, ({ modules }) => modules),
     ...field('modulesAt', input.at, ({ modules }) => modules),
@@ -39,6 +44,7 @@ export function checkDirections(
   if (attempt(() => parseImpairOptions(link.impair), null, [...path, 'impair'], complain) !== null)
     for (const [node, impair] of Object.entries(link.impairFrom ?? {}))
       attempt(() => parseImpairOptions(impair), null, [...path, 'from', node, 'impair'], complain)
+  checkMacs(topology, link, path, complain)
   if (link.kind === 'pair' && link.ends.every(({ node }) => nodeOf(topology, node).kind !== 'switch')) return
   const end = link.ends.find(({ node }) => cableModules(topology, link, node).above.length > 0)
   if (end !== undefined)

@@ -31,7 +31,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
   const offload = node.offload ? {} : { offload: 'off' }
   const links = linksOf(topology, node.name).map(link => {
     const end = link.ends.find(one => one.node === node.name)!
-    const mac = macOfEnd(end.addresses)
+    const mac = macOfEnd(end)
     return {
       name: end.interface,
       driver: 'ethernet',

@@ -7,6 +7,7 @@ import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import {
   dnsSchema,
   type KeySet,
+  macSchema,
   type NodeFilePart,
   processorsSchema,
   tcpSchema,
@@ -221,8 +222,10 @@ const directionKeys = {
     ),
   ),
   at: v.pipe(
-    v.optional(byName(v.string(), v.strictObject({ modules: endModules }))),
-    v.description('By node: modules on its end of the link, which see both directions'),
+    v.optional(byName(v.string(), v.strictObject({ modules: endModules, mac: v.optional(macSchema) }))),
+    v.description(
+      'By node, for its end of the link: modules, which see both directions, and the MAC address',
+    ),
   ),
 }
 

@@ -91,6 +91,8 @@ export interface LinkEnd {
   readonly interface: string
   /** Addresses such as `10.76.0.1/30`, one per family. */
   readonly addresses: readonly string[]
+  /** The MAC address that the file gives it, in lower case; absent for a derived one. */
+  readonly mac?: string
 }
 
 export interface LabLink {

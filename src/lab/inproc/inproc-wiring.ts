@@ -90,13 +90,14 @@ export function inprocConfigOf(
   const own = wires.filter(wire => wire.nodes.includes(node.name))
   const links = own.map(wire => {
     const first = own.find(one => one.link === wire.link) === wire
-    const { addresses } = wire.link.ends.find(end => end.node === node.name)!
+    const { addresses, mac } = wire.link.ends.find(end => end.node === node.name)!
     return {
       name: wireLinkName(own, wire, node.name),
       driver: 'wire' as const,
       wire: wire.name,
       mtu: wire.link.mtu,
       ethernet: carriesFrames(topology, wire.link),
+      ...(mac === undefined ? {} : { mac }),
       eager: true,
       // A segment member has one address for all its wires, but it can be assigned to only one of them.
       addresses: wire.link.kind === 'pair' ? [...addresses] : first ? addresses.map(asHostRoute) : [],

@@ -1,11 +1,20 @@
 /**
- * A new kernel host may reuse a removed node's IP address while the neighbours still cache the old MAC address. Setting
+ * Neighbours may still cache another MAC address for an end: that of a removed node, or the end's earlier `mac`. Setting
  * a MAC address, even the current one, makes Linux announce it (RFC 5227 §2.3, RFC 4861 §7.2.6).
  */
 import { netnsPath } from '../../stack/host/namespace.ts'
-import { macOfEnd } from '../file/end-mac.ts'
-import { type LabNode, linksOf, namespaceName } from '../file/topology.ts'
+import { macBytes, macOfEnd } from '../file/end-mac.ts'
+import {
+  type LabNode,
+  type LinkEnd,
+  linksOf,
+  namespaceName,
+  nodeOf,
+  type Topology,
+} from '../file/topology.ts'
+import { isOfKernel } from './kernel-routes.ts'
 import { setIfThere, using } from './namespaces.ts'
+import { reserveNeighbours } from './neighbours.ts'
 import type { LabPlace } from './node-process.ts'
 
 const SETTINGS = [
@@ -13,18 +22,33 @@ const SETTINGS = [
   ['ipv6', 'ndisc_notify'],
 ] as const
 
+const endsOf = (topology: Topology, name: string): LinkEnd[] =>
+  linksOf(topology, name).flatMap(link => link.ends.filter(({ node }) => node === name))
+
+function announceEnd({ site, topology }: LabPlace, end: LinkEnd): void {
+  const mac = macOfEnd(end)
+  if (mac === null) return
+  const namespace = namespaceName(topology.name, end.node)
+  const device = end.interface
+  for (const [family, setting] of SETTINGS)
+    setIfThere(site, netnsPath(namespace, site.directory), `net/${family}/conf/${device}/${setting}`, 1)
+  using(site, namespace, control => control.set(device, { hardwareAddress: macBytes(mac) }))
+}
+
 /**
  * Announces a kernel host's addresses. Call it once the switches and stacks at the other ends have set up its links.
  */
-export function announceHost({ site, topology }: LabPlace, { name }: LabNode): void {
-  const namespace = namespaceName(topology.name, name)
-  const ends = linksOf(topology, name).flatMap(link => link.ends.filter(({ node }) => node === name))
-  for (const { interface: device, addresses } of ends) {
-    const mac = macOfEnd(addresses)
-    if (mac === null) continue
-    for (const [family, setting] of SETTINGS)
-      setIfThere(site, netnsPath(namespace, site.directory), `net/${family}/conf/${device}/${setting}`, 1)
-    const hardwareAddress = Buffer.from(mac.replaceAll(':', ''), 'hex')
-    using(site, namespace, control => control.set(device, { hardwareAddress }))
+export function announceHost(place: LabPlace, { name }: LabNode): void {
+  for (const end of endsOf(place.topology, name)) announceEnd(place, end)
+}
+
+/** Announces the kernels' ends whose `mac` differs from that in the lab's earlier file. */
+export function announceChangedMacs(place: LabPlace, before: Topology): void {
+  const { topology } = place
+  for (const end of topology.links.flatMap(({ ends }) => ends)) {
+    const earlier = endsOf(before, end.node).find(one => one.interface === end.interface)
+    if (earlier?.mac === end.mac || !isOfKernel(topology, nodeOf(topology, end.node))) continue
+    announceEnd(place, end)
+    reserveNeighbours(place, [end.node])
   }
 }

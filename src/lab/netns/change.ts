@@ -10,6 +10,7 @@ import { type Difference, differenceOf, type LabPiece, pieceKey, piecesOf } from
 import { type LabNode, namespaceName, type Topology } from '../file/topology.ts'
 import type { Journal, JournalSummary } from '../journal.ts'
 import { RunningLab } from '../running-lab.ts'
+import { announceChangedMacs } from './announce.ts'
 import { updateCable } from './cable.ts'
 import { removeContainers } from './hosts/container.ts'
 import { updateHosts } from './hosts/life.ts'
@@ -17,6 +18,7 @@ import { removeStaleRoutes, setRoutes } from './kernel-routes.ts'
 import { applyLinkFaults, LINK_FAULT, startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { endProcesses, isAlive, processesInside } from './marks.ts'
+import { multipathNote } from './multipath-routes.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
 import { nodeStart, prepareNode } from './node-process.ts'
 import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
@@ -103,6 +105,7 @@ export async function changeLab(
   const { healthTimeoutMs } = options
   const isStarting = new Set(plan.starting.map(({ name }) => name))
   const nodes = place.topology.nodes.filter(({ name }) => isStarting.has(name))
+  announceChangedMacs(place, lab.topology)
   updateHosts(after, isStarting)
   await startDespiteCuts(after, nodes, () =>
     startNodes(place, journal, { say, signal, healthTimeoutMs, nodes }),
@@ -159,6 +162,7 @@ async function removeGone(
   for (const piece of [...difference.gone, ...halfMade]) {
     await giveWay(signal)
     removePiece(site, piece)
+    if (piece.kind === 'namespace') multipathNote(directory, piece.name).write(undefined)
     const memory = piece.kind === 'pair' ? summary.memories.get(piece.name) : undefined
     if (memory !== undefined) directory.removeMemory(memory)
     journal.write({ kind: 'removed', piece: pieceKey(piece) })

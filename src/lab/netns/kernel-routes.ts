@@ -12,6 +12,7 @@ import {
   type Topology,
 } from '../file/topology.ts'
 import type { RunningLab } from '../running-lab.ts'
+import { multipathNote, multipathRoutes, restoreMultipath, saveMultipath } from './multipath-routes.ts'
 import { type NamespaceSite, using } from './namespaces.ts'
 import { asRoutedNow, LabNote } from './router-state.ts'
 
@@ -110,16 +111,20 @@ interface SavedRoutes {
  */
 export function setEnd(lab: RunningLab, { node, interface: device }: LinkEnd, isUp: boolean): void {
   const note = new LabNote<SavedRoutes>(lab.directory, `routes.${node}.${device}`)
+  const multipath = multipathNote(lab.directory, namespaceName(lab.name, node))
   const planned = (): KernelRoute[] =>
     plannedRoutes(asRoutedNow(lab.topology, lab.directory), nodeOf(lab.topology, node)).filter(
       route => route.device === device,
     )
   lab.links(node, control => {
     const wasUp = control.get(device).up
-    if (wasUp && !isUp) {
-      const found = control
-        .routes()
-        .filter(route => route.device === device && ['static', 'boot'].includes(route.origin))
+    const goesDown = wasUp && !isUp
+    const before = goesDown
+      ? control.routes().filter(({ origin }) => ['static', 'boot'].includes(origin))
+      : []
+    if (goesDown) {
+      const hops = multipathRoutes(before).flat()
+      const found = before.filter(route => route.device === device && !hops.includes(route))
       const statics = found.filter(({ origin, isMain }) => origin === 'static' && isMain)
       // The routing process may be at work, so its routes are not compared with the plan.
       const plan = lab.topology.routing?.mode === 'shortest' ? statics : planned()
@@ -129,9 +134,11 @@ export function setEnd(lab: RunningLab, { node, interface: device }: LinkEnd, is
       note.write({ added: added.map(({ message }) => message), removed: without(plan, statics) })
     }
     control.setUp(device, isUp)
+    saveMultipath(multipath, control, before)
     const saved = note.read()
     if (!isUp || (wasUp && saved === undefined)) return
     eachPossible(saved?.added ?? [], message => control.restoreRoute(message))
+    restoreMultipath(multipath, control, eachPossible)
     eachPossible(without(planned(), saved?.removed ?? []), route => control.addRoute(route))
     note.write(undefined)
   })

@@ -11,6 +11,7 @@ import type { JournalSummary } from '../journal.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { bridgeName } from './bridge-name.ts'
 import { eachPossible, isOfKernel, setEnd } from './kernel-routes.ts'
+import { reserveNeighbours } from './neighbours.ts'
 
 export const LINK_FAULT = 'link '
 export const PARTITION_FAULT = 'partition'
@@ -119,6 +120,8 @@ export function applyLinkFaults(lab: RunningLab, links = lab.topology.links): vo
     // Neighbours disappear whenever their link is down.
     if (up && oneWaySender(summary, link) !== undefined) pinNeighbours(lab, link, true)
   }
+  const nodes = links.flatMap(({ ends }) => ends.map(({ node }) => node))
+  reserveNeighbours(lab, nodes)
 }
 
 /** A stack cannot open an interface that is down. So its end of a cut link is up, without a carrier, while it starts. */

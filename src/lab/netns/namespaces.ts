@@ -7,6 +7,7 @@ import { LinkControl } from '../../stack/host/links.ts'
 import {
   createNamespace,
   deleteNamespace,
+  NAMESPACE_LIMITS,
   NETNS_DIRECTORY,
   namespaceExists,
   namespaceIdentity,
@@ -15,7 +16,7 @@ import {
 } from '../../stack/host/namespace.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { setSysctl } from '../../stack/host/sysctl.ts'
-import { macOfEnd } from '../file/end-mac.ts'
+import { macBytes, macOfEnd } from '../file/end-mac.ts'
 import { type CableEnd, cableEnds, type LabPiece } from '../file/pieces.ts'
 import { FABRIC, namespaceName, type Topology } from '../file/topology.ts'
 import type { Journal } from '../journal.ts'
@@ -66,7 +67,7 @@ function create(site: NamespaceSite, name: string): string {
   if (site.directory === NETNS_DIRECTORY) return createNamespace(site.shim, name)
   mkdirSync(site.directory, { recursive: true, mode: 0o700 })
   const path = netnsPath(name, site.directory)
-  orThrow(site.shim.nsCreate(path), `make the network namespace ${name}`)
+  orThrow(site.shim.nsCreate(path), `make the network namespace ${name}`, NAMESPACE_LIMITS)
   return path
 }
 
@@ -163,12 +164,9 @@ function makePort(site: NamespaceSite, journal: Journal, piece: PieceOf<'port'>)
  */
 function finishEnd(site: NamespaceSite, end: CableEnd): void {
   const { namespace, interface: device, addresses, isSilent } = end
-  const mac = isSilent ? null : macOfEnd(addresses)
+  const mac = isSilent ? null : macOfEnd(end)
   // The MAC address comes first, since the kernel derives the link-local address from it at once.
-  if (mac !== null) {
-    const hardwareAddress = Buffer.from(mac.replaceAll(':', ''), 'hex')
-    using(site, namespace, control => control.set(device, { hardwareAddress }))
-  }
+  if (mac !== null) using(site, namespace, control => control.set(device, { hardwareAddress: macBytes(mac) }))
   // If the kernel uses the link, it needs a link-local address to send solicitations for the packets that it forwards.
   const [setting, value] = isSilent ? (['disable_ipv6', 1] as const) : (['addr_gen_mode', 0] as const)
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/${setting}`, value)

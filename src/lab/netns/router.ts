@@ -37,7 +37,12 @@ export class NamespaceRouter {
   start(): void {
     const { journal } = this.lab.directory
     const timer = setInterval(() => (existsSync(journal) ? this.check() : clearInterval(timer)), CHECK_MS)
-    watch(journal, () => this.check()).unref()
+    try {
+      watch(journal, () => this.check()).unref()
+    } catch (error) {
+      // A user has only 128 inotify instances by default.
+      this.warn(`faults are noticed up to ${CHECK_MS} ms late; raise fs.inotify.max_user_instances: ${error}`)
+    }
     this.check()
   }
 

@@ -15,6 +15,7 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { openHostPorts } from './host-ports.ts'
 import { startHost } from './hosts/life.ts'
 import { untilServing } from './late-services.ts'
+import { reserveNeighbours } from './neighbours.ts'
 import { type LabPlace, nodeStart, prepareNode, startNode } from './node-process.ts'
 
 interface StartOptions {
@@ -83,6 +84,8 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     progress.ready(node.name, `${node.name} is healthy: ${what}${at === '' ? '' : ` at ${at}`}`)
   }
 
+  const stacks = nodes.filter(({ kind }) => kind !== 'linux').map(({ name }) => name)
+  reserveNeighbours(place, stacks)
   for (const node of startingWaves(place.topology.nodes).flat()) {
     if (!nodes.includes(node)) continue
     let hasStarted = SILENT
@@ -104,5 +107,11 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     await Promise.allSettled(all)
     clearInterval(timer)
   }
+  // Commands may have changed MAC addresses, or taken interfaces down and up.
+  if (nodes.some(({ exec }) => exec.length > 0))
+    reserveNeighbours(
+      place,
+      place.topology.nodes.map(({ name }) => name),
+    )
   await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
 }

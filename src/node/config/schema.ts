@@ -170,7 +170,7 @@ const tunLink = v.strictObject({
   kernel: v.optional(v.strictObject(kernelEntries), { addresses: [], routes: [] }),
 })
 
-const mac = v.pipe(
+export const macSchema = v.pipe(
   v.string(),
   v.check(isMac, 'must be the hardware address of one host, as 02:00:5e:10:00:01'),
   described("The node's hardware address, as 02:00:5e:10:00:01; by default a locally administered one"),
@@ -178,7 +178,7 @@ const mac = v.pipe(
 
 /** Options of links whose neighbours may assign them addresses. */
 const ethernetEntries = {
-  mac: v.optional(mac),
+  mac: v.optional(macSchema),
   dhcp: v.pipe(v.optional(v.boolean(), false), described('Ask a DHCP server for an IPv4 address and routes')),
   leaseFile: v.pipe(
     v.optional(v.pipe(v.string(), v.nonEmpty('must be a path'))),

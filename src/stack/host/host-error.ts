@@ -52,6 +52,11 @@ export interface ErrnoAdvice {
 
 export type Advice = Readonly<Record<string, ErrnoAdvice>>
 
+const TOO_MANY_FILES: ErrnoAdvice = {
+  meaning: 'the process has too many open files or devices',
+  hint: 'raise the limit of "ulimit -Hn"; a process also drives at most 1,024 devices',
+}
+
 /**
  * @param doing - the attempted action, such as `open the TUN device t0`
  * @param positive - the errno
@@ -59,7 +64,7 @@ export type Advice = Readonly<Record<string, ErrnoAdvice>>
  */
 export function hostError(doing: string, positive: number, advice: Advice = {}): StackError {
   const name = errnoName(positive)
-  const known = advice[name]
+  const known = advice[name] ?? (name === 'EMFILE' ? TOO_MANY_FILES : undefined)
   const code = known?.code ?? CODES.get(positive) ?? 'ERR_HOST'
   const message = `cannot ${doing}: ${known === undefined ? name : `${known.meaning} (${name})`}`
   return new StackError(code, message, known?.hint === undefined ? {} : { hint: known.hint })

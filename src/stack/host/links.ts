@@ -419,9 +419,12 @@ export class LinkControl {
     }
   }
 
-  /** @param message - from {@link routes} */
-  restoreRoute(message: string): void {
-    this.#talkRoute('restore a route', sequence => encodeRouteRestore(sequence, message))
+  /**
+   * @param message - from {@link routes}
+   * @param links - for a route with several next hops: the indexes of the links whose hops replace the present ones
+   */
+  restoreRoute(message: string, links?: ReadonlySet<number>): void {
+    this.#talkRoute('restore a route', sequence => encodeRouteRestore(sequence, message, links))
   }
 
   removeRoute(route: KernelRoute): void {

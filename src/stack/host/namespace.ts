@@ -17,7 +17,17 @@ const READ_ONLY = {
   hint: 'mount a writable one (mount -t tmpfs tmpfs /run; for a container: --tmpfs /run)',
 } as const
 
+/** Advice for making a namespace. The kernel reports its limits as a full disk. */
+export const NAMESPACE_LIMITS: Advice = {
+  ENOSPC: {
+    code: 'ERR_HOST',
+    meaning: 'the limit of network namespaces or of mounts is reached',
+    hint: 'take another lab down, or raise user.max_net_namespaces or fs.mount-max with sysctl',
+  },
+}
+
 const ADVICE: Advice = {
+  ...NAMESPACE_LIMITS,
   EPERM: {
     meaning: 'it needs CAP_SYS_ADMIN',
     hint: 'run as root, or in a user and mount namespace of your own (unshare -Urnm)',

@@ -15,6 +15,7 @@ import {
   NLM_F_DUMP,
   NLM_F_EXCL,
   NLM_F_REPLACE,
+  NLMSG_HEADER_SIZE,
   parseAttributes,
   stringOf,
   u32Of,
@@ -64,6 +65,7 @@ const RTA_PRIORITY = 6
 const RTA_PREFSRC = 7
 const RTA_METRICS = 8
 const RTA_MULTIPATH = 9
+const RTA_TABLE = 15
 const RTM_F_FIB_MATCH = 0x2000
 const RTNH_SIZE = 8
 const RTNH_F_ONLINK = 4
@@ -315,21 +317,56 @@ export function encodeRouteQuery(sequence: number, to?: Uint8Array): Uint8Array 
   return writer.bytes(RTA_DST, to).finish()
 }
 
-/** Adds a route as the kernel listed it, with all its attributes. */
-export function encodeRouteRestore(sequence: number, message: string): Uint8Array {
-  const body = Buffer.from(message, 'base64')
-  const writer = new NetlinkWriter(RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL, sequence)
-  writer.fixed(body.length, (view, at) => {
-    new Uint8Array(view.buffer, view.byteOffset).set(body, at)
-    // The other flags report a state, and the kernel refuses them.
-    view.setUint32(at + 8, view.getUint32(at + 8, LITTLE_ENDIAN) & RTNH_F_ONLINK, LITTLE_ENDIAN)
-  })
+const viewOf = (bytes: Uint8Array, at = 0): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset + at, bytes.length - at)
+
+/** The next hops of a route with several, each a `struct rtnexthop` with its attributes; else none. */
+function hopsOf(route: DataView): DataView[] {
+  const all = parseAttributes(route, RTMSG_SIZE).get(RTA_MULTIPATH)
+  const hops: DataView[] = []
+  for (let at = 0; all !== undefined && at + RTNH_SIZE <= all.byteLength; at += hops.at(-1)!.byteLength)
+    hops.push(new DataView(all.buffer, all.byteOffset + at, all.getUint16(at, LITTLE_ENDIAN)))
+  return hops
+}
+
+/**
+ * Adds a route as the kernel listed it, with all its attributes.
+ * @param links - indexes of links: only the hops through these are added, and they replace the present route
+ */
+export function encodeRouteRestore(
+  sequence: number,
+  message: string,
+  links?: ReadonlySet<number>,
+): Uint8Array {
+  const route = viewOf(Buffer.from(message, 'base64'))
+  const flags = NLM_F_ACK | NLM_F_CREATE | (links === undefined ? NLM_F_EXCL : NLM_F_REPLACE)
+  const writer = new NetlinkWriter(RTM_NEWROUTE, flags, sequence)
+  // The other flags report a state, and the kernel refuses them.
+  route.setUint32(8, route.getUint32(8, LITTLE_ENDIAN) & RTNH_F_ONLINK, LITTLE_ENDIAN)
+  const hops = hopsOf(route).filter(hop => links?.has(hop.getInt32(4, LITTLE_ENDIAN)) ?? true)
+  for (const hop of hops) hop.setUint8(2, hop.getUint8(2) & RTNH_F_ONLINK)
+  writer.fixed(RTMSG_SIZE, (view, at) =>
+    new Uint8Array(view.buffer, view.byteOffset).set(attributeBytes(route).subarray(0, RTMSG_SIZE), at),
+  )
+  for (const [type, value] of parseAttributes(route, RTMSG_SIZE))
+    writer.bytes(
+      type,
+      type === RTA_MULTIPATH ? Buffer.concat(hops.map(attributeBytes)) : attributeBytes(value),
+    )
   return writer.finish()
 }
 
-/** Marks the gateway in a request for a route as directly reachable. The flags follow 16 + 8 bytes of headers. */
+/** @param message - from {@link RouteInfo} @returns the number of the route's table */
+export function routeTable(message: string): number {
+  const route = viewOf(Buffer.from(message, 'base64'))
+  return u32Of(parseAttributes(route, RTMSG_SIZE).get(RTA_TABLE), route.getUint8(4))
+}
+
+/** Marks the gateways in a request for a route as directly reachable. */
 export function withOnLink(request: Uint8Array): Uint8Array {
-  new DataView(request.buffer, request.byteOffset).setUint32(24, RTNH_F_ONLINK, LITTLE_ENDIAN)
+  const route = viewOf(request, NLMSG_HEADER_SIZE)
+  route.setUint32(8, RTNH_F_ONLINK, LITTLE_ENDIAN)
+  for (const hop of hopsOf(route)) hop.setUint8(2, RTNH_F_ONLINK)
   return request
 }
 
@@ -408,14 +445,10 @@ export function parseRoute(
       usable: (flags & RTNH_F_LINKDOWN) === 0,
     }
   }
-  const hops = attributes.get(RTA_MULTIPATH)
-  if (hops === undefined)
+  const hops = hopsOf(body)
+  if (hops.length === 0)
     return [through(u32Of(attributes.get(RTA_OIF), 0), body.getUint32(8, LITTLE_ENDIAN), attributes)]
-  const routes: RouteInfo[] = []
-  for (let at = 0; at + RTNH_SIZE <= hops.byteLength; ) {
-    const hop = new DataView(hops.buffer, hops.byteOffset + at, hops.getUint16(at, LITTLE_ENDIAN))
-    routes.push(through(hop.getInt32(4, LITTLE_ENDIAN), hop.getUint8(2), parseAttributes(hop, RTNH_SIZE)))
-    at += hop.byteLength
-  }
-  return routes
+  return hops.map(hop =>
+    through(hop.getInt32(4, LITTLE_ENDIAN), hop.getUint8(2), parseAttributes(hop, RTNH_SIZE)),
+  )
 }

@@ -12,6 +12,7 @@ import { announceHost } from '../announce.ts'
 import { HEALTH_TIMEOUT_MS } from '../health.ts'
 import { openHostPorts } from '../host-ports.ts'
 import { endProcesses, isAlive, signalProcess } from '../marks.ts'
+import { reserveNeighbours } from '../neighbours.ts'
 import { type LabPlace, nodeStart, spawnInside, takePartSteps } from '../node-process.ts'
 import { removeContainers, startContainer } from './container.ts'
 import { makeOwnRun } from './own-run.ts'
@@ -58,6 +59,7 @@ export async function startHost(start: HostStart): Promise<void> {
     rmSync(place.directory.hostFile(node.name, file), { recursive: true, force: true })
   announceHost(place, node)
   setHostSysctls(place, node)
+  reserveNeighbours(place, [node.name])
   await takePartSteps(place, node)
   if (node.exec.length === 0 && node.host === undefined && node.ports === undefined) return
   makeOwnRun(place.directory, node.name)
@@ -112,6 +114,8 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
     await stopHost(lab, name, 'kill')
     throw error
   }
+  // Its commands may have emptied its table.
+  reserveNeighbours(lab, [name])
   lab.record(journal => journal.write({ kind: 'started', node: name, as: nodeStart(node) }))
 }
 

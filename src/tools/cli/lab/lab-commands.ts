@@ -157,7 +157,7 @@ const status: CommandSpec = {
   name: 'lab status',
   summary: 'show how the nodes of labs are doing',
   description:
-    'Also lists the faults by which a lab differs from its file. Exit code 3 if a node is not healthy.',
+    'Also lists the faults by which a lab differs from its file. Exit code 3 if a node is not healthy, or if a module has made wrong packets.',
   arguments: [{ ...LAB_ARGUMENT, optional: true }],
   examples: [
     { command: 'lab status', text: 'all labs' },

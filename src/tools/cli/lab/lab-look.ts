@@ -1,7 +1,7 @@
 /** `lab status`, `lab exec`, `lab logs`. */
 import '../../../with-node-parts.ts'
 import type { StdioOptions } from 'node:child_process'
-import { existsSync, fstatSync, watch } from 'node:fs'
+import { existsSync, type FSWatcher, fstatSync, watch } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { isatty } from 'node:tty'
 import { labNameOf, resolveLabNode } from '../../../lab/file/targets.ts'
@@ -169,12 +169,16 @@ function changed(path: string, signal: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     const end = (): void => {
       clearTimeout(timer)
-      watcher.close()
+      watcher?.close()
       signal.removeEventListener('abort', end)
       resolve()
     }
-    const watcher = watch(path, end)
-    watcher.on('error', end)
+    let watcher: FSWatcher | undefined
+    try {
+      watcher = watch(path, end).on('error', end)
+    } catch {
+      // The user's inotify instances are used up, so only the timer ends the wait.
+    }
     const timer = setTimeout(end, 500)
     signal.addEventListener('abort', end, { once: true })
   })

@@ -1,0 +1,77 @@
+/**
+ * Keeps large labs out of the limit of the neighbour table. All namespaces of a machine share one table, by default of
+ * 1,024 entries for each family, and a full table drops packets.
+ */
+import { addressBytes } from '../../stack/base/address-bytes.ts'
+import { reserveEntries } from '../../stack/host/neighbours.ts'
+import { cidrAddress, familyOf } from '../file/addressing.ts'
+import { macBytes, macOfEnd } from '../file/end-mac.ts'
+import { asRouted } from '../file/switched.ts'
+import { type LinkEnd, linksOf, namespaceName, nodeOf, type Topology } from '../file/topology.ts'
+import { eachPossible, isOfKernel } from './kernel-routes.ts'
+import { using } from './namespaces.ts'
+import type { LabPlace } from './node-process.ts'
+
+/** Entries of a family that a lab may take from the shared table. Sixteen such labs fit in a default kernel. */
+const SHARE = 64
+/** Entries of a family for one neighbour: its address on the link, and the one from which it sends its requests. */
+const ENTRIES_A_NEIGHBOUR = 2
+
+function entriesNeeded(lab: Topology): number {
+  let neighbours = 0
+  for (const { ends } of lab.links)
+    for (const { node } of ends) if (isOfKernel(lab, nodeOf(lab, node))) neighbours += ends.length - 1
+  return neighbours * ENTRIES_A_NEIGHBOUR
+}
+
+/** The link-local address that belongs to a MAC address (RFC 4291, appendix A). */
+function linkLocal(mac: Uint8Array): Uint8Array {
+  const address = addressBytes('fe80::')
+  address.set([mac[0]! ^ 0x02, mac[1]!, mac[2]!, 0xff, 0xfe, mac[3]!, mac[4]!, mac[5]!], 8)
+  return address
+}
+
+/** The addresses under which an end appears in the tables of its neighbours. */
+function addressesOfEnd({ site, topology }: Pick<LabPlace, 'site' | 'topology'>, end: LinkEnd): Uint8Array[] {
+  const node = nodeOf(topology, end.node)
+  const isBehindTun = node.kind !== 'linux' && topology.ethernet !== true
+  const own = isBehindTun ? [] : node.addresses.filter(address => familyOf(address) === 4)
+  const addresses = [...new Set([...end.addresses, ...own].map(cidrAddress))].map(addressBytes)
+  if (!end.addresses.some(address => familyOf(address) === 6)) return addresses
+  const planned = macBytes(macOfEnd(end)!)
+  addresses.push(linkLocal(planned))
+  if (node.exec.length === 0) return addresses
+  // Its commands may have changed its MAC address.
+  const device = using(site, namespaceName(topology.name, node.name), control => control.find(end.interface))
+  if (device !== null && !planned.equals(device.hardwareAddress))
+    addresses.push(linkLocal(device.hardwareAddress))
+  return addresses
+}
+
+/**
+ * Reserves an entry for each neighbour of these nodes, unless the lab is small. Call it again whenever the kernel has
+ * emptied an interface's table: after the interface was down, or its MAC address was set.
+ */
+export function reserveNeighbours(place: Pick<LabPlace, 'site' | 'topology'>, nodes: Iterable<string>): void {
+  const lab = asRouted(place.topology)
+  if (entriesNeeded(lab) <= SHARE) return
+  const known = new Map<LinkEnd, Uint8Array[]>()
+  const addressesOf = (end: LinkEnd): Uint8Array[] => {
+    if (!known.has(end)) known.set(end, addressesOfEnd(place, end))
+    return known.get(end)!
+  }
+  for (const node of new Set(nodes)) {
+    if (!isOfKernel(lab, nodeOf(place.topology, node))) continue
+    using(place.site, namespaceName(lab.name, node), control => {
+      for (const { ends } of linksOf(lab, node)) {
+        const own = ends.find(end => end.node === node)!
+        const device = control.find(own.interface)
+        if (!device?.up) continue
+        const addresses = ends.filter(end => end !== own).flatMap(addressesOf)
+        const entries = addresses.map(address => ({ link: device.index, address }))
+        const families = [4, 16].map(bytes => entries.filter(({ address }) => address.length === bytes))
+        eachPossible(families, family => reserveEntries(control, family))
+      }
+    })
+  }
+}
