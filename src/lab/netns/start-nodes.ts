@@ -32,6 +32,8 @@ const TICK_MS = 1_000
 const STARTS_A_PROCESSOR = 2
 const SILENT = (): void => {}
 
+const namesOf = (nodes: readonly LabNode[]): string[] => nodes.map(({ name }) => name)
+
 interface Starting {
   readonly started: Promise<void>
   readonly healthy: Promise<void>
@@ -41,6 +43,20 @@ interface Starting {
 export async function startNodes(place: LabPlace, journal: Journal, options: StartOptions): Promise<void> {
   const nodes = options.nodes ?? place.topology.nodes
   if (nodes.length === 0) return
+  const stacks = nodes.filter(({ kind }) => kind !== 'linux')
+  reserveNeighbours(place, namesOf(stacks))
+  await startInOrder(place, journal, nodes, options)
+  // Commands may have changed MAC addresses, or taken interfaces down and up.
+  if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(place, namesOf(place.topology.nodes))
+  await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
+}
+
+async function startInOrder(
+  place: LabPlace,
+  journal: Journal,
+  nodes: readonly LabNode[],
+  options: StartOptions,
+): Promise<void> {
   const failure = new AbortController()
   const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])
   // Each running command adds an abort listener, and a lab may have hundreds.
@@ -84,8 +100,6 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     progress.ready(node.name, `${node.name} is healthy: ${what}${at === '' ? '' : ` at ${at}`}`)
   }
 
-  const stacks = nodes.filter(({ kind }) => kind !== 'linux').map(({ name }) => name)
-  reserveNeighbours(place, stacks)
   for (const node of startingWaves(place.topology.nodes).flat()) {
     if (!nodes.includes(node)) continue
     let hasStarted = SILENT
@@ -107,11 +121,4 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
     await Promise.allSettled(all)
     clearInterval(timer)
   }
-  // Commands may have changed MAC addresses, or taken interfaces down and up.
-  if (nodes.some(({ exec }) => exec.length > 0))
-    reserveNeighbours(
-      place,
-      place.topology.nodes.map(({ name }) => name),
-    )
-  await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
 }
