@@ -34,6 +34,8 @@ const SILENT = (): void => {}
 
 const namesOf = (nodes: readonly LabNode[]): string[] => nodes.map(({ name }) => name)
 
+type ChosenStart = Required<StartOptions>
+
 interface Starting {
   readonly started: Promise<void>
   readonly healthy: Promise<void>
@@ -45,18 +47,14 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
   if (nodes.length === 0) return
   const stacks = nodes.filter(({ kind }) => kind !== 'linux')
   reserveNeighbours(place, namesOf(stacks))
-  await startInOrder(place, journal, nodes, options)
+  await startInOrder(place, journal, { ...options, nodes })
   // Commands may have changed MAC addresses, or taken interfaces down and up.
   if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(place, namesOf(place.topology.nodes))
   await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
 }
 
-async function startInOrder(
-  place: LabPlace,
-  journal: Journal,
-  nodes: readonly LabNode[],
-  options: StartOptions,
-): Promise<void> {
+async function startInOrder(place: LabPlace, journal: Journal, options: ChosenStart): Promise<void> {
+  const { nodes } = options
   const failure = new AbortController()
   const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])
   // Each running command adds an abort listener, and a lab may have hundreds.
