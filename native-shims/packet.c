@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <string.h>
@@ -70,12 +71,56 @@ static napi_value call_packet_fanout(napi_env env, napi_callback_info info) {
   return result_int(&a, (uint16_t)value);
 }
 
+/* packetFilter(fd, program): SO_ATTACH_FILTER, with the bytes of a classic BPF program */
+static napi_value call_packet_filter(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a);
+  size_t bytes = 0;
+  void *code = arg_array(&a, napi_uint8_array, &bytes, NULL);
+  if (a.failed) return NULL;
+  if (bytes > BPF_MAXINSNS * sizeof(struct sock_filter)) return result_int(&a, -EINVAL);
+  struct sock_fprog program = {.len = (unsigned short)(bytes / sizeof(struct sock_filter)), .filter = code};
+  return result_int(&a, setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) < 0 ? -errno : 0);
+}
+
+/* packetReceive(fd, bytes, origin) -> bytes read or -errno; origin gets the frame's interface and its PACKET_* type */
+static napi_value call_packet_receive(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a);
+  size_t room = 0, words = 0;
+  void *bytes = arg_array(&a, napi_uint8_array, &room, NULL);
+  int32_t *origin = arg_array(&a, napi_int32_array, &words, NULL);
+  if (a.failed) return NULL;
+  if (words < 2) return result_int(&a, -EINVAL);
+  struct sockaddr_ll from = {0};
+  socklen_t size = sizeof from;
+  ssize_t length = recvfrom(fd, bytes, room, 0, (struct sockaddr *)&from, &size);
+  if (length < 0) return result_int(&a, -errno);
+  origin[0] = from.sll_ifindex;
+  origin[1] = from.sll_pkttype;
+  return result_int(&a, (int32_t)length);
+}
+
+/* packetDropped(fd) -> frames without room since the last call, or -errno: PACKET_STATISTICS */
+static napi_value call_packet_dropped(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a);
+  if (a.failed) return NULL;
+  struct tpacket_stats stats;
+  socklen_t size = sizeof stats;
+  if (getsockopt(fd, SHIM_SOL_PACKET, PACKET_STATISTICS, &stats, &size) < 0) return result_int(&a, -errno);
+  return result_int(&a, stats.tp_drops > INT32_MAX ? INT32_MAX : (int32_t)stats.tp_drops);
+}
+
 static const struct method methods[] = {
     {"packetOpen", call_packet_open},
     {"packetOption", call_packet_option},
     {"packetJoin", call_packet_join},
     {"packetBind", call_packet_bind},
     {"packetFanout", call_packet_fanout},
+    {"packetFilter", call_packet_filter},
+    {"packetReceive", call_packet_receive},
+    {"packetDropped", call_packet_dropped},
 };
 
 bool define_packet(napi_env env, napi_value exports, struct shim *shim) {

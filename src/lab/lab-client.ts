@@ -21,6 +21,9 @@ export function askLab(
   return labClient(directory).json('POST', '/', what)
 }
 
-/** The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted. */
+/**
+ * The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted.
+ * `POST /watch` asks for no packets, in a way that the labs of earlier versions answer too.
+ */
 export const labClient = (directory: LabDirectory): ControlClient =>
   new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS)

@@ -45,7 +45,7 @@ export interface LabNews {
 }
 
 /** Sends the lab's entries until the reader goes. */
-function sendNews(lab: LiveLab, response: ServerResponse): void {
+function sendNews(lab: LiveLab, response: ServerResponse, hasPackets: boolean): void {
   let pace: number | null | undefined
   const send = (entries: LabNews['entries']): void => {
     pace = lab.pace ?? null
@@ -53,7 +53,7 @@ function sendNews(lab: LiveLab, response: ServerResponse): void {
     else response.write(`${JSON.stringify({ entries, pace } satisfies LabNews)}\n`)
   }
   response.writeHead(200, { 'content-type': 'application/x-ndjson' })
-  const stop = lab.watch.follow(send)
+  const stop = lab.watch.follow(send, hasPackets)
   const reports = setInterval(() => {
     lab.watch.report()
     if (pace !== (lab.pace ?? null)) send([])
@@ -80,7 +80,7 @@ async function obey(lab: LiveLab, request: IncomingMessage): Promise<void> {
 export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promise<Server> {
   const server = createServer(async (request, response) => {
     try {
-      if (request.url === '/watch') return sendNews(lab, response)
+      if (request.url === '/watch') return sendNews(lab, response, request.method !== 'POST')
       await obey(lab, request)
       sendJson(response, 200, { ...lab.linkStatus(), state: lab.faultState() })
     } catch (error) {

@@ -43,6 +43,8 @@ export class LabWatch {
   private readonly nodes = new Map<string, Node>()
   private readonly watches = new Map<string, NodeWatch>()
   private readonly sinks = new Set<EntrySink>()
+  /** The sinks that want packets and plumbing. While there is one, all sinks get them. */
+  private readonly packetSinks = new Set<EntrySink>()
   /** The faults that last, for sinks that come later. */
   private readonly standing = new Map<string, FaultEntry>()
   private readonly turns: PlumbingTurns
@@ -56,7 +58,7 @@ export class LabWatch {
   }
 
   /** Gives a sink the faults that last, and all entries from now on. @returns a function that ends this */
-  follow(sink: EntrySink): () => void {
+  follow(sink: EntrySink, hasPackets = true): () => void {
     this.flush()
     const us = this.nowUs()
     sink([...this.standing.values()].map(fault => ({ ...fault, us })))
@@ -64,19 +66,32 @@ export class LabWatch {
     for (const watch of this.watches.values()) watch.repeat()
     this.countsAtUs = 0
     this.sinks.add(sink)
+    if (hasPackets) this.packetSinks.add(sink)
+    this.tapPackets()
     if (this.sinks.size === 1) for (const node of this.nodes.values()) this.started(node)
     return () => {
       this.flush()
       if (this.sinks.delete(sink) && this.sinks.size === 0) this.unwatch([...this.watches.keys()])
+      this.packetSinks.delete(sink)
+      this.tapPackets()
     }
+  }
+
+  private tapPackets(): void {
+    for (const watch of this.watches.values()) watch.tapPackets(this.packetSinks.size > 0)
   }
 
   started(node: Node): void {
     this.unwatch([node.name])
     this.nodes.set(node.name, node)
     if (this.sinks.size === 0) return
+    // Further processors cannot begin to tap later, when a page may join.
+    const hasPackets = this.packetSinks.size > 0 || (node.processors?.count ?? 1) > 1
     try {
-      this.watches.set(node.name, new NodeWatch(node, { nowUs: this.nowUs, sink: this.take, isPrompt: true }))
+      this.watches.set(
+        node.name,
+        new NodeWatch(node, { nowUs: this.nowUs, sink: this.take, isPrompt: true, hasPackets }),
+      )
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       this.find({ text: `${node.name} cannot be watched: ${error.message}`, isProblem: true })
@@ -160,7 +175,8 @@ export class LabWatch {
     if (us >= this.countsAtUs) {
       this.countsAtUs = us + COUNTS_US
       for (const watch of this.watches.values()) watch.report()
-      for (const node of this.turns.due(us)) this.watches.get(node)?.reportPlumbing()
+      if (this.packetSinks.size > 0)
+        for (const node of this.turns.due(us)) this.watches.get(node)?.reportPlumbing()
     }
     if (this.playing === 0) this.flush()
   }

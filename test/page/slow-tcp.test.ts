@@ -1,8 +1,11 @@
 /** docs/guides/slow-tcp.md, with its own commands. With `PUTNEXT_PLOTS=FILE`, it also takes the guide's picture. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Browser, Page } from 'puppeteer-core'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { until } from '../support/until.ts'
 import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
 import { recordedLab } from './map-lab.ts'
 import { ScreenReader } from './screen-reader.ts'
@@ -82,6 +85,16 @@ describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () =
     }
     await textsOf(page, '.plots .fault').toBe('cut dsl\njoin dsl')
     await textsOf(page, 'figcaption').toMatch(/queuedsl [\d.]+ KiB/)
+    const downloadPath = mkdtempSync(join(tmpdir(), 'pn-series-'))
+    onTestFinished(() => rmSync(downloadPath, { recursive: true }))
+    await (await page.createCDPSession()).send('Page.setDownloadBehavior', {
+      behavior: 'allow',
+      downloadPath,
+    })
+    await page.locator('.plots ::-p-text(Save as CSV)').click()
+    await until(() => existsSync(join(downloadPath, 'series.csv')))
+    expect(readFileSync(join(downloadPath, 'series.csv'), 'utf8')).toContain(',queue,dsl,a1,drops,')
+    await page.evaluate('document.activeElement.blur()')
     await page.mouse.move(0, 0)
     for (const theme of ['dark', 'light']) {
       await page.select('[aria-label=Colours]', theme)

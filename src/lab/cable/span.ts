@@ -19,6 +19,7 @@ import { freemsg, LINK_FRAMES, putnext, type Queue, type Runtime } from '../../s
 import type { PushSpec } from '../../stack/streams/registry.ts'
 import { macBytes } from '../file/end-mac.ts'
 import type { ImpairInput } from '../file/schema.ts'
+import { cableAlias } from '../file/topology.ts'
 import type { CableReading } from '../netns/cable.ts'
 import { setIfThere } from '../netns/namespaces.ts'
 import type { RunningLab } from '../running-lab.ts'
@@ -177,7 +178,7 @@ export class CableSpan {
         // Daemons send on every device, and their frames for this one must not enter the link.
         control.redirect(name, 'egress', 'lo', device)
         control.redirect(name, 'ingress', device)
-        control.set(name, { transmitQueueLength: TAP_FRAMES })
+        control.set(name, { transmitQueueLength: TAP_FRAMES, alias: cableAlias(device) })
         control.setUp(name)
         control.redirect(device, 'egress', name, name)
       })

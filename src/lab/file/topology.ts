@@ -288,3 +288,6 @@ export const TUN_DEVICE = 'tun0'
 
 /** The link of a stack with the key `wireguard`. */
 export const TUNNEL_LINK = 'wg0'
+
+/** The alias of the TAP device through which the frames that an interface sends enter the cable. */
+export const cableAlias = (device: string): string => `cable of ${device}`

@@ -218,8 +218,8 @@ export class ControlClient {
   }
 
   /** Watches the node until `signal` is aborted. Resolves once the watch has begun, also after a pause. */
-  async watch(signal?: AbortSignal): Promise<RemoteWatch> {
-    const response = await this.send('GET', '/watch', undefined, signal)
+  async watch(signal?: AbortSignal, hasPackets = true): Promise<RemoteWatch> {
+    const response = await this.send('GET', hasPackets ? '/watch' : '/watch?packets=0', undefined, signal)
     const path = `/watch/plumbing?id=${response.headers['putnext-watch']}`
     return {
       entries: lines(this.path, response, signal),

@@ -72,7 +72,8 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/watch',
-    summary: 'packets, steps of protocols and counts of links for "putnext view", as lines of JSON',
+    summary:
+      'packets, steps of protocols and counts of links for "putnext view", as lines of JSON; ?packets=0',
     run: async context => (await import('./watch.ts')).getWatch(context),
   },
   {

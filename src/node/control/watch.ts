@@ -12,14 +12,14 @@ const REPORT_MS = 100
 const watches = new Map<string, { readonly node: Node; readonly sendPlumbing: () => void }>()
 let nextId = 1
 
-export async function getWatch({ node, response, signal }: ControlContext): Promise<void> {
+export async function getWatch({ node, url, response, signal }: ControlContext): Promise<void> {
   const id = String(nextId++)
   const sink: EntrySink = entries => {
     if (!response.writableEnded) response.write(entries.map(entry => `${JSON.stringify(entry)}\n`).join(''))
   }
   // An early watch may write at once.
   response.setHeader('content-type', 'application/x-ndjson').setHeader('putnext-watch', id)
-  const watch = openWatch(node, sink)
+  const watch = openWatch(node, sink, url.searchParams.get('packets') !== '0')
   // While the reader is behind, entries wait in the watch, whose budgets bound them.
   const ifRead = (send: () => void): void => void (response.writableNeedDrain || send())
   const report = (): void => ifRead(() => watch.report())

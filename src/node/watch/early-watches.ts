@@ -28,14 +28,15 @@ export function watchEarly(node: WatchedNode, count: number): void {
 }
 
 /** Takes over an early watch, or begins a new one. @throws StackError `ERR_BUSY` */
-export function openWatch(node: WatchedNode, sink: EntrySink): NodeWatch {
+export function openWatch(node: WatchedNode, sink: EntrySink, hasPackets = true): NodeWatch {
   const early = waiting.get(node)?.pop()
   if (early !== undefined) {
     early.sink = sink
+    early.watch.tapPackets(hasPackets)
     if (!node.whole) return early.watch
     // It began before the other processors did, so it lacks them.
     early.watch.report()
     early.watch.close()
   }
-  return new NodeWatch(node, { nowUs: hostNowUs, sink })
+  return new NodeWatch(node, { nowUs: hostNowUs, sink, hasPackets })
 }

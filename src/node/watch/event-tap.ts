@@ -30,11 +30,14 @@ export interface TapOptions {
   readonly hiddenPort: number
   /** Number of the processors that share the node's budgets. */
   readonly processors: number
+  /** False to leave out all packets. Connections and queues are still sampled. */
+  readonly hasPackets?: boolean
   /** Gets each entry at once. If null, they wait for {@link EventTap.take}. */
   readonly promptSink: EntrySink | null
 }
 
 export class EventTap {
+  hasPackets: boolean
   private readonly runtime: Runtime
   readonly options: TapOptions
   private readonly packetBudget: FairBudget
@@ -57,6 +60,7 @@ export class EventTap {
       )
     this.runtime = runtime
     this.options = options
+    this.hasPackets = options.hasPackets ?? true
     this.packetBudget = share(packets, PACKET_FLOWS)
     this.markBudget = share(marks, ROLE_FLOW + 1)
     this.sampler = TcpSampler.of(runtime)
@@ -66,8 +70,9 @@ export class EventTap {
 
   /** @param mp - borrowed */
   packet(link: string, mp: Mblk, isSent: boolean): void {
-    const flow = flowOf(mp, isSent, this.options.hiddenPort)
     if (!isSent) this.sampler?.notice(mp)
+    if (!this.hasPackets) return
+    const flow = flowOf(mp, isSent, this.options.hiddenPort)
     if (flow !== HIDDEN && this.admits(this.packetBudget, flow)) this.keep(link, mp, isSent)
   }
 

@@ -49,6 +49,8 @@ export interface NodeWatchOptions {
   readonly isPrompt?: boolean
   /** The node's TCP port that serves the page. Its packets are left out. Default: that of `services.view`. */
   readonly hiddenPort?: number | undefined
+  /** False to leave out all packets. */
+  readonly hasPackets?: boolean
 }
 
 /** A watch has no timer, so that a simulation runs the same with it: its owner calls {@link report}. */
@@ -71,7 +73,8 @@ export class NodeWatch {
     const { nowUs, sink, isPrompt = false, hiddenPort = node.config?.services.view?.port ?? -1 } = options
     const processors = node.processors?.count ?? 1
     const promptSink = isPrompt && processors === 1 ? sink : null
-    const tapOptions: TapOptions = { node: node.name, nowUs, hiddenPort, processors, promptSink }
+    const { hasPackets = true } = options
+    const tapOptions: TapOptions = { node: node.name, nowUs, hiddenPort, processors, promptSink, hasPackets }
     this.node = node
     this.options = options
     this.probe = StackProbe.of(node)
@@ -103,6 +106,11 @@ export class NodeWatch {
     const own = this.probe.look()
     if (this.others === null) this.passPlumbing(own)
     else void this.others.look(own).then(all => this.passPlumbing(all))
+  }
+
+  /** Begins or ends the tapping of packets. Further processors keep the setting with which the watch began. */
+  tapPackets(hasPackets: boolean): void {
+    this.tap.hasPackets = hasPackets
   }
 
   /** Lets the next reports have the counts and connections that have not changed too, for a new reader. */

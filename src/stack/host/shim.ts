@@ -129,6 +129,12 @@ export interface ShimPacket {
   packetBind(fd: number, index: number): number
   /** Joins a bound socket to a group that shares the frames. @param mode - `PACKET_FANOUT_*` @returns the group */
   packetFanout(fd: number, group: number, mode: number): number
+  /** Replaces the socket's filter. @param program - classic BPF, as an array of `struct sock_filter` */
+  packetFilter(fd: number, program: Uint8Array): number
+  /** Reads one frame. @param origin - gets the index of its interface, and its `PACKET_*` type @returns bytes read */
+  packetReceive(fd: number, bytes: Uint8Array, origin: Int32Array): number
+  /** @returns the frames that passed the filter and found no room, since the last call */
+  packetDropped(fd: number): number
 }
 
 /** Batches for WireGuard. `src/stack/driver/wireguard/carrier.ts` has the words of jobs and trains. */

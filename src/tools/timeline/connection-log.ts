@@ -9,7 +9,6 @@ export const CONNECTIONS_MAX = 1_000
 const QUEUES_MAX = 2_048
 /** Samples that all connections share, and as many for all queues. */
 export const SAMPLES_MAX = 100_000
-const LOOPBACK = /^(127\.|::1$)/
 
 export interface SampledEnd {
   /** Node and port: "n1:7400". */
@@ -26,6 +25,8 @@ export interface SampledConnection {
   readonly ends: [SampledEnd, SampledEnd]
 }
 
+const nameOf = (...ends: string[]): string => `tcp ${ends.sort().join(' ')}`
+
 export class ConnectionLog {
   readonly connections = new Map<string, SampledConnection>()
   private readonly queues = new BoundedMap<string, Series<RateQueueEntry>>(QUEUES_MAX)
@@ -38,8 +39,11 @@ export class ConnectionLog {
   }
 
   add(entry: ConnectionEntry): void {
-    const [local, remote] = [this.endName(entry.node, entry.local), this.endName(entry.node, entry.remote)]
-    const name = `tcp ${[local, remote].sort().join(' ')}`
+    const [local, remote] = [
+      this.lanes.endName(entry.node, entry.local),
+      this.lanes.endName(entry.node, entry.remote),
+    ]
+    const name = nameOf(local, remote)
     const { ends } = this.connections.get(name) ?? this.open(name, local, remote)
     const [own, other] = ends[0].name === local ? ends : [ends[1], ends[0]]
     own.series.samples.push(entry)
@@ -47,6 +51,12 @@ export class ConnectionLog {
     other.bytes = Math.max(other.bytes, entry.received)
     if (ends[1].bytes > ends[0].bytes) ends.reverse()
     if (--this.room === 0) this.thin()
+  }
+
+  /** The latest segment size with which an end sends. */
+  mssOf(from: string, to: string): number | undefined {
+    const sender = this.connections.get(nameOf(from, to))?.ends.find(({ name }) => name === from)
+    return sender?.series.samples.at(-1)?.mss
   }
 
   addQueue(entry: RateQueueEntry): void {
@@ -61,6 +71,13 @@ export class ConnectionLog {
 
   queuesBetween(fromUs: number, untilUs: number): RateQueueEntry[] {
     return [...this.queues.values()].flatMap(series => series.between(fromUs, untilUs))
+  }
+
+  /** The kept samples of all connections and queues, in the order of their times. */
+  allSamples(): (ConnectionEntry | RateQueueEntry)[] {
+    const ends = [...this.connections.values()].flatMap(({ ends }) => ends.flatMap(end => end.series.samples))
+    const queues = [...this.queues.values()].flatMap(series => series.samples)
+    return [...ends, ...queues].sort((a, b) => a.us - b.us)
   }
 
   busiestFirst(): SampledConnection[] {
@@ -83,11 +100,5 @@ export class ConnectionLog {
     if (free() < SAMPLES_MAX / 10)
       for (const series of all) if (series.samples.length > SAMPLES_MAX / all.length / 2) series.thin()
     this.room = free()
-  }
-
-  private endName(node: string, endpoint: string): string {
-    const colon = endpoint.lastIndexOf(':')
-    const address = endpoint.slice(0, colon).replace(/^\[|\]$/g, '')
-    return `${LOOPBACK.test(address) ? node : this.lanes.nameOf(address)}${endpoint.slice(colon)}`
   }
 }

@@ -3,6 +3,8 @@
 import type { Outline } from '../../node/watch/entries.ts'
 import { LAB_LANE } from './answers.ts'
 
+const LOOPBACK = /^(127\.|::1$)/
+
 export class Lanes {
   readonly names: readonly string[]
   private readonly byName: ReadonlyMap<string, number>
@@ -30,5 +32,12 @@ export class Lanes {
   nameOf(address: string): string {
     const lane = this.ofAddress(address)
     return lane === 0 ? address : this.names[lane]!
+  }
+
+  /** Node and port of an end of a connection that `node` has sampled: "n1:7400". */
+  endName(node: string, endpoint: string): string {
+    const colon = endpoint.lastIndexOf(':')
+    const address = endpoint.slice(0, colon).replace(/^\[|\]$/g, '')
+    return `${LOOPBACK.test(address) ? node : this.nameOf(address)}${endpoint.slice(colon)}`
   }
 }

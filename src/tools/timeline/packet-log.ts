@@ -18,7 +18,7 @@ import { ARP, type PacketHead } from './packet/head.ts'
 import { rpcStartOf } from './packet/rpc.ts'
 import { PacketEnds } from './packet-ends.ts'
 import { type FoundSending, Sendings } from './sendings.ts'
-import { Transfers } from './transfers.ts'
+import { type MssLookup, Transfers } from './transfers.ts'
 
 /** Time after which a packet that has not arrived counts as lost, in µs. */
 const LOST_US = 1_000_000
@@ -36,10 +36,10 @@ export class PacketLog {
   /** For each pair of lanes, the id of the second's latest sending that the first has received. */
   private readonly arrived: Float64Array
 
-  constructor({ mode }: Outline, table: EventTable, lanes: Lanes) {
+  constructor({ mode }: Outline, table: EventTable, lanes: Lanes, mssOf: MssLookup) {
     this.table = table
     this.ends = new PacketEnds(table, lanes)
-    this.transfers = new Transfers(table, lanes)
+    this.transfers = new Transfers(table, lanes, mssOf)
     this.sendings = new Sendings(table)
     this.arrived = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())

@@ -24,6 +24,7 @@ import { PacketLog } from './packet-log.ts'
 import { relationsOf, rowsOf } from './rows.ts'
 import { Samples } from './samples.ts'
 import { Selection } from './selection.ts'
+import { SERIES_HEADER, TimeSeries } from './time-series.ts'
 import { explain } from './why.ts'
 
 /** Events of an answer on each side of the one that is asked for. */
@@ -52,7 +53,9 @@ export class Timeline {
     this.outline = outline
     this.table = new EventTable(capacity)
     this.lanes = new Lanes(outline)
-    this.packets = new PacketLog(outline, this.table, this.lanes)
+    this.packets = new PacketLog(outline, this.table, this.lanes, (from, to) =>
+      this.connectionLog.mssOf(from, to),
+    )
     this.named = new MarkNames(this.table, (lane, other) => this.packets.latestFrom(lane, other))
     this.describer = new Describer(this.table, this.lanes, this.packets)
     this.connectionLog = new ConnectionLog(this.lanes)
@@ -143,6 +146,13 @@ export class Timeline {
   /** @param span - the connection's life by default @returns null for a connection without samples */
   plots(name: string, id?: number, span?: SecondsSpan): PlotsAnswer | null {
     return this.connectionReport.plots(name, this.usOf(id), span)
+  }
+
+  /** The kept samples as CSV, in pieces. */
+  *seriesCsv(): Generator<string> {
+    const series = new TimeSeries(this.outline, this.describer.startUs)
+    yield SERIES_HEADER
+    for (const sample of this.connectionLog.allSamples()) yield series.linesOf(sample)
   }
 
   /** The id of the first event from a time on, or of the last one up to it; null for none. */

@@ -38,12 +38,17 @@ interface SegmentRun {
   bytes: number
   /** Lane of the node that makes the segments; 0 while it has reported none. */
   sender: number
-  retransmissions: number
+  /** Number of the retransmitted packets, by their payload's size. A GSO packet stands for several segments. */
+  readonly resent: Map<number, number>
 }
+
+/** @returns the segment size with which an end of a connection sends; undefined if it was not sampled */
+export type MssLookup = (from: string, to: string) => number | undefined
 
 export class Transfers {
   private readonly table: EventTable
   private readonly lanes: Lanes
+  private readonly mssOf: MssLookup
   /** The latest run of each direction, by connection. */
   private readonly runs = new RecentMap<string, (SegmentRun | undefined)[]>(KEPT)
   private readonly bulk = new Map<number, SegmentRun>()
@@ -52,7 +57,8 @@ export class Transfers {
   private readonly incomplete = new WeakSet<SegmentRun>()
   private count = 0
 
-  constructor(table: EventTable, lanes: Lanes) {
+  constructor(table: EventTable, lanes: Lanes, mssOf: MssLookup) {
+    this.mssOf = mssOf
     this.table = table
     this.lanes = lanes
     this.passing = lanes.names.map(() => new Set())
@@ -113,7 +119,10 @@ export class Transfers {
   /** @param number - of a known transfer */
   show(number: number): ShownTransfer {
     const run = this.bulk.get(number)!
-    const { from, to, bytes, retransmissions } = run
+    const { from, to, bytes } = run
+    const mss = this.mssOf(from, to)
+    let retransmissions = 0
+    for (const [size, packets] of run.resent) retransmissions += packets * (mss ? Math.ceil(size / mss) : 1)
     const hasGaps = run.sender === 0 || this.incomplete.has(run)
     return { number, from, to, bytes, retransmissions, hasGaps, seconds: (run.lastUs - run.firstUs) / 1e6 }
   }
@@ -143,7 +152,7 @@ export class Transfers {
       largeEnd: head.sequence,
       bytes: 0,
       sender: 0,
-      retransmissions: 0,
+      resent: new Map(),
     }
   }
 
@@ -156,7 +165,8 @@ export class Transfers {
     run.end = (run.end + gained) | 0
     if (gained > 0 && payloadBytes >= LARGE_BYTES) run.largeEnd = run.end
     if (table.has(place, SENT) && !table.has(place, PASSED_ON)) run.sender ||= lane
-    if (lane === run.sender && table.has(place, REPEATED)) run.retransmissions++
+    if (lane === run.sender && table.has(place, REPEATED))
+      run.resent.set(payloadBytes, (run.resent.get(payloadBytes) ?? 0) + 1)
     run.lastUs = Math.max(run.lastUs, table.columns.us[place]!)
     const passing = this.passing[lane]!
     if (passing.add(run).size > PASSING_MAX) passing.delete(passing.values().next().value!)

@@ -9,6 +9,8 @@ export interface Feed {
   readonly origin: string
   /** Null unless a lab runs. They work only until {@link run} has ended. */
   readonly controls: LabControls | null
+  /** Set to false before {@link run} if no packets and no plumbing are needed. The sink may still get some. */
+  hasPackets?: boolean
   /**
    * Feeds the sink, in an order that no message contradicts, until the entries end or the signal aborts.
    * @param onOutline - called when the lab has changed; the entries then begin anew. Without it the first outline stays

@@ -50,6 +50,15 @@ describe('a simulation as fast as possible', () => {
     expect([...new Set(seconds)].slice(0, 4)).toEqual([0, 1, 2, 3])
   })
 
+  it('taps no packets and no plumbing if they are not wanted', async () => {
+    const simulation = fastSimFeed(chain('sim', '[at 0s: ping a b]'), 2)
+    simulation.hasPackets = false
+    const feed = new FollowedFeed(simulation)
+    await feed.ended
+    expect([...feed.all('packet'), ...feed.all('plumbing')]).toEqual([])
+    expect(feed.all('counts').some(({ packets }) => packets > 0)).toBe(true)
+  })
+
   it('shows the start of each node before the next one starts, so that the page of a large lab moves', async () => {
     const batches: string[][] = []
     await fastSimFeed(chain('sim'), 0).run(

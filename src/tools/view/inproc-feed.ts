@@ -21,7 +21,7 @@ export function inprocFeed(topology: Topology, state: string | null, say: (text:
     controls,
     async run(sink, signal) {
       const watch = new LabWatch(topology)
-      watch.follow(sink)
+      watch.follow(sink, this.hasPackets)
       const reports = setInterval(() => watch.report(), REPORT_MS)
       try {
         const onUp = (lab: InprocLab): void => controls.attach(lab, lab)

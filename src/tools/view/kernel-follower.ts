@@ -17,17 +17,28 @@ import { hostNowUs } from '../../node/watch/host-clock.ts'
 const END_MS = 10_000
 
 /** Resolves when the signal has aborted and the program has ended. Its failure becomes a finding. */
-export async function followKernels(lab: RunningLab, take: EntrySink, signal: AbortSignal): Promise<void> {
+export async function followKernels(
+  lab: RunningLab,
+  take: EntrySink,
+  signal: AbortSignal,
+  hasPackets: boolean,
+): Promise<void> {
   try {
-    await runProbe(lab, take, signal)
+    await runProbe(lab, take, signal, hasPackets)
   } catch (error) {
     const text = `the lab's kernels cannot be watched: ${(error as Error).message}`
     take([{ type: 'finding', us: hostNowUs(), text, isProblem: true }])
   }
 }
 
-async function runProbe(lab: RunningLab, take: EntrySink, signal: AbortSignal): Promise<void> {
+async function runProbe(
+  lab: RunningLab,
+  take: EntrySink,
+  signal: AbortSignal,
+  hasPackets: boolean,
+): Promise<void> {
   const probe = [compiledFile('view/kernel-probe.js'), lab.name, resolve(dirname(lab.directory.path))]
+  if (!hasPackets) probe.push('--no-packets')
   const [program, ...args] = [...enterCommand(lab.name, lab.summary().holder), process.execPath, ...probe]
   // Detached, so that Ctrl-C reaches only this process.
   const child = spawn(program!, args, { detached: true })

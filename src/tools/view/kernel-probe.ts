@@ -1,6 +1,7 @@
 /**
  * A program that writes the entries of a lab's kernels, a list on each line: their counts and connections, and the
- * packets of kernel hosts. Its arguments are the lab and the state directory. It ends when its input does.
+ * packets of kernel hosts. Its arguments are the lab, the state directory and optionally `--no-packets`. It ends when
+ * its input does.
  */
 
 import { RunningLab } from '../../lab/running-lab.ts'
@@ -10,13 +11,13 @@ import { StackError } from '../../stack/base/errors.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { HostTap } from './host-tap.ts'
 import { kernelSampler } from './kernel-connections.ts'
-import { devicesOf, KernelCounts } from './kernel-counts.ts'
+import { KernelCounts } from './kernel-counts.ts'
 import { VIEW_PORT } from './service/declaration.ts'
 
 const PACKETS_MS = 100
 const COUNTS_MS = 250
 
-const [name, state] = process.argv.slice(2)
+const [name, state, option] = process.argv.slice(2)
 const lab = new RunningLab(name!, loadShim(), state)
 const { nodes } = lab.topology
 const view = nodes.map(({ services }) => services['view']).find(Boolean) as { port?: number } | undefined
@@ -44,12 +45,6 @@ function openTap(node: string): HostTap | StackError {
   }
 }
 
-const framesOf = (node: string, names: readonly string[]): number =>
-  [...devicesOf(lab, node)].reduce(
-    (sum, [name, { sent, received }]) => sum + (names.includes(name) ? sent.packets + received.packets : 0),
-    0,
-  )
-
 /** Follows a host also into a new namespace, which lacks its links at first. */
 function tapHost(node: string): void {
   let tap = openTap(node)
@@ -58,7 +53,7 @@ function tapHost(node: string): void {
   report(PACKETS_MS, () => {
     if (tap instanceof StackError) tap = openTap(node)
     if (tap instanceof StackError) return []
-    const entries = tap.take(names => framesOf(node, names))
+    const entries = tap.take()
     if (tap.isOutdated) {
       tap.close()
       tap = openTap(node)
@@ -72,4 +67,4 @@ process.stdout.on('error', () => process.exit())
 report(PACKETS_MS, kernelSampler(lab, hiddenPort))
 const counts = new KernelCounts(lab)
 report(COUNTS_MS, () => counts.read(hostNowUs()))
-for (const { name, kind } of nodes) if (kind === 'linux') tapHost(name)
+if (option !== '--no-packets') for (const { name, kind } of nodes) if (kind === 'linux') tapHost(name)

@@ -52,6 +52,7 @@ const finding = (text: string, isProblem = false): FindingEntry[] => [
 
 export class NamespaceFeed implements Feed {
   outline: Outline
+  hasPackets = true
   readonly origin = 'namespaces'
   readonly controls: LabControls
   private readonly pings = new PagePings()
@@ -110,7 +111,10 @@ export class NamespaceFeed implements Feed {
     const ended = new AbortController()
     setMaxListeners(0, ended.signal)
     const followed = [...this.followers.values()].map(follower => follower.run(ended.signal))
-    followed.push(followKernels(lab, take, ended.signal), cable.run(lab.directory, merger.take, ended.signal))
+    followed.push(
+      followKernels(lab, take, ended.signal, this.hasPackets),
+      cable.run(lab.directory, merger.take, ended.signal),
+    )
     try {
       for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {
         const us = hostNowUs()
@@ -152,6 +156,7 @@ export class NamespaceFeed implements Feed {
   private followerOf(node: string, faults: JournalFaults, take: EntrySink): WatchFollower {
     return new WatchFollower(this.clientOf(node), {
       take: entries => take(entries.map(countedOnce)),
+      hasPackets: this.hasPackets,
       shouldRun: () => !faults.isDead(node),
       onLost: isOrderly => faults.hungUp(node, isOrderly ? 'stop' : 'kill', hostNowUs()),
       onUnreachable: ({ message }) => take(finding(`${node} cannot be watched: ${message}`, true)),

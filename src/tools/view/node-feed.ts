@@ -39,7 +39,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
       },
       setPace: refusePace,
     },
-    async run(sink, signal) {
+    async run(this: Feed, sink, signal) {
       let isLost = false
       const show = (action: string): void => {
         isLost = action !== 'start'
@@ -47,6 +47,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
       }
       follower = new WatchFollower(client, {
         take: sink,
+        hasPackets: this.hasPackets,
         shouldRun: () => true,
         onConnected: () => void (isLost && show('start')),
         onLost: isOrderly => show(isOrderly ? 'stop' : 'kill'),

@@ -33,8 +33,9 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
       setPace: given => (mode === 'sim' ? send('/pace', given) : refusePace()),
     },
     async run(sink, signal) {
+      const method = this.hasPackets === false ? 'POST' : 'GET'
       try {
-        for await (const news of client.follow<Partial<LabNews>>('GET', '/watch', undefined, signal)) {
+        for await (const news of client.follow<Partial<LabNews>>(method, '/watch', undefined, signal)) {
           if (news.entries === undefined)
             throw new StackError('ERR_NOT_SUPPORTED', `an older Putnext runs the lab ${topology.name}`, {
               hint: 'take it down, and bring it up again',

@@ -1,6 +1,6 @@
 /**
- * Writes a recording; gzipped if its name ends with `.gz`. Its last line gets its line end only when the recording is
- * closed, which shows a reader that it is complete.
+ * Writes a recording, or its time series if the name ends with `.csv`; gzipped after a further `.gz`. Its last line
+ * gets its line end only when the file is closed, which shows a reader that it is complete.
  */
 import { once } from 'node:events'
 import { createWriteStream, openSync } from 'node:fs'
@@ -12,11 +12,15 @@ import type { EntrySink, Outline } from '../../node/watch/entries.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { writeError } from '../../stack/host/write-error.ts'
 import { entryLines, headerLine } from '../timeline/recording.ts'
+import { SERIES_HEADER, TimeSeries } from '../timeline/time-series.ts'
 
 /** Most bytes that wait for the disk; beyond this the recording ends. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
+export const isSeriesFile = (path: string): boolean => /\.csv(\.gz)?$/i.test(path)
+
 export class RecordingFile {
+  /** Entries that were written. Time series have only the samples. */
   entries = 0
   /** Time between the first entry and the latest, in seconds. */
   seconds = 0
@@ -24,6 +28,7 @@ export class RecordingFile {
   /** Lines of this turn of the event loop, which are written together. */
   private lines = ''
   private readonly path: string
+  private readonly series: TimeSeries | null
   private readonly input: Transform
   private readonly written: Promise<void>
   private readonly failure = new AbortController()
@@ -31,6 +36,7 @@ export class RecordingFile {
   /** @throws StackError; see {@link writeError} */
   constructor(path: string, outline: Outline) {
     this.path = path
+    this.series = isSeriesFile(path) ? new TimeSeries(outline) : null
     let fd: number
     try {
       fd = openSync(path, 'w', 0o644)
@@ -42,7 +48,7 @@ export class RecordingFile {
     this.written = pipeline(this.input, createWriteStream(path, { fd })).catch(error =>
       this.failure.abort(error),
     )
-    this.input.write(headerLine(outline).trimEnd())
+    this.input.write((this.series === null ? headerLine(outline) : SERIES_HEADER).trimEnd())
   }
 
   /** Aborted when the file takes no more. */
@@ -55,9 +61,11 @@ export class RecordingFile {
     if (last === undefined || this.failed.aborted) return
     this.firstUs ??= entries[0]!.us
     this.seconds = Math.max(this.seconds, (last.us - this.firstUs) / 1e6)
-    this.entries += entries.length
+    const { series } = this
+    const samples = series && entries.map(entry => series.linesOf(entry)).filter(lines => lines !== '')
+    this.entries += (samples ?? entries).length
     if (this.lines === '') void setImmediate().then(() => this.write())
-    this.lines += entryLines(entries)
+    this.lines += samples?.join('') ?? entryLines(entries)
   }
 
   private write(): void {
@@ -83,7 +91,7 @@ export class RecordingFile {
     const reason = cause.code === 'ENOSPC' || cause.code === 'EDQUOT' ? 'the disk is full' : cause.message
     throw new StackError('ERR_HOST', `the recording ${this.path} ends early: ${reason}`, {
       cause,
-      hint: '"putnext view" shows the part that was written; a name that ends with .gz needs less room',
+      hint: `${this.series === null ? '"putnext view" shows the part that was written; ' : ''}a name that ends with .gz needs less room`,
     })
   }
 }

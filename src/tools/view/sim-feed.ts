@@ -31,10 +31,10 @@ function start(
   topology: Topology,
   sink: EntrySink,
   say: (text: string) => void,
-  site?: LabSite,
+  { site, hasPackets }: { site?: LabSite | undefined; hasPackets?: boolean | undefined },
 ): Promise<Simulation> {
   const watch = new LabWatch(topology)
-  watch.follow(sink)
+  watch.follow(sink, hasPackets)
   return Simulation.start(topology, { say, watch, ...(site && { sockets: site.sockets }) })
 }
 
@@ -43,7 +43,7 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
   const { pace = 1, state, say = () => {} } = options
   const controls = new OwnControls('sim', pace)
   const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
-    const simulation = await start(topology, sink, say, site)
+    const simulation = await start(topology, sink, say, { site })
     await site?.up(simulation)
     simulation.concludeAtEnd()
     controls.attach(simulation, simulation.lab)
@@ -77,7 +77,7 @@ export function fastSimFeed(
     ...describe(topology),
     controls: null,
     async run(sink, signal) {
-      const simulation = await start(topology, sink, () => {})
+      const simulation = await start(topology, sink, () => {}, { hasPackets: this.hasPackets })
       let ms = 0
       const runTo = async (endMs: number): Promise<void> => {
         for (; ms < endMs && !signal.aborted; await hasRoom()) {

@@ -14,6 +14,7 @@ const FAILURES_REPORTED = 200
 
 export interface FollowerEvents {
   readonly take: EntrySink
+  readonly hasPackets?: boolean | undefined
   /** False while the node is known to be dead. */
   shouldRun(): boolean
   onConnected?(): void
@@ -55,7 +56,7 @@ export class WatchFollower {
   }
 
   private async follow(signal: AbortSignal): Promise<undefined> {
-    this.watch = await this.client.watch(signal)
+    this.watch = await this.client.watch(signal, this.events.hasPackets)
     this.request(false)
     this.events.onConnected?.()
     for await (const entry of this.watch.entries) {
@@ -75,7 +76,7 @@ export class WatchFollower {
 
   /** Asks the node to add its plumbing to its entries. */
   lookAtPlumbing(): void {
-    if (this.watch === null || this.isLooking) return
+    if (this.watch === null || this.isLooking || this.events.hasPackets === false) return
     this.isLooking = true
     const done = (): void => {
       this.isLooking = false

@@ -1,11 +1,34 @@
 /** `putnext lab record`. */
-import { RecordingFile } from '../../view/recording-file.ts'
+import type { EntrySink } from '../../../node/watch/entries.ts'
+import { isSeriesFile, RecordingFile } from '../../view/recording-file.ts'
 import type { CommandRun } from '../command.ts'
-import { EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { WorkloadReports } from '../lab/workloads.ts'
 import { findFeed } from './find-feed.ts'
 
 const PROGRESS_MS = 200
+
+/** Reports the problems that a recording would show, and for which time series have no row. */
+class SeriesFaults {
+  hasFailed = false
+  private readonly warn: (text: string) => void
+  private readonly crowded = new Set<string>()
+
+  constructor(warn: (text: string) => void) {
+    this.warn = warn
+  }
+
+  readonly take: EntrySink = entries => {
+    for (const entry of entries)
+      if (entry.type === 'finding' && entry.isProblem) {
+        this.hasFailed = true
+        this.warn(entry.text)
+      } else if (entry.type === 'connection' && entry.isPartial && !this.crowded.has(entry.node)) {
+        this.crowded.add(entry.node)
+        this.warn(`${entry.node} has many connections, so some may be missing`)
+      }
+  }
+}
 
 export const labRecord: CommandRun = async invocation => {
   const { args, out, signal } = invocation
@@ -23,23 +46,33 @@ export const labRecord: CommandRun = async invocation => {
     return fastSimFeed(topology, seconds, () => file.hasRoom(), judge)
   })
   const file: RecordingFile = new RecordingFile(path, feed.outline)
+  const isSeries = isSeriesFile(path)
+  feed.hasPackets = !isSeries
+  const faults = new SeriesFaults(text => out.warn(text))
+  const take: EntrySink = entries => {
+    if (isSeries) faults.take(entries)
+    file.take(entries)
+  }
   const isLive = feed.controls !== null
   const over = new AbortController()
   const limit = isLive && seconds !== undefined ? setTimeout(() => over.abort(), seconds * 1_000) : undefined
-  const sum = (): string => `${file.entries} entries in ${file.seconds.toFixed(1)} s`
+  const sum = (): string =>
+    `${file.entries} ${isSeries ? 'samples' : 'entries'} in ${file.seconds.toFixed(1)} s`
   const progress = setInterval(() => void (file.entries > 0 && out.progress(sum())), PROGRESS_MS)
   out.note(`recording ${feed.outline.name} to ${path}${isLive ? '; Ctrl-C ends it' : ''}`)
   try {
-    await feed.run(file.take, AbortSignal.any([signal, over.signal, file.failed]))
+    await feed.run(take, AbortSignal.any([signal, over.signal, file.failed]))
   } finally {
     clearTimeout(limit)
     clearInterval(progress)
     out.progressDone()
     await file.close()
   }
+  if (isSeries && file.entries === 0)
+    out.warn('nothing was sampled: no TCP connection was open, and no link has a rate')
   out.report(
     { file: path, entries: file.entries, seconds: file.seconds },
-    `${sum()}; see them with: putnext view ${path}`,
+    isSeries ? sum() : `${sum()}; see them with: putnext view ${path}`,
   )
-  return exitCode
+  return faults.hasFailed ? EXIT_FAILED : exitCode
 }

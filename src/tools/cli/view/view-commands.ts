@@ -61,7 +61,8 @@ export const LAB_RECORD: CommandSpec = {
   summary: 'write all that happens in a lab to a file, for "putnext view"',
   description:
     "A lab that is up is recorded until Ctrl-C, or until it goes down. A lab file whose lab is not up runs in this command's process; in mode sim as fast as possible. " +
-    'A recording has the first bytes of packets, so it may show what programs sent.',
+    'A recording has the first bytes of packets, so it may show what programs sent. ' +
+    'A file that ends with .csv gets only the time series of TCP connections and queues; see docs/reference/recordings.md.',
   arguments: [
     {
       name: 'LAB',
@@ -74,7 +75,7 @@ export const LAB_RECORD: CommandSpec = {
       type: 'string',
       short: 'o',
       value: 'FILE',
-      summary: 'write to FILE; gzipped if it ends with .gz',
+      summary: 'write to FILE; time series if it ends with .csv, gzipped if with .gz',
     },
     seconds: {
       type: 'number',
@@ -88,6 +89,7 @@ export const LAB_RECORD: CommandSpec = {
   },
   examples: [
     { command: 'lab record docs/examples/labs/storm.yaml -o storm.jsonl.gz', text: 'a whole simulation' },
+    { command: 'lab record docs/examples/labs/slow.yaml -o series.csv', text: 'rates, windows and queues' },
     { command: 'lab record pair -o pair.jsonl --seconds 60', text: 'a minute of a lab that is up' },
   ],
   load: async () => (await import('./lab-record.ts')).labRecord,

@@ -106,6 +106,37 @@ describe('lab record', () => {
     expect((await page.stop()).stderr).toContain('left out 2 lines')
   })
 
+  it('writes the time series that the page exports, whose rate and round trip are those of the link', async () => {
+    const [file, csv, recording] = ['flow.yaml', 'flow.csv', 'flow.jsonl'].map(name => join(folder, name))
+    writeFileSync(
+      file!,
+      `version: 1\nname: flow\nmode: sim\nnodes: {a: , b: {services: [iperf]}}
+links: [{name: dsl, endpoints: [a, b], impair: {rate: 1mbit, delay: 20ms, limit: 5}}]
+events: [at 0s: iperf a b for=3s]`,
+    )
+    for (const path of [csv, recording])
+      expect(await runLine(PROGRAM, `lab record ${file} -o ${path}`, { env })).toMatchObject({ code: 0 })
+    const [header, ...rows] = readFileSync(csv!, 'utf8').trimEnd().split('\n')
+    expect(header).toBe('seconds,kind,name,node,metric,value')
+    const valuesOf = (pattern: RegExp): number[] =>
+      rows.filter(row => pattern.test(row)).map(row => Number(row.split(',')[5]))
+    const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1]!
+    expect(median(valuesOf(/^[12].*,tcp,a:\d+->b:5201,a,bits_per_second/)) / 1e6).toBeCloseTo(0.95, 1)
+    expect(median(valuesOf(/^[12].*,queue,dsl,a,bits_per_second/)) / 1e6).toBeCloseTo(1, 1)
+    expect(median(valuesOf(/^[12].*,a,rtt_ms/))).toSatisfy((ms: number) => ms > 52 && ms < 115)
+    const drops = Math.max(...valuesOf(/,dsl,a,drops/))
+    expect(drops).toBeGreaterThan(0)
+    expect(Math.max(...valuesOf(/,a,retransmits/))).toBe(drops)
+
+    const page = await show(`view ${recording}`)
+    await page.when(({ extent }) => extent.seconds >= Number.parseFloat(rows.at(-1)!))
+    const exported = await (await fetch(`http://127.0.0.1:${page.port}/api/series`)).text()
+    expect(exported.trimEnd().split('\n').sort()).toEqual([header, ...rows].sort())
+
+    const cutShort = await runLine(PROGRAM, `lab record ${file} --seconds 0.5 -o ${csv}`, { env })
+    expect(cutShort).toMatchObject({ code: 1, stderr: expect.stringContaining('iperf') })
+  })
+
   it('ends a lab that runs after its seconds', async () => {
     const said = await runLine(PROGRAM, `lab record ${lab} --seconds 0.05 -o ${join(folder, 'live.jsonl')}`, {
       env,

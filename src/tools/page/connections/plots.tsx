@@ -28,6 +28,10 @@ function zoomIn(span: SecondsSpan): void {
   zoomTo((span[0] + moment) / 2, (span[1] + moment) / 2)
 }
 
+function saveSeries(): void {
+  Object.assign(document.createElement('a'), { href: 'api/series', download: 'series.csv' }).click()
+}
+
 function Position({ span }: { readonly span: SecondsSpan }): VNode {
   const seconds = momentIn(span)
   const step = (event: KeyboardEvent): void => {
@@ -107,6 +111,9 @@ export function Plots(): VNode {
           </button>
           <button type="button" onClick={showPackets}>
             Packets
+          </button>
+          <button type="button" title="The samples of all connections and queues" onClick={saveSeries}>
+            Save as CSV
           </button>
         </span>
         <p

@@ -102,6 +102,11 @@ async function answer(
     const question = async (): Promise<unknown> =>
       parseJson(request.method === 'GET' ? (parameters.get('q') ?? '{}') : await bodyOf(request))
     if (name === 'GET /api/capture') return await sendCapture(shown(), await question(), response)
+    if (name === 'GET /api/series')
+      return await pipeline(
+        shown().timeline.seriesCsv(),
+        response.writeHead(200, { 'content-type': 'text/csv; charset=utf-8' }),
+      )
     const route = ROUTES[name]
     if (route === undefined) throw new StackError('ERR_NOT_FOUND', `the page has no ${name.slice(0, 80)}`)
     send(response, 200, 'application/json', JSON.stringify((await route(shown(), await question())) ?? null))

@@ -1,0 +1,217 @@
+/** The timeline, `connections`, captures and the statistics of TCP itself count the same packets. */
+import { spawn } from 'node:child_process'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { hostFrames } from '../../src/lab/netns/hosts/frames.ts'
+import { RunningLab } from '../../src/lab.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
+import type { EventEntry, PacketEntry } from '../../src/node/watch/entries.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
+import { PacketHead } from '../../src/tools/timeline/packet/head.ts'
+import { Timeline } from '../../src/tools/timeline/timeline.ts'
+import { HostTap } from '../../src/tools/view/host-tap.ts'
+import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
+import { outlineOf } from '../../src/tools/view/outline.ts'
+import { FollowedFeed } from '../support/followed-feed.ts'
+import { until } from '../support/until.ts'
+import { run, temporaryState } from './host-state.ts'
+
+const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
+const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+
+const TEXT = `version: 1
+name: pncounts
+nodes:
+  n1: { services: [discard] }
+  host: { kind: linux, exec: ['ip link set eth0 address 02:00:00:00:00:77'] }
+links: [{ endpoints: [n1, host], impair: { rate: 20mbit, delay: 3ms, limit: 8 } }]
+`
+const MSS = 1448
+const BYTES = 200 * MSS
+/** Sends its data when that of the stack begins, so that no handshake meets a full queue. */
+const PROGRAM = `const out = net.connect(9, process.argv[1])
+net.createServer(one => one.once('data', () => out.write(Buffer.alloc(${BYTES}))).resume()).listen(5000)`
+const ETHER_BYTES = 14
+
+const headOf = ({ head, bytes }: PacketEntry): PacketHead =>
+  new PacketHead(Buffer.from(head, 'base64'), bytes)
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
+/** TCP counts each segment of a GSO packet. */
+const segmentsIn = (heads: readonly PacketHead[]): number =>
+  sum(heads.filter(head => head.isTcp).map(head => Math.max(1, Math.ceil(head.payloadBytes / MSS))))
+
+describe.skipIf(reason !== '')(titled('counts of a lab in namespaces', reason), () => {
+  let folder: ReturnType<typeof temporaryState>
+  let lab: RunningLab
+  const putnext = (...words: string[]) =>
+    run('env', [`PUTNEXT_STATE_DIR=${folder.path}/s`, process.execPath, CLI, ...words])
+  const ON_HOST = ['netns', 'exec', 'pncounts-host']
+  const addressOf = (node: string): string =>
+    outlineOf(lab.topology).nodes.find(({ name }) => name === node)!.addresses[0]!
+
+  function kernelStatistics(): Record<string, number> {
+    const [names, values] = run('ip', [...ON_HOST, 'grep', '^Tcp:', '/proc/net/snmp'])
+      .text.split('\n')
+      .map(line => line.split(' '))
+    return Object.fromEntries(names!.map((name, at) => [name, Number(values![at])]))
+  }
+
+  /** @returns the IP packets that `putnext capture host` would write, in a list that grows */
+  function captureHost(): PacketHead[] {
+    const [socket, frame] = [hostFrames(lab, 'host'), Buffer.alloc(70_000)]
+    const heads: PacketHead[] = []
+    socket.open('eth0', '', 10 * 1024 * 1024, frame)
+    socket.on('packet', (length: number) => {
+      heads.push(new PacketHead(Buffer.from(frame.subarray(ETHER_BYTES, length)), length - ETHER_BYTES))
+    })
+    onTestFinished(() => socket.close())
+    return heads
+  }
+
+  async function captureStack(client: ControlClient): Promise<() => PacketHead[]> {
+    const chunks: Buffer[] = []
+    const response = await client.capture({ stream: 'tun0' })
+    response.on('data', chunk => chunks.push(chunk)).on('error', () => {})
+    onTestFinished(() => void response.destroy())
+    return () => readPcapng(Buffer.concat(chunks)).packets.map(one => new PacketHead(one.bytes, one.original))
+  }
+
+  beforeAll(() => {
+    folder = temporaryState()
+    writeFileSync(join(folder.path, 'lab.yaml'), TEXT)
+    expect(putnext('lab', 'up', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
+    lab = new RunningLab('pncounts', shim!, join(folder.path, 's'))
+  })
+
+  afterAll(() => {
+    putnext('lab', 'prune', '--all')
+    folder.remove()
+  })
+
+  it('agree for a stack and for a kernel host with its own MAC address, on a link that drops', async () => {
+    const [n1, host] = [new ControlClient(lab.directory.socket('n1')), addressOf('host')]
+    const feed = new FollowedFeed(new NamespaceFeed(lab))
+    await feed.one('mark', ({ node }) => node === 'host')
+    await feed.one('plumbing', ({ node }) => node === 'n1')
+    const [ofHost, ofStack] = [captureHost(), await captureStack(n1)]
+    const shown = (node: string, isSent: boolean): PacketHead[] =>
+      feed.all('packet').flatMap(one => (one.node === node && one.isSent === isSent ? headOf(one) : []))
+    const senderOf = (node: string) =>
+      feed.all('connection').findLast(one => one.node === node && /:(9|5000)$/.test(one.remote))
+
+    /** Packets keep their order. So once each list has the answer to a second ping, it has all earlier traffic. */
+    let markerBytes = 100
+    async function settle(): Promise<void> {
+      const size = ++markerBytes + 28
+      for (const bytes of [56, markerBytes])
+        await until(
+          () => run('ip', [...ON_HOST, 'ping', '-c1', '-W5', `-s${bytes}`, addressOf('n1')]).code === 0,
+        )
+      const hasAnswer = (heads: PacketHead[]): boolean =>
+        heads.some(one => one.size === size && one.destination === host)
+      await until(() => [shown('host', false), shown('n1', true), ofHost, ofStack()].every(hasAnswer))
+    }
+
+    async function count(): Promise<Record<string, Record<string, number>>> {
+      await settle()
+      const [kernel, stack] = [kernelStatistics(), (await n1.counters())['tcp']!]
+      const timeline = new Timeline(outlineOf(lab.topology))
+      timeline.add(feed.entries)
+      const transfers = timeline
+        .rows({ opened: [], kinds: ['packet'] })
+        .events.flatMap(one => one.transfer ?? [])
+      const resentBy = (node: string) => ({
+        timeline: sum(transfers.map(one => (one.from.startsWith(node) ? one.retransmissions : 0))),
+        connections: senderOf(node)!.retransmits,
+      })
+      const toHost = (heads: PacketHead[]): PacketHead[] =>
+        heads.filter(one => one.isTcp && one.destination === host)
+      const fromHost = (heads: PacketHead[]): PacketHead[] =>
+        heads.filter(one => one.isTcp && one.source === host)
+      return {
+        'retransmitted by the host': { ...resentBy('host'), tcp: kernel['RetransSegs']! },
+        'retransmitted by the stack': { ...resentBy('n1'), tcp: stack['retransmitted-segments']! },
+        'sent by the host': {
+          timeline: segmentsIn(shown('host', true)),
+          tcp: kernel['OutSegs']! + kernel['RetransSegs']!,
+        },
+        'sent by the stack': {
+          timeline: segmentsIn(shown('n1', true)),
+          capture: segmentsIn(toHost(ofStack())),
+          tcp: stack['segments-out']!,
+        },
+        'received by the host': {
+          timeline: toHost(shown('host', false)).length,
+          capture: toHost(ofHost).length,
+          tcp: kernel['InSegs']!,
+        },
+        'received by the stack': {
+          timeline: segmentsIn(shown('n1', false)),
+          capture: segmentsIn(fromHost(ofStack())),
+          // The host's capture has the packets that the link did not drop.
+          captureOfHost: segmentsIn(fromHost(ofHost)),
+        },
+      }
+    }
+
+    const program = spawn('ip', [...ON_HOST, process.execPath, '-e', PROGRAM, addressOf('n1')], {
+      stdio: 'ignore',
+    })
+    onTestFinished(() => void program.kill())
+    await until(() => senderOf('host')?.state === 'ESTABLISHED')
+    const { socket } = await n1.openStream({ to: host, toPort: 5000 })
+    onTestFinished(() => void socket.on('error', () => {}).destroy())
+    await until(() => senderOf('n1')?.state === 'ESTABLISHED')
+    const before = await count()
+    socket.write(Buffer.alloc(BYTES))
+    await until(() => ['host', 'n1'].every(node => senderOf(node)!.acked >= BYTES))
+    // A program that reads late causes an update of the window.
+    for (const node of ['host', 'n1'])
+      await feed.one('connection', one => one.node === node && one.received >= BYTES && one.unread === 0)
+
+    for (const [what, totals] of Object.entries(await count())) {
+      const grown = Object.entries(totals).map(
+        ([source, total]) => [source, total - before[what]![source]!] as const,
+      )
+      const [, ofTimeline] = grown[0]!
+      expect.soft(grown, what).toEqual(grown.map(([source]) => [source, ofTimeline]))
+      expect.soft(ofTimeline, what).toBeGreaterThan(0)
+    }
+    expect(feed.all('gap')).toEqual([])
+  })
+
+  it("a host's tap has each datagram once or in a gap, while its link leaves and enters the cable", async () => {
+    const tap = new HostTap(lab, 'host', -1)
+    onTestFinished(() => tap.close())
+    /** The tap reads nothing while this runs. Traffic on the loopback interface must not count. */
+    function send(count: number): { shown: number; leftOut: number } {
+      tap.take()
+      const open = `exec 3>/dev/udp/${addressOf('host')}/9 4>/dev/udp/192.0.2.9/9`
+      const script = `trap '' PIPE; ${open}; for ((i = 0; i < ${count}; i++)); do echo >&3; echo >&4; done; true`
+      expect(run('ip', [...ON_HOST, 'bash', '-c', script]).code).toBe(0)
+      const entries: EventEntry[] = [1, 2, 3, 4].flatMap(() => tap.take())
+      return {
+        shown: entries.filter(one => one.type === 'packet' && one.isSent && headOf(one).destinationPort === 9)
+          .length,
+        leftOut: sum(entries.map(one => (one.type === 'gap' ? one.count : 0))),
+      }
+    }
+    // The stack's kernel drops the datagrams, and sends no errors.
+    run('ip', ['-n', 'pncounts-n1', 'route', 'add', 'blackhole', '192.0.2.9'])
+    const gateway = lab.topology.links[0]!.ends[0]!.addresses[0]!.split('/')[0]!
+    run('ip', ['-n', 'pncounts-host', 'route', 'add', '192.0.2.9', 'via', gateway])
+    const { controls } = new NamespaceFeed(lab)
+    await controls.happen('clear n1--host')
+    expect(send(3)).toEqual({ shown: 3, leftOut: 0 })
+    await controls.happen('impair n1--host loss=100%')
+    expect(send(3)).toEqual({ shown: 3, leftOut: 0 })
+    await controls.happen('impair n1--host delay=3ms')
+    const { shown, leftOut } = send(6_000)
+    expect(leftOut).toBeGreaterThan(0)
+    // The gap may also have a few frames of neighbour discovery.
+    expect(shown + leftOut - 6_000).toSatisfy((more: number) => more >= 0 && more < 20)
+  })
+})
