@@ -114,7 +114,9 @@ describe('packet rules', () => {
     expect(check(nat)).toContain('no packet was changed')
     for (const source of ['"10.1.0.10"', 'a === 0x0a01_000a', 'Buffer.of(10, 1, 0, 10)'])
       expect(() => check(nat, { source })).toThrow('checksum')
-    expect(() => check(nat, { addresses: ['192.0.2.99'] })).toThrow('checksum')
+    expect(() => check(nat, { addresses: ['192.0.2.99'] })).toThrow(
+      /checksum is .*call packet.computeChecksum\(\)/s,
+    )
     expect(() => check({ ...nat, open: () => ({ outside: 0xc0000263 | 0 }) })).toThrow('checksum')
     const onPort = changing((mp, p) => (p.destinationPort === 8_080 ? spoiled(mp) : mp))
     for (const options of [{ ports: [8_080] }, { open: { to: 'web:8080' } }])

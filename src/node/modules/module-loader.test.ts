@@ -45,6 +45,45 @@ describe('node/module-loader', () => {
     })
   })
 
+  it.each([
+    ['null.rate', 'ERR_MODULE_FAULT'],
+    ["options.integer('rate', 1, 9)", 'ERR_BAD_CONFIG'],
+  ])('an error in open names the module, the link, the file and the line: %s', async (mistake, code) => {
+    const kit = new URL('../../stack/packet/index.ts', import.meta.url).pathname
+    const path = write(
+      'inner.mjs',
+      `import { definePacketModule } from '${kit}'`,
+      `export const mine = definePacketModule({ name: 'mine', open: options => ${mistake} })`,
+    )
+    write('outer.mjs', 'export * from "./inner.mjs"')
+    for (const file of ['inner.mjs', 'outer.mjs']) {
+      const links = [{ name: 'w0', driver: 'wire', wire: 'one', modules: ['mine'] }]
+      const config = checkNodeConfig({ version: 1, name: 'n1', modules: [file], links })
+      await expect(Node.start(config, { shim: null, directory })).rejects.toMatchObject({
+        code,
+        message: expect.stringContaining(`(opening the module mine on w0, at ${path}:2)`) as string,
+      })
+    }
+  })
+
+  it("an error in a queue's init names the file and the line", async () => {
+    const path = write(
+      'queue.mjs',
+      "export const slow = { kind: 'queue', name: 'slow', enqueue() {}, dequeue() {},",
+      'init: () => null.rate }',
+    )
+    const links = [
+      {
+        name: 'w0',
+        driver: 'wire',
+        wire: 'one',
+        modules: [{ module: 'impair', options: { rate: '1mbit', queue: 'slow' } }],
+      },
+    ]
+    const config = checkNodeConfig({ version: 1, name: 'n1', modules: ['queue.mjs'], links })
+    await expect(Node.start(config, { shim: null, directory })).rejects.toThrow(`(at ${path}:2)`)
+  })
+
   it('a node whose configuration names such a file does not start, and says the same', async () => {
     write('bad.mjs', '', 'let')
     const config = checkNodeConfig({ version: 1, name: 'n1', modules: ['bad.mjs'] })

@@ -3,11 +3,13 @@
 import { spawnSync } from 'node:child_process'
 import { realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
+import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { checkedQueue, isQueue } from '../../stack/module/impair/disciplines.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
+import { errorLocators } from '../../stack/streams/open-error.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import { defineCongestionControl, isCongestionControl } from '../../stack/transport/congestion/define.ts'
@@ -67,9 +69,16 @@ export async function importFile(
   onImport?.()
   try {
     const exported = await run()
+    const real = realPathOf(path)
+    const inits = Object.values(exported)
+      .filter(isQueue)
+      .map(({ init }) => init)
+      .filter(init => typeof init === 'function')
+    for (const code of [...modulesOf(exported), ...inits])
+      errorLocators.set(code, error => placeOf(error, path, real))
     return {
       path,
-      names: [url, realPathOf(path)],
+      names: [url, real],
       exported,
       whereThrown: error => whereThrown(error, path),
     }
@@ -181,6 +190,20 @@ function lineOf(error: Error, path: string): string | null {
 export function whereThrown(error: unknown, path: string): string {
   const line = error instanceof Error ? lineIn(error.stack ?? '', realPathOf(path)) : null
   return line === null ? path : `${path}:${line}`
+}
+
+/** As {@link whereThrown}, but the module may be written in a file that `path` only imports. */
+function placeOf(error: unknown, path: string, real: string): string {
+  const stack = error instanceof Error ? (error.stack ?? '') : ''
+  const line = lineIn(stack, real)
+  if (line !== null) return `${path}:${line}`
+  for (const [, name, number] of stack.matchAll(
+    /^ +at (?:.*?\()?((?:file:)?\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm,
+  )) {
+    const file = name!.startsWith('file:') ? fileURLToPath(name!) : name!
+    if (!['dist/', 'src/'].some(folder => file.startsWith(PACKAGE_ROOT + folder))) return `${file}:${number}`
+  }
+  return path
 }
 
 function lineIn(text: string, path: string): string | null {

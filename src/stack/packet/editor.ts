@@ -1,7 +1,14 @@
 /** Owns one message at a time, writes its bytes, and mends the checksums that cover them (RFC 1624). */
 
 import { fold, swapSum } from '../base/checksum.ts'
-import { IPPROTO_ICMP, IPPROTO_TCP, IPPROTO_UDP, IPV4_CHECKSUM, UDP_CSUM_OFFSET } from '../base/wire.ts'
+import {
+  IPPROTO_ICMP,
+  IPPROTO_TCP,
+  IPPROTO_UDP,
+  IPV4_CHECKSUM,
+  UDP_CSUM_OFFSET,
+  UDP_LENGTH,
+} from '../base/wire.ts'
 import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
 import {
   adjmsg,
@@ -84,6 +91,42 @@ export class PacketEditor extends PacketReader {
     this.store(csumStart + csumOffset, sum === 0 && csumOffset === UDP_CSUM_OFFSET ? 0xffff : sum)
     this.message.offload &= ~OFFLOAD_CSUM_NEEDED
     return true
+  }
+
+  /**
+   * Parses the headers again, and computes the checksums of TCP, UDP or ICMP and of IPv4's header from the bytes.
+   * A sum that was left to the device stays so.
+   * @returns false for a fragment, a quote, a malformed packet or another protocol, or if it was dropped
+   */
+  computeChecksum(): boolean {
+    if (this.message === null || this.read(this.message, this.etherType >= 0) !== null) return false
+    if (this.isFragment || this.checksumAt < 0 || this.finalDestinationAt < 0) return false
+    const { networkAt, transportAt, checksumAt } = this
+    // A tunnel's sum covers that of the packet inside, so the inner one must be finished first.
+    const isOwn = this.message.csumStart === transportAt && !this.isIcmp
+    if (!(isOwn || this.finishChecksum()) || !this.writable()) return false
+    const mp = this.message
+    const isUdp = this.protocol === IPPROTO_UDP
+    const length = isUdp ? this.u16(transportAt + UDP_LENGTH) : this.end - transportAt
+    this.store(checksumAt, this.pseudoHeaderSum(mp, length))
+    if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0) mp.csumOffset = checksumAt - transportAt
+    else {
+      const sum = sumMessage(mp, transportAt, length) ^ 0xffff
+      this.store(checksumAt, sum === 0 && isUdp ? 0xffff : sum)
+    }
+    mp.offload &= ~OFFLOAD_CSUM_VALID
+    if (this.family === 4) {
+      this.store(networkAt + IPV4_CHECKSUM, 0)
+      this.store(networkAt + IPV4_CHECKSUM, sumMessage(mp, networkAt, transportAt - networkAt) ^ 0xffff)
+    }
+    return true
+  }
+
+  private pseudoHeaderSum(mp: Mblk, length: number): number {
+    if (this.protocol === IPPROTO_ICMP) return 0
+    const size = this.destinationAt - this.sourceAt
+    const addresses = sumMessage(mp, this.sourceAt, size) + sumMessage(mp, this.finalDestinationAt, size)
+    return fold(addresses + this.protocol + length)
   }
 
   /** Writes any byte, and mends the checksums that cover it. The headers are not parsed again. */

@@ -1,5 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { allocb, dupmsg, esballoc, freemsg, type Mblk, OFFLOAD_CSUM_VALID } from '../streams/index.ts'
+import {
+  allocb,
+  dupmsg,
+  esballoc,
+  freemsg,
+  type Mblk,
+  OFFLOAD_CSUM_NEEDED,
+  OFFLOAD_CSUM_VALID,
+} from '../streams/index.ts'
 import { flat, makeTestRuntime } from '../streams/testing/index.ts'
 import {
   buildFragments,
@@ -327,4 +335,62 @@ it('drops with the reason no-memory when the arena is exhausted', () => {
   const quoted = packet.quoted!
   expect([quoted.setSource(OTHER), packet.dropped, quoted.hopLimit]).toEqual([false, 'no-memory', -1])
   for (const mp of all) freemsg(mp)
+})
+
+describe('computeChecksum', () => {
+  /** The sum of RFC 1071 over the pseudo-header of a packet without options, and over its transport's bytes if `isFinished`. */
+  function plainSum(bytes: Uint8Array, protocol: number, isFinished: boolean): number {
+    const [from, at] = bytes[0]! >> 4 === 4 ? [12, 20] : [8, 40]
+    const length = bytes.length - at
+    const pseudo = protocol === 1 ? [] : [...bytes.subarray(from, at), 0, protocol, length >> 8, length & 255]
+    const all = [...pseudo, ...(isFinished ? bytes.subarray(at) : [])]
+    return all.reduce((sum, byte, i) => sum + (i % 2 === 0 ? byte << 8 : byte), 0) % 0xffff
+  }
+
+  it('makes the sums of NAT64 in both directions, in any chain', () => {
+    const kinds = [{ tcp: {} }, { udp: {} }, { icmp: { type: 8 } }]
+    for (const [from, to] of [
+      [V4, V6],
+      [V6, V4],
+    ] as const)
+      for (const kind of kinds)
+        for (const checksum of 'icmp' in kind ? (['wrong'] as const) : (['finished', 'unfinished'] as const))
+          for (const cut of [1, 27, 47]) {
+            packet.open(
+              buildMessage(arena, { ...from, ...kind, payload: 'an odd number of bytes.', checksum }, [cut]),
+            )
+            const protocol = packet.isIcmp ? (to === V4 ? 1 : 58) : packet.protocol
+            popHeaders(packet, packet.transportAt)
+            pushIp(packet, packetAddress(to.source), packetAddress(to.destination), protocol)
+            expect([packet.computeChecksum(), packet.message!.offload]).toEqual([true, 0])
+            const bytes = Buffer.from(taken(), 'hex')
+            expect(plainSum(bytes, protocol, true)).toBe(0)
+            expect(hex(bytes.subarray(-23))).toBe(hex(Buffer.from('an odd number of bytes.')))
+          }
+  })
+
+  it('mends wrong, absent and zero sums, with the last hop of a route, and spares shared bytes', () => {
+    const routed = { ...V4, ipOptions: [131, 7, 4, 10, 9, 9, 9], ethernet: {}, udp: {}, payload: 3 }
+    const direct = buildPacket({ ...routed, destination: '10.9.9.9' })
+    const wanted = Buffer.concat([buildPacket(routed).subarray(0, -11), direct.subarray(-11)])
+    for (const checksum of ['wrong', 'none'] as const)
+      expectChange({ ...routed, checksum }, () => packet.computeChecksum(), wanted, true)
+    const sum = buildPacket({ ...V6, udp: {}, payload: new Uint8Array(2) }).subarray(46, 48)
+    const zero = { ...V6, udp: {}, payload: sum }
+    expect(hex(buildPacket(zero).subarray(46, 48))).toBe('ffff')
+    expectChange({ ...zero, checksum: 'wrong' }, () => packet.computeChecksum(), zero)
+  })
+
+  it('leaves an unfinished sum to the device, and refuses a fragment', () => {
+    const mp = buildMessage(arena, { ...V6, tcp: {}, payload: 3_000, gsoSize: 1_000 })
+    const { offload } = mp
+    mp.dblk.bytes[mp.rptr + 8]!++
+    packet.open(mp)
+    expect([packet.computeChecksum(), packet.message!.offload]).toEqual([true, offload | OFFLOAD_CSUM_NEEDED])
+    const bytes = Buffer.from(taken(), 'hex')
+    expect(bytes.readUInt16BE(56)).toBe(plainSum(bytes, 6, false))
+    const [first] = buildFragments({ ...V4, udp: {}, payload: 2_000 }, 1_280)
+    packet.open(buildMessage(arena, first!))
+    expect([packet.computeChecksum(), taken()]).toEqual([false, hex(first!)])
+  })
 })

@@ -23,6 +23,7 @@ import {
   isDriver,
   type LowerInfo,
 } from './module.ts'
+import { locateOpenError } from './open-error.ts'
 import { put, putnext } from './putnext.ts'
 import {
   bcanputnext,
@@ -429,7 +430,7 @@ export class Stream {
       setState(read, info.open(read, options))
     } catch (error) {
       retire(read)
-      throw error
+      throw locateOpenError(info, this.name, error)
     }
     noteOptions(read, options)
     forgetFallen(this, one => one.info.name === info.name)
@@ -466,7 +467,7 @@ export class Stream {
       return read
     } catch (error) {
       retire(read)
-      throw error
+      throw locateOpenError(info, this.name, error)
     }
   }
 

@@ -1,6 +1,7 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/index.ts'
+import { errorLocators } from '../../streams/open-error.ts'
 import { type AnyDiscipline, dropTail, type QueueOptions } from './discipline.ts'
 import { fqCodel } from './fq-codel.ts'
 import { type ImpairOptions, type ImpairSettings, isBuiltinQueue } from './impair-options.ts'
@@ -106,7 +107,9 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
     try {
       chosen.discipline.init(chosen.options)
     } catch (cause) {
-      const text = cause instanceof Error ? cause.message : String(cause)
+      const reason = cause instanceof Error ? cause.message : String(cause)
+      const place = errorLocators.get(chosen.discipline.init)?.(cause)
+      const text = place === undefined ? reason : `${reason} (at ${place})`
       throw new StackError('ERR_BAD_CONFIG', `impair: the queue ${settings.queue} does not start: ${text}`, {
         cause,
       })

@@ -10,6 +10,14 @@ export const SHARED_BYTES_CHANGED =
   'bytes that another holder shares were changed; unshare a block before writing to it'
 export const ON_PURPOSE =
   "if that is intended, declare it in the module: packets: 'spoils', or packets: 'none' if its messages are no IP packets"
+const COMPUTE_ANEW =
+  'after a change that the setters do not mend, such as a new IP header, call packet.computeChecksum()'
+
+/** Advice for a problem that a judge found. The sums of fragments and quotes cannot be computed anew. */
+export const adviceFor = (problem: string): string =>
+  /^(?!after reassembly|in the packet).*checksum is /.test(problem)
+    ? `${COMPUTE_ANEW}\n${ON_PURPOSE}`
+    : ON_PURPOSE
 
 /** Size up to which Ethernet pads a packet, in bytes. */
 const PADDED_BYTES = 46

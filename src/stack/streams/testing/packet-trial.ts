@@ -3,7 +3,7 @@ import { milliseconds } from '../../base/time.ts'
 import { MTU_DEFAULT } from '../../base/wire.ts'
 import { buildMessage } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
-import { ON_PURPOSE, PacketJudge, SHARED_BYTES_CHANGED } from '../../packet/verify/judge.ts'
+import { adviceFor, PacketJudge, SHARED_BYTES_CHANGED } from '../../packet/verify/judge.ts'
 import {
   blocksOf,
   fieldsOf,
@@ -107,7 +107,7 @@ export class PacketTrial {
     for (const way of this.isJudging ? DIRECTIONS : [])
       for (const after of out[way]) {
         const problem = this.problemOf(way, before, after, form)
-        if (problem !== null) throw new Error(`${report(problem, after)}\n${ON_PURPOSE}`)
+        if (problem !== null) throw new Error(`${report(problem, after)}\n${adviceFor(problem)}`)
         if (!after.bytes.equals(bytes)) this.changed++
       }
     return out[direction]

@@ -1,0 +1,16 @@
+/** Adds the place to an error from the `open` of a user's module. Commands and labs show only an error's message. */
+import { StackError } from '../base/errors.ts'
+import type { AnyModule } from './module.ts'
+
+/** For each module and queue's `init` from a file, a function that finds the file and line of an error. */
+export const errorLocators = new WeakMap<object, (error: unknown) => string>()
+
+/** @returns an error that names the module, the stream, the file and the line; `cause` itself if no file is known */
+export function locateOpenError(info: AnyModule, stream: string, cause: unknown): unknown {
+  const locate = errorLocators.get(info)
+  if (locate === undefined) return cause
+  const reason = cause instanceof Error ? cause.message : String(cause)
+  const text = `${reason} (opening the module ${info.name} on ${stream}, at ${locate(cause)})`
+  if (!(cause instanceof StackError)) return new Error(text, { cause })
+  return new StackError(cause.code, text, { cause, ...(cause.hint !== undefined && { hint: cause.hint }) })
+}
