@@ -232,6 +232,9 @@ async function searchLab(): Promise<void> {
   await runAll('lab up @lab.yaml --dry-run', 'lab draw @lab.yaml')
   expect(await run('lab record @lab.yaml --seconds 1 -o @lab.jsonl')).toMatchObject({ code: 0 })
   search('the recording', readFileSync(at('lab.jsonl'), 'latin1'))
+  writeFileSync(at('sweep.yaml'), JSON.stringify({ ...lab, events: [{ 'at 0s': 'ping ca n1 for=1s' }] }))
+  expect(await run('lab sweep @sweep.yaml --seeds 1 -o @sweep')).toMatchObject({ code: 0 })
+  for (const name of readdirSync(at('sweep'))) search(name, readFileSync(at(`sweep/${name}`), 'latin1'))
 }
 
 /** The opener is a script that records its argument. */
