@@ -77,7 +77,7 @@ describe('node/module-loader', () => {
         name: 'w0',
         driver: 'wire',
         wire: 'one',
-        modules: [{ module: 'impair', options: { rate: '1mbit', queue: 'slow' } }],
+        modules: [{ impair: { rate: '1mbit', queue: 'slow' } }],
       },
     ]
     const config = checkNodeConfig({ version: 1, name: 'n1', modules: ['queue.mjs'], links })
