@@ -147,6 +147,10 @@ export class IperfServers {
     test: (port: number, isOwn: boolean) => Promise<IperfFigures>,
   ): Promise<IperfFigures> {
     const node = event.targets[1]!
+    const target = nodeOf(topology, node)
+    // A server admits anyone. Where callers need a certificate, only the lab file may allow that.
+    if ('trust' in target && target.kind === 'stack' && !target.services['iperf'])
+      throw new Error(`${node} has trust, so it needs the service iperf, allowed for anyone`)
     const port = declaredPort(event, topology)
     if (port === null || this.busy.has(node)) return test(FIRST_OWN_PORT + (this.started++ % OWN_PORTS), true)
     this.busy.add(node)

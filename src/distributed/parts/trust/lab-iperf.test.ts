@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest'
+import { parseLab } from '../../../lab/file/lab-file.ts'
+import { simulateLab } from '../../../lab/sim/lab.ts'
+
+it('an iperf event opens a server only on a node without trust', async () => {
+  const text = `version: 1
+name: x
+trust: true
+nodes: { a: , b: { trust: false } }
+links: [a -- b]
+events: [at 0s: iperf b a rate=1mbit, at 0s: iperf a b rate=1mbit]`
+  const { iperf } = await simulateLab(parseLab('f', text, { mode: 'sim' }))
+  expect(iperf.map(({ failed }) => failed)).toEqual([expect.stringContaining('a has trust'), null])
+})
