@@ -67,7 +67,7 @@ export const ALLOWED = {
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const TESTED_ON = {
-  'stack/streams': ['stack/packet', 'stack/transport'],
+  'stack/streams': ['stack/packet'],
   'stack/module': ['stack/driver'],
   'stack/driver': ['stack/inet', 'stack/socket'],
   'stack/socket': ['stack/inet'],

@@ -63,9 +63,6 @@ export class Socket extends NodeSocket {
   #timerMs = 0
   /** The callback of the pending write. */
   #writeDone: Done | null = null
-  /** The chunks of the pending write. */
-  #pieces: readonly WriteChunk[] | null = null
-  #isInEnd = false
   readonly #onWritten = (code: string | null): void => this.#written(code)
 
   /** @throws TypeError with Node's codes for invalid options, or for a kernel descriptor or handle */
@@ -150,54 +147,20 @@ export class Socket extends NodeSocket {
       for (const each of list) bytes += each.length
       state = tcp.write(list, bytes, this.#onWritten)
     }
-    if (state === null) {
-      this.#endBehind(pieces)
-      return done()
-    }
+    if (state === null) return done()
     if (state !== LATER) return done(systemError(state, 'write'))
     this.#writeDone = done
-    this.#pieces = pieces
     handle.lastWaiting = tcp.waitingBytes
   }
 
   #written(code: string | null): void {
     const done = this.#writeDone!
-    const pieces = this.#pieces!
-    this.#writeDone = this.#pieces = null
+    this.#writeDone = null
     if (this.destroyed && !(reportsCanceledWrites && code !== null)) return done(null)
     if (code !== null) return done(systemError(code, 'write'))
     this._unrefTimer()
     if (this._handle !== null) this._handle.lastWaiting = 0
-    this.#endBehind(pieces)
     return done(null)
-  }
-
-  override end(...args: readonly unknown[]): this {
-    // Node writes the last chunk before it sets `writableEnded`.
-    this.#isInEnd = true
-    try {
-      return super.end(...(args as []))
-    } finally {
-      this.#isInEnd = false
-    }
-  }
-
-  /** Lets a connection module get the end together with the last write. Node would shut down only in a later tick. */
-  #endBehind(pieces: readonly WriteChunk[]): void {
-    if (!this.#isInEnd && !this.writableEnded) return
-    const connection = this._handle?.tcp?.connection
-    if (
-      !connection?.stream
-        .instances()
-        .some(({ queue }) => 'kind' in queue.info && queue.info.kind === 'connection')
-    )
-      return
-    if (pieces.reduce((sum, { chunk }) => sum + chunk.length, 0) < this.writableLength) return
-    try {
-      connection.shutdown()
-    } catch {
-      // No block is left. Node's own shutdown follows, and retries.
-    }
   }
 
   // ---- the idle timer

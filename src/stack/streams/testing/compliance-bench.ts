@@ -16,8 +16,6 @@ export interface ComplianceOptions {
   readonly message?: (arena: Arena, index: number) => Mblk
   /** False for a module that changes, holds or drops ordinary messages: then only order, bounds and leaks are checked. */
   readonly transparent?: boolean
-  /** For a connection module: options of the other end's instance, or false if that end runs something else. */
-  readonly peer?: unknown
   /** How far to advance the clock for messages that the module delays. Default: 0. */
   readonly patience?: Duration
   /** Addresses and ports on which the module acts, beside those in its options, its state and `source`. */

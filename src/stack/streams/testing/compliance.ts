@@ -9,10 +9,9 @@ import { StackError } from '../../base/errors.ts'
 import { type Duration, seconds } from '../../base/time.ts'
 import type { AnyModule, ModuleInfo } from '../module.ts'
 import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
-import { connectionFunctions, connectionRules } from './compliance-connection.ts'
 import { controlCases } from './compliance-control.ts'
 import { flowCases } from './compliance-flow.ts'
-import { counterCases, lifeCases } from './compliance-life.ts'
+import { lifeCases } from './compliance-life.ts'
 import { distinctFlows, packetRules, treatsBytesAlike } from './compliance-packets.ts'
 import type { TrialFlow } from './packet-flows.ts'
 import { PacketTrial } from './packet-trial.ts'
@@ -37,10 +36,7 @@ export function moduleCompliance(
   makeInfo: () => ModuleInfo<never> | AnyModule,
   options: ComplianceOptions = {},
 ): ComplianceCase[] {
-  const functions = connectionFunctions(makeInfo() as AnyModule)
-  // The general rules have no peer to complete a handshake, and would count a greeting as data.
-  const shakesHands = functions?.has('greet') || functions?.has('isReady')
-  const checks = shakesHands ? counterCases : { ...flowCases, ...controlCases, ...lifeCases }
+  const checks = { ...flowCases, ...controlCases, ...lifeCases }
   const cases = Object.entries(checks).map(([name, check]) => ({
     name,
     run: () => runCheck(makeInfo() as AnyModule, options, check),
@@ -50,32 +46,8 @@ export function moduleCompliance(
       name: `options ${JSON.stringify(bad)} are refused with ERR_BAD_CONFIG, and nothing changes`,
       run: () => runCheck(makeInfo() as AnyModule, options, bench => refuses(bench, bad)),
     })
-  const make = makeInfo as () => AnyModule
-  return [
-    ...cases,
-    ...(functions === null ? packetCases(make, options) : connectionCases(make, options, functions)),
-  ]
+  return [...cases, ...packetCases(makeInfo as () => AnyModule, options)]
 }
-
-function connectionCases(
-  makeInfo: () => AnyModule,
-  options: ComplianceOptions,
-  functions: ReadonlySet<string>,
-): ComplianceCase[] {
-  const sends = ['greet', 'down', 'downEnd'].some(name => functions.has(name))
-  const hasPeer = options.peer !== false && sends && functions.has('up')
-  return Object.entries(connectionRules).map(([name, rule], index) => {
-    const run = (): void => {
-      runCheck(makeInfo(), options, hasPeer ? rule : () => {})
-      if (!hasPeer && index === 0) one.note = NO_PEER
-    }
-    const one: ComplianceCase = { name, run }
-    return one
-  })
-}
-
-const NO_PEER =
-  'its output was not fed into its input: the module works in one direction, or has "peer: false"'
 
 const NOTES = {
   ip: 'no packet was changed; if the module acts only on certain addresses or ports, name them: --address, --port, or "addresses" and "ports" in "compliance"',
