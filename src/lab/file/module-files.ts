@@ -1,11 +1,40 @@
-/** Checks that the user's module files load, before any node is stopped in order to use them. */
+/** The user's module files of a lab. They are loaded once before any node is stopped in order to use them. */
 
 import { isAbsolute } from 'node:path'
 import { checkModules } from '../../node/modules/check-modules.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
-import type { LabNode, Topology } from '../topology/topology.ts'
+import { endsHere, nodesHere } from '../topology/placement.ts'
+import type { LabLink, LabModule, LabNode, Topology } from '../topology/topology.ts'
 import { pushSpecOf } from './link-modules.ts'
 import { serviceFiles } from './service-places.ts'
+
+const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: string): LabModule[] => [
+  ...modules,
+  ...(modulesFrom?.[node] ?? []),
+  ...(modulesAt?.[node] ?? []),
+]
+
+const pushedInNode = ({ modules, autopush = {} }: LabNode): LabModule[] => [
+  ...modules,
+  ...Object.values(autopush).flat(),
+]
+
+/** @returns the files that the lab file names and that this machine loads, without those that they import */
+export function moduleFilesOf(topology: Topology): string[] {
+  const nodes = nodesHere(topology)
+  const pushed = [
+    ...topology.links.flatMap(link =>
+      endsHere(topology, link).flatMap(({ node }) => pushedAtEnd(link, node)),
+    ),
+    ...nodes.flatMap(pushedInNode),
+  ]
+  const names = [
+    ...(topology.code?.load ?? []),
+    ...nodes.flatMap(node => [...(node.load ?? []), ...serviceFiles(node)]),
+    ...pushed.map(push => pushSpecOf(push).module),
+  ]
+  return [...new Set(names.filter(isAbsolute))]
+}
 
 /**
  * Loads each file once into this process.
@@ -14,16 +43,16 @@ import { serviceFiles } from './service-places.ts'
  * that is in no file
  */
 export async function checkModuleFiles(topology: Topology, nodes: readonly LabNode[]): Promise<void> {
-  for (const { ends, modules = [], modulesFrom = {}, modulesAt = {} } of topology.links) {
-    for (const { node } of ends) {
-      const pushed = [...modules, ...(modulesFrom[node] ?? []), ...(modulesAt[node] ?? [])].map(pushSpecOf)
+  for (const link of topology.links) {
+    for (const { node } of link.ends) {
+      const pushed = pushedAtEnd(link, node).map(pushSpecOf)
       const code = topology.code ?? topology.nodes.find(({ kind }) => kind !== 'linux')
       if (pushed.length > 0)
         await checkModules(code?.load ?? [], { [`node ${node}`]: pushed }, '/', code?.signing)
     }
   }
   for (const node of nodes) {
-    const pushed = [...node.modules, ...Object.values(node.autopush ?? {}).flat()].map(pushSpecOf)
+    const pushed = pushedInNode(node).map(pushSpecOf)
     // After a lab file is read, its paths are absolute. Anything else is a module name.
     if (node.kind !== 'linux')
       await checkModules(

@@ -5,21 +5,26 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/node.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import { loadShim } from '../../stack/host/shim.ts'
-import { type MachineRoundTrip, probeTunnels, startRelay } from '../netns/relay.ts'
+import { checkHosts } from '../netns/hosts/check.ts'
+import { type MachineRoundTrip, probeTunnels, type RelaySettings, startRelay } from '../netns/relay.ts'
 import { removeLab } from '../netns/remove.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { bringUp } from '../netns/up.ts'
 import { kernelHasIpv6 } from '../netns/without-ipv6.ts'
 import type { Topology } from '../topology/topology.ts'
-import { AddressFinder, type MachineAddresses } from './addresses.ts'
 import { serveRun } from './agent-run.ts'
 import { AgentChannel, joinStreams } from './channel.ts'
-import { type AgentSettings, FINDER_FD, PARENT_FD, TUNNEL_FD } from './confine.ts'
+import { type AgentSettings, PARENT_FD, TUNNEL_FD } from './confine.ts'
 import { messagesOf, PROTOCOL_VERSION, send, sentError, type TaskReply } from './messages.ts'
+import { checkDigests, type FileDigests } from './same-files.ts'
 
 /** Time in which the nodes may end in order, in ms. The kernel then kills the rest. */
 export const AGENT_END_MS = 5_000
+
+/** A relay waits longer than the launcher, which gives the better message if a whole machine has died. */
+const RELAY_SILENCES = 2
 
 export interface AgentGreeting {
   readonly protocol: number
@@ -28,17 +33,12 @@ export interface AgentGreeting {
   readonly hasIpv6: boolean
   readonly addresses: readonly string[]
   readonly port: number
-  readonly finderPort: number
-}
-
-interface AddressesStep {
-  readonly token: string
-  readonly here: number
-  readonly machines: readonly MachineAddresses[]
 }
 
 interface LinksStep {
   readonly topology: Topology
+  readonly files: FileDigests
+  readonly peers: RelaySettings['peers']
   readonly cwd: string
   /** The tunnels' key, in hexadecimal. */
   readonly key: string
@@ -52,8 +52,6 @@ export class ShareSteps {
   say: (text: string) => void = () => {}
   private readonly silenceMs: number
   private readonly fail: (error: Error) => void
-  private finder: AddressFinder | undefined
-  private peers: { address: string; port: number }[] = []
   private startNodes = (): void => {}
   private up: Promise<unknown> | undefined
 
@@ -62,16 +60,14 @@ export class ShareSteps {
     this.fail = fail
   }
 
-  async addresses({ token, here, machines }: AddressesStep): Promise<null> {
-    this.finder = new AddressFinder(FINDER_FD, kernelHasIpv6(), token, here)
-    const found = await this.finder.find(machines)
-    this.peers = machines.map(({ port }, machine) => ({ address: found[machine]!, port }))
-    return null
-  }
-
-  links(step: LinksStep): Promise<null> {
+  async links(step: LinksStep): Promise<null> {
+    checkDigests(step.files)
+    const faults = (await checkHosts(step.topology)).map(
+      ({ path, message }) => `${path.join('.')}: ${message}`,
+    )
+    if (faults.length > 0) throw new StackError('ERR_BAD_CONFIG', faults.join('\n'))
     if (existsSync(step.cwd)) process.chdir(step.cwd)
-    return new Promise((resolve, reject) => {
+    return await new Promise((resolve, reject) => {
       const beforeNodes = async (lab: RunningLab): Promise<void> => {
         await this.openTunnels(lab, step)
         resolve(null)
@@ -96,23 +92,23 @@ export class ShareSteps {
     return null
   }
 
-  private async openTunnels(lab: RunningLab, { key, trust }: LinksStep): Promise<void> {
+  private async openTunnels(lab: RunningLab, { key, trust, peers }: LinksStep): Promise<void> {
     this.lab = lab
     for (const [name, text] of Object.entries(trust)) {
       mkdirSync(lab.directory.trust, { recursive: true })
       writeFileSync(join(lab.directory.trust, name), text, { mode: name.endsWith('.key') ? 0o600 : 0o644 })
     }
-    this.finder?.close()
     const { ended } = await startRelay(lab, {
       fd: TUNNEL_FD,
       key: Buffer.from(key, 'hex'),
-      peers: this.peers,
+      peers,
+      silenceMs: RELAY_SILENCES * this.silenceMs,
     })
     void ended.then(this.fail)
   }
 }
 
-export type StepName = 'addresses' | 'links' | 'probe' | 'nodes'
+export type StepName = 'links' | 'probe' | 'nodes'
 
 async function serveStep(steps: ShareSteps, name: StepName, stream: Duplex): Promise<void> {
   const reply = (message: TaskReply<unknown>): void => void send(stream, message)
@@ -136,15 +132,10 @@ function serve(steps: ShareSteps, service: string, stream: Duplex): void {
 }
 
 /** Serves the launcher until it closes the input or falls silent. @throws StackError if the relay dies */
-export async function runAgent({
-  port,
-  silenceMs,
-  addresses = [],
-  finderPort = 0,
-}: AgentSettings): Promise<void> {
+export async function runAgent({ port, silenceMs, addresses = [] }: AgentSettings): Promise<void> {
   const channel = new AgentChannel(process.stdin, process.stdout)
   const versions = { protocol: PROTOCOL_VERSION, putnext: VERSION, node: process.versions.node }
-  channel.greet<AgentGreeting>({ ...versions, hasIpv6: kernelHasIpv6(), addresses, port, finderPort })
+  channel.greet<AgentGreeting>({ ...versions, hasIpv6: kernelHasIpv6(), addresses, port })
   let steps: ShareSteps | undefined
   try {
     await new Promise((resolve, reject) => {

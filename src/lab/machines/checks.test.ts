@@ -1,26 +1,41 @@
 import { describe, expect, it } from 'vitest'
 import { VERSION } from '../../node/node.ts'
 import { parseLab } from '../file/lab-file.ts'
-import { usableAddresses } from './addresses.ts'
+import { chooseAddresses } from './addresses.ts'
 import type { AgentGreeting } from './agent.ts'
 import { PROTOCOL_VERSION } from './messages.ts'
 import { checkVersions } from './remote-agent.ts'
 import { delayWarnings } from './round-trips.ts'
 
-describe("a machine's addresses", () => {
-  const ALL = ['127.0.0.1/8', '::1/128', 'fe80::1/64', '2001:db8::1/64', '192.0.2.1/24', '198.51.100.1/24']
+describe("the machines' addresses", () => {
+  const LOCAL = '127.0.0.1/8 ::1/128 fe80::1/64'
+  const chosen = (machines: string[], networks: string[] = []): string =>
+    chooseAddresses(
+      machines.map((own, at) => ({ name: `m${at + 1}`, cidrs: `${LOCAL} ${own}`.trim().split(' ') })),
+      networks,
+    ).join(' ')
+  const DUAL = ['2001:db8::1/64 192.0.2.1/24 198.51.100.1/24', '2001:db8::2/64 192.0.2.2/24 198.51.100.2/24']
 
-  it('are those that another machine can reach, with IPv4 first', () => {
-    expect(usableAddresses('a', ALL, [])).toEqual(['192.0.2.1', '198.51.100.1', '2001:db8::1'])
+  it('are of IPv4 and of the first interface, if several networks join the machines', () => {
+    expect(chosen(DUAL)).toBe('192.0.2.1 192.0.2.2')
+  })
+
+  it('are in the subnet that the machines share', () => {
+    expect(chosen(['10.8.0.6/24 192.0.2.1/24', '10.9.0.1/24 192.0.2.2/24'])).toBe('192.0.2.1 192.0.2.2')
+  })
+
+  it("are not those of a bridge that every machine has, even if a router is between the machines' subnets", () => {
+    const [a, b] = ['172.17.0.1/16 192.0.2.1/24', '172.17.0.1/16 198.51.100.1/24']
+    expect(chosen([a, b])).toBe('192.0.2.1 198.51.100.1')
+    expect(chosen([a, a, b])).toBe('192.0.2.1 192.0.2.1 198.51.100.1')
   })
 
   it('follow --network, which takes networks and addresses', () => {
-    expect(usableAddresses('a', ALL, ['198.51.100.0/24', '2001:db8::1'])).toEqual([
-      '198.51.100.1',
-      '2001:db8::1',
-    ])
-    expect(() => usableAddresses('a', ALL, ['203.0.113.0/24'])).toThrow('a has no address in 203.0.113.0/24')
-    expect(() => usableAddresses('a', ALL, ['eth0'])).toThrow('--network cannot be "eth0"')
+    expect(chosen(DUAL, ['198.51.100.0/24'])).toBe('198.51.100.1 198.51.100.2')
+    expect(chosen(DUAL, ['2001:db8::1', '2001:db8::2'])).toBe('2001:db8::1 2001:db8::2')
+    expect(() => chosen(DUAL, ['203.0.113.0/24'])).toThrow('m1 has no address in 203.0.113.0/24')
+    expect(() => chosen(DUAL, ['eth0'])).toThrow('--network cannot be "eth0"')
+    expect(() => chosen([DUAL[0]!, ''])).toThrow('m2 has no address that other machines can reach')
   })
 })
 

@@ -4,7 +4,6 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { shellExitCode } from '../../stack/host/process/processes.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
@@ -19,15 +18,12 @@ export interface AgentSettings {
   readonly silenceMs: number
   /** The machine's addresses, such as `192.0.2.1/24`. Set once the agent is confined, and can no longer see them. */
   readonly addresses?: readonly string[]
-  /** UDP port on which the machines try each other's addresses. Set once the agent is confined. */
-  readonly finderPort?: number
 }
 
 /** The descriptors that the confined agent inherits. */
 export const TUNNEL_FD = 3
-export const FINDER_FD = 4
 /** A pipe that closes when the first process ends. */
-export const PARENT_FD = 5
+export const PARENT_FD = 4
 
 /** The shell stays as process 1, because Node would not reap orphans. */
 const INIT = `mount -t tmpfs putnext ${MEMORY_DIRECTORY} || exit; "$@"; exit`
@@ -39,20 +35,14 @@ const NAMESPACES = ['--pid', '--fork', '--kill-child', '--mount-proc', '--net', 
 export async function runConfined(program: string, settings: AgentSettings): Promise<number> {
   const asUser = accessForMachine().way === 'user-namespace' ? ['--user', '--map-root-user'] : []
   const { fd, port } = openTunnelSocket(loadShim(), settings.port)
-  const finder = openTunnelSocket(loadShim(), 0)
   const addresses = Object.values(networkInterfaces()).flatMap(
     all => all?.flatMap(({ cidr }) => cidr ?? []) ?? [],
   )
-  const agent = [
-    process.execPath,
-    program,
-    JSON.stringify({ ...settings, port, addresses, finderPort: finder.port }),
-  ]
+  const agent = [process.execPath, program, JSON.stringify({ ...settings, port, addresses })]
   const child = spawn('unshare', [...asUser, ...NAMESPACES, '--', 'sh', '-c', INIT, 'sh', ...agent], {
-    stdio: ['inherit', 'inherit', 'inherit', fd, finder.fd, 'pipe'],
+    stdio: ['inherit', 'inherit', 'inherit', fd, 'pipe'],
     env: { ...process.env, [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: `${MEMORY_DIRECTORY}/putnext` },
   })
-  closeSync(finder.fd)
   const [code, signal] = await once(child, 'exit')
   return shellExitCode(code, signal)
 }

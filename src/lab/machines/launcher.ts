@@ -20,7 +20,7 @@ import type { LabDirectory } from '../state/lab-directory.ts'
 import { agentSocket } from '../state/launcher-state.ts'
 import { machineOf } from '../topology/placement.ts'
 import type { Topology } from '../topology/topology.ts'
-import { usableAddresses } from './addresses.ts'
+import { chooseAddresses } from './addresses.ts'
 import { AGENT_END_MS, type AgentGreeting } from './agent.ts'
 import { joinStreams } from './channel.ts'
 import type { CommandWords, EngineTools } from './engine.ts'
@@ -30,6 +30,7 @@ import type { LaunchPlan } from './launch.ts'
 import { linesOf } from './messages.ts'
 import { agentCommand, RemoteAgent } from './remote-agent.ts'
 import type { RoundTripBetween } from './round-trips.ts'
+import { digestsFor } from './same-files.ts'
 
 const KEY_BYTES = 32
 /** Interval of the line that names a long wait, in ms. */
@@ -112,20 +113,17 @@ export class Launcher {
   ): Promise<RoundTripBetween[]> {
     const { agents } = this
     this.directory.writeTopology(topology)
-    const machines = greetings.map(({ addresses, port, finderPort }, machine) => ({
-      addresses: usableAddresses(agents[machine]!.name, addresses, this.plan.networks),
-      port,
-      finderPort,
-    }))
-    const token = randomBytes(KEY_BYTES).toString('hex')
-    await Promise.all(agents.map((agent, here) => agent.step('addresses', { token, here, machines })))
+    const machines = greetings.map(({ addresses }, at) => ({ name: agents[at]!.name, cidrs: addresses }))
+    const addresses = chooseAddresses(machines, this.plan.networks)
+    const peers = greetings.map(({ port }, at) => ({ address: addresses[at]!, port }))
     const names = agents.map(({ name }) => name)
     const key = randomBytes(KEY_BYTES).toString('hex')
-    const shared = { key, cwd: process.cwd(), trust: await this.makeAuthority(topology) }
-    const shareOf = (here: number): Topology => ({ ...topology, machines: { names, here } })
-    await Promise.all(
-      agents.map((agent, here) => agent.step('links', { ...shared, topology: shareOf(here) })),
-    )
+    const shared = { key, peers, cwd: process.cwd(), trust: await this.makeAuthority(topology) }
+    const made = agents.map((agent, here) => {
+      const share = { ...topology, machines: { names, here } }
+      return agent.step('links', { ...shared, topology: share, files: digestsFor(share) })
+    })
+    await Promise.all(made)
     const probed = Promise.all(agents.map(agent => agent.step('probe', null)))
     return (await this.waitFor('the tunnels to answer', probed)).flatMap((trips, here) =>
       trips

@@ -15,9 +15,10 @@ import { type LabPlace, spawnInside } from './node-process.ts'
 
 /**
  * Arguments: `$0` is the namespace's name, followed by the node's name, its hosts and its name servers. If /sys cannot
- * be remounted, an empty directory covers it, or the program could see and change the machine's devices.
+ * be remounted, an empty directory covers it, or the program could see and change the machine's devices. Only the
+ * machine's root may write the host name in /proc, so a user namespace needs hostname(1).
  */
-const NODE_VIEW = `(echo "$1" > /proc/sys/kernel/hostname) 2>/dev/null
+const NODE_VIEW = `(echo "$1" > /proc/sys/kernel/hostname || hostname "$1") 2>/dev/null
 if [ -e "$2" ]; then mount --bind "$2" /etc/hosts; fi
 if [ -e "$3" ]; then mount --bind "$3" /etc/resolv.conf; fi
 shift 3

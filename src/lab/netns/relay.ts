@@ -34,6 +34,8 @@ export interface RelaySettings {
   readonly key: Uint8Array
   /** The IP address and UDP port of each machine, by index. */
   readonly peers: readonly { readonly address: string; readonly port: number }[]
+  /** The relay ends if a machine that it has heard sends nothing for this long, in ms. By default it goes on. */
+  readonly silenceMs?: number
 }
 
 export interface MachineRoundTrip {
@@ -133,7 +135,7 @@ export async function startRelay(
     child.on('exit', (code, signal) => report(signal ?? `exit code ${code}`))
   })
   // The key travels over the IPC channel, where other processes cannot read it.
-  child.send({ fd: RELAY_FD, key, peers } satisfies RelaySettings, () => {})
+  child.send({ ...settings, fd: RELAY_FD } satisfies RelaySettings, () => {})
   const timer = setTimeout(() => child.kill('SIGKILL'), patienceMs(lab))
   const failure = await Promise.race([
     ended,

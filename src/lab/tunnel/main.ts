@@ -32,16 +32,20 @@ async function serve(lab: RunningLab, relay: TunnelRelay): Promise<void> {
   await listenOnSocket(server, relaySocket(lab.directory))
 }
 
+function fail(error: unknown): never {
+  const { message, hint } = error as Error & { hint?: string }
+  console.error(hint === undefined ? message : `${message}; ${hint}`)
+  process.exit(1)
+}
+
 export async function runRelay(name: string, state: string): Promise<void> {
   compileSooner()
   const [settings] = (await once(process, 'message')) as [RelaySettings]
   try {
     const lab = new RunningLab(name, loadShim(), state, true)
-    await serve(lab, new TunnelRelay(lab, settings))
+    await serve(lab, new TunnelRelay(lab, settings, fail))
     process.send!('ready')
   } catch (error) {
-    const { message, hint } = error as Error & { hint?: string }
-    console.error(hint === undefined ? message : `${message}; ${hint}`)
-    process.exit(1)
+    fail(error)
   }
 }

@@ -51,6 +51,9 @@ interface OpenTunnel extends PlannedTunnel {
 interface RelayPeer {
   readonly to: TunnelDestination
   readonly tunnels: Map<number, OpenTunnel>
+  /** Its datagrams up to our last report, and our reports since the latest of them. */
+  received: number
+  quietReports: number
 }
 
 export class TunnelRelay {
@@ -69,7 +72,8 @@ export class TunnelRelay {
   private reports = 0
   private sendError: string | null = null
 
-  constructor(lab: RunningLab, { fd, key, peers }: RelaySettings) {
+  /** @param fail - called if the links to a machine are dead */
+  constructor(lab: RunningLab, { fd, key, peers, silenceMs }: RelaySettings, fail: (error: Error) => void) {
     const { shim } = lab.site
     const here = lab.topology.machines!.here!
     const cipher = hasNativeWay(shim) ? nativeCipher(shim) : portableCipher
@@ -88,13 +92,28 @@ export class TunnelRelay {
     for (const machine of machines) {
       const { address, port } = peers[machine]!
       const to = this.outbox.destination(machine, makeEndpoint(parseAddress(address)!, port))
-      this.peers.set(machine, { to, tunnels: new Map() })
+      this.peers.set(machine, { to, tunnels: new Map(), received: 0, quietReports: 0 })
     }
     this.update(null)
     this.followEnds()
     setInterval(() => {
-      for (const { tunnels } of this.peers.values()) this.report([...tunnels.values()])
+      for (const [machine, peer] of this.peers) {
+        this.report([...peer.tunnels.values()])
+        if (silenceMs !== undefined && this.countSilence(machine, peer) > silenceMs)
+          fail(this.pathError(machine, `for ${silenceMs / 1_000} s, no frame could pass`))
+      }
     }, REPORT_MS)
+  }
+
+  /**
+   * Counts reports instead of time, so that a stall of this process does not look like silence of the other.
+   * @returns the time since the machine's last datagram, in ms; 0 before its first one
+   */
+  private countSilence(machine: number, peer: RelayPeer): number {
+    const { received } = this.inbox.datagramsFrom(machine)
+    peer.quietReports = received > 0 && received === peer.received ? peer.quietReports + 1 : 0
+    peer.received = received
+    return peer.quietReports * REPORT_MS
   }
 
   /** Opens the tunnels that a partition needs. Like the bridges of its groups, they stay until the lab ends. */
@@ -232,13 +251,14 @@ export class TunnelRelay {
   probe(timeoutMs: number): Promise<MachineRoundTrip[]> {
     const probes = [...this.peers].map(async ([machine, { tunnels }]) => {
       const result = await this.prober.probe([...tunnels.values()], timeoutMs)
-      if (typeof result !== 'number') throw this.probeError(result)
+      if (typeof result !== 'number')
+        throw this.pathError(machine, `the link ${result.link.name} carries no full-size frame`)
       return { machine, roundTripMs: result }
     })
     return Promise.all(probes)
   }
 
-  private probeError({ link, machine }: PlannedTunnel): StackError {
+  private pathError(machine: number, fault: string): StackError {
     const { names, here } = this.lab.topology.machines!
     const [own, other] = [names[here!], names[machine]]
     const endpoint = formatEndpoint(this.peers.get(machine)!.to.endpoint)
@@ -249,7 +269,7 @@ export class TunnelRelay {
     ]
     return new StackError(
       'ERR_TIMED_OUT',
-      `the link ${link.name} carries no full-size frame between the machines ${own} (UDP port ${this.carrier.port}) ` +
+      `${fault} between the machines ${own} (UDP port ${this.carrier.port}) ` +
         `and ${other} (${endpoint}): ${facts.join(', and ')}`,
       {
         hint: 'let UDP pass between these two ports in both directions; --udp-port chooses the port, and --network the addresses',

@@ -117,6 +117,16 @@ export class ControlClient {
     return this.json('GET', '/status')
   }
 
+  /** False if the node does not run. A busy or paused node counts as running. */
+  async isRunning(): Promise<boolean> {
+    if (!isFarNode(this.path)) return await isListening(this.path)
+    // A lab's launcher listens for a node on another machine even if that node is dead.
+    return await this.services().then(
+      () => true,
+      ({ code }: StackError) => code !== 'ERR_NOT_FOUND' && code !== 'ERR_HANGUP',
+    )
+  }
+
   /** Returns the node's services. This is much cheaper than {@link status}, which includes all routes and hosts. */
   async services(): Promise<NodeStatus['services']> {
     return (await this.json<NodeStatus>('GET', '/status?only=services')).services

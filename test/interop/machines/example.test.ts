@@ -2,6 +2,7 @@
 import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { ControlClient } from '../../../src/node/control/client.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
 import type { TestAccount } from '../../support/machines/cluster.ts'
@@ -189,7 +190,10 @@ describe.skipIf(withoutEngine('ssh') !== '')(titled('on ssh, as root', withoutEn
   })
 
   it('kills and starts a stack, which gets a certificate from the same CA', async () => {
+    const client = new ControlClient(`/proc/${head.cluster.head.pid}/root${head.state}/machines/n2.sock`)
+    expect(await client.isRunning()).toBe(true)
     await head.sh('putnext lab fault kill n2')
+    expect(await client.isRunning()).toBe(false)
     const { nodes } = await statusOf(head)
     expect(nodes.filter(({ healthy }) => !healthy).map(({ name }) => name)).toContain('n2')
     await head.sh('putnext lab fault start n2')

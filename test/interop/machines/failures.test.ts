@@ -100,6 +100,39 @@ describe.skipIf(withoutEngine('ssh') !== '')(
       await head.untilClean()
     })
 
+    it('fails to start if a module differs on one machine, or a folder is missing there', async () => {
+      const { folder, machines } = head.cluster
+      // Each machine has a /tmp of its own.
+      await head.sh('echo "export { default } from \'$PWD/mark.mjs\'" >/tmp/mark.mjs; mkdir /tmp/own')
+      for (const { name } of machines.slice(0, 2))
+        await head.sh(`ssh ${name} 'cat >/tmp/mark.mjs' </tmp/mark.mjs`)
+      await head.sh("ssh m2 'echo >>/tmp/mark.mjs'; ssh m1 mkdir /tmp/of-m1")
+      const errorOf = async (lab: string): Promise<string> => {
+        writeFileSync(join(folder, 'other.yaml'), lab)
+        return (await head.up('other.yaml')).stderr
+      }
+      expect(
+        await errorOf(LAB.replace('a -- b', '{ endpoints: [a, b], modules: [/tmp/mark.mjs] }')),
+      ).toContain('on m2: /tmp/mark.mjs differs from')
+      const nodes = '{ a: { workdir: /tmp/of-m1 }, b, c: { workdir: /tmp/own } }'
+      expect(await errorOf(LAB.replace('{ a, b, c }', nodes))).toContain(
+        'on m3: nodes.c.workdir: there is no folder /tmp/own',
+      )
+      await head.sh(
+        'rm -r /tmp/mark.mjs /tmp/own; ssh m1 rm -r /tmp/mark.mjs /tmp/of-m1; ssh m2 rm /tmp/mark.mjs',
+      )
+      await head.untilClean()
+    })
+
+    it('ends when the network stops passing its frames, although ssh still works', async () => {
+      const m3 = head.cluster.machines[2]!
+      await start(head, 'small.yaml --udp-port 7171', SHORT_SILENCE)
+      expect(await head.exec('c', 'hostname')).toBe('c\n')
+      dropAt(m3, 'firewall', 'udp dport 7171')
+      await expectEnded(head, 'small', /no frame could pass between the machines m3 \(UDP port 7171\) and m2/)
+      m3.sh('nft delete table firewall')
+    })
+
     it('ends when a machine loses power, and the others clean up', async () => {
       await start(head, 'small.yaml', SHORT_SILENCE)
       await head.cluster.machines[1]!.losePower()

@@ -1,9 +1,10 @@
-/** Checks the settings of kernel hosts against this machine, before anything starts. */
+/** Checks the settings of this machine's kernel hosts against it, before anything starts. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { sysctlPath } from '../../../stack/host/sysctl.ts'
 import type { Complaint } from '../../topology/complaints.ts'
+import { nodesHere } from '../../topology/placement.ts'
 import { linksOf, type Topology } from '../../topology/topology.ts'
 import { podman } from './container.ts'
 
@@ -37,7 +38,7 @@ export async function checkHosts(topology: Topology): Promise<Complaint[]> {
   const complaints: Complaint[] = []
   // The hosts of a range have the same settings.
   const verdicts = new Map<string, Verdict>()
-  for (const { name, host: { workdir, image, sysctls = {} } = {} } of topology.nodes) {
+  for (const { name, host: { workdir, image, sysctls = {} } = {} } of nodesHere(topology)) {
     const check = async (keys: string[], subject: string, judge: () => Verdict | Promise<Verdict>) => {
       const id = `${keys[0]} ${subject}`
       if (!verdicts.has(id)) verdicts.set(id, await judge())

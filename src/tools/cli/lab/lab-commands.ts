@@ -144,7 +144,7 @@ const up: CommandSpec = {
       value: 'CIDR',
       repeat: true,
       summary: 'with --on: send the traffic between the machines only to addresses in this network',
-      fallback: 'any address that works',
+      fallback: 'the subnet that most machines share',
     },
   },
   examples: [

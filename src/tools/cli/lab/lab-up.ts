@@ -65,7 +65,7 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
   const { planLaunch, launchLab } = await import('./lab-up-on.ts')
   // The refusals come first, or the other checks would ask the user to install an image that cannot be used.
   const plan = planLaunch(on, lab, invocation)
-  await checkOwnOptions(invocation.args.required('FILE'), lab)
+  await checkOwnOptions(invocation.args.required('FILE'), plan.topology)
   await preparePlay(lab, invocation)
   if (invocation.args.flag('dry-run')) return await dryRun(plan.topology, invocation)
   const { topology, ...launched } = await launchLab(plan, invocation)

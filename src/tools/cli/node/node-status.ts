@@ -104,13 +104,8 @@ export const nodeStop: CommandRun = async invocation => {
 }
 
 /** A node removes its socket when it exits. The socket of a node on another machine is the launcher's, and stays. */
-async function isThere(client: ControlClient): Promise<boolean> {
-  if (!isFarNode(client.path)) return existsSync(client.path)
-  return await client.status().then(
-    () => true,
-    (error: StackError) => !DEAD.includes(error.code),
-  )
-}
+const isThere = async (client: ControlClient): Promise<boolean> =>
+  isFarNode(client.path) ? await client.isRunning() : existsSync(client.path)
 
 /** Waits for a node to exit. @throws StackError `ERR_TIMED_OUT` */
 async function ended(client: ControlClient, name: string, signal: AbortSignal): Promise<void> {

@@ -5,7 +5,6 @@ import type { ControlClient } from '../../../../node/control/client.ts'
 import { addressesOfHost } from '../../../../stack/base/address/hosts.ts'
 import { spawnPiped, whenClosed } from '../../../../stack/host/process/pipes.ts'
 import { sendSignal } from '../../../../stack/host/process/processes.ts'
-import { isListening } from '../../../../stack/host/socket-file.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { pairOf } from '../../../cli/parse.ts'
@@ -59,7 +58,7 @@ export const nameRegister: CommandRun = async invocation => {
       if (end.aborted) break
       const now = (await check()) ? 'well' : 'ill'
       // A check that fails while the node restarts says nothing about the service's health.
-      if (now === health || end.aborted || !(await isListening(client.path))) continue
+      if (now === health || end.aborted || !(await client.isRunning())) continue
       health = now
       await made.update({ health })
       out.record({ service, name, health }, `${service}/${name} is ${healthText(health)}`)

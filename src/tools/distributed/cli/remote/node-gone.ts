@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { isListening } from '../../../../stack/host/socket-file.ts'
 
 const LOOK_MS = 500
 /** Time in ms after which a node counts as gone. Its registrations expire after the same time. */
@@ -13,11 +12,12 @@ const GONE_MS = 10_000
  * Returns a signal that is aborted when the node is gone for good: its lab went down, or it was not restarted.
  * @param enough - stops watching the node
  */
-export function whenGone({ path }: ControlClient, enough: AbortSignal, goneMs = GONE_MS): AbortSignal {
+export function whenGone(client: ControlClient, enough: AbortSignal, goneMs = GONE_MS): AbortSignal {
+  const { path } = client
   const gone = new AbortController()
   let seenAt = performance.now()
   const look = async (): Promise<void> => {
-    if (await isListening(path)) seenAt = performance.now()
+    if (await client.isRunning()) seenAt = performance.now()
     else if (!existsSync(dirname(path)) || performance.now() - seenAt >= goneMs)
       gone.abort(new StackError('ERR_NOT_FOUND', `the node at ${path} has ended`))
   }
