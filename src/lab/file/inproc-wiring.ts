@@ -71,7 +71,7 @@ export function isLongAndFast(impair: LabLink['impair']): boolean {
 const arenaSizes = new WeakMap<Topology, number>()
 
 /** Arena size per node. Most simulations get the minimum, since each restarted node allocates a new arena. */
-function arenaBytes(topology: Topology): number {
+export function arenaBytes(topology: Topology): number {
   if (arenaSizes.has(topology)) return arenaSizes.get(topology)!
   const { nodes, links, mode, lengthensLinks } = topology
   const isSmall =

@@ -12,6 +12,16 @@ const TOUCHED_BYTES_MAX = 8 * 1024 * 1024
 /** The oldest is first. */
 const kept: Arena[] = []
 
+/**
+ * Allocates the arenas of a large lab before its nodes fill the heap. Each 64 MiB of arenas cost a full garbage
+ * collection, so allocating them one by one takes quadratic time.
+ */
+export function reserveArenas(count: number, sizeBytes: number): void {
+  if (count <= KEPT_MAX) return
+  const memories = Array.from({ length: count }, () => new Uint8Array(sizeBytes & ~63))
+  kept.splice(0, kept.length, ...memories.map(memory => new Arena({ memory })))
+}
+
 export function takeArena(sizeBytes: number): Arena {
   const at = kept.findIndex(({ bytes }) => bytes.length === (sizeBytes & ~63))
   if (at === -1) return new Arena({ sizeBytes })

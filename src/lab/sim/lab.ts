@@ -12,6 +12,7 @@ import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { optionTexts, readEvent } from '../file/events/events.ts'
 import { endingEvents } from '../file/events/plain-events.ts'
+import { arenaBytes } from '../file/inproc-wiring.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
@@ -23,6 +24,7 @@ import { type Player, type PlayerReports, timed } from '../player/player.ts'
 import type { StoredFiles } from '../player/stage.ts'
 import type { InprocCertifier, LabPlugin } from '../plugin.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
+import { reserveArenas } from './arenas.ts'
 import { OVERTIME_MS } from './iperf-plan.ts'
 import { LabFindings } from './lab-findings.ts'
 import { LabIperf } from './lab-iperf.ts'
@@ -231,6 +233,7 @@ export class Simulation implements LiveLab, WholeStage {
       virtualMs: () => START_WALL_MS + world.nowMs,
     }
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
+    reserveArenas(topology.nodes.length, arenaBytes(topology))
     this.lab = await InprocLab.start(topology, { say, place, watch, ...(sockets && { sockets }) })
     this.findings = new LabFindings(watch, players, world.queueFaults)
     world.onRest = () => {
