@@ -1,4 +1,7 @@
-import { describe, expect, it } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { VERSION } from '../../node/node.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { chooseAddresses } from './addresses.ts'
@@ -6,6 +9,7 @@ import type { AgentGreeting } from './agent.ts'
 import { PROTOCOL_VERSION } from './messages.ts'
 import { checkVersions } from './remote-agent.ts'
 import { delayWarnings } from './round-trips.ts'
+import { checkDigests, digestsOf } from './same-files.ts'
 
 describe("the machines' addresses", () => {
   const LOCAL = '127.0.0.1/8 ::1/128 fe80::1/64'
@@ -74,5 +78,21 @@ links:
   it('names the links between the two machines that ask for less than their round trip', () => {
     expect(warnings(1.9)).toEqual([])
     expect(warnings(2.1)).toEqual([expect.stringMatching(/x and y is 2.10 ms, .* less: a--c \(2 ms\);/)])
+  })
+})
+
+describe("a machine's code", () => {
+  it('must have the same files in a folder of chunks, and the same bytes in a module', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'putnext-code-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const module = join(folder, 'own.mjs')
+    writeFileSync(module, 'one')
+    const digests = digestsOf([folder, module])
+    checkDigests(digests)
+    writeFileSync(module, 'two')
+    expect(() => checkDigests(digests)).toThrow(`${module} differs`)
+    writeFileSync(join(folder, 'relay-1234.js'), '')
+    expect(() => checkDigests(digests)).toThrow(`${folder} differs`)
+    expect(() => checkDigests({ [`${module}.gone`]: digests[module]! })).toThrow('cannot be read')
   })
 })

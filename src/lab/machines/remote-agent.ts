@@ -106,7 +106,7 @@ export class RemoteAgent {
         },
       )
     const reason = end === 'closed' ? await this.reasonOfEnd() : `its output is damaged: ${end.message}`
-    throw new StackError('ERR_CONN_RESET', `the machine ${this.name} was lost: ${reason}`)
+    throw new StackError('ERR_CONN_RESET', `the agent on the machine ${this.name} has ended: ${reason}`)
   }
 
   private reasonOfEnd(): Promise<string> {

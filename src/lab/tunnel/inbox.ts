@@ -39,6 +39,8 @@ class TunnelSource {
   readonly salt = new Int32Array(2)
   key: Uint8Array | null = null
   received = 0
+  /** Those among them that had the full size. */
+  fullSized = 0
   /** One more than the greatest authentic counter. */
   expected = 0
 
@@ -108,6 +110,10 @@ export class RelayInbox {
     return { received, lost: expected - received }
   }
 
+  fullSizedFrom(machine: number): number {
+    return this.sources.get(machine)!.fullSized
+  }
+
   /** Accepts one datagram. Its bytes must stay as they are until {@link flush}. */
   add(from: Uint8Array, at: number, size: number): void {
     const source = this.sourceOf(from, at, size)
@@ -168,6 +174,7 @@ export class RelayInbox {
   private join(source: TunnelSource, counter: number, plain: number, size: number): void {
     const { view, bytes } = this
     source.received++
+    if (size === PIECE_BYTES) source.fullSized++
     source.expected = Math.max(source.expected, counter + 1)
     const length = view.getInt32(plain + format.AT_LENGTH, true)
     const index = view.getUint16(plain + format.AT_INDEX, true)

@@ -18,7 +18,7 @@ import type { Partition } from '../file/events/partition.ts'
 import type { MachineRoundTrip, RelayReading, RelaySettings, TunnelReading } from '../netns/relay.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { RelayFabric } from './fabric.ts'
-import { FRAME, MESSAGE_BYTES_MAX, PROBE, PROBE_REPLY, STATE } from './format.ts'
+import { FRAME, MESSAGE_BYTES_MAX, PIECE_BYTES, PROBE, PROBE_REPLY, STATE } from './format.ts'
 import { RelayInbox } from './inbox.ts'
 import { RelayOutbox, type TunnelDestination } from './outbox.ts'
 import { type PlannedTunnel, plannedTunnels } from './plan.ts'
@@ -51,7 +51,7 @@ interface OpenTunnel extends PlannedTunnel {
 interface RelayPeer {
   readonly to: TunnelDestination
   readonly tunnels: Map<number, OpenTunnel>
-  /** Its datagrams up to our last report, and our reports since the latest of them. */
+  /** Its full-size datagrams up to our last report, and our reports since the latest of them. */
   received: number
   quietReports: number
 }
@@ -69,7 +69,9 @@ export class TunnelRelay {
   private readonly prober = new TunnelProber(({ machine, id }, token, length) =>
     this.sendProbe(machine, PROBE, id, token, length),
   )
+  private readonly sendsSignsOfLife: boolean
   private reports = 0
+  private isReportDue = false
   private sendError: string | null = null
 
   /** @param fail - called if the links to a machine are dead */
@@ -79,6 +81,7 @@ export class TunnelRelay {
     const cipher = hasNativeWay(shim) ? nativeCipher(shim) : portableCipher
     const machines = [...new Set(plannedTunnels(lab.topology, null).map(({ machine }) => machine))]
     this.lab = lab
+    this.sendsSignsOfLife = silenceMs !== undefined
     this.fabric = new RelayFabric(lab)
     this.outbox = new RelayOutbox(cipher, key, here)
     this.inbox = new RelayInbox(cipher, key, here, machines, this.deliver)
@@ -97,20 +100,32 @@ export class TunnelRelay {
     this.update(null)
     this.followEnds()
     setInterval(() => {
-      for (const [machine, peer] of this.peers) {
-        this.report([...peer.tunnels.values()])
+      this.isReportDue = true
+      this.reportIfDue()
+      for (const [machine, peer] of this.peers)
         if (silenceMs !== undefined && this.countSilence(machine, peer) > silenceMs)
-          fail(this.pathError(machine, `for ${silenceMs / 1_000} s, no frame could pass`))
-      }
+          fail(this.pathError(machine, `for ${silenceMs / 1_000} s, no full-size frame has passed`))
     }, REPORT_MS)
+  }
+
+  /** While the socket is full, the report waits, and then goes before the frames. */
+  private reportIfDue(): void {
+    if (!this.isReportDue || !this.makeRoom()) return
+    this.isReportDue = false
+    for (const [machine, { tunnels }] of this.peers) {
+      const all = [...tunnels.values()]
+      // A path may drop only large datagrams, so the sign of life has the full size. It is a reply to no probe.
+      if (this.sendsSignsOfLife) this.sendProbe(machine, PROBE_REPLY, all[0]!.id, 0, PIECE_BYTES)
+      this.report(all)
+    }
   }
 
   /**
    * Counts reports instead of time, so that a stall of this process does not look like silence of the other.
-   * @returns the time since the machine's last datagram, in ms; 0 before its first one
+   * @returns the time since the machine's last full-size datagram, in ms; 0 before its first one
    */
   private countSilence(machine: number, peer: RelayPeer): number {
-    const { received } = this.inbox.datagramsFrom(machine)
+    const received = this.inbox.fullSizedFrom(machine)
     peer.quietReports = received > 0 && received === peer.received ? peer.quietReports + 1 : 0
     peer.received = received
     return peer.quietReports * REPORT_MS
@@ -141,6 +156,7 @@ export class TunnelRelay {
   }
 
   private readTaps(): void {
+    this.reportIfDue()
     const count = this.taps.findReadable()
     for (let index = 0; index < count; index++) this.readTap(this.tunnels[this.taps.tagOf(index)]!)
     this.flush()
@@ -263,7 +279,7 @@ export class TunnelRelay {
     const [own, other] = [names[here!], names[machine]]
     const endpoint = formatEndpoint(this.peers.get(machine)!.to.endpoint)
     const facts = [
-      `${own} received ${this.inbox.datagramsFrom(machine).received} valid datagrams from ${other}`,
+      `since the start, ${own} has received ${this.inbox.datagramsFrom(machine).received} valid datagrams from ${other}`,
       ...(this.inbox.dropped['wrong-key'] > 0 ? ['some datagrams had a wrong key'] : []),
       ...(this.sendError === null ? [] : [`sending failed with ${this.sendError}`]),
     ]

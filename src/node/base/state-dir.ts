@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { isListening, removeSocketFile, statSocketFile } from '../../stack/host/socket-file.ts'
-import { refuseFarAttach } from './far-node.ts'
+import { isFarNode, refuseFarAttach } from './far-node.ts'
 
 const SOCKET_SUFFIX = '.sock'
 /** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */
@@ -137,6 +137,10 @@ export function resolveNode(node: string, env: Environment = process.env): strin
     const [lab, name] = found[0]!.includes('/') ? found[0]!.split('/') : [undefined, found[0]!]
     return controlSocketPath(name!, lab, env)
   }
+  if (node.endsWith('/fabric') && isFarNode(join(stateDirectory(env), node)))
+    throw new StackError('ERR_NOT_FOUND', `each machine of the lab has a ${node} of its own`, {
+      hint: 'run this command at an end of the link: putnext lab exec NODE -- putnext ...',
+    })
   if (found.length === 0) found.push(...kernelHostsNamed(node, stateDirectory(env)))
   if (found.length === 1)
     throw new StackError('ERR_NOT_FOUND', `${found[0]} is a kernel host, and this command needs a stack`, {

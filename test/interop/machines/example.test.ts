@@ -165,12 +165,23 @@ describe.skipIf(withoutEngine('ssh') !== '')(titled('on ssh, as root', withoutEn
   it('plumbs, pings from and captures at stacks on other machines', async () => {
     await head.sh('putnext plumb n2 push tun0 null')
     expect(await head.sh('putnext plumb n2')).toContain('null')
+    expect((await head.run('putnext plumb machines/fabric')).stderr).toContain('each machine of the lab has')
     const capture = head.sh("putnext capture n2 --filter 'icmp and src 10.77.5.2' --count 1 -w n2.pcapng")
     let isCaptured = false
     void capture.finally(() => (isCaptured = true)).catch(() => {})
     while (!isCaptured) await head.sh('putnext ping n3 10.77.3.2 --count 1 --timeout 60s')
     await capture
     expect(await head.sh('tcpdump -nr - <n2.pcapng')).toContain('10.77.5.2 > 10.77.3.2: ICMP echo request')
+  })
+
+  it("lists a kernel's connection to another machine, and captures there", async () => {
+    const said = await head.sh(`putnext lab exec h1 -- nc -l 9001 </dev/null >/dev/null & server=$!
+      putnext lab exec h2 -- sh -c 'until yes | nc h1 9001; do sleep 0.2; done' </dev/null & client=$!
+      putnext capture h2 --filter 'tcp port 9001' --count 1 -w h2.pcapng
+      until putnext connections h1 | grep -q '^ESTABLISHED .*:9001 '; do kill -0 $server; done
+      kill $client $server; wait
+      tcpdump -nr - <h2.pcapng`)
+    expect(said).toMatch(/\.9001[: ].*Flags/)
   })
 
   it('records all machines on one clock, and each fault once', async () => {

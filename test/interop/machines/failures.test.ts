@@ -124,12 +124,16 @@ describe.skipIf(withoutEngine('ssh') !== '')(
       await head.untilClean()
     })
 
-    it('ends when the network stops passing its frames, although ssh still works', async () => {
+    it('ends when the network begins to drop large datagrams, although ssh still works', async () => {
       const m3 = head.cluster.machines[2]!
       await start(head, 'small.yaml --udp-port 7171', SHORT_SILENCE)
       expect(await head.exec('c', 'hostname')).toBe('c\n')
-      dropAt(m3, 'firewall', 'udp dport 7171')
-      await expectEnded(head, 'small', /no frame could pass between the machines m3 \(UDP port 7171\) and m2/)
+      dropAt(m3, 'firewall', 'udp dport 7171 udp length gt 1000')
+      await expectEnded(
+        head,
+        'small',
+        /no full-size frame has passed between the machines m3 \(UDP port 7171\) and m2/,
+      )
       m3.sh('nft delete table firewall')
     })
 

@@ -134,7 +134,9 @@ function checkOptions(event: LabEvent, topology: Topology): void {
   rules.check?.(event, topology)
   if (rules.targets[0] === 'link' && from !== undefined) {
     const link = findLink(topology, targets[0]!)!
-    const ends = link.kind === 'pair' || action !== 'cut' ? link.ends.map(({ node }) => node) : []
+    if (link.kind !== 'pair' && action === 'cut')
+      throw new RangeError(`${link.name} is a segment, and only a link between two nodes can be cut one way`)
+    const ends = link.ends.map(({ node }) => node)
     if (!ends.includes(from))
       throw new RangeError(`"${from}" is not an end of ${link.name}${suggestion(from, ends)}`)
   }

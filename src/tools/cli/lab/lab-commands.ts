@@ -308,7 +308,8 @@ const ping: CommandSpec = {
   summary: 'ping every node of a lab from every other node',
   description:
     'The exit code is 3 if any node does not answer. In a lab of more than 256 nodes, each node pings ' +
-    'only a sample of the others.',
+    'only a sample of the others. In namespaces, a ping is a UDP datagram to port 33434, as in traceroute. ' +
+    'Many run at once, so their times are too long: measure a delay with "lab exec NODE -- ping".',
   arguments: [LAB_ARGUMENT],
   options: {
     sample: {

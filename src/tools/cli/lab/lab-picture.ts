@@ -121,8 +121,14 @@ export const labPing: CommandRun = async invocation => {
       const missing = lost
         .filter(one => one.stopped === null)
         .map(({ from, to, address }) => `${from} does not reach ${to} at ${address}`)
+      const late = results.find(one => one.isReached && one.lost > 0)
       const resent =
-        again === 0 ? [] : [`${counted(again, 'ping')} got lost on the way; later ones were answered`]
+        late === undefined
+          ? []
+          : [
+              `${counted(again, 'ping')} had to be repeated, as from ${late.from} to ${late.to}: ` +
+                'a link lost them, or a host limited the rate of its ICMP messages',
+            ]
       const answered = `${results.length - lost.length} of ${results.length} pings answered`
       const others = names.length - 1
       const sum =

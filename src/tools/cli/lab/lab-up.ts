@@ -68,6 +68,7 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
   await checkOwnOptions(invocation.args.required('FILE'), plan.topology)
   await preparePlay(lab, invocation)
   if (invocation.args.flag('dry-run')) return await dryRun(plan.topology, invocation)
+  await checkModuleFiles(lab, lab.nodes)
   const { topology, ...launched } = await launchLab(plan, invocation)
   invocation.out.report({ ...describe(topology), ...launched })
   if (launched.result === 'up') return EXIT_DONE
