@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { buildCommit } from '../build/built-commit.mjs'
+import { install } from '../build/installed.mjs'
 import { isMain } from '../check/source-text.mjs'
 import { LAST_RELEASE } from '../figures/releases.mjs'
 import { WORK } from './work.mjs'
@@ -31,10 +32,11 @@ const NODE_FLAGS = [
 
 const HELP = `usage: scripts/count [--only WORK,...] [--json] [BEFORE [AFTER]]
 
-Counts the instructions and system calls of fixed work after a warm-up, and compares two builds. The counts do not
-depend on the load of the machine. Needs valgrind, a C compiler, and a TUN device in a user namespace or as root.
+Counts the instructions and system calls of fixed work after a warm-up, and compares two builds. Each is installed
+from its tarball, and runs on the pinned Node 24. The counts do not depend on the load of the machine. Needs valgrind,
+a C compiler, and a TUN device in a user namespace or as root.
 
-  BEFORE, AFTER   a commit, which is built in build/releases, or the folder of a built Putnext.
+  BEFORE, AFTER   a commit, which is built in build/releases, or the folder of a built clone.
                   By default the last release and this checkout
   --only WORK     of: ${Object.keys(WORK).join(', ')}
   --json          print the result as JSON
@@ -42,9 +44,13 @@ depend on the load of the machine. Needs valgrind, a C compiler, and a TUN devic
 Exit code: 0 if no count has grown by more than 3 %, ${EXIT_SLOWER} if one has, ${EXIT_USAGE} for wrong usage, ${EXIT_FAILED} if it cannot count.
 `
 
-/** @param {string} program @param {string[]} args @returns {string} its output */
-function run(program, args) {
-  const { status, error, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8', timeout: RUN_MS })
+/** @param {string} program @param {string[]} args @param {NodeJS.ProcessEnv} env @returns {string} its output */
+function run(program, args, env) {
+  const { status, error, stdout, stderr } = spawnSync(program, args, {
+    env,
+    encoding: 'utf8',
+    timeout: RUN_MS,
+  })
   if (status !== 0) throw new Error(`${program} failed: ${error?.message ?? stderr.trim()}`)
   return stdout
 }
@@ -69,23 +75,23 @@ function readCounts(path) {
 }
 
 /**
- * @param {string} folder of a built Putnext
+ * @param {Omit<import('../build/installed.mjs').Installed, 'main'>} putnext
  * @param {keyof typeof WORK} work
  * @param {number} share of the usual amount of work
  * @returns {Counts} for one unit
  */
-export function count(folder, work, share = 1) {
+export function count({ root, node, env }, work, share = 1) {
   const scratch = mkdtempSync(join(tmpdir(), 'putnext-count-'))
   try {
     const [marks, out] = [join(scratch, 'marks.so'), join(scratch, 'counts')]
-    run(process.env['CC'] ?? 'cc', ['-O2', '-shared', '-fPIC', '-o', marks, here('marks.c')])
-    const trace = run('unshare', [
+    run(process.env['CC'] ?? 'cc', ['-O2', '-shared', '-fPIC', '-o', marks, here('marks.c')], env)
+    const args = [
       ...['--map-root-user', '--net', 'env', `LD_PRELOAD=${marks}`],
       ...['valgrind', '--quiet', '--tool=callgrind', '--instr-atstart=no', '--collect-systime=yes'],
       `--callgrind-out-file=${out}`,
-      ...[process.execPath, ...NODE_FLAGS, here('work.mjs'), folder, work, `${share}`],
-    ])
-    warnOfDeoptimized(trace, `${work} of ${folder}`)
+      ...[node, ...NODE_FLAGS, here('work.mjs'), root, work, `${share}`],
+    ]
+    warnOfDeoptimized(run('unshare', args, env), `${work} of ${root}`)
     const [small, large] = [readCounts(`${out}.2`), readCounts(`${out}.3`)]
     const units = WORK[work].units * share
     return {
@@ -160,14 +166,16 @@ function main() {
   if (spawnSync('valgrind', ['--version']).status !== 0)
     throw new Error('valgrind is not installed: apt-get install valgrind')
   const [before, after] = [build(names[0] ?? LAST_RELEASE.commit), build(names[1])]
+  const [old, current] = [install(before), install(after)]
   if (!json)
     console.log(row(['for each', 'instructions', 'after', 'ratio', 'system calls', 'after', 'ratio']))
   const comparisons = works.map(work => {
-    const comparison = compare(work, count(before, work), count(after, work))
+    const comparison = compare(work, count(old, work), count(current, work))
     if (!json) console.log(describe(comparison))
     return comparison
   })
-  if (json) console.log(JSON.stringify({ before, after, node: process.version, comparisons }, null, 2))
+  const node = run(current.node, ['--version'], current.env).trim()
+  if (json) console.log(JSON.stringify({ before, after, node, comparisons }, null, 2))
   if (comparisons.some(({ isSlower }) => isSlower)) process.exitCode = EXIT_SLOWER
 }
 

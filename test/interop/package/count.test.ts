@@ -52,7 +52,8 @@ describe.skipIf(noDevices !== '')(titled('scripts/count: the work', noDevices), 
 
 describe.skipIf(noCounts !== '')(titled('scripts/count: callgrind', noCounts), () => {
   it('sees a datagram written to one device and read from the other', () => {
-    const { instructions, systemCalls } = count(PACKAGE_ROOT, 'datagram', 0.02)
+    const clone = { root: PACKAGE_ROOT, node: process.execPath, env: process.env }
+    const { instructions, systemCalls } = count(clone, 'datagram', 0.02)
     expect(instructions).toBeGreaterThan(5_000)
     // With io_uring, a batch of up to 64 shares its write and its read.
     expect(systemCalls).toBeGreaterThanOrEqual(2 / 64)
