@@ -6,7 +6,7 @@
 import { totalmem } from 'node:os'
 import { validNodeConfig } from '../../node/config/meaning.ts'
 import { ControlPort, errorAnswer, readText, sendJson } from '../../node/control/control.ts'
-import { compileSooner } from '../../node/loop/compile-sooner.ts'
+import { tuneCompiler } from '../../node/loop/tune-compiler.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
 import { Node } from '../../node/node.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
@@ -30,7 +30,7 @@ export async function runCable(name: string, state: string): Promise<void> {
   const lab = openLab()
   const { seed, code } = lab.topology
 
-  compileSooner()
+  tuneCompiler()
   new Uncaught(blameModules).others = error => {
     console.error(error)
     process.exit(1)

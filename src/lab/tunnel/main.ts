@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { errorAnswer, readText, sendJson } from '../../node/control/control.ts'
-import { compileSooner } from '../../node/loop/compile-sooner.ts'
+import { tuneCompiler } from '../../node/loop/tune-compiler.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
 import { loadShim } from '../../stack/host/shim.ts'
@@ -39,7 +39,7 @@ function fail(error: unknown): never {
 }
 
 export async function runRelay(name: string, state: string): Promise<void> {
-  compileSooner()
+  tuneCompiler()
   const [settings] = (await once(process, 'message')) as [RelaySettings]
   try {
     const lab = new RunningLab(name, loadShim(), state, true)

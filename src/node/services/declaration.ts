@@ -184,7 +184,7 @@ export interface ServiceInfo<
   /** The service uses the host's files in virtual time too. The clock of `simulate()` then waits for them. */
   readonly usesRealFiles?: boolean
   /**
-   * Makes `node run` tune V8. `long-loops`: compile no sooner than usual, since V8 optimizes them better after more
+   * Makes `node run` tune V8. `long-loops`: leave the compiler as it is, since V8 optimizes them better after more
    * profiling. `off-heap`: much data lies outside the heap, so collect less often.
    */
   readonly workload?: 'long-loops' | 'off-heap'

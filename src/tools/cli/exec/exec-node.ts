@@ -7,7 +7,7 @@ import { readFaultEvents } from '../../../node/gateway/faults/fault-events.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
 import { LIMIT_SCHEMAS } from '../../../node/gateway/network/network-options.ts'
 import type { NetworkPlan, OpenNetwork } from '../../../node/gateway/network/open-network.ts'
-import { compileSooner } from '../../../node/loop/compile-sooner.ts'
+import { tuneCompiler } from '../../../node/loop/tune-compiler.ts'
 import { importFile } from '../../../node/modules/module-loader.ts'
 import { blameModules } from '../../../node/modules/stray-faults.ts'
 import { nodeName } from '../../../node/services/options.ts'
@@ -82,6 +82,6 @@ export async function startNode(network: OpenNetwork, out: Output): Promise<Gues
   new Uncaught(blameModules)
   for (const { address, port, protocol, to } of running.gateway.published)
     out.note(`putnext: port ${port}/${protocol} of ${address} is forwarded to the program's port ${to}`)
-  compileSooner()
+  tuneCompiler()
   return running
 }

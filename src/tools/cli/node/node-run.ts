@@ -14,7 +14,7 @@ import type { LocalFile, NodeConfig } from '../../../node/config/config.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
 import { configured } from '../../../node/config/services.ts'
 import { collectLessOften } from '../../../node/loop/collect-less.ts'
-import { compileSooner } from '../../../node/loop/compile-sooner.ts'
+import { tuneCompiler } from '../../../node/loop/tune-compiler.ts'
 import { checkCongestion } from '../../../node/modules/check-modules.ts'
 import { agentOf, nodePlugins } from '../../../node/plugin.ts'
 import {
@@ -93,7 +93,7 @@ export const nodeRun: CommandRun = async invocation => {
 
 function tuneFor({ services }: NodeConfig): void {
   const workloads = configured(services).map(({ info }) => info.workload)
-  if (!workloads.includes('long-loops')) compileSooner()
+  if (!workloads.includes('long-loops')) tuneCompiler()
   if (workloads.includes('off-heap')) collectLessOften()
 }
 

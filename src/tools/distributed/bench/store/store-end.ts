@@ -14,7 +14,7 @@ import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { openStore } from '../../../../distributed/store/server/open.ts'
 import { StoreServer } from '../../../../distributed/store/server/server.ts'
 import { collectLessOften } from '../../../../node/loop/collect-less.ts'
-import { compileSooner } from '../../../../node/loop/compile-sooner.ts'
+import { tuneCompiler } from '../../../../node/loop/tune-compiler.ts'
 import { kernelHost } from '../../../../stack/kernel/index.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
@@ -117,7 +117,7 @@ async function serve(on: StackOptions): Promise<SocketHost> {
   const { runtime } = await openStack(on)
   if (hasNoStore === true) return { runtime }
   // As every node does that serves a store.
-  compileSooner()
+  tuneCompiler()
   collectLessOften()
   const { disk: fast } = new HostMachine().beginLife()
   const disk = syncMs === undefined ? fast : slowDisk(fast, syncMs)

@@ -1,0 +1,24 @@
+/** Sets when V8 compiles a node's code: see {@link tuneCompiler}. */
+import { setFlagsFromString } from 'node:v8'
+
+/** V8 flags by major Node version. Node 20 counts executed bytecode; later versions count calls. */
+const FLAGS: Readonly<Record<number, string>> = {
+  // Without Maglev, a function stays ten times slower until TurboFan has compiled it, and a request passes through many
+  // small functions. So compile after a few hundred calls instead of thousands.
+  20: '--interrupt-budget=10000',
+  22: '--invocation-count-for-turbofan=500',
+  // Maglev compiles early and cheaply. TurboFan takes ten times as long, which only so many calls repay. At its default
+  // of 3,000, it takes a quarter of a CPU for seconds, and the first bare ACK or close discards much of its work: V8
+  // deoptimizes at every branch that had not run yet.
+  24: '--invocation-count-for-turbofan=50000',
+  26: '--invocation-count-for-turbofan=50000',
+}
+
+/**
+ * Makes a new node reach its full speed sooner. Call it once the node's code is loaded: after a change of flags, V8
+ * rejects cached code.
+ */
+export function tuneCompiler(version = process.versions.node): void {
+  const flags = FLAGS[Number.parseInt(version, 10)]
+  if (flags !== undefined) setFlagsFromString(flags)
+}
