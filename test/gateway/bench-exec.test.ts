@@ -3,11 +3,15 @@ import { expect, it } from 'vitest'
 import { run } from '../../src/tools/bench/exec/exec.ts'
 import { describeOutside } from '../support/gateway/outside.ts'
 
-describeOutside('bench exec', ['slirp4netns', 'pasta', 'bash', 'nsenter'], () => {
+describeOutside('bench exec', ['slirp4netns', 'pasta', 'bash', 'nsenter', 'curl'], () => {
   it('compares with both peers, and counts no copy', async () => {
-    const { requirements, scenarios } = await run({ rounds: 1, seconds: 0.01, warmupSeconds: 0 })
-    expect(requirements.map(({ measured }) => Number.isFinite(measured))).toEqual(Array(11).fill(true))
+    const { requirements, scenarios, gaps = [] } = await run({ rounds: 1, seconds: 0.01, warmupSeconds: 0 })
+    expect(requirements.map(({ measured }) => Number.isFinite(measured))).toEqual(Array(9).fill(true))
     expect(requirements.find(({ name }) => name.endsWith('bytes copied'))?.measured).toBe(0)
-    expect(scenarios[0]!.arms.map(({ figures }) => 'send Gbit/s' in figures)).toEqual([true, true, false])
+    // pasta may stall with one sending stream.
+    expect(gaps.filter(({ arm, figure }) => arm !== 'pasta' || !figure?.startsWith('send'))).toEqual([])
+    expect(scenarios[0]!.arms.map(({ figures }) => 'send Gbit/s' in figures)).toEqual([true, true, true])
+    const ratios = scenarios.flatMap(one => one.ratios)
+    expect(ratios.map(({ ratio }) => ratio.medianOfRatios > 0)).toEqual(Array(14).fill(true))
   })
 })

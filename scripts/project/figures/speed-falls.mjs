@@ -18,7 +18,7 @@ const DECIDING_PAIRS = 10
 /** Deciding pairs that must be worse. Noise alone gives so many in one case of a hundred. */
 const WORSE_PAIRS = 9
 
-/** Our own figures that have a limit, by name. @param {Bench} bench @param {Run} run */
+/** Our own figures that have a limit or a ratio, by name. @param {Bench} bench @param {Run} run */
 function guardedFigures(bench, { kind, figures, ratios, requirements }) {
   const ours = figures.filter(({ arm }) => arm !== 'ceiling')
   const guarded = ours.filter(

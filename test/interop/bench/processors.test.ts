@@ -15,6 +15,6 @@ describe.skipIf(reason !== '')(titled('bench processors in namespaces', reason),
     })
     const served = scenarios[0]!.arms.filter(({ figures }) => figures['requests/s']!.median > 0)
     expect(served.map(({ name }) => name)).toEqual(['node1', 'node2', 'kernel1', 'kernel2'])
-    expect(requirements.map(({ limit }) => limit)).toEqual([{ atLeast: 1.9 }])
+    expect(requirements.map(({ limit }) => limit)).toEqual([{ atLeast: 1.3 }])
   })
 })

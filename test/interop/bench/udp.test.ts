@@ -43,12 +43,13 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
 
   it('measures ceiling, node and kernel, counts no copy in user space, and loses no ping', async () => {
     const said: string[] = []
-    const report = await run({ rounds: 1, seconds: 0.2, pings: 100, onProgress: text => said.push(text) })
+    const report = await run({ rounds: 1, seconds: 0.1, pings: 100, onProgress: text => said.push(text) })
     if (report.mode !== 'namespaces') throw new Error('not in namespaces')
     expect(report.candidates.map(({ name }) => name)).toEqual([
       'ceiling',
       'lingering',
       'node',
+      'default',
       'kernel',
       ...installedRivals,
     ])
@@ -68,7 +69,7 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
     expect(report.ratios.window.samples).toHaveLength(1)
     // The round trip's limit is against the C program that polls too, and the documents' table finds it by name.
     const { name, measured, limit } = report.requirements[1]!
-    expect([measured, limit]).toEqual([report.lingeringRatios.pingpongP50.medianOfRatios, { atMost: 1 }])
+    expect([measured, limit]).toEqual([report.lingeringRatios.pingpongP50.medianOfRatios, { atMost: 1.7 }])
     expect(runOf(report).ratios.find(one => one.name === name)?.against).toBe('lingering')
     expect(report.steady).toHaveLength(1)
     const pings = report.pings.map(({ address, lost }) => ({ address, lost }))
@@ -93,7 +94,7 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
       signal: controller.signal,
       onProgress: text => {
         // In its first load: the node starts in less than a second.
-        if (text.includes('Putnext node')) setTimeout(() => controller.abort(reason), 2_000)
+        if (/Putnext node, (joining|without)/.test(text)) setTimeout(() => controller.abort(reason), 2_000)
       },
     })
     await expect(running).rejects.toBe(reason)

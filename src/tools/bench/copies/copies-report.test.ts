@@ -203,7 +203,9 @@ describe('bench/copies-report', () => {
       arm('h', rounds(8, 8, 8, 8, 8, 8)),
     ])
     expect(result.requirements.map(({ verdict }) => verdict)).toEqual(['held', 'held'])
-    expect(result.warnings).toEqual(['65536, standard, throughput, Gbit/s: missing in 1 of 6 rounds'])
+    expect(result.warnings).toEqual([
+      '65536, standard, throughput, Gbit/s: starved in 1 of 6 rounds: too little got through to be measured',
+    ])
     expect(openingOf(JSON.parse(JSON.stringify(result)))).toEqual(openingOf(result))
   })
 

@@ -41,9 +41,9 @@ export interface CopiesMeasured extends CopiesRun {
 
 type ArmPair = Pick<CopiesComparison, 'arm' | 'against' | 'step'>
 
-const CHAINS_GAIN: Demand = { figure: 'gbitPerSecond', arm: 'e', against: 'c', limit: { atLeast: 1.25 } }
-const CONTROL_LOSS: Demand = { figure: 'gbitPerSecond', arm: 'h', against: 'g', limit: { atMost: 1 } }
-export const COPIES_DEMANDS = [CHAINS_GAIN, CONTROL_LOSS]
+const CHAINS_GAIN = { figure: 'gbitPerSecond', arm: 'e', against: 'c', limit: { atLeast: 1.25 } }
+const CONTROL_LOSS = { figure: 'gbitPerSecond', arm: 'h', against: 'g', limit: { atMost: 1 } }
+export const COPIES_DEMANDS: readonly Demand[] = [CHAINS_GAIN, CONTROL_LOSS]
 
 export function copiesResult(measured: CopiesMeasured): CopiesResult {
   const { figures, checks, modules, own = [], ...run } = measured
@@ -233,7 +233,11 @@ function requirementsOf(
   messageBytes: number,
 ): CopiesRequirement[] {
   const size = messageBytes.toLocaleString('en')
-  const compared = ({ arm, against: other, limit }: Demand): CopiesRequirement[] => {
+  const compared = ({
+    arm,
+    against: other,
+    limit,
+  }: Required<Pick<Demand, 'arm' | 'against' | 'limit'>>): CopiesRequirement[] => {
     const found = comparisons.find(each => each.arm === arm && each.against === other)
     if (found === undefined) return []
     const { samples, medianOfRatios } = found.ratio

@@ -305,7 +305,7 @@ interface Beside {
   readonly missing: MissingArm[]
 }
 
-type RunningArm = Required<SharedArm> & ArmTransfer
+type RunningArm = Required<Omit<SharedArm, 'isRival'>> & ArmTransfer
 
 const isUsers = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
 

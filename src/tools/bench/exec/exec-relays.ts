@@ -11,6 +11,7 @@ import { BenchProcess } from '../harness/processes.ts'
 export interface ExecRelay {
   readonly name: string
   readonly title: string
+  readonly isRival: boolean
   /** Words before the `--` and the command. */
   readonly words: readonly string[]
 }
@@ -36,10 +37,10 @@ export function relaysIn({ namespace }: PeerSite, state: string): ExecRelay[] {
   const peer = (name: string, debianPackage: string, words: string[]): ExecRelay[] =>
     findProgram([name]) === null
       ? []
-      : [{ name, title: `${name} ${versionOf(name, debianPackage)}, MTU ${MTU}`, words }]
+      : [{ name, title: `${name} ${versionOf(name, debianPackage)}, MTU ${MTU}`, isRival: true, words }]
   const words = ['env', `PUTNEXT_STATE_DIR=${state}`, process.execPath, compiledFile('cli/main.js'), 'exec']
   return [
-    { name: 'putnext', title: 'putnext exec, MTU 1500', words },
+    { name: 'putnext', title: 'putnext exec, MTU 1500', isRival: false, words },
     ...peer('slirp4netns', 'slirp4netns', ['unshare', '-n', 'bash', '-c', SLIRP, namespace]),
     ...peer('pasta', 'passt', PASTA.split(' ')),
   ]

@@ -1,6 +1,7 @@
 /** Starts, loads and stops arms, and collects their figures. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { type BenchFigure, isStarved } from './figures.ts'
+import type { BenchGap } from './gaps.ts'
 import type { Arm, ArmSetup, LoadTimes, ScenarioTiming } from './harness.ts'
 
 /** Longest warm-up of processes that were kept from an earlier round, as a part of the load. V8 has compiled by then. */
@@ -15,16 +16,24 @@ export interface ArmTurn {
 
 export class ArmRunner {
   private readonly options: LoadTimes
+  private readonly onFailure: ((gap: BenchGap) => void) | undefined
   private readonly found = new Map<string, BenchFigure & { readonly rounds: number[] }>()
   private readonly running = new Set<ArmSetup>()
   private readonly failedNames = new Set<string>()
+  private readonly failedRivals = new Set<Arm>()
 
-  constructor(options: LoadTimes) {
+  /** @param onFailure - called for each rival that fails */
+  constructor(options: LoadTimes, onFailure?: (gap: BenchGap) => void) {
     this.options = options
+    this.onFailure = onFailure
   }
 
   get figures(): BenchFigure[] {
     return [...this.found.values()].filter(({ arm }) => !this.failedNames.has(arm))
+  }
+
+  hasFailed(rival: Arm): boolean {
+    return this.failedRivals.has(rival)
   }
 
   async start(arm: ArmSetup): Promise<void> {
@@ -36,8 +45,10 @@ export class ArmRunner {
   /** Runs the turns side by side. */
   async step(turns: readonly ArmTurn[]): Promise<void> {
     // All processes are up before a load begins: a start takes a whole processor.
-    for (const { arm } of turns) if (!this.running.has(arm)) await this.start(arm)
-    await Promise.all(turns.map(turn => this.attempt(turn.arm, () => this.load(turn))))
+    for (const turn of turns)
+      if (!this.running.has(turn.arm)) await this.excuseRival(turn, () => this.start(turn.arm))
+    const load = (turn: ArmTurn): Promise<void> => this.attempt(turn.arm, () => this.load(turn))
+    await Promise.all(turns.map(turn => this.excuseRival(turn, () => load(turn))))
   }
 
   /** Stops all processes, so that pending waits on them fail. `endAll` awaits their exit. */
@@ -69,6 +80,19 @@ export class ArmRunner {
       rounds.push(isStarved(figure, value) ? Number.NaN : value)
     }
     if (!keep) await this.end(arm)
+  }
+
+  /** A rival that fails keeps the figures of its earlier rounds, and has no further turn in its scenario. */
+  private async excuseRival({ scenario, arm, round }: ArmTurn, work: () => Promise<void>): Promise<void> {
+    try {
+      if (!this.hasFailed(arm)) await work()
+    } catch (error) {
+      if (!arm.isRival || !(error instanceof StackError) || error.code !== 'ERR_HOST') throw error
+      this.failedRivals.add(arm)
+      const reason = `failed in round ${round + 1}: ${error.message.replace(/\s+/g, ' ')}`
+      this.onFailure?.({ scenario: scenario.name, arm: arm.name, kind: 'failed', reason })
+      await this.end(arm)
+    }
   }
 
   private async attempt(arm: ArmSetup, work: () => Promise<void>): Promise<void> {

@@ -21,13 +21,6 @@ export const roundsOf = (
 export const isStarved = (figure: string, value: number | null): boolean =>
   value === null || (value === 0 && /\/s\b|PerSecond/.test(figure))
 
-export function starvedWarning({ scenario, arm, figure, rounds }: BenchFigure): string[] {
-  const { length } = rounds.filter(Number.isNaN)
-  return length === 0
-    ? []
-    : [`${scenario}, ${arm}, ${figureName(figure)}: missing in ${length} of ${rounds.length} rounds`]
-}
-
 /** Which way a figure should go; null if neither is better. */
 export type Better = 'more' | 'less' | null
 

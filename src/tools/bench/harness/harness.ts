@@ -34,7 +34,9 @@ export interface Arm {
   readonly begin?: (times: LoadTimes) => Promise<void>
   /** @returns figures by name */
   run(times: LoadTimes, round: number): Promise<Readonly<Record<string, number>>>
-  /** Called if the arm fails; arms of other names then continue. If unset, a failure aborts the measurement. */
+  /** The arm is another project's program. If it fails, the report gives the reason and the other arms continue. */
+  readonly isRival?: boolean
+  /** Called if the arm fails; arms of other names then continue. Otherwise only a rival may fail. */
   readonly failed?: (error: StackError) => void
 }
 
@@ -47,6 +49,8 @@ export const warmed = (arm: Arm, warmupSeconds = 3): Arm => ({
     if (!isTrial) await arm.run({ seconds: 0.1, warmupSeconds, signal: undefined }, 0)
   },
 })
+
+export const asRival = (arm: Arm): Arm => ({ ...arm, isRival: true })
 
 /** How a scenario's rounds differ from the usual ones. */
 export interface ScenarioTiming {

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { cpus, release, totalmem } from 'node:os'
 import { VERSION } from '../../../node/node.ts'
-import { type BenchFigure, starvedWarning } from './figures.ts'
+import type { BenchFigure } from './figures.ts'
+import { gapText, starvedGaps } from './gaps.ts'
 import { ROUNDS_MIN, tooFewRounds } from './statistics.ts'
 
 /** Share of the processors' time that other processes may take on a machine that counts as quiet. */
@@ -19,6 +20,8 @@ export interface MachineInfo {
   readonly kernel: string
   readonly architecture: string
   readonly node: string
+  /** Value of NODE_OPTIONS in the benchmark's own process, if it was set. */
+  readonly nodeOptions?: string
   readonly putnext: string
   /** Number of processors that other processes kept busy just before the measurement. */
   readonly load: number
@@ -41,6 +44,7 @@ function othersMs(): number {
  */
 export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
   const all = cpus()
+  const nodeOptions = process.env['NODE_OPTIONS']
   const [before, begun] = [othersMs(), performance.now()]
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, watchedMs)
   const load = Math.max(0, othersMs() - before) / (performance.now() - begun)
@@ -51,6 +55,7 @@ export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
     kernel: release(),
     architecture: process.arch,
     node: process.versions.node,
+    ...(nodeOptions ? { nodeOptions } : {}),
     putnext: VERSION,
     load,
     busy: load / Math.max(1, all.length) > QUIET_SHARE,
@@ -60,7 +65,7 @@ export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
 
 /** Lists reasons why the figures may be unreliable. */
 export function warningsOf(
-  { busy, load }: MachineInfo,
+  { busy, load, nodeOptions }: MachineInfo,
   rounds: number,
   figures: readonly BenchFigure[],
 ): string[] {
@@ -69,7 +74,12 @@ export function warningsOf(
       ? [`the machine was busy when it began (load ${load.toFixed(1)}): measure again when it is not`]
       : []),
     ...(rounds < ROUNDS_MIN ? [`${tooFewRounds(rounds)}: take at least ${ROUNDS_MIN}`] : []),
-    ...figures.flatMap(starvedWarning),
+    ...(nodeOptions === undefined
+      ? []
+      : [
+          `NODE_OPTIONS (${nodeOptions}) applied to the benchmark's own process, but not to those that it started`,
+        ]),
+    ...starvedGaps(figures).map(gapText),
   ]
 }
 

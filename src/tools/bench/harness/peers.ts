@@ -149,7 +149,12 @@ export async function runPeer(
     ? JSON.parse(last, (_, value) => value ?? Number.NaN)
     : {}
   if (code === 0 && reported['error'] === undefined) return unlessStarved(reported, times)
-  throw new StackError('ERR_HOST', `${name} ${args.join(' ')}: ${String(reported['error'] ?? stderr.trim())}`)
+  const ending =
+    code === null ? `killed, or not finished within ${limitMsOf(times)} ms` : `ended with ${code}`
+  throw new StackError(
+    'ERR_HOST',
+    `${name} ${args.join(' ')}: ${String(reported['error'] ?? (stderr.trim() || ending))}`,
+  )
 }
 
 /** The summary that ping(8) prints in its last lines. */

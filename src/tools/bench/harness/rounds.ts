@@ -1,7 +1,9 @@
 /** The schedule of every benchmark: the planned rounds of its scenarios, then further ones for undecided demands. */
 import { ArmRunner, type ArmTurn } from './arm-runner.ts'
 import { type Demand, undecidedArms } from './demands.ts'
+import { cleanEnvironment } from './environment.ts'
 import type { BenchFigure } from './figures.ts'
+import type { BenchGap } from './gaps.ts'
 import type { Arm, ArmSetup, LoadTimes, ScenarioTiming } from './harness.ts'
 import { TRIAL_SECONDS } from './loads.ts'
 import { BenchProgress, type OnProgress, type PlannedStep, timeText } from './progress.ts'
@@ -44,6 +46,8 @@ export interface MeasureOptions extends LoadTimes {
   readonly shared?: readonly SharedArm[]
   /** Called for each step that a late run leaves out. */
   readonly onLate?: () => void
+  /** Called for each rival that fails. */
+  readonly onFailure?: (gap: BenchGap) => void
 }
 
 interface RoundStep extends PlannedStep {
@@ -69,9 +73,10 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
   let furtherMs = 0
   const progress = new BenchProgress(plans.flat(), lateMs, onProgress, () => performance.now() - furtherMs)
   const isTrial = options.rounds < ROUNDS_MIN && options.seconds <= TRIAL_SECONDS
-  const runner = new ArmRunner({ ...options, isTrial })
+  const runner = new ArmRunner({ ...options, isTrial }, options.onFailure)
   const interrupt = (): void => runner.interrupt()
   signal?.addEventListener('abort', interrupt, { once: true })
+  const restoreEnvironment = cleanEnvironment()
   try {
     for (const [i, group] of groups.entries()) {
       for (const { text, run } of plans[i]!) {
@@ -86,6 +91,7 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
       await runner.endAll()
     }
   } finally {
+    restoreEnvironment()
     signal?.removeEventListener('abort', interrupt)
     await runner.endAll()
   }
@@ -104,7 +110,10 @@ async function decide(group: ScenarioGroup, runner: ArmRunner, options: MeasureO
   for (let round = rounds; round < ROUNDS_MAX && leftMs() > 0; round++) {
     if (Number.isInteger(Math.log2(round / rounds)))
       open = open.map(scenario => {
-        const names = undecidedArms(scenario.name, scenario.demands ?? [], runner.figures)
+        // Further rounds cannot decide a comparison with a rival that has failed.
+        const failed = scenario.arms.filter(arm => runner.hasFailed(arm)).map(({ name }) => name)
+        const demands = (scenario.demands ?? []).filter(({ against = '' }) => !failed.includes(against))
+        const names = undecidedArms(scenario.name, demands, runner.figures)
         return { ...scenario, arms: scenario.arms.filter(({ name }) => names.includes(name)) }
       })
     for (const { text, run } of stepsOf(open, round, options)) {

@@ -2,6 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Demand, judgeDemand } from './demands.ts'
 import type { BenchFigure } from './figures.ts'
+import { absentGaps, type BenchGap, gapText, starvedGaps } from './gaps.ts'
 import type { Arm, ScenarioTiming } from './harness.ts'
 import {
   describeMachine,
@@ -68,6 +69,8 @@ export interface SuiteReport {
   readonly placement: string
   readonly scenarios: readonly ScenarioReport[]
   readonly requirements: readonly BenchRequirement[]
+  /** The results that are missing, and why. Saved runs of earlier releases have none. */
+  readonly gaps?: readonly BenchGap[]
   readonly warnings: readonly string[]
 }
 
@@ -122,7 +125,9 @@ export async function reportScenarios(
   const machine = describeMachine()
   const times = { ...given, stepSeconds, signal, onProgress }
   const before = readProcessorTimes()
-  const figures = await measure(scenarios, times)
+  const failures: BenchGap[] = []
+  const figures = await measure(scenarios, { ...times, onFailure: gap => failures.push(gap) })
+  const absent = scenarios.flatMap(({ name, demands, arms }) => absentGaps(name, demands, arms))
   const reports = scenarios.map(scenario => reportOf(scenario, figures))
   return {
     kind,
@@ -132,10 +137,12 @@ export async function reportScenarios(
     placement,
     scenarios: reports.map(({ report }) => report),
     requirements: reports.flatMap(({ requirements }) => requirements),
+    gaps: [...failures, ...starvedGaps(figures), ...absent],
     warnings: [
       ...warningsOf(machine, rounds, figures),
       ...stolenTimeWarnings(before, readProcessorTimes()),
-      ...new Set(reports.flatMap(({ missing }) => missing)),
+      ...failures.map(gapText),
+      ...absent.map(({ scenario, arm }) => `${scenario}: not compared with ${arm}, which is not installed`),
     ],
   }
 }
@@ -145,9 +152,9 @@ export type Measured = Omit<BenchScenario, 'arms'> & { readonly arms: readonly A
 function reportOf(
   { name, title, seconds, demands, arms }: Measured,
   all: readonly BenchFigure[],
-): { report: ScenarioReport; requirements: readonly BenchRequirement[]; missing: readonly string[] } {
+): { report: ScenarioReport; requirements: readonly BenchRequirement[] } {
   const figures = all.filter(({ scenario }) => scenario === name)
-  // Skip a demand, with a warning, if it compares with an arm that this machine cannot run.
+  // Skip a demand if it compares with an arm that this machine cannot run.
   const isThere = ({ against }: Demand): boolean =>
     against === undefined || arms.some(arm => arm.name === against)
   const met = demands.filter(isThere).map(demand => ({ ...demand, ...judgeDemand(name, demand, figures) }))
@@ -167,9 +174,6 @@ function reportOf(
         ratio === undefined ? [] : [{ figure, arm, against: against!, ratio }],
       ),
     },
-    requirements: met.map(({ requirement }) => requirement),
-    missing: demands
-      .filter(demand => !isThere(demand))
-      .map(({ against }) => `${name}: not compared with ${against}, which is not installed`),
+    requirements: met.flatMap(({ requirement }) => requirement ?? []),
   }
 }

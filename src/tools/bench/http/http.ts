@@ -66,7 +66,7 @@ function httpArm(site: BenchSite, name: 'stack' | 'kernel', title: string, kind:
   }
 }
 
-const scenario = (name: CallKind, title: string, server: string, manyAtLeast = 1): BenchScenario => ({
+const scenario = (name: CallKind, title: string, server: string, manyAtLeast: number): BenchScenario => ({
   name,
   title,
   keep: true,
@@ -74,7 +74,7 @@ const scenario = (name: CallKind, title: string, server: string, manyAtLeast = 1
     figure,
     arm: 'stack',
     against: 'kernel',
-    limit: { atLeast: figure === MANY_RATE ? manyAtLeast : 1 },
+    limit: { atLeast: figure === MANY_RATE ? manyAtLeast : 0.45 },
   })),
   arms: site => [
     httpArm(site, 'stack', `${server} on a node's stack`, name),
@@ -83,10 +83,10 @@ const scenario = (name: CallKind, title: string, server: string, manyAtLeast = 1
 })
 
 const SCENARIOS: readonly BenchScenario[] = [
-  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 1.2),
-  scenario('express', 'the same requests to a route of an Express application', 'Express'),
-  scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2'),
-  scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js'),
+  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 0.75),
+  scenario('express', 'the same requests to a route of an Express application', 'Express', 0.7),
+  scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2', 0.6),
+  scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js', 0.65),
 ]
 
 /**

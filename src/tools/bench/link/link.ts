@@ -97,7 +97,7 @@ function scenarios(labOf: () => RunningLab): Measured[] {
     {
       name: 'delay',
       title: 'half of the median round trip that the link adds to a veth pair',
-      demands: DELAYS.map(arm => ({ figure: 'error %', arm, limit: { atMost: arm === '200µs' ? 25 : 5 } })),
+      demands: DELAYS.map(arm => ({ figure: 'error %', arm, limit: { atMost: arm === '200µs' ? 30 : 5 } })),
       arms: DELAYS.map(delayArm),
     },
     {

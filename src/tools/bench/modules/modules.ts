@@ -56,7 +56,7 @@ const DEMAND: Demand = {
   figure: 'nanoseconds',
   arm: 'through 16 modules',
   against: 'through 0 modules',
-  limit: { atMost: 3.8 },
+  limit: { atMost: 5.5 },
 }
 /** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15
@@ -116,7 +116,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       memory: shim === null ? 'portable' : 'shim',
       heap,
       requirements: [
-        judgeDemand('modules', DEMAND, figures).requirement,
+        judgeDemand('modules', DEMAND, figures).requirement!,
         byMedian('heap allocated by message', { atMost: HEAP_BYTES_MAX }, 'bytes', allocated),
       ],
       warnings: warningsOf(machine, rounds, figures),

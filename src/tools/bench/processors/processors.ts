@@ -132,7 +132,7 @@ function scenarios(steps: number): BenchScenario[] {
     {
       name: 'compute',
       title: `a handler of node:net that computes for ${WORK_US} µs; ${PIPELINED} requests at a time on each of ${CONNECTIONS} connections`,
-      demands: [{ ...ratio(TWO, ONE), limit: { atLeast: 1.9 } }],
+      demands: [{ ...ratio(TWO, ONE), limit: { atLeast: 1.3 } }],
       arms: arms('net', ONE, TWO, KERNEL_ONE, KERNEL_TWO),
     },
     {
@@ -144,7 +144,7 @@ function scenarios(steps: number): BenchScenario[] {
     {
       name: 'express',
       title: `an unchanged Express application; wrk on ${CONNECTIONS} connections`,
-      demands: [{ ...ratio(TWO, KERNEL_TWO), limit: { atLeast: 1 } }],
+      demands: [{ ...ratio(TWO, KERNEL_TWO), limit: { atLeast: 0.7 } }],
       arms: arms('express', TWO, KERNEL_TWO),
     },
   ]

@@ -17,7 +17,15 @@ import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
 import { digits } from './numbers.ts'
 import { type BenchRun, runOf } from './run.ts'
-import { type Cell, cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
+import {
+  type Cell,
+  cellOf,
+  NOT_APPLICABLE,
+  type ResultTable,
+  ratioCell,
+  scenarioTable,
+  verdictText,
+} from './tables.ts'
 
 export interface ReportFigure {
   /** Unique in the page. Prefixes all ids in the figure's drawings. */
@@ -266,7 +274,7 @@ export const armsTable = ({ arms }: CopiesResult): ResultTable => ({
   rows: arms.map(arm => [
     armName(arm.id),
     arm.figures.gbitPerSecond ? cellOf(arm.figures.gbitPerSecond) : 'missing',
-    ...ARM_FIGURES.map(name => (name in arm.figures ? medianCell(arm, name) : '')),
+    ...ARM_FIGURES.map(name => (name in arm.figures ? medianCell(arm, name) : NOT_APPLICABLE)),
   ]),
 })
 

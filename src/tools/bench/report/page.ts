@@ -37,7 +37,7 @@ function cellMarkup(cell: Cell): string {
   return `<td class="text">${escapeText(cell)}</td>`
 }
 
-export function tableMarkup({ caption, head, rows }: ResultTable): string {
+export function tableMarkup({ caption, head, rows, notes = [] }: ResultTable): string {
   const isText = (column: number): boolean =>
     rows.some(row => typeof row[column] === 'string' && row[column] !== '')
   const headCells = head.map((text, column) =>
@@ -53,7 +53,7 @@ export function tableMarkup({ caption, head, rows }: ResultTable): string {
 <thead><tr>${headCells.join('')}</tr></thead>
 <tbody>
 ${body.join('\n')}
-</tbody></table></div>`
+</tbody></table></div>${list(notes)}`
 }
 
 /** Escapes `<` so that the text cannot close its script element. */

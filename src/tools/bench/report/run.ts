@@ -3,6 +3,7 @@
 import type { CopiesCrossover, CopiesResult } from '../copies/copies-result.ts'
 import { armName } from '../copies/copies-steps.ts'
 import type { BenchFigure } from '../harness/figures.ts'
+import type { BenchGap } from '../harness/gaps.ts'
 import type { MachineInfo } from '../harness/machine.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
 import type { ScenarioReport, SuiteReport } from '../harness/scenario-run.ts'
@@ -42,6 +43,7 @@ export interface BenchRun {
   readonly scenarios: readonly ScenarioTable[]
   readonly ratios: readonly Compared[]
   readonly requirements: readonly BenchRequirement[]
+  readonly gaps: readonly BenchGap[]
 }
 
 type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios'>
@@ -55,7 +57,8 @@ export function runOf(report: BenchReport, nameOf = armName): BenchRun {
     ...one,
     rounds: one.rounds.map(value => value ?? Number.NaN),
   }))
-  return { kind, machine, rounds, seconds, requirements, ...summary, figures }
+  const gaps = ('gaps' in report ? report.gaps : undefined) ?? []
+  return { kind, machine, rounds, seconds, requirements, gaps, ...summary, figures }
 }
 
 function summaryOf(report: BenchReport, nameOf: typeof armName): RunSummary {

@@ -46,6 +46,7 @@ const HEAD = {
   rounds: number,
   seconds: number,
   requirements: v.array(v.object({ name: text, verdict: text })),
+  gaps: v.optional(v.array(v.object({ scenario: text, arm: text, kind: text, reason: text }))),
 }
 
 /** Schema for the benchmarks that consist of scenarios. */

@@ -3,6 +3,7 @@
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { figureName, roundsOf } from '../harness/figures.ts'
+import { gapOf, gapText } from '../harness/gaps.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
 import { type Ratio, ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { digits, narrowRange } from './numbers.ts'
@@ -16,6 +17,8 @@ export interface ResultTable {
   readonly head: readonly string[]
   /** The first cell names the row. */
   readonly rows: readonly (readonly Cell[])[]
+  /** The reasons for missing values, shown below the table. */
+  readonly notes?: readonly string[]
 }
 
 function valueCell(value: number, unit: string, range: readonly [number, number] | null): Cell {
@@ -26,8 +29,8 @@ function valueCell(value: number, unit: string, range: readonly [number, number]
 export const cellOf = ({ median, min, max }: Pick<Summary, 'median' | 'min' | 'max'>): Cell =>
   valueCell(median, '', [min, max])
 
-const roundsCell = (rounds: readonly number[] | undefined): Cell =>
-  rounds === undefined ? '' : cellOf(summarizeSamples(rounds))
+/** The cell of a figure that does not apply to an arm, such as a rival's copies inside Putnext. */
+export const NOT_APPLICABLE = 'n/a'
 
 export const ratioCell = ({ medianOfRatios, min, max, interval }: Ratio): Cell =>
   valueCell(medianOfRatios, '×', interval ?? [min, max])
@@ -39,7 +42,7 @@ export const verdictText = (verdict: string): string => (verdict === 'unclear' ?
  * A table with a row per arm and a column per figure. @param only - figures to show; by default all of the scenario's
  */
 export function scenarioTable(
-  { figures }: Pick<BenchRun, 'figures'>,
+  { figures, gaps = [] }: Pick<BenchRun, 'figures'> & Partial<Pick<BenchRun, 'gaps'>>,
   { name, title, arms }: ScenarioTable,
   only?: readonly string[],
 ): ResultTable {
@@ -50,16 +53,24 @@ export function scenarioTable(
   const all = new Set(figures.filter(({ scenario }) => scenario === name).map(({ figure }) => figure))
   const shown = (only ?? [...all]).filter(figure => has(figure))
   const reported = [...new Set(arms.flatMap(({ words = {} }) => Object.keys(words)))]
+  const cell = (arm: string, figure: string): Cell => {
+    const rounds = roundsOf(figures, name, arm, figure)
+    if (rounds?.some(Number.isFinite)) return cellOf(summarizeSamples(rounds))
+    return gapOf(gaps, name, arm, figure)?.kind ?? (rounds === undefined ? NOT_APPLICABLE : 'missing')
+  }
   return {
     caption: title,
     head: ['', ...shown.map(figureName), ...reported],
     rows: arms
-      .filter(arm => shown.some(figure => has(figure, arm.name)))
+      .filter(arm => shown.some(figure => has(figure, arm.name) || gapOf(gaps, name, arm.name, figure)))
       .map(arm => [
         arm.title,
-        ...shown.map(figure => roundsCell(roundsOf(figures, name, arm.name, figure))),
-        ...reported.map(word => arm.words?.[word] ?? ''),
+        ...shown.map(figure => cell(arm.name, figure)),
+        ...reported.map(word => arm.words?.[word] ?? NOT_APPLICABLE),
       ]),
+    notes: gaps
+      .filter(({ scenario, figure }) => scenario === name && (figure === undefined || shown.includes(figure)))
+      .map(gapText),
   }
 }
 
@@ -91,14 +102,16 @@ const plain = (cell: Cell): string =>
   typeof cell === 'string' ? cell : `${cell.value}${cell.range === '' ? '' : ` (${cell.range})`}`
 
 /** Renders a table as text with minimal column widths. The first column is left-aligned, the rest right-aligned. */
-export function textTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
-  return tableText([head, ...rows.map(row => row.map(plain))], 1)
+export function textTable({ head, rows, notes = [] }: Omit<ResultTable, 'caption'>): string {
+  return [tableText([head, ...rows.map(row => row.map(plain))], 1), ...notes].join('\n')
 }
 
-export function markdownTable({ head, rows }: Pick<ResultTable, 'head' | 'rows'>): string {
+export function markdownTable({ head, rows, notes = [] }: Omit<ResultTable, 'caption'>): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`.replace(/ {2,}/g, ' ')
   const rule = head.map((_, i) => (i > 0 && rows.some(row => typeof row[i] !== 'string') ? '---:' : '---'))
-  return [line(head), line(rule), ...rows.map(row => line(row.map(plain)))].join('\n')
+  // A reason may quote a program's output, which is not Markdown.
+  const below = notes.map(note => `\n${note.replace(/[\\`*_<[]/g, '\\$&')}`)
+  return [line(head), line(rule), ...rows.map(row => line(row.map(plain))), ...below].join('\n')
 }
 
 /** The human-readable report that a command prints. @param first - tables before those of the scenarios */

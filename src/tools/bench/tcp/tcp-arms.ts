@@ -80,7 +80,7 @@ export function rivalArm(site: BenchSite, { name, title }: RivalStack, offload: 
   const place = atEnd(devicePlace(site, offload ? name : `plain${name}`), 'far')
   const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...RIVAL_ARGUMENTS]
   const peer = new PeerProcess(place, `tun-${name}`, args, () => site.bringUp(place, `${NEAR}/24`))
-  return { name, title, parts: [peer], run: times => bulkLoads(place, FAR, times, offload) }
+  return { name, title, isRival: true, parts: [peer], run: times => bulkLoads(place, FAR, times, offload) }
 }
 
 /** Our node with its small services, as `putnext node run` starts it. */

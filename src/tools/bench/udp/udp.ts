@@ -5,7 +5,8 @@
 import { release } from 'node:os'
 import { StackError } from '../../../stack/base/errors.ts'
 import { copiesPerDatagram } from '../harness/copy-counts.ts'
-import type { Arm, ArmProcess } from '../harness/harness.ts'
+import type { BenchGap } from '../harness/gaps.ts'
+import { type Arm, type ArmProcess, asRival } from '../harness/harness.ts'
 import { heapGrowth } from '../harness/heap.ts'
 import { describeMachine } from '../harness/machine.ts'
 import {
@@ -76,17 +77,30 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   const machine = describeMachine()
   const site = new BenchSite(shim)
   try {
-    const { place, node } = makeNode(site, options.program)
+    const { place, node } = makeNode(site, 'node', JOINS, options.program)
+    const usual = makeNode(site, 'default', false, options.program)
     const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
     const arms = [
       ...othersOf(site, plan),
-      echoArm('node', JOINS ? 'Putnext node' : 'Putnext node, without joining', place, [node], plan, {
-        node,
-        counted,
+      echoArm(
+        'node',
+        JOINS ? 'Putnext node, joining datagrams' : 'Putnext node, without joining',
+        place,
+        [node],
+        plan,
+        {
+          node,
+          counted,
+        },
+      ),
+      echoArm('default', 'Putnext node, default settings', usual.place, [usual.node], plan, {
+        node: usual.node,
+        counted: { window: [], pingpong: [] },
       }),
-      ...rivals.map(rival => deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS)),
+      ...rivals.map(rival => asRival(deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS))),
     ]
     const { rounds, seconds, signal, onProgress } = plan
+    const failures: BenchGap[] = []
     const times: MeasureOptions = {
       rounds,
       seconds,
@@ -95,6 +109,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
       decideSeconds: options.decideSeconds,
       signal,
       onProgress,
+      onFailure: gap => failures.push(gap),
     }
     const figures = await measure([{ name: 'udp', arms, keep: true, demands: UDP_DEMANDS }], times)
     const last = lastNode(place, node, plan)
@@ -104,7 +119,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
       rounds: Math.min(rounds, ROUNDS_MIN),
       stepSeconds: steadySeconds(plan),
     })
-    return reportOf(plan, machine, arms, figures, { counted, ...last }, absent)
+    return reportOf(plan, machine, arms, figures, { counted, ...last }, absent, failures)
   } finally {
     site.close()
   }
@@ -123,7 +138,7 @@ function planOf(options: UdpBenchOptions): UdpPlan {
   return { rounds, seconds, bytes, window, family, pings, signal, onProgress }
 }
 
-/** The node joins its answers, as the C program does, where the kernel has USO. */
+/** The arm `node` joins its answers, as the C program does, where the kernel has USO. */
 const JOINS = release().localeCompare('6.2', 'en', { numeric: true }) >= 0
 
 function within(name: string, value: number, min: number, max: number): void {
@@ -134,18 +149,23 @@ function within(name: string, value: number, min: number, max: number): void {
 /**
  * Our node, as `putnext node run` starts it. @param program - path of a CLI entry file to run instead of this package's
  */
-function makeNode(site: BenchSite, program: string | undefined): { place: PeerSite; node: NodeProcess } {
-  const place = site.namespace('node')
+function makeNode(
+  site: BenchSite,
+  name: string,
+  joinDatagrams: boolean,
+  program: string | undefined,
+): { place: PeerSite; node: NodeProcess } {
+  const place = site.namespace(name)
   const link = {
     name: TUN,
     driver: 'tun' as const,
     netns: place.namespace,
     addresses: [...FAR_PREFIXES],
     kernel: { addresses: [...NEAR_PREFIXES] },
-    joinDatagrams: JOINS,
+    joinDatagrams,
   }
   const config = { version: 1 as const, name: 'bench', links: [link], services: { echo: { port: PORT } } }
-  const { directory } = site
+  const directory = site.directoryOf(name)
   return {
     place,
     node: new NodeProcess({ directory, config, end: 'far', ...(program === undefined ? {} : { program }) }),

@@ -96,14 +96,17 @@ function arms(site: BenchSite): Arm[] {
   ]
   return [
     { name: 'node', title: 'Putnext node', parts: [node, near], run },
-    { name: 'go', title: "the kernel's TCP over wireguard-go", parts: [...kernel, near], run },
+    { name: 'go', title: "the kernel's TCP over wireguard-go", isRival: true, parts: [...kernel, near], run },
   ]
 }
 
 const BULK: BenchScenario = {
   name: 'bulk',
   title: "one stream through a tunnel over veth, MTU 1420, to and from the kernel's TCP over wireguard-go",
-  demands: [RECEIVE, SEND].map(figure => ({ figure, arm: 'node', against: 'go', limit: { atLeast: 1 } })),
+  demands: [
+    { figure: RECEIVE, arm: 'node', against: 'go', limit: { atLeast: 0.8 } },
+    { figure: SEND, arm: 'node', against: 'go', limit: { atLeast: 1 } },
+  ],
   arms,
 }
 

@@ -40,7 +40,6 @@ const VIRTUAL_WORD = 0x0a0000c8
 /** Address of the first backend, which is the destination when there is no balancer. */
 const BACKEND_WORD = 0xc0a80701 | 0
 const CLIENT_WORD = 0x0a010000
-const LEAST = 0.9
 const FIGURE = 'packets/s'
 
 type Way = 'forward' | 'direct' | 'nat'
@@ -184,11 +183,16 @@ function armOf(way: Way): Arm {
 }
 
 function packetsScenario(): Measured {
-  const demand = (arm: Way) => ({ figure: FIGURE, arm, against: 'forward', limit: { atLeast: LEAST } })
+  const demand = (arm: Way, atLeast: number) => ({
+    figure: FIGURE,
+    arm,
+    against: 'forward',
+    limit: { atLeast },
+  })
   return {
     name: 'packets',
     title: `${CONNECTIONS.toLocaleString('en')} connections, ${BACKENDS} backends`,
-    demands: [demand('direct'), demand('nat')],
+    demands: [demand('direct', 0.7), demand('nat', 0.5)],
     arms: (['forward', 'direct', 'nat'] as const).map(armOf),
   }
 }

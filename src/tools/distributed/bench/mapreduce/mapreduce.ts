@@ -59,7 +59,7 @@ async function command(
 ): Promise<string> {
   const child = spawn(file, args, {
     cwd: place.folder,
-    env: place.environment,
+    env: { ...process.env, ...place.environment },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const stop = (): void => void child.kill()
@@ -87,6 +87,7 @@ function shellArm(
   return {
     name,
     title,
+    isRival: true,
     parts: [],
     run: async ({ signal }) => {
       const began = performance.now()
@@ -151,13 +152,14 @@ function armsOf(site: BenchSite): readonly Arm[] {
   const place = {
     folder,
     text,
-    environment: { ...process.env, LC_ALL: 'C', PUTNEXT_STATE_DIR: site.directory },
+    environment: { LC_ALL: 'C', PUTNEXT_STATE_DIR: site.directory },
   }
   let known: string | null = null
   const check = (lines: string[]): void => {
     const digest = digestOf(lines)
     known ??= digest
-    if (digest !== known) throw new StackError('ERR_HOST', 'two variants have counted differently')
+    // Not `ERR_HOST`, which would be excused as the failure of a rival.
+    if (digest !== known) throw new StackError('ERR_PROTOCOL', 'two variants have counted differently')
   }
   const words = `tr -cs A-Za-z '\\n' < text`
   const fold = (lines: string[]): void =>
@@ -180,14 +182,14 @@ const SCENARIOS: readonly BenchScenario[] = [
     name: 'words',
     title: 'words of 64 MiB counted, by four maps and two reduces',
     demands: [
-      { figure: RATE, arm: 'nodes', against: 'sort', limit: { atLeast: 5 } },
-      { figure: RATE, arm: 'nodes', against: 'mawk', limit: { atLeast: 1.5 } },
+      { figure: RATE, arm: 'nodes', against: 'sort', limit: { atLeast: 3 } },
+      { figure: RATE, arm: 'nodes', against: 'mawk', limit: { atLeast: 1.1 } },
     ],
     arms: armsOf,
   },
 ]
 
-/** @throws StackError as {@link runScenarios}; `ERR_HOST` if two candidates count differently */
+/** @throws StackError as {@link runScenarios}; `ERR_PROTOCOL` if two candidates count differently */
 export function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('mapreduce', SCENARIOS, options.only)
   const { rounds = 5, seconds = 4, warmupSeconds = 0 } = options

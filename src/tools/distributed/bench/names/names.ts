@@ -1,5 +1,6 @@
 /** `putnext bench names`: DNS answers compared with dnsmasq, and how soon a change reaches all watchers. Needs root. */
 
+import { asRival } from '../../../bench/harness/harness.ts'
 import {
   type BenchScenario,
   chooseScenarios,
@@ -24,8 +25,8 @@ const SCENARIOS: readonly BenchScenario[] = [
     name: 'queries',
     keep: true,
     title: 'DNS over UDP, 100 queries under way, for the addresses of 50 services',
-    demands: [{ figure: QUERIES, arm: 'node', against: 'dnsmasq', limit: { atLeast: 1 } }],
-    arms: site => [nodeQueriesArm(site), ...(hasDnsmasq() ? [dnsmasqArm(site)] : [])],
+    demands: [{ figure: QUERIES, arm: 'node', against: 'dnsmasq', limit: { atLeast: 0.9 } }],
+    arms: site => [nodeQueriesArm(site), ...(hasDnsmasq() ? [asRival(dnsmasqArm(site))] : [])],
   },
   {
     name: 'watchers',

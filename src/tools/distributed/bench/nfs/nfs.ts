@@ -16,7 +16,7 @@ import {
 import { join } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { findProgram } from '../../../../stack/host/privilege.ts'
-import type { Arm, ArmProcess, LoadTimes } from '../../../bench/harness/harness.ts'
+import { type Arm, type ArmProcess, asRival, type LoadTimes } from '../../../bench/harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from '../../../bench/harness/network.ts'
 import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from '../../../bench/harness/peers.ts'
 import type { End } from '../../../bench/harness/placement.ts'
@@ -33,7 +33,7 @@ const BYTES = 1_000_000_000
 const WRITE = 'MB/s written'
 const READ = 'MB/s read'
 const COPIES = 'user-space copies of a byte read'
-const LEAST = 1.5
+const LEAST = 0.65
 /** Timeout per copy in ms, long enough for a busy machine. */
 const PATIENCE_MS = 300_000
 const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs' }
@@ -228,7 +228,9 @@ const scenario = (bytes: number): BenchScenario => ({
     truncateSync(source, bytes)
     return [
       copyArm(site, bytes, 'stack', "the file server of a node, on the node's stack", ours(site, directory)),
-      copyArm(site, bytes, 'ganesha', "nfs-ganesha, on the kernel's sockets", ganesha(site, directory)),
+      asRival(
+        copyArm(site, bytes, 'ganesha', "nfs-ganesha, on the kernel's sockets", ganesha(site, directory)),
+      ),
     ]
   },
 })

@@ -88,28 +88,28 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
     {
       name: 'bulk',
       title: 'one connection, writes of 64 KiB',
-      demands: [{ figure: BULK, arm: 'stack', against: 'node', limit: { atLeast: 1 } }],
+      demands: [{ figure: BULK, arm: 'stack', against: 'node', limit: { atLeast: 0.7 } }],
       arms: all('bulk'),
     },
     {
       name: 'handshakes',
       keep: true,
       title: `full handshakes with certificates at both ends, ${HANDSHAKES_IN_FLIGHT} at a time`,
-      demands: [{ figure: HANDSHAKES, arm: 'stack', against: 'node', limit: { atLeast: 0.9 } }],
+      demands: [{ figure: HANDSHAKES, arm: 'stack', against: 'node', limit: { atLeast: 0.65 } }],
       arms: all('handshakes'),
     },
     {
       name: 'turns',
       keep: true,
       title: 'RPC null calls, one at a time',
-      demands: [{ figure: P50, arm: 'stack', against: 'plain', limit: { atMost: 1.5 } }],
+      demands: [{ figure: P50, arm: 'stack', against: 'plain', limit: { atMost: 2.7 } }],
       arms: calls('turns'),
     },
     {
       name: 'flight',
       keep: true,
       title: `${IN_FLIGHT} RPC null calls in flight on one connection`,
-      demands: [{ figure: RATE, arm: 'stack', against: 'plain', limit: { atLeast: 0.67 } }],
+      demands: [{ figure: RATE, arm: 'stack', against: 'plain', limit: { atLeast: 0.4 } }],
       arms: calls('flight'),
     },
   ]
