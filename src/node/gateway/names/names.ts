@@ -100,6 +100,7 @@ export class GatewayNames implements GatewayPart {
 
   /** Adds a flow that was let through to the list. */
   listCall(flow: NamedFlow): void {
+    if (this.context.options.skipsList) return
     const target = this.targetOf(flow)
     if (!this.allows(target)) return
     // After lookups in parallel, the flow may also be for an older name of the address that has had none yet.

@@ -101,6 +101,19 @@ describe('base/address/address', () => {
       expect(parseAddress(text)).toBeNull()
   })
 
+  it('accepts the same IPv4 addresses as Node, however near a text comes to one', () => {
+    const part = fc.constantFrom('', '0', '00', '01', '9', '10', '199', '255', '256', '1000', '1 ', '/', ':')
+    const parts = fc.array(fc.oneof(part, fc.nat(255).map(String)), { minLength: 3, maxLength: 5 })
+    fc.assert(
+      fc.property(parts, given => {
+        const text = given.join('.')
+        const parsed = parseAddress(text)
+        expect(parsed && formatAddress(parsed)).toBe(isIP(text) === 0 ? null : text)
+      }),
+      { numRuns: 3_000 },
+    )
+  })
+
   it('reads prefixes and clears host bits', () => {
     expect(formatPrefix(network(parsePrefix('10.77.1.2/24')!))).toBe('10.77.1.0/24')
     expect(formatPrefix(network(parsePrefix('fd77:1:ffff::2/33')!))).toBe('fd77:1:8000::/33')

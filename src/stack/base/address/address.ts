@@ -49,7 +49,8 @@ export function fromWords(family: Family, w0: number, w1: number, w2: number, w3
   return family === 4 ? fromV4Word(w3) : { family, words: [w0 | 0, w1 | 0, w2 | 0, w3 | 0] }
 }
 
-const V4_PART = /^(?:0|[1-9][0-9]{0,2})$/
+const [DOT, ZERO] = [0x2e, 0x30]
+const DECIMAL = /^(?:0|[1-9][0-9]{0,2})$/
 const V6_PART = /^[0-9a-fA-F]{1,4}$/
 const TEXT_MAX = 45
 
@@ -78,15 +79,25 @@ function parseZoned(text: string, name: string): IpAddress | null {
   return { family: 6, words: hasZone(w0) && w1 === 0 ? [w0, zone, w2, w3] : words }
 }
 
+/** Reads the characters one by one, as a gateway does this several times for each connection. */
 function parseV4(text: string): number | null {
-  const parts = text.split('.')
-  if (parts.length !== 4) return null
   let word = 0
-  for (const part of parts) {
-    if (!V4_PART.test(part) || Number(part) > 255) return null
-    word = (word << 8) | Number(part)
+  let dots = 0
+  let part = -1
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === DOT && part >= 0) {
+      word = (word << 8) | part
+      dots++
+      part = -1
+      continue
+    }
+    // Some programs read a leading zero as the sign of an octal number.
+    if (code < ZERO || code > ZERO + 9 || part === 0) return null
+    part = 10 * Math.max(part, 0) + code - ZERO
+    if (part > 255) return null
   }
-  return word
+  return dots === 3 && part >= 0 ? (word << 8) | part : null
 }
 
 function parseV6(text: string): AddressWords | null {
@@ -173,7 +184,7 @@ export function parsePrefix(text: string): Prefix | null {
   if (address === null) return null
   if (slash < 0) return { address, length: addressBits(address.family) }
   const length = text.slice(slash + 1)
-  if (!V4_PART.test(length) || Number(length) > addressBits(address.family)) return null
+  if (!DECIMAL.test(length) || Number(length) > addressBits(address.family)) return null
   return { address, length: Number(length) }
 }
 

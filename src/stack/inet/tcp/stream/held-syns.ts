@@ -156,7 +156,9 @@ export class HeldSyns implements SynHolder {
     const { tcp } = this
     const { listener, transport } = this.listening
     const { family, ports, seq } = seg
-    const words = seg.words.slice(seg.at, seg.at + UNITDATA_WORDS)
+    // A typed array of this size would live outside the heap, and cost ten times as much.
+    const words: number[] = []
+    for (let at = 0; at < UNITDATA_WORDS; at++) words.push(seg.words[seg.at + at]!)
     const nameAt = (at: number, port: number): SocketName =>
       socketNameOf(family as 4 | 6, words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, port)
     const decides = (state: SynAttempt['state']): boolean => {
@@ -186,7 +188,7 @@ export class HeldSyns implements SynHolder {
         tcp.halfOpen.remove(index)
         emitReset(
           tcp,
-          Object.assign(new Segment(), { words, family, ports, seq, control: SYN }),
+          Object.assign(new Segment(), { words: Int32Array.from(words), family, ports, seq, control: SYN }),
           listener.settings,
         )
       },
