@@ -20,12 +20,17 @@ export function pluginList<Kind extends Plugin>(file: string) {
     if (given === null) throw new Error(`no plug-ins are given: import ${file} in this program`)
     return given as readonly Hooks[]
   }
+  const give = (plugins: readonly Kind[]): void => {
+    if (given !== null) throw new Error('the plug-ins are given already')
+    given = plugins.toSorted((a, b) => (a.order ?? LAST) - (b.order ?? LAST))
+    for (const call of waiting.splice(0)) call()
+  }
   return {
     get,
-    give(plugins: readonly Kind[]): void {
-      if (given !== null) throw new Error('the plug-ins are given already')
-      given = plugins.toSorted((a, b) => (a.order ?? LAST) - (b.order ?? LAST))
-      for (const call of waiting.splice(0)) call()
+    give,
+    /** For a program that will need no plug-in, and should not wait for their code. Any that are given already stay. */
+    doWithout(): void {
+      if (given === null) give([])
     },
     /** For a class that gets members from the plug-ins: they must be there before its first use. Calls at once if it can. */
     when<Hooks extends Kind>(use: (plugins: readonly Hooks[]) => void): void {
@@ -36,7 +41,12 @@ export function pluginList<Kind extends Plugin>(file: string) {
 }
 
 /** The plug-ins of nodes and labs. */
-export const { give: givePlugins, get: givenPlugins, when: whenGiven } = pluginList('with-plugins.ts')
+export const {
+  give: givePlugins,
+  get: givenPlugins,
+  when: whenGiven,
+  doWithout: doWithoutPlugins,
+} = pluginList('with-plugins.ts')
 
 /** The plug-ins of `ControlClient`. They have a list of their own, so that a command that runs no node starts fast. */
 export const clientPlugins = pluginList('client-plugins.ts')

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { loadedCode } from '../../scripts/project/time/loaded-code.mjs'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 
 const reason = existsSync(join(ROOT, 'dist/index.js')) ? '' : 'dist is not built'
@@ -26,6 +26,16 @@ describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { time
     expect(sources.some(path => path.includes('node_modules/yaml/'))).toBe(true)
     expect(bytes).toBeLessThan(1_750_000)
     expect(files).toBeLessThan(50)
+  })
+
+  const noGuest = missing('namespaces', 'tun')
+  it.skipIf(noGuest !== '')(titled('has neither plug-ins nor YAML for exec', noGuest), async () => {
+    // With a fault, the node starts even for a program that sends nothing.
+    const { files, bytes, sources } = await loadedCode(['exec', '--impair', 'delay=1ms', '--', 'true'])
+    expect(sources).toContain(STACK)
+    expect(sources.filter(path => /entry\/plugins\.ts|node_modules\/yaml\//.test(path))).toEqual([])
+    expect(bytes).toBeLessThan(1_700_000)
+    expect(files).toBeLessThan(40)
   })
 
   it('has neither a package nor the stack for the help', async () => {

@@ -81,13 +81,22 @@ const NODE_RUN = [
   'src/tools/cli/node/node-run.ts',
   'src/stack/host/process/process-log.ts',
   'src/node/guard/node-guard.ts',
+  'src/node/dns/queries.ts',
+]
+
+const EXEC_RUN = [
+  'src/entry/run-process.ts',
+  'src/tools/cli/exec/exec-commands.ts',
+  'src/tools/cli/exec/exec.ts',
+  'src/node/gateway/loopback/loopback-ports.ts',
+  'src/tools/cli/exec/exec-node.ts',
 ]
 
 /**
- * All that `putnext node run` imports on its way to a node with a device: one of a lab, and one with a hand-written file.
+ * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`.
  * `scripts/time-start` shows what an `import()` costs that is missing here.
  */
-export const URGENT_RUNS = [NODE_RUN, [...NODE_RUN, 'src/node/config/config.ts']]
+export const URGENT_RUNS = [NODE_RUN, [...NODE_RUN, 'src/node/config/config.ts'], EXEC_RUN]
 
 /** Hooks that Node loads in the thread of its module loader. */
 const HOOKS = {

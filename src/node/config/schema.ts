@@ -1,8 +1,7 @@
 /** The schema of a node's configuration. The committed JSON Schema for editors is generated from it. */
 
-import { isIP } from 'node:net'
 import * as v from 'valibot'
-import { parsePrefix } from '../../stack/base/address/address.ts'
+import { parseAddress, parsePrefix } from '../../stack/base/address/address.ts'
 import { isHostMac, parseMac } from '../../stack/base/address/mac.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
 import { MTU_MAX, MTU_MIN } from '../../stack/base/wire.ts'
@@ -84,7 +83,7 @@ const destination = v.pipe(
 
 const address = v.pipe(
   v.string(),
-  v.check(text => isIP(text) !== 0, 'must be an address, as 10.77.1.1 or fd77:1::1'),
+  v.check(text => parseAddress(text) !== null, 'must be an address, as 10.77.1.1 or fd77:1::1'),
   described('An address'),
 )
 

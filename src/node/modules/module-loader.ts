@@ -1,6 +1,5 @@
 /** Loads a user's protocol modules: ES modules that export one or more ModuleInfo objects. */
 
-import { spawnSync } from 'node:child_process'
 import { realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -184,10 +183,12 @@ function lineOf(error: Error, path: string): string | null {
   if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path) || mounted.has(path))
     return named
   // Node prints the location of a syntax error only to the terminal. `--check` does not run the file.
-  const { stderr } = spawnSync(process.execPath, ['--check', path], {
-    encoding: 'utf8',
-    timeout: CHECK_TIMEOUT_MS,
-  })
+  const { stderr } = process
+    .getBuiltinModule('node:child_process')
+    .spawnSync(process.execPath, ['--check', path], {
+      encoding: 'utf8',
+      timeout: CHECK_TIMEOUT_MS,
+    })
   return lineIn(stderr ?? '', path)
 }
 

@@ -7,10 +7,10 @@ const TABLES = 16
 /** Fewest bytes for which a view pays, through which words are read. */
 const VIEW_BYTES = 384
 
-const TABLE = makeTables()
+/** Filled at the first use: every node loads this file, and few need it. */
+const TABLE = new Int32Array(TABLES * TABLE_SIZE)
 
-function makeTables(): Int32Array {
-  const table = new Int32Array(TABLES * TABLE_SIZE)
+function fill(table: Int32Array): void {
   for (let byte = 0; byte < TABLE_SIZE; byte++) {
     let crc = byte
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0)
@@ -20,7 +20,6 @@ function makeTables(): Int32Array {
     const before = table[i - TABLE_SIZE]!
     table[i] = (before >>> 8) ^ table[before & 0xff]!
   }
-  return table
 }
 
 /** @param view - a multiple of sixteen bytes */
@@ -59,6 +58,7 @@ function ofWords(view: DataView, crc: number): number {
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, start = 0): number {
   const t = TABLE
+  if (t[1] === 0) fill(t)
   let crc = ~start
   let at = from
   if (to - from >= VIEW_BYTES) {

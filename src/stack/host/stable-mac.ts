@@ -1,5 +1,4 @@
 /** A MAC address that is stable across node restarts, so that neighbours need not relearn it. */
-import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { formatMac, localMac } from '../base/address/mac.ts'
@@ -12,7 +11,7 @@ export function stableMac(namespace: string, device: string, node: string): stri
   // A missing namespace is reported by the code that opens it.
   const place = statSync(namespace === '' ? '/proc/self/ns/net' : namespace, { throwIfNoEntry: false })
   const whole = JSON.stringify([hostname(), machineId(), place?.ino, device, node])
-  const digest = createHash('sha256').update(whole).digest()
+  const digest = process.getBuiltinModule('node:crypto').createHash('sha256').update(whole).digest()
   const { high, low } = localMac(digest.readUInt16BE(0), digest.readInt32BE(2))
   return formatMac(high, low)
 }

@@ -3,7 +3,8 @@
 import { withLength } from '../../../stack/host/guest/subnets.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import { controlSocketPath } from '../../base/state-dir.ts'
-import { checkNodeConfig, type NodeConfig } from '../../config/config.ts'
+import type { NodeConfig } from '../../config/config.ts'
+import { validNodeConfig } from '../../config/meaning.ts'
 import type { ControlPort } from '../../control/control.ts'
 import { Node, type NodeOptions } from '../../node.ts'
 import { EventPlayer } from '../faults/event-player.ts'
@@ -13,7 +14,7 @@ import { type ResetContext, resetConnections } from '../faults/reset-connections
 import { addressesOf, Gateway, limitsOf } from '../gateway.ts'
 import { LinkLoopback } from '../loopback/loopback.ts'
 import { hostPortRules } from '../loopback/loopback-ports.ts'
-import { type MockRoot, openMockRoot } from '../mocks/mock-root.ts'
+import type { MockRoot } from '../mocks/mock-root.ts'
 import type { GatewayOptions } from '../types.ts'
 
 /** Size of the arena, in MiB: four packets for each of 10,000 connections. Only the part in use takes memory. */
@@ -43,10 +44,11 @@ export interface GuestNode {
   close(limitMs?: number): Promise<void>
 }
 
-function configOf(options: GuestNodeOptions): NodeConfig {
+/** Only the report of a mistake needs the parser of YAML. */
+async function configOf(options: GuestNodeOptions): Promise<NodeConfig> {
   const { name = `exec-${process.pid}`, modules, load, mtu } = options
   const addresses = addressesOf(options).addresses.map(withLength)
-  return checkNodeConfig({
+  const file = {
     version: 1,
     name,
     arena: { size: `${ARENA_MIB}MiB` },
@@ -54,7 +56,8 @@ function configOf(options: GuestNodeOptions): NodeConfig {
     tcp: { memoryBytes: 0.75 * ARENA_MIB * 2 ** 20, zeroWindowPerSource: limitsOf(options).connections },
     modules: load,
     links: [{ name: 'tun0', driver: 'tun', addresses, mtu, modules }],
-  })
+  }
+  return validNodeConfig(file) ?? (await import('../../config/config.ts')).checkNodeConfig(file)
 }
 
 /** Closes the descriptor if the start fails. */
@@ -67,7 +70,7 @@ async function startOn(
   const untaken = [descriptor]
   const adopts = { takeDescriptor: () => untaken.pop()!, onLinked }
   try {
-    return await Node.start(configOf(options), { directory, adopts, ...(events && { events }) })
+    return await Node.start(await configOf(options), { directory, adopts, ...(events && { events }) })
   } finally {
     for (const fd of untaken) loadShim().fdClose(fd)
   }
@@ -134,6 +137,9 @@ export async function startGuestNode(
   }
   return { node, gateway, faults, player, close: limitMs => finish(limitMs).finally(close) }
 }
+
+const openMockRoot = async (): Promise<MockRoot | null> =>
+  (await import('../mocks/mock-root.ts')).openMockRoot()
 
 /** The steps of opening a network that load the stack. */
 export const NODE_CODE = { openMockRoot, startGuestNode }

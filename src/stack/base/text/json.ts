@@ -3,11 +3,6 @@
 /** Maximum nesting depth. `JSON.stringify` and option validation recurse, and would overflow the stack. */
 export const JSON_DEPTH_MAX = 256
 
-const [QUOTE, BACKSLASH] = [0x22, 0x5c]
-/** Setting this bit turns `[` and `]` into `{` and `}`. */
-const CURLY = 0x20
-const [OPEN, CLOSE] = [0x7b, 0x7d]
-
 /** The text is JSON, but deeper than {@link JSON_DEPTH_MAX}. */
 export class JsonTooDeep extends SyntaxError {
   constructor() {
@@ -15,19 +10,16 @@ export class JsonTooDeep extends SyntaxError {
   }
 }
 
+function isDeeper(value: unknown, levels: number): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  const inner: unknown[] = Array.isArray(value) ? value : Object.values(value)
+  return levels === 0 || inner.some(one => isDeeper(one, levels - 1))
+}
+
 /** `JSON.parse` with a bound on the depth. @throws SyntaxError */
 export function parseJson(text: string): unknown {
   const value: unknown = JSON.parse(text)
-  let depth = 0
-  let isInString = false
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at)
-    if (code === QUOTE) isInString = !isInString
-    else if (code === BACKSLASH) at++
-    else if (isInString) continue
-    else if ((code | CURLY) === CLOSE) depth--
-    else if ((code | CURLY) === OPEN && ++depth > JSON_DEPTH_MAX) throw new JsonTooDeep()
-  }
+  if (isDeeper(value, JSON_DEPTH_MAX)) throw new JsonTooDeep()
   return value
 }
 

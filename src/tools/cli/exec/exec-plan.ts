@@ -2,10 +2,10 @@
 
 import type { NetworkPlan } from '../../../node/gateway/network/open-network.ts'
 import { readAllowed } from '../../../node/gateway/rules/rules-file.ts'
+import { doWithoutPlugins } from '../../../node/given-plugins.ts'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import type { Invocation } from '../command.ts'
-import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const LIST_FILE = 'putnext-allow.txt'
@@ -29,10 +29,7 @@ function checkOutput(file: string | undefined): void {
 }
 
 /** Loads the code that runs the node, which takes longer than many a program. */
-export async function loadExecNode(host: CommandHost) {
-  await host.loadPlugins?.()
-  return import('./exec-node.ts')
-}
+export const loadExecNode = () => import('./exec-node.ts')
 
 export async function planExec(invocation: Invocation): Promise<ExecPlan> {
   const { args } = invocation
@@ -46,12 +43,18 @@ export async function planExec(invocation: Invocation): Promise<ExecPlan> {
     subnets: args.strings('subnet'),
     hostPorts: args.strings('host-port').map(readPort),
     allow: allow.length === 0 ? undefined : readAllowed(allow),
+    skipsList: listFile === undefined,
     impair: impair.length === 0 ? undefined : impair,
   }
   const isNodeFirst =
     ['connect', 'write', 'node', 'name'].some(name => args.string(name) !== undefined) ||
     ['module', 'publish', 'event', 'limit'].some(name => args.strings(name).length > 0)
-  if (!isNodeFirst) return { options, listFile, isNodeFirst }
-  const { readNodeOptions } = await loadExecNode(invocation.host)
+  if (!isNodeFirst) {
+    // Only modules, mocks and a control port use the plug-ins.
+    doWithoutPlugins()
+    return { options, listFile, isNodeFirst }
+  }
+  await invocation.host.loadPlugins?.()
+  const { readNodeOptions } = await loadExecNode()
   return { options: { ...options, ...(await readNodeOptions(invocation)) }, listFile, isNodeFirst }
 }
