@@ -7,5 +7,5 @@ const reason = missing('shim', 'namespaces', 'tun')
 
 it.skipIf(reason !== '')(titled('bench watch compares watched nodes with their twins', reason), async () => {
   const { requirements } = await run({ rounds: 1, seconds: 0.2, warmupSeconds: 0.5 })
-  expect(requirements.map(({ limit, measured }) => [limit, measured > 0])).toEqual([[{ atLeast: 90 }, true]])
+  expect(requirements.map(({ limit, measured }) => [limit, measured > 0])).toEqual([[{ atLeast: 80 }, true]])
 })

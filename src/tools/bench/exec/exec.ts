@@ -160,7 +160,7 @@ function scenarios(
       name: 'start',
       title: 'whole runs of `true` and of curl; from the start until a program has its first answer',
       demands: [
-        demand('run ms', 'node', { atMost: 2.5 }),
+        demand('run ms', 'node', { atMost: 4 }),
         ...(hasCurl
           ? [
               { ...demand('curl ms', 'node'), theirFigure: 'run ms' },

@@ -7,7 +7,7 @@ import { run } from './filter.ts'
 it('bench filter prices known and new connections, in a report that is read back', async () => {
   const report = reportIn(JSON.parse(JSON.stringify(await run({ rounds: 1, seconds: 0.002 }))), 'report')
   expect(report.requirements.map(({ limit }) => limit)).toEqual(
-    [4.5, 220].flatMap(atMost => new Array(5).fill({ atMost })),
+    [5, 220].flatMap(atMost => new Array(5).fill({ atMost })),
   )
   for (const { measured } of report.requirements) expect(measured).toBeGreaterThan(0)
   expect(runText(runOf(report))).toContain('known connections, 1000 rules')

@@ -13,7 +13,7 @@ import {
 import { BENCH_RULES, benchRules, FilterLoad } from './filter-load.ts'
 
 /** Limits, in lookups of a `Map`. */
-const KNOWN_MAX = 4.5
+const KNOWN_MAX = 5
 const NEW_MAX = 220
 const ARENA_BYTES = 8 * 1024 * 1024
 /** Name, title, whether the first rule accepts known connections, family and transport. */

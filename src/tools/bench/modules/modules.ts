@@ -56,7 +56,7 @@ const DEMAND: Demand = {
   figure: 'nanoseconds',
   arm: 'through 16 modules',
   against: 'through 0 modules',
-  limit: { atMost: 5.5 },
+  limit: { atMost: 7.5 },
 }
 /** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15

@@ -43,6 +43,7 @@ async function bulkLoads(
     runPeer(atEnd(place, 'near'), 'tcp-load', [mode, address, String(port), ...flags], times)
   const into = await load('send', PORT_DISCARD)
   // A reader that keeps up is woken for each large segment, and then the host's wake-ups decide the rate.
+  // Without `--whole`, the sender could pay for a wake-up per segment, and the rate would vary by half between rounds.
   const outOf = await load('receive', PORT_CHARGEN, ...(offload ? ['--whole'] : []))
   const turns = await load('pingpong', PORT_ECHO)
   return {

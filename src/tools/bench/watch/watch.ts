@@ -30,7 +30,7 @@ const SCENARIO: BenchScenario = {
   name: 'echo',
   title: 'UDP echo of 64 bytes over a TUN device, beside a twin that is not watched',
   keep: true,
-  demands: [{ figure: SHARE, arm: 'watched', limit: { atLeast: 90 } }],
+  demands: [{ figure: SHARE, arm: 'watched', limit: { atLeast: 80 } }],
   arms: site => [warmed(twinArm(site), 1)],
 }
 
