@@ -8,9 +8,9 @@ import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { median } from '../dist/bench/documents.js'
+import { enterInstalled } from './project/build/installed.mjs'
 
 const USAGE = `usage: scripts/time-apiserver.mjs [--members 1,3] [--rounds 9] [--clients 1] [--etcd FILE] [--apiserver FILE] [--putnext FILE]
 
@@ -24,7 +24,7 @@ const { values: options } = parseArgs({
     clients: { type: 'string', default: '1' },
     etcd: { type: 'string', default: 'etcd' },
     apiserver: { type: 'string', default: 'kube-apiserver' },
-    putnext: { type: 'string', default: fileURLToPath(new URL('../dist/cli/main.js', import.meta.url)) },
+    putnext: { type: 'string' },
     help: { type: 'boolean' },
   },
 })
@@ -40,6 +40,7 @@ if (options.help || !sizes.every(size => size === 1 || size === 3) || !(rounds >
   console.log(USAGE)
   process.exit(options.help ? 0 : 2)
 }
+const main = options.putnext ?? `${await enterInstalled()}/dist/cli/main.js`
 if (process.env['TIME_APISERVER_INSIDE'] === undefined) {
   const env = { ...process.env, TIME_APISERVER_INSIDE: '1' }
   // Ctrl-C reaches the child too, which cleans up.
@@ -59,7 +60,6 @@ const ip = line => execFileSync('ip', line.split(' '))
 const flags = values => Object.entries(values).map(([name, value]) => `--${name}=${value}`)
 /** @param {string} name */
 const logOf = name => readFileSync(join(folder, `${name}.log`), 'utf8')
-/** @param {number[]} values */
 /** @param {number[]} values */
 const sum = values => values.reduce((a, b) => a + b, 0)
 
@@ -97,10 +97,10 @@ async function startOurs(size) {
       join(folder, `${name}.yaml`),
       JSON.stringify({ version: 1, name, guard: false, links, services }),
     )
-    start(name, process.execPath, [options.putnext, 'node', 'run', `${name}.yaml`])
+    start(name, process.execPath, [main, 'node', 'run', `${name}.yaml`])
   }
   for (const n of numbers) await untilReady(`n${size}${n}`, () => /^ready/m.test(logOf(`n${size}${n}`)))
-  const found = [options.putnext, 'cluster', 'found', 'n31', address(2), address(3)]
+  const found = [main, 'cluster', 'found', 'n31', address(2), address(3)]
   if (size > 1) execFileSync(process.execPath, found, { env, stdio: 'pipe' })
   return numbers.map(n => `http://${address(n)}:2379`)
 }

@@ -3,6 +3,10 @@
 
 import { fileURLToPath } from 'node:url'
 import { build } from 'rolldown'
+import { enterInstalled } from './project/build/installed.mjs'
+
+// Only for its Node and environment: the two NATs are driven through modules that the package does not export.
+if (!process.argv.includes('--heap')) await enterInstalled()
 
 /** @param {string} path */
 const inTree = path => fileURLToPath(new URL(`../${path}`, import.meta.url))

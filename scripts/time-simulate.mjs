@@ -2,6 +2,7 @@
 // Times putnext/simulate: HTTP requests one after the other, and an idle hour of socket.io.
 import { fileURLToPath } from 'node:url'
 import { median } from '../dist/bench/documents.js'
+import { enterInstalled } from './project/build/installed.mjs'
 
 if (process.argv.length > 2) {
   console.log(`usage: scripts/time-simulate.mjs
@@ -12,11 +13,15 @@ time and processor time of five runs, with the start and end of the hosts. Needs
 }
 
 /** @type {typeof import('../src/entry/simulate.ts')} */
-const { simulate } = await import(import.meta.resolve('putnext/simulate'))
+const { simulate } = await import(`${await enterInstalled()}/dist/simulate/entry.mjs`)
 const PROGRAM = fileURLToPath(new URL('project/time/timed-host.cjs', import.meta.url))
-/** @param {number[]} all */
+const CASES = [
+  { name: 'requests', title: '3,000 HTTP requests, one after the other', idleMs: 0 },
+  { name: 'idle', title: 'an idle hour of socket.io', idleMs: 3_600_000 },
+]
 
-for (const [name, idleMs] of Object.entries({ requests: 0, idle: 3_600_000 })) {
+console.log('| simulated | real time, ms | CPU time, ms |\n| --- | ---: | ---: |')
+for (const { name, title, idleMs } of CASES) {
   const real = []
   const processor = []
   for (let run = 0; run < 5; run++) {
@@ -31,5 +36,5 @@ for (const [name, idleMs] of Object.entries({ requests: 0, idle: 3_600_000 })) {
     real.push(performance.now() - began)
     processor.push((user + system) / 1_000)
   }
-  console.log(`${name}: ${median(real).toFixed(0)} ms, CPU ${median(processor).toFixed(0)} ms`)
+  console.log(`| ${title} | ${median(real).toFixed(0)} | ${median(processor).toFixed(0)} |`)
 }

@@ -1,10 +1,18 @@
 /** The documents have the figures of the saved runs, as scripts/figures writes them. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { DOCUMENTS, filled, runsBefore, savedScenarios } from '../../scripts/project/figures/marks.mjs'
-import { PLAN } from '../../scripts/project/figures/plan.mjs'
-import { README, withSpeeds } from '../../scripts/project/figures/readme.mjs'
+import {
+  DOCUMENTS,
+  filled,
+  README,
+  runsBefore,
+  savedScenarios,
+  withHeadlines,
+  withTable,
+} from '../../scripts/project/figures/marks.mjs'
+import { byScenario, GUARDED, PLAN } from '../../scripts/project/figures/plan.mjs'
 import { FIGURES_SINCE } from '../../scripts/project/figures/releases.mjs'
+import { summaryText } from '../../scripts/project/figures/summary.mjs'
 import * as bench from '../../src/tools/bench/documents.ts'
 
 const saved = savedScenarios(bench)
@@ -23,6 +31,14 @@ it('the page has only runs of the plan, taken for the last release or since: "su
   const planned = PLAN.map(({ save }) => `${save}.json`)
   expect(saved.map(({ file }) => file).filter(file => !planned.includes(file))).toEqual([])
   for (const path of DOCUMENTS) expect(() => fill(readFileSync(path, 'utf8'))).not.toThrow()
+})
+
+it('the plan leaves time to spare within half an hour', () => {
+  expect(PLAN.reduce((sum, { minutes }) => sum + minutes, 0)).toBeLessThan(25)
+})
+
+it('scripts/check-speed guards scenarios that are not published', () => {
+  expect(GUARDED.flatMap(byScenario)).toContain('store failover --rounds 1')
 })
 
 it('names the runs that began before a date', () => {
@@ -45,14 +61,7 @@ describe('figures between marks', () => {
     expect(of('copies steps', '\n')).toMatch(
       /\n\| no-copy over three-copies: .* \| 2\.24 × \(1\.44–2\.53\) \| faster \|/,
     )
-    expect(of('rpc', '\n')).toMatch(/\n\| Putnext RPC on its own stack \| 639,000 \(/)
-    const limits = of('limits', '\n')
-    expect(limits).toContain('| TCP bulk, node: send Gbit/s | ≥ 0.9 × C on a TUN device | 0.748 |')
-    // A limit that is held is counted, not listed.
-    expect(limits).toMatch(/^\n[1-9]\d* limits are held, \d+ are undecided, and these [1-9]\d* are missed/)
-    expect(limits).not.toContain('UDP node: echoes in a window')
-    // Each requirement once, that of a scenario with its latest run only.
-    expect(limits.match(/bulk, node: send/g)).toHaveLength(1)
+    expect(of('rpc flight', '\n')).toMatch(/\n\| Putnext RPC on its own stack \| 639,000 \(/)
   })
 
   it.each(['tcp / nothing / node / failed', 'tcp / bulk / node / failed', 'nothing', 'copies nothing'])(
@@ -64,48 +73,83 @@ describe('figures between marks', () => {
   )
 })
 
+describe('the table that a script prints', () => {
+  it.each(PLAN.filter(one => one.printsTable))(
+    'of $save has one place, where it stays',
+    ({ save, command }) => {
+      const printed = { save, command, output: 'title\n| a | 1 |\n', machine: saved[0]!.run.machine }
+      const texts = DOCUMENTS.map(path => withTable(readFileSync(path, 'utf8'), printed))
+        .filter(text => text.includes('| a | 1 |'))
+        .map(fill)
+      expect(
+        texts.filter(text => text.includes(`-->\n| a | 1 |\n\nMeasured by \`${command}\``)),
+      ).toHaveLength(1)
+    },
+  )
+})
+
+describe('the summary', () => {
+  const told = saved.find(({ run, scenario }) => run.kind === 'tcp' && scenario.name === 'bulk')!
+  const rivals = { a: 'A', b: 'B', c: 'C' }
+  /** The lines below the table's head, for one row with these rounds. */
+  function linesOf(
+    figure: string,
+    rounds: Record<string, number[]>,
+    gaps: typeof told.run.gaps = [],
+  ): string[] {
+    const figures = Object.entries(rounds).map(([arm, rounds]) => ({ scenario: 'bulk', arm, figure, rounds }))
+    const runs = [{ ...told, run: { ...told.run, figures, gaps } }]
+    return summaryText(bench, runs, [['job', `tcp / bulk / node / ${figure}`, '', rivals]])
+      .split('\n')
+      .slice(2)
+  }
+  const five = (value: number): number[] => Array(5).fill(value)
+  const rounds = { node: [18, 20, 20, 20, 22], a: five(10), b: five(20), c: five(40) }
+
+  it('sorts the alternatives by the interval of their ratio', () => {
+    expect(linesOf('Gbit/s', rounds)).toEqual([
+      '| job | 20 | A 2.0× (1.8–2.2) | B 1.0× (0.90–1.1) | C 0.50× (0.45–0.55) |',
+    ])
+  })
+
+  it('takes a shorter time as faster', () => {
+    expect(linesOf('ms', rounds)[0]).toMatch(/^\| job \| 20 \| C 2\.0× .* \| B .* \| A 0\.50× /)
+  })
+
+  it('says why an alternative has no figure', () => {
+    const gap = { scenario: 'bulk', arm: 'a', kind: 'failed', reason: 'exit code 1' } as const
+    expect(linesOf('ms', { node: five(1), a: five(Number.NaN), c: [2] }, [gap])).toEqual([
+      '| job | 1.0 | | C 2.0× (too few rounds) | |',
+      '',
+      '- job, A: failed (exit code 1)',
+      '- job, B: not measured yet',
+    ])
+  })
+
+  it('says that a row has no run', () => {
+    expect(linesOf('ms', {})).toEqual(['| job | not measured yet | | | |'])
+  })
+})
+
 describe('the speeds of the README', () => {
   const readme = readFileSync(README, 'utf8')
-  const rowOf = (text: string, title: string): string[] =>
-    text
-      .split('\n')
-      .find(line => line.startsWith(`| ${title} |`))!
-      .split(/ ?\| ?/)
-      .slice(2, -1)
 
   it('are what scripts/figures --saved writes, without marks', () => {
-    expect(withSpeeds(bench, saved, readme)).toBe(readme)
+    expect(withHeadlines(bench, saved, readme)).toBe(readme)
     expect(readme).not.toContain('<!--')
   })
 
-  it('have a row that reaches below its peer', () => {
-    expect(readme).toMatch(/\| 0\.\d+ \(0\.\d+–0\.\d+\) \|/)
+  it('have a row in which Putnext is slower', () => {
+    expect(readme).toMatch(/ 0\.\d+× \(0\.\d+–0\.\d+\) \|$/m)
   })
 
-  it('are medians and ratios of the same rounds, with intervals that outliers do not widen; each machine is named', () => {
-    const rounds = {
-      node: [1, 18, 20, 20, 20, 20, 20, 22, 900, 30, 30, 30, 30, 30, 30],
-      ceiling: [40, 40],
-      gvisor: Array(9).fill(10),
-    }
-    const figures = Object.entries(rounds).flatMap(([arm, rounds]) =>
-      ['send Gbit/s', 'receive Gbit/s'].map(figure => ({ scenario: 'bulk', arm, figure, rounds })),
-    )
-    const bulk = saved.find(({ run, scenario }) => run.kind === 'tcp' && scenario.name === 'bulk')!
-    const run = { ...bulk.run, figures, machine: { ...bulk.run.machine, processor: 'Other' } }
-    const text = withSpeeds(bench, [{ ...bulk, run }, ...saved], readme)
-    expect(rowOf(text, 'TCP, sending')).toEqual([
-      '22 Gbit/s',
-      '–',
-      '0.24 (too few rounds)',
-      '2.0 (1.8–2.2)',
-      '–',
-    ])
-    expect(text).toMatch(/Measured on .*, and on \d+ processors \(Other\).*\d\. Another machine/)
+  it('name each machine', () => {
+    const run = { ...saved[0]!.run, machine: { ...saved[0]!.run.machine, processor: 'Other' } }
+    const text = withHeadlines(bench, [...saved, { ...saved[0]!, run, installed: true }], readme)
+    expect(text).toMatch(/Measured on .*, and on \d+ CPUs \(Other\).* the installed package\.\n/)
   })
 
-  it('are refused without a run or a table', () => {
-    expect(() => withSpeeds(bench, [], readme)).toThrow('no saved run has tcp / pair')
-    expect(() => withSpeeds(bench, saved, '# Putnext')).toThrow('no table of speeds')
+  it('are refused without a table', () => {
+    expect(() => withHeadlines(bench, saved, '# Putnext')).toThrow('no table of speeds')
   })
 })

@@ -2,7 +2,8 @@
 // Node 24, and an environment that neither slows nor speeds up a start.
 // Usage: node installed.mjs COMMAND..., which runs the command with that `node` and `putnext` first in PATH.
 
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   cpSync,
   existsSync,
@@ -111,9 +112,18 @@ export function install(clone = CHECKOUT) {
   return { root, main: join(root, 'dist/cli/main.js'), node, env }
 }
 
-if (isMain(import.meta.url)) {
-  const [program = '', ...args] = process.argv.slice(2)
-  const { status, error } = spawnSync(program, args, { env: install().env, stdio: 'inherit' })
-  if (error) throw error
-  process.exit(status ?? 130)
+/** Runs a command on the installed checkout, and exits as it does. @param {readonly string[]} command @returns {Promise<never>} */
+async function runInstalled([program = '', ...args]) {
+  const child = spawn(program, args, { env: install().env, stdio: 'inherit' })
+  // Ctrl-C reaches the child too, which may have to clean up.
+  process.on('SIGINT', () => {}).on('SIGTERM', () => child.kill())
+  const [code] = await once(child, 'exit')
+  process.exit(code ?? 130)
 }
+
+/** Starts this script again on the installed checkout, unless it runs there already. @returns {Promise<string>} the package's folder */
+export async function enterInstalled() {
+  return process.env['INSTALLED_PUTNEXT'] ?? runInstalled(['node', ...process.argv.slice(1)])
+}
+
+if (isMain(import.meta.url)) await runInstalled(process.argv.slice(2))

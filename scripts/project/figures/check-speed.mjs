@@ -1,14 +1,22 @@
 // Builds the last release beside the checkout, and measures both in turn. See scripts/check-speed --help.
 
 import { buildCommit, folderOfCommit } from '../build/built-commit.mjs'
-import { findMissing, interruption, loadBench, runBench, waitForQuiet } from './machine.mjs'
-import { byScenario, inOneRound, PLAN } from './plan.mjs'
+import {
+  findMissing,
+  installBench,
+  interruption,
+  loadBench,
+  runMeasurement,
+  waitForQuiet,
+} from './machine.mjs'
+import { byScenario, GUARDED } from './plan.mjs'
 import { LAST_RELEASE } from './releases.mjs'
 import { judgeFigures } from './speed-falls.mjs'
 
+/** @typedef {import('../build/installed.mjs').Installed} Installed */
+
 const { version, commit, mayFall } = LAST_RELEASE
 const RELEASE = folderOfCommit(commit)
-const GUARDED = PLAN.filter(({ unguarded }) => !unguarded)
 /** Longest time for one round of one scenario, and longest wait for a quiet machine before a scenario, in ms. */
 const ROUND_MS = 600_000
 const WAIT_MS = 30_000
@@ -18,7 +26,8 @@ const EXIT_USAGE = 2
 const HELP = `usage: scripts/check-speed [BENCHMARK [SCENARIO...]]
 
 Fails if a figure has fallen by a tenth since the last release, ${version}. Builds that release from git in ${RELEASE},
-and runs its benchmarks and those of this checkout in turn. Needs root and a quiet machine; all take about two hours.
+installs it and this checkout from their tarballs, and runs their benchmarks in turn on the pinned Node 24.
+Needs root and a quiet machine; all take about two hours.
 
   BENCHMARK SCENARIO   only these, as in "scripts/check-speed tcp bulk"
 `
@@ -40,31 +49,25 @@ if (words.includes('--help')) {
   process.exit(0)
 }
 const [kind, ...scenarios] = words
-const chosen = GUARDED.flatMap(one =>
-  byScenario(inOneRound(one.command)).map(command => ({ ...one, command })),
-).filter(({ command }) => {
+const chosen = GUARDED.flatMap(byScenario).filter(command => {
   const [own, scenario = ''] = command.split(' ')
   return (kind === undefined || kind === own) && (scenarios.length === 0 || scenarios.includes(scenario))
 })
 if (chosen.length < Math.max(1, scenarios.length))
   stop(
-    `it does not compare "${words.join(' ')}", only:\n${GUARDED.map(({ command }) => `  ${command.split(' --')[0]}`).join('\n')}`,
+    `it does not compare "${words.join(' ')}", only:\n${GUARDED.map(command => `  ${command.split(' --')[0]}`).join('\n')}`,
     2,
   )
 
 const bench = await loadBench()
 const missing = findMissing(bench, chosen)
 if (missing.length > 0) stop(missing.map(({ text }) => text).join('\n'))
-try {
-  buildCommit(commit)
-} catch (error) {
-  stop(/** @type {Error} */ (error).message)
-}
+const [release, checkout] = installBoth()
 const signal = interruption()
 /** @type {string[]} */
 const faults = []
 let compared = 0
-for (const [at, { command }] of chosen.entries()) {
+for (const [at, command] of chosen.entries()) {
   if (signal.aborted) stop('interrupted', 130)
   say(`[${at + 1}/${chosen.length}] putnext bench ${command}`)
   if (!waitForQuiet(bench, WAIT_MS)) say('the machine stays busy; measuring anyway')
@@ -83,17 +86,30 @@ for (const fault of faults) say(`FAILED: ${fault}`)
 if (faults.length > 0) process.exitCode = 1
 else say(`figures compared with ${version}: ${compared}; none has fallen by a tenth`)
 
+/** @returns {[Installed, Installed]} */
+function installBoth() {
+  try {
+    return [installBench(buildCommit(commit)), installBench('.')]
+  } catch (error) {
+    return stop(/** @type {Error} */ (error).message)
+  }
+}
+
 /** @param {string} command @param {number} number @returns {Promise<import('./speed-falls.mjs').RunPair>} */
 async function takePair(command, number) {
-  const run = async (/** @type {string} */ root) => {
-    const { code, json, fault } = await runBench(root, command, { limitMs: ROUND_MS, signal, isSilent: true })
-    if (root === RELEASE && code === EXIT_USAGE) throw new NewScenario()
-    if (fault !== null) throw new Error(`${root === RELEASE ? version : 'the checkout'}: ${fault}`)
-    return bench.runOf(bench.reportIn(JSON.parse(json), command))
+  const run = async (/** @type {Installed} */ putnext) => {
+    const { code, output, fault } = await runMeasurement(putnext, command, {
+      limitMs: ROUND_MS,
+      signal,
+      isSilent: true,
+    })
+    if (putnext === release && code === EXIT_USAGE) throw new NewScenario()
+    if (fault !== null) throw new Error(`${putnext === release ? version : 'the checkout'}: ${fault}`)
+    return bench.runOf(bench.reportIn(JSON.parse(output), command))
   }
   // They take turns at going first.
-  if (number % 2 === 0) return { before: await run(RELEASE), now: await run('.') }
-  return { now: await run('.'), before: await run(RELEASE) }
+  if (number % 2 === 0) return { before: await run(release), now: await run(checkout) }
+  return { now: await run(checkout), before: await run(release) }
 }
 
 /** @param {readonly import('./speed-falls.mjs').FigureVerdict[]} figures */

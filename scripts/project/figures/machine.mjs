@@ -2,12 +2,15 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, statfsSync } from 'node:fs'
+import { cpSync, existsSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findBrowser } from '../browsers.mjs'
+import { install } from '../build/installed.mjs'
+import { NEEDS } from './plan.mjs'
 
 /** @typedef {import('./marks.mjs').Bench} Bench */
+/** @typedef {import('../build/installed.mjs').Installed} Installed */
 
 const INSTALL = 'scripts/install-peers installs it'
 /** Magic number of the file system in memory. */
@@ -41,11 +44,10 @@ const unless = (isThere, name, remedy = INSTALL) => (isThere ? null : `${name} i
 const program = name => unless(spawnSync('sh', ['-c', 'command -v "$0"', name]).status === 0, name)
 
 /** Each returns what is wrong, or null. @type {Readonly<Record<string, (bench: Bench) => string | null>>} */
-const NEEDS = {
+const CHECKS = {
   root: bench => refusalOf(bench.requirePrivileges),
   peers: () =>
     unless(spawnSync('scripts/build-peers').status === 0, 'a program in C', 'run scripts/build-peers'),
-  cubic: bench => refusalOf(bench.requireCubic),
   disk: () =>
     statfsSync(tmpdir()).type === TMPFS ? 'TMPDIR is in memory: set it to a folder on a disk' : null,
   chromium: () => unless(findBrowser('chrome') !== null, 'chromium'),
@@ -57,16 +59,33 @@ const NEEDS = {
 
 /**
  * Without a candidate most benchmarks only warn, and the page would lose a ratio.
- * @param {Bench} bench @param {readonly import('./plan.mjs').Measurement[]} plan
- * @returns {{ text: string, saves: string[] }[]} each thing that is missing, with the measurements that need it
+ * @param {Bench} bench @param {readonly string[]} commands
+ * @returns {{ text: string, commands: string[] }[]} each thing that is missing, with the commands that need it
  */
-export function findMissing(bench, plan) {
-  const always = ['root', 'peers', 'taskset']
-  return [...new Set([...always, ...plan.flatMap(({ needs = [] }) => needs)])].flatMap(need => {
-    const text = (NEEDS[need] ?? (() => program(need)))(bench)
-    const needing = plan.filter(({ needs }) => always.includes(need) || needs?.includes(need))
-    return text === null ? [] : [{ text, saves: needing.map(({ save }) => save) }]
+export function findMissing(bench, commands) {
+  const needsOf = (/** @type {string} */ command) => [
+    'root',
+    'peers',
+    'taskset',
+    ...(NEEDS[command.split(' ')[0] ?? ''] ?? []),
+  ]
+  return [...new Set(commands.flatMap(needsOf))].flatMap(need => {
+    const text = (CHECKS[need] ?? (() => program(need)))(bench)
+    return text === null
+      ? []
+      : [{ text, commands: commands.filter(command => needsOf(command).includes(need)) }]
   })
+}
+
+/** Brings the clone's C and Go programs along, which each new installation would compile. @param {string} clone */
+export function installBench(clone) {
+  for (const args of [[], ['--rivals']]) spawnSync(join(clone, 'scripts/build-peers'), args)
+  const putnext = install(clone)
+  cpSync(join(clone, 'build/peers-bin'), join(putnext.root, 'build/peers-bin'), {
+    recursive: true,
+    dereference: true,
+  })
+  return putnext
 }
 
 /** Blocks until the machine is quiet. @param {Bench} bench @param {number} limitMs @returns {boolean} false if it stays busy */
@@ -79,17 +98,20 @@ export function waitForQuiet(bench, limitMs) {
 }
 
 /**
- * Runs `putnext bench COMMAND --json`. After `limitMs` it is interrupted, and killed if that does not end it.
- * @param {string} root folder of a built Putnext @param {string} command
+ * Runs `putnext bench COMMAND --json`, or a script in a network of its own. After `limitMs` it is interrupted, and killed if that does not end it.
+ * @param {Installed} putnext @param {string} command
  * @param {{ limitMs: number, signal: AbortSignal, isSilent?: boolean }} options
- * @returns {Promise<{ code: number | null, json: string, fault: string | null }>}
+ * @returns {Promise<{ code: number | null, output: string, fault: string | null }>}
  */
-export async function runBench(root, command, { limitMs, signal, isSilent = false }) {
-  const args = [join(root, 'dist/cli/main.js'), 'bench', ...command.split(' '), '--json']
+export async function runMeasurement({ node, main, env }, command, { limitMs, signal, isSilent = false }) {
+  const words = command.split(' ')
+  const [file = '', ...args] = command.startsWith('scripts/')
+    ? ['scripts/project/test/apart', ...words]
+    : [node, main, 'bench', ...words, '--json']
   // In a group of its own, so that Ctrl-C reaches it once, and its processes can be killed with it.
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
-  let [json, said] = ['', '']
-  child.stdout.setEncoding('utf8').on('data', text => (json += text))
+  const child = spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
+  let [output, said] = ['', '']
+  child.stdout.setEncoding('utf8').on('data', text => (output += text))
   child.stderr.setEncoding('utf8').on('data', text => {
     said = (said + text).slice(-2_000)
     if (!isSilent) process.stderr.write(text)
@@ -97,7 +119,9 @@ export async function runBench(root, command, { limitMs, signal, isSilent = fals
   /** @type {NodeJS.Timeout | undefined} */
   let killer
   const interrupt = () => {
-    child.kill('SIGINT')
+    // A script in bash acts on a signal only after the program that it waits for has ended.
+    if (child.pid && command.startsWith('scripts/')) process.kill(-child.pid, 'SIGINT')
+    else child.kill('SIGINT')
     killer ??= setTimeout(() => child.pid && process.kill(-child.pid, 'SIGKILL'), CLEAN_UP_MS)
   }
   const limit = setTimeout(interrupt, limitMs)
@@ -107,12 +131,12 @@ export async function runBench(root, command, { limitMs, signal, isSilent = fals
   signal.removeEventListener('abort', interrupt)
   clearTimeout(limit)
   clearTimeout(killer)
-  if (code === 0) return { code, json, fault: null }
+  if (code === 0) return { code, output, fault: null }
   const late = signal.aborted ? 'interrupted' : `no end within ${Math.round(limitMs / 1_000)} s`
   return {
     code,
-    json,
-    fault: killer === undefined ? `exit code ${code}: ${errorIn(json) ?? said.trim()}` : late,
+    output,
+    fault: killer === undefined ? `exit code ${code}: ${errorIn(output) ?? said.trim()}` : late,
   }
 }
 

@@ -14,11 +14,12 @@ const read = (/** @type {string} */ path) => readFileSync(path, 'utf8')
  * Runs `putnext` to its end. A node is ended as soon as it is ready.
  * @param {readonly string[]} words
  * @param {NodeJS.ProcessEnv} variables added to the environment
+ * @param {string} root of the package, ending in a slash
  * @returns {Promise<{ pid: number | undefined, readyMs: number }>} `readyMs` is NaN if no node was ready
  */
-export async function runCommand(words, variables) {
+export async function runCommand(words, variables, root = ROOT) {
   const began = performance.now()
-  const child = spawn(process.execPath, [`${ROOT}dist/cli/main.js`, ...words], {
+  const child = spawn(process.execPath, [`${root}dist/cli/main.js`, ...words], {
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'ignore', 'pipe'],
   })

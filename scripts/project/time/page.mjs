@@ -1,10 +1,10 @@
 // The measurements of scripts/time-page. Times end when the browser has painted the frame.
 
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startBrowser } from '../browsers.mjs'
 import { loadBench } from '../figures/machine.mjs'
@@ -19,22 +19,20 @@ import {
   stepsOf,
   timeStep,
 } from './page-clicks.mjs'
-import { PAGE_TIMES, timesTable } from './page-times.mjs'
 
 /** @import { Page } from 'puppeteer-core' */
 
+const DIST = `${process.env['INSTALLED_PUTNEXT']}/dist`
 const SMALL_LAB = 'docs/examples/labs/leader.yaml'
 const EVENTS = 1_000_000
 const ROUNDS = 4
-const START_LIMIT_MS = 2_000
-const CLICK_LIMIT_MS = 100
 /** Longest wait for a page, in ms. */
 const OPEN_MS = 120_000
 /** A pace that no machine keeps up with. */
 const FULL_PACE = 1_000
 
 /** @param {string} path */
-const built = path => import(new URL(`../../../dist/${path}`, import.meta.url).href)
+const built = path => import(`${DIST}/${path}`)
 /** @type {typeof import('../../../src/entry/lab.ts')} */
 const { readLab } = await built('lab/index.js')
 /** @type {typeof import('../../../src/tools/timeline/timeline.ts')} */
@@ -49,14 +47,11 @@ const { simFeed } = await built('view/sim-feed.js')
 const eventCount = Number(process.argv[2] ?? EVENTS)
 const directory = mkdtempSync(join(tmpdir(), 'time-page-'))
 const [busyLab, recording] = [join(directory, 'busy.yaml'), join(directory, 'busy.jsonl')]
-/** @type {import('./page-times.mjs').PageTime[]} */
-const times = []
+/** Times in ms, by what was timed. @type {Map<string, number[]>} */
+const times = new Map()
 
-/** @param {string} name @param {number | null} limitMs @param {number} ms */
-function note(name, limitMs, ms) {
-  if (!times.some(one => one.name === name)) times.push({ name, limitMs, samplesMs: [] })
-  times.find(one => one.name === name)?.samplesMs.push(Math.round(ms))
-}
+/** @param {string} name @param {number} ms */
+const note = (name, ms) => times.set(name, [...(times.get(name) ?? []), Math.round(ms)])
 
 /**
  * Opens the page of a `putnext view`.
@@ -66,7 +61,7 @@ function note(name, limitMs, ms) {
 async function timeView(page, target, reached) {
   await page.goto('about:blank')
   const startMs = Date.now()
-  const command = spawn(process.execPath, ['dist/cli/main.js', 'view', target, '--no-open', '--json'], {
+  const command = spawn(process.execPath, [`${DIST}/cli/main.js`, 'view', target, '--no-open', '--json'], {
     env: { ...process.env, PUTNEXT_STATE_DIR: join(directory, 'state') },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
@@ -96,12 +91,12 @@ async function timeRunningClicks(page) {
       'painted.find(one => one.hasCard && one.ms > inputMs)?.ms - inputMs',
       { polling: 200 },
     )
-    note(`${name} a node`, CLICK_LIMIT_MS, Number(await shown.jsonValue()))
+    note(`${name} a node`, Number(await shown.jsonValue()))
     await page.keyboard.press('Escape')
     // The lanes hold still under the pointer.
     await page.hover('.lanes')
     await sleep(300)
-    note(`${name} an event`, CLICK_LIMIT_MS, await timeStep(page, clickEvent))
+    note(`${name} an event`, await timeStep(page, clickEvent))
   }
 }
 
@@ -132,8 +127,7 @@ async function timeBusyLab(page) {
     await page.waitForSelector('.event')
     await settle(page)
     for (let round = 0; round < ROUNDS; round++)
-      for (const [name, step] of stepsOf(round))
-        note(`a click: ${name}`, CLICK_LIMIT_MS, await timeStep(page, step))
+      for (const [name, step] of stepsOf(round)) note(`a click: ${name}`, await timeStep(page, step))
     // Notices of lost pings would move the map under the pointer.
     for (let round = 0; round < ROUNDS; round++) await controls?.happen(`join ${linkOf(round)}`)
     controls?.setPace(1)
@@ -146,7 +140,6 @@ async function timeBusyLab(page) {
 }
 
 const bench = await loadBench()
-const machine = bench.describeMachine()
 // A user's browser does not report each request to a driver.
 const browser = await startBrowser('chrome', { networkEnabled: false })
 try {
@@ -155,26 +148,16 @@ try {
   await page.setViewport({ width: 1_440, height: 860 })
   await page.evaluateOnNewDocument(STOPWATCH)
   const start = 'from `putnext view` to a page that moves:'
-  for (let round = 0; round < 3; round++)
-    note(`${start} 4 nodes`, START_LIMIT_MS, await timeStart(page, SMALL_LAB))
-  for (let round = 0; round < 2; round++)
-    note(`${start} 100 nodes`, START_LIMIT_MS, await timeStart(page, busyLab))
+  for (let round = 0; round < 3; round++) note(`${start} 4 nodes`, await timeStart(page, SMALL_LAB))
+  for (let round = 0; round < 2; round++) note(`${start} 100 nodes`, await timeStart(page, busyLab))
   const events = await timeBusyLab(page)
   const isWhole = `document.querySelector('.scrubber input')?.max >= ${events - 1} && painted.at(-1)?.newest >= 0 && Date.now()`
-  note(
-    'from `putnext view` to the whole recording of that lab',
-    null,
-    await timeView(page, recording, isWhole),
-  )
-  await page.goto('about:blank')
-  await sleep(1_000)
-  const run = { machine: { ...machine, busy: machine.busy || bench.describeMachine().busy }, events, times }
-  console.log(bench.textTable(timesTable(bench, run)))
-  if (eventCount === EVENTS) {
-    mkdirSync(dirname(PAGE_TIMES), { recursive: true })
-    writeFileSync(PAGE_TIMES, `${JSON.stringify(run)}\n`)
-    execFileSync(process.execPath, ['scripts/project/figures/figures.mjs', '--saved'], { stdio: 'inherit' })
-  }
+  note('from `putnext view` to the whole recording of that lab', await timeView(page, recording, isWhole))
+  const rows = [...times].map(([name, ms]) => [
+    name,
+    ...[ms.length, bench.median(ms), Math.max(...ms)].map(bench.digits),
+  ])
+  console.log(bench.textTable({ head: ['', 'tries', 'median ms', 'slowest ms'], rows }))
 } finally {
   await browser.close()
   rmSync(directory, { recursive: true })

@@ -57,8 +57,7 @@ export interface NodeLoopOptions {
 
 /**
  * Polling time in µs: the time of a wake-up across cores, or a little more. Polling that long costs at most twice as
- * much as the optimal choice between polling and sleeping. A peer takes about 50 µs to answer a batch of 32 calls; see
- * docs/benchmarks.md.
+ * much as the optimal choice between polling and sleeping. A peer takes about 50 µs to answer a batch of 32 calls.
  */
 export const SPIN_US = 100
 /** Time after which the event loop gets its turn in any case, in µs. */

@@ -1,10 +1,10 @@
 /** Exports for the scripts that take and compare figures: scripts/figures and scripts/check-speed. */
 export { figureInfo, figureName, roundsOf } from './harness/figures.ts'
+export { gapOf } from './harness/gaps.ts'
 export { describeMachine } from './harness/machine.ts'
-export { requireCubic } from './harness/network.ts'
 export { timeText } from './harness/progress.ts'
 export { requirePrivileges } from './harness/site.ts'
-export { compareCommon, median } from './harness/statistics.ts'
+export { compareCommon, median, summarizeSamples } from './harness/statistics.ts'
 export { copiesFigures } from './report/copies-figures.ts'
 export { openingOf } from './report/copies-opening.ts'
 export { digits } from './report/numbers.ts'
