@@ -106,7 +106,7 @@ export interface GatewayOptions {
   readonly addresses?: readonly string[] | undefined
   /** Addresses to which published ports lead. */
   readonly guestAddresses?: readonly string[] | undefined
-  /** Nobody will read the list of the called destinations, which costs each flow a tenth of its time. */
+  /** Keeps no list of the called destinations, which costs each flow a tenth of its time. */
   readonly skipsList?: boolean | undefined
   /** Stand-ins in the guest's hosts file. */
   readonly hostsAliases?: HostsAliases | undefined

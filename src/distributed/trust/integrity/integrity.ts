@@ -8,6 +8,7 @@
  * The hash covers all that follows it. Packets are hashed where they lie, without a copy. Unlike the rest of the data
  * path, this module allocates for each packet: `node:crypto` cannot use an HMAC object twice.
  */
+import { createHmac, timingSafeEqual } from 'node:crypto'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import {
@@ -66,8 +67,6 @@ class Integrity {
   readonly counters = makeCounters(COUNTERS)
   private readonly runtime: Runtime
   private readonly key: Buffer
-  /** Not imported, since every node loads this file. */
-  private readonly crypto = process.getBuiltinModule('node:crypto')
   private readonly guard: ReplayGuard
   /** Space for all that precedes a packet. Hash and stamp always lie behind room for an IPv6 header. */
   private readonly head = Buffer.alloc(OVERHEAD_BYTES)
@@ -119,7 +118,7 @@ class Integrity {
     readMessage(whole, header, head, IPV6_BYTES, HASH_BYTES + STAMP_BYTES, 'stack')
     adjmsg(whole, bytes)
     const mp = dropEmptyHead(whole)
-    if (!this.crypto.timingSafeEqual(this.hash, this.hashOf(mp))) return this.drop(mp, 'altered')
+    if (!timingSafeEqual(this.hash, this.hashOf(mp))) return this.drop(mp, 'altered')
     const sender = stamp.readUIntBE(SENDER, 6)
     // Both directions share the key, so a packet could be sent back to its own sender.
     if (sender === this.sender) return this.drop(mp, 'replayed')
@@ -145,7 +144,7 @@ class Integrity {
   }
 
   private hashOf(mp: Mblk): Buffer {
-    const hmac = this.crypto.createHmac('sha256', this.key).update(this.stamp)
+    const hmac = createHmac('sha256', this.key).update(this.stamp)
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont)
       hmac.update(bp.dblk.bytes.subarray(bp.rptr, bp.wptr))
     return hmac.digest().subarray(0, HASH_BYTES)
