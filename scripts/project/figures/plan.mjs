@@ -12,7 +12,7 @@
 
 /** The most important first. @type {readonly Measurement[]} */
 export const PLAN = [
-  { save: 'tcp', command: 'tcp bulk plain pair --rounds 15 --seconds 0.1', minutes: 2.5 },
+  { save: 'tcp', command: 'tcp bulk plain pair --rounds 15 --seconds 0.1', minutes: 3 },
   { save: 'udp', command: 'udp --rounds 15 --seconds 0.1', minutes: 1.5 },
   { save: 'http', command: 'http http1 --rounds 20 --seconds 0.1', minutes: 0.6 },
   {
@@ -25,21 +25,21 @@ export const PLAN = [
     save: 'labs',
     command: 'scripts/time-labs json 100 5',
     quick: 'scripts/time-labs json 3 1',
-    minutes: 3.5,
+    minutes: 4,
   },
   { save: 'modules', command: 'modules --rounds 20 --seconds 0.02', minutes: 0.3 },
   { save: 'rpc', command: 'rpc turns --rounds 15 --seconds 0.1', minutes: 1 },
-  { save: 'members-store', command: 'store members --rounds 5 --seconds 0.25', minutes: 2.5 },
+  { save: 'members-store', command: 'store members --rounds 5 --seconds 0.25', minutes: 2 },
   { save: 'first-tcp', command: 'tcp first --rounds 5', minutes: 1 },
-  { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 2 },
+  { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1.4 },
   { save: 'copies', command: 'copies --rounds 20', minutes: 3 },
-  { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.2 },
+  { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.7 },
   { save: 'simulate', command: 'scripts/time-simulate.mjs', minutes: 0.2, printsTable: true },
   {
     save: 'vxlan',
     command: 'scripts/compare-vxlan 5 2',
     quick: 'scripts/compare-vxlan 1 1',
-    minutes: 0.6,
+    minutes: 0.7,
     printsTable: true,
   },
   {
