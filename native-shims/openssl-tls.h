@@ -107,4 +107,8 @@ enum {
   TLS1_2_VERSION = 0x0303,
 };
 
+/* Since OpenSSL 3.2. Earlier versions ignore these bits. */
+#define SSL_OP_NO_TX_CERTIFICATE_COMPRESSION ((uint64_t)1 << 32)
+#define SSL_OP_NO_RX_CERTIFICATE_COMPRESSION ((uint64_t)1 << 33)
+
 #endif

@@ -255,7 +255,8 @@ static napi_value call_context(napi_env env, napi_callback_info info) {
     free(c);
     return result_string(&a, reason_of(error));
   }
-  SSL_CTX_set_options(ssl, options);
+  /* Otherwise OpenSSL compresses a client's certificates anew for each handshake, with Brotli at its slowest. */
+  SSL_CTX_set_options(ssl, options | SSL_OP_NO_TX_CERTIFICATE_COMPRESSION | SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
   SSL_CTX_ctrl(ssl, SSL_CTRL_SET_SESS_CACHE_MODE, 0, NULL);
   SSL_CTX_ctrl(ssl, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS, NULL);
   SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);

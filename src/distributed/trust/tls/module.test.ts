@@ -141,6 +141,21 @@ describe.each(ENGINES)('the module tls with the engine %s', engine => {
     expect(serving.counters['plain-text']).toBe(1)
   })
 
+  it('RFC 8879: offers no compression of certificates, which would double the time of a handshake', () => {
+    const { server } = site.pair(calling, null)
+    site.run()
+    const hello = server.received
+    // The headers, the version and the random bytes come first; then the session, the ciphers and the methods.
+    let at = 5 + 4 + 2 + 32
+    for (const lengthBytes of [1, 2, 1]) at += lengthBytes + hello.readUIntBE(at, lengthBytes)
+    const extensions: number[] = []
+    for (at += 2; at < hello.length; at += 4 + hello.readUInt16BE(at + 2))
+      extensions.push(hello.readUInt16BE(at))
+    const [COMPRESS_CERTIFICATE, KEY_SHARE] = [27, 51]
+    expect(extensions).toContain(KEY_SHARE)
+    expect(extensions).not.toContain(COMPRESS_CERTIFICATE)
+  })
+
   it('gives up on a silent peer after 10 s, and not on a sealed one', () => {
     const silent = site.pair(null, serving)
     const sealed = site.pair(calling, serving)

@@ -95,7 +95,7 @@ function scenarios(identities: ReturnType<typeof makeIdentities>): readonly Benc
       name: 'handshakes',
       keep: true,
       title: `full handshakes with certificates at both ends, ${HANDSHAKES_IN_FLIGHT} at a time`,
-      demands: [{ figure: HANDSHAKES, arm: 'stack', against: 'node', limit: { atLeast: 0.3 } }],
+      demands: [{ figure: HANDSHAKES, arm: 'stack', against: 'node', limit: { atLeast: 0.65 } }],
       arms: all('handshakes'),
     },
     {
