@@ -30,7 +30,6 @@ export async function runCable(name: string, state: string): Promise<void> {
   const lab = openLab()
   const { seed, code } = lab.topology
 
-  tuneCompiler()
   new Uncaught(blameModules).others = error => {
     console.error(error)
     process.exit(1)
@@ -46,6 +45,7 @@ export async function runCable(name: string, state: string): Promise<void> {
     })!,
   )
   node.events.listen(({ time, level, name, text }) => console.error(`${time} ${level} ${name}: ${text}`))
+  tuneCompiler()
   const cables = new Cables(node)
   const turns = new Turns(1)
   const server = createServer(async (request, response) => {

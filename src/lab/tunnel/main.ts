@@ -39,11 +39,11 @@ function fail(error: unknown): never {
 }
 
 export async function runRelay(name: string, state: string): Promise<void> {
-  tuneCompiler()
   const [settings] = (await once(process, 'message')) as [RelaySettings]
   try {
     const lab = new RunningLab(name, loadShim(), state, true)
     await serve(lab, new TunnelRelay(lab, settings, fail))
+    tuneCompiler()
     process.send!('ready')
   } catch (error) {
     fail(error)

@@ -10,7 +10,8 @@ let lastView: DataView = new DataView(new ArrayBuffer(0))
 
 /**
  * A view with the same indexes as `bytes`, for whole headers: it moves a word with one instruction, and throws outside
- * the bytes. It is made once for each array, so an arena's packets allocate nothing.
+ * the bytes. It is made once for each array, so an arena's packets allocate nothing. On the data path, use the
+ * signed methods and put no condition in their arguments. Otherwise V8 may call the method instead of inlining it.
  */
 export function viewOf(bytes: ReadonlyBytes): DataView {
   return bytes === viewed ? lastView : otherView(bytes as Uint8Array)

@@ -31,7 +31,6 @@ import { pseudoHeaderSum } from '../streams/mblk/segmentation.ts'
 
 const FLAGS = 0
 const GSO_TYPE = 1
-const HDR_LEN = 2
 const GSO_SIZE = 4
 const CSUM_START = 6
 const CSUM_OFFSET = 8
@@ -66,17 +65,18 @@ export type VirtioDrop = (typeof VIRTIO_DROPS)[number]
  * @returns the drop reason, or null if the header is valid
  */
 export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioDrop | null {
-  const view = viewOf(mp.bytes)
-  const at = mp.rptr
+  const { bytes, rptr: at } = mp
   if (size <= VIRTIO_HEADER_SIZE) return 'virtio-short'
-  const flags = view.getUint8(at + FLAGS)
-  const gsoType = view.getUint8(at + GSO_TYPE) & ~GSO_ECN
+  const flags = bytes[at + FLAGS]!
+  const gsoType = bytes[at + GSO_TYPE]! & ~GSO_ECN
   mp.rptr += VIRTIO_HEADER_SIZE
   if (flags === 0 && gsoType === GSO_NONE) return null
+  const view = viewOf(bytes)
   const packetBytes = size - VIRTIO_HEADER_SIZE
   if ((flags & F_NEEDS_CSUM) !== 0) {
-    const start = view.getUint16(at + CSUM_START, true)
-    const offset = view.getUint16(at + CSUM_OFFSET, true)
+    const both = view.getInt32(at + CSUM_START, true)
+    const start = both & 0xffff
+    const offset = both >>> 16
     if (start + offset + 2 > packetBytes || start < linkBytes + IPV4_HEADER_SIZE) return 'virtio-csum-range'
     if ((offset & 1) !== 0) return 'virtio-csum-offset'
     mp.offload = OFFLOAD_CSUM_NEEDED
@@ -89,7 +89,7 @@ export function readVirtioHeader(mp: Mblk, size: number, linkBytes = 0): VirtioD
   const isMerged = mp.offload === OFFLOAD_CSUM_VALID
   if (isMerged && !reopenChecksum(mp, gsoType === GSO_UDP_L4, packetBytes, linkBytes))
     return 'virtio-gso-header'
-  const drop = readGso(mp, gsoType, view.getUint16(at + GSO_SIZE, true), packetBytes)
+  const drop = readGso(mp, gsoType, view.getInt16(at + GSO_SIZE, true) & 0xffff, packetBytes)
   // Some cards mark a single segment as merged.
   return isMerged && drop === 'virtio-gso-size' ? null : drop
 }
@@ -152,23 +152,23 @@ function readGso(mp: Mblk, gsoType: number, gsoSize: number, packetBytes: number
  * @param mp - the message; its `rptr` is `at`, so `csumStart` includes this header
  */
 export function writeVirtioHeader(to: Uint8Array, at: number, mp: Mblk): void {
-  const view = viewOf(to)
-  const offload = mp.offload
+  const { offload } = mp
   const needsCsum = (offload & OFFLOAD_CSUM_NEEDED) !== 0
+  const flags = needsCsum ? F_NEEDS_CSUM : 0
   const csumStart = needsCsum ? mp.csumStart - VIRTIO_HEADER_SIZE : 0
-  to[at + FLAGS] = needsCsum ? F_NEEDS_CSUM : 0
-  view.setUint16(at + CSUM_START, csumStart, true)
-  view.setUint16(at + CSUM_OFFSET, needsCsum ? mp.csumOffset : 0, true)
-  if ((offload & OFFLOAD_GSO) === 0) {
-    to[at + GSO_TYPE] = GSO_NONE
-    view.setUint16(at + HDR_LEN, 0, true)
-    view.setUint16(at + GSO_SIZE, 0, true)
-    return
+  const csumOffset = needsCsum ? mp.csumOffset : 0
+  const gsoSize = (offload & OFFLOAD_GSO) !== 0 ? mp.gsoSize & 0xffff : 0
+  let gsoType = GSO_NONE
+  let hdrLen = 0
+  if ((offload & OFFLOAD_GSO_UDP) !== 0) {
+    gsoType = GSO_UDP_L4
+    hdrLen = csumStart + UDP_HEADER_SIZE
+  } else if ((offload & OFFLOAD_GSO) !== 0) {
+    gsoType = (offload & OFFLOAD_GSO_TCP4) !== 0 ? GSO_TCPV4 : GSO_TCPV6
+    hdrLen = csumStart + (to[at + VIRTIO_HEADER_SIZE + csumStart + 12]! >> 4) * 4
   }
-  const udp = (offload & OFFLOAD_GSO_UDP) !== 0
-  const transport = at + VIRTIO_HEADER_SIZE + csumStart
-  const headerBytes = udp ? UDP_HEADER_SIZE : (to[transport + 12]! >> 4) * 4
-  to[at + GSO_TYPE] = udp ? GSO_UDP_L4 : (offload & OFFLOAD_GSO_TCP4) !== 0 ? GSO_TCPV4 : GSO_TCPV6
-  view.setUint16(at + HDR_LEN, csumStart + headerBytes, true)
-  view.setUint16(at + GSO_SIZE, mp.gsoSize, true)
+  const view = viewOf(to)
+  view.setInt32(at + FLAGS, flags | (gsoType << 8) | (hdrLen << 16), true)
+  view.setInt32(at + GSO_SIZE, gsoSize | (csumStart << 16), true)
+  view.setInt16(at + CSUM_OFFSET, csumOffset, true)
 }

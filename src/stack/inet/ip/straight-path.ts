@@ -92,7 +92,7 @@ export class StraightPath {
     mp.nextHop = nextHopOf(table, entry)
     const length = headerBytes + dataBytes
     const { arena } = mp.dblk
-    arena.view.setUint16(mp.rptr + mp.csumOffset, fold(addressSum4(local, remote) + protocol + length))
+    arena.view.setInt16(mp.rptr + mp.csumOffset, fold(addressSum4(local, remote) + protocol + length))
     mp.rptr -= IPV4_HEADER_SIZE
     mp.csumStart = IPV4_HEADER_SIZE
     const size = IPV4_HEADER_SIZE + length

@@ -70,6 +70,8 @@ export class Tcp {
   /** Time of the current event, as wrapping int32 microseconds and milliseconds. */
   nowUs = 0
   nowMs = 0
+  /** The same time as {@link setNow} got it. */
+  private exactUs = Number.NaN
   /** The same time in whole microseconds that do not wrap. */
   clockUs = 0
   /** Milliseconds since `originMs`, for any time that may grow old. For 24 days, V8 needs no extra memory for them. */
@@ -128,6 +130,9 @@ export class Tcp {
 
   /** @param us - microseconds on the driver's monotonic clock */
   setNow(us: number): void {
+    // All segments of a batch have the same time.
+    if (us === this.exactUs) return
+    this.exactUs = us
     this.nowUs = us | 0
     this.clockUs = Math.trunc(us)
     const ms = Math.trunc(us / 1_000)

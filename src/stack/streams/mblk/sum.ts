@@ -14,6 +14,9 @@ const LONG_BYTES = 192
  */
 export function sumMessage(mp: BorrowedMblk, offset: number, length: number, sum = 0): number {
   const memory = mp.dblk.arena.memory
+  const first = mp.rptr + offset
+  if (length >= LONG_BYTES && first + length <= mp.wptr)
+    return addSum(sum, memory.sum(mp.bytes, first, first + length, 0))
   let odd = false
   for (let bp: BorrowedMblk | null = mp; bp !== null && length > 0; bp = bp.cont) {
     const have = bp.wptr - bp.rptr

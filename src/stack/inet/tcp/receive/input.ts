@@ -9,7 +9,6 @@ import {
   IPPROTO_TCP,
   IPV4_HEADER_SIZE,
   TCP_DATA_OFFSET,
-  TCP_FLAGS,
   TCP_HEADER_SIZE,
   TCP_SEQUENCE,
 } from '../../../base/wire.ts'
@@ -34,14 +33,7 @@ import {
   UD_NOT_UNICAST,
 } from '../../../transport/unitdata.ts'
 import { addressSum4, ipv4TypeOfService } from '../../wire/ipv4.ts'
-import {
-  ACKNOWLEDGMENT,
-  TCP_HEADER_MAX,
-  tcpHeaderBytes,
-  tcpPseudoHeaderSum,
-  URGENT,
-  WINDOW,
-} from '../../wire/tcp.ts'
+import { ACKNOWLEDGMENT, TCP_HEADER_MAX, tcpHeaderBytes, tcpPseudoHeaderSum, URGENT } from '../../wire/tcp.ts'
 import { timeWaitIn } from '../close/input-time-wait.ts'
 import type { TcpCounter } from '../counters.ts'
 import { halfOpenIn, listenIn } from '../open/handshake.ts'
@@ -144,9 +136,10 @@ function readHeader(tcp: Tcp, seg: Segment, data: Mblk, headerBytes: number, tra
   const view = viewOf(bytes)
   seg.seq = view.getInt32(rptr + TCP_SEQUENCE)
   seg.ack = view.getInt32(rptr + ACKNOWLEDGMENT)
-  seg.control = view.getUint8(rptr + TCP_FLAGS)
-  seg.window = view.getUint16(rptr + WINDOW)
-  seg.urgent = view.getUint16(rptr + URGENT)
+  const flagsAndWindow = view.getInt32(rptr + TCP_DATA_OFFSET)
+  seg.control = (flagsAndWindow >> 16) & 0xff
+  seg.window = flagsAndWindow & 0xffff
+  seg.urgent = view.getInt16(rptr + URGENT) & 0xffff
   seg.ecn = trafficClass & 3
   readOptions(tcp.counters, seg, bytes, rptr + TCP_HEADER_SIZE, rptr + headerBytes, tcp.settings.mssMin)
 }
