@@ -8,7 +8,7 @@ const FLAGS: Readonly<Record<number, string>> = {
   20: '--interrupt-budget=10000',
   22: '--invocation-count-for-turbofan=500',
   // Maglev compiles early and cheaply. TurboFan takes ten times as long, which only so many calls repay. At its default
-  // of 3,000, it takes a quarter of a CPU for seconds, and the first bare ACK or close discards much of its work: V8
+  // of 3,000, it takes a fifth of a CPU for seconds, and the first bare ACK or close discards much of its work: V8
   // deoptimizes at every branch that had not run yet.
   24: '--invocation-count-for-turbofan=50000',
   26: '--invocation-count-for-turbofan=50000',

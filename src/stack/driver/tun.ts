@@ -317,6 +317,8 @@ function service(q: Queue<Tun>): void {
   const isBehind = q.other.first !== null
   const reads = tun.pause.allowsRead(batch.txCount > 0) && !isBehind && passes
   const rxMax = reads ? Math.min(room, readsOne ? 1 : isUnderLoad(q, tun) ? LOAD_READS : room) : 0
+  // The kernel handles each packet within the write. After an ACK, it even sends a local peer's next segments on this
+  // CPU, which makes a node that has fallen behind its sender slower still.
   const got = tun.host.shim.exchange(tun.port, batch.txCount, rxMax, 0)
   counters.exchanges++
   if (got < 0) return tun.fail(q, -got)
