@@ -19,7 +19,8 @@ interface Process {
 }
 
 /** A process with that heap which has had no chunks yet. */
-async function withHeap(megabytes: number): Promise<Process> {
+async function withHeap(megabytes: number, node = '22.0.0'): Promise<Process> {
+  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, node })
   const flags: string[] = []
   vi.resetModules()
   vi.doMock('node:v8', () => ({
@@ -52,6 +53,18 @@ describe('socket/net/memory', () => {
     expect(flags).toEqual([GROWS, AS_V8_LIKES])
     move(65)
     expect(flags).toEqual([GROWS, AS_V8_LIKES, GROWS])
+  })
+
+  it('on Node 24, young chunks are collected sooner, without a break while they flow', async () => {
+    const { flags, move } = await withHeap(20, '24.0.0')
+    const young = (megabytes: number): string => `--scavenger-max-new-space-capacity-mb=${megabytes}`
+    for (let second = 0; second < 3; second++) {
+      move(130)
+      vi.advanceTimersByTime(1_000)
+    }
+    expect(flags).toEqual([GROWS, young(8)])
+    vi.runAllTimers()
+    expect(flags).toEqual([GROWS, young(8), AS_V8_LIKES, young(32)])
   })
 
   it('a large heap is left alone', async () => {

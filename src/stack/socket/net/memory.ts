@@ -17,22 +17,29 @@ const MUCH_BYTES = 64 * 1024 * 1024
  * threshold"). The block's pages are never touched.
  */
 const UNMAPPED_BYTES = 32 * 1024 * 1024 - 64 * 1024
-/**
- * How far the heap may grow before V8 marks it again: the most that V8 chooses by itself. For a program that makes
- * little other garbage it would choose a tenth.
- */
-const GROWTH_PERCENT = 300
+/** Flags of V8, each with its value while chunks flow, and its default. */
+const FLAGS: readonly (readonly [name: string, tuned: number, usual: number])[] = [
+  // How far the heap may grow before V8 marks it again: the most that V8 chooses by itself. For a program that makes
+  // little other garbage it would choose a tenth.
+  ['heap-growing-percent', 300, 0],
+  // Chunks start a collection of young garbage at four times this size. With Node 24's default, a full collection
+  // always comes first, at 64 MB. Other versions lack the flag.
+  ...(process.versions.node.startsWith('24.')
+    ? [['scavenger-max-new-space-capacity-mb', 8, 32] as const]
+    : []),
+]
 /** Bytes added to the heap, so that this growth has room for all chunks between two collections of young garbage. */
 const WEIGHT_BYTES = 12 * 1024 * 1024
 const BYTES_EACH = 8
 /** Larger heaps are left to V8: such growth would cost them too much memory. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024
-/** Time after which V8 chooses the growth again, in ms. */
-const GROWTH_MS = 1_000
+/** Time without {@link MUCH_BYTES} after which the flags return to their defaults, in ms. */
+const QUIET_MS = 1_000
 
 let seen = 0
 let keepsPages = false
-let isGrowthSet = false
+let isTuned = false
+let hasFlowed = false
 let weight: readonly number[] | null = null
 
 /** Counts the bytes of a chunk that is made for a program. */
@@ -40,23 +47,30 @@ export function countChunk(bytes: number): void {
   seen += bytes
   if (seen <= MUCH_BYTES) return
   seen = 0
-  if (!keepsPages) Buffer.allocUnsafeSlow(UNMAPPED_BYTES)
-  keepsPages = true
-  if (!isGrowthSet && getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES) makeRoom()
-}
-
-function makeRoom(): void {
+  if (!keepsPages) keepPages()
+  if (getHeapStatistics().used_heap_size >= SMALL_HEAP_BYTES) return
   // An array of non-integers is one block of doubles, which the collector need not scan.
   weight ??= new Array<number>(WEIGHT_BYTES / BYTES_EACH).fill(0.5)
-  if (process.execArgv.some(option => /^--heap.growing.percent/.test(option))) return
-  setGrowth(GROWTH_PERCENT)
-  setTimeout(setGrowth, GROWTH_MS, 0).unref()
+  hasFlowed = true
+  if (!isTuned) review()
 }
 
-/** @param percent - 0 lets V8 choose */
-function setGrowth(percent: number): void {
-  isGrowthSet = percent !== 0
-  setFlagsFromString(`--heap-growing-percent=${percent}`)
+function keepPages(): void {
+  keepsPages = true
+  // Left to the collector, the block may wait for a full collection. Node 20 has no `transfer`.
+  const block = Buffer.allocUnsafeSlow(UNMAPPED_BYTES).buffer as { transfer?(bytes: number): unknown }
+  block.transfer?.(0)
+}
+
+/** Keeps the flags tuned for as long as chunks flow. A flag that the user has set stays. */
+function review(): void {
+  if (isTuned !== hasFlowed)
+    for (const [name, tuned, usual] of FLAGS)
+      if (!process.execArgv.some(option => option.replaceAll('_', '-').startsWith(`--${name}`)))
+        setFlagsFromString(`--${name}=${hasFlowed ? tuned : usual}`)
+  isTuned = hasFlowed
+  hasFlowed = false
+  if (isTuned) setTimeout(review, QUIET_MS).unref()
 }
 
 /** Bytes that {@link countChunk} added to the heap of the process. */
