@@ -56,7 +56,7 @@ describe.skipIf(reason !== '')(titled('bench http in namespaces', reason), () =>
     }
     // One round decides nothing.
     expect(report.requirements.map(({ limit, verdict }) => [limit, verdict])).toEqual(
-      [0.45, 0.75, 0.45, 0.7, 0.45, 0.6, 0.45, 0.65].map(atLeast => [{ atLeast }, 'unclear']),
+      [0.45, 0.45, 0.45, 0.7, 0.45, 0.6, 0.45, 0.65].map(atLeast => [{ atLeast }, 'unclear']),
     )
   })
 

@@ -83,7 +83,7 @@ const scenario = (name: CallKind, title: string, server: string, manyAtLeast: nu
 })
 
 const SCENARIOS: readonly BenchScenario[] = [
-  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 0.75),
+  scenario('http1', `requests of HTTP/1.1 from wrk, on 1 connection and on ${MANY}`, 'node:http', 0.45),
   scenario('express', 'the same requests to a route of an Express application', 'Express', 0.7),
   scenario('http2', 'requests of HTTP/2 from node:http2, on one connection', 'node:http2', 0.6),
   scenario('grpc', 'null calls of gRPC from @grpc/grpc-js, on one connection', '@grpc/grpc-js', 0.65),

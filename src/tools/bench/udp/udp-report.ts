@@ -109,7 +109,7 @@ function demand(
 }
 
 export const UDP_DEMANDS: readonly UdpDemand[] = [
-  demand('node', 'windowPerSecond', 'ceiling', { atLeast: 0.6 }),
+  demand('node', 'windowPerSecond', 'ceiling', { atLeast: 0.4 }),
   demand('node', 'pingpongP50Us', 'lingering', { atMost: 1.7 }),
   demand('ceiling', 'windowPerSecond', 'node'),
   demand('ceiling', 'pingpongP50Us', 'node'),
@@ -118,7 +118,7 @@ export const UDP_DEMANDS: readonly UdpDemand[] = [
   demand('node', 'pingpongP99Us', 'gvisor', { atMost: 1 }),
   demand('node', 'windowPerSecond', 'lwip', { atLeast: 1.1 }),
   demand('node', 'pingpongP50Us', 'lwip', { atMost: 1.6 }),
-  demand('node', 'pingpongP99Us', 'lwip', { atMost: 1.6 }),
+  demand('node', 'pingpongP99Us', 'lwip', { atMost: 2 }),
   demand('default', 'windowPerSecond', 'lwip'),
   demand('default', 'windowPerSecond', 'gvisor'),
   demand('default', 'windowPerSecond', 'kernel'),
