@@ -74,7 +74,8 @@ describe('bench/compare', () => {
       expect(rows.length).toBeGreaterThan(1)
       expect(new Set(rows.map(row => row.name)).size).toBe(rows.length)
       expect(onlyInA).toEqual([])
-      expect(concluded).toBeGreaterThan(0)
+      // The times of labs come from a script that has no limits.
+      expect(concluded > 0, name).toBe(name !== 'labs.json')
     }
   })
 

@@ -6,6 +6,7 @@ import { doWithoutPlugins } from '../../../node/given-plugins.ts'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import type { Invocation } from '../command.ts'
+import type { CommandHost } from '../command-host.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const LIST_FILE = 'putnext-allow.txt'
@@ -29,7 +30,12 @@ function checkOutput(file: string | undefined): void {
 }
 
 /** Loads the code that runs the node, which takes longer than many a program. */
-export const loadExecNode = () => import('./exec-node.ts')
+export async function loadExecNode(host: CommandHost, { isNodeFirst }: Pick<ExecPlan, 'isNodeFirst'>) {
+  // Only modules, mocks and a control port use the plug-ins.
+  if (!isNodeFirst) doWithoutPlugins()
+  else await host.loadPlugins?.()
+  return import('./exec-node.ts')
+}
 
 export async function planExec(invocation: Invocation): Promise<ExecPlan> {
   const { args } = invocation
@@ -49,12 +55,7 @@ export async function planExec(invocation: Invocation): Promise<ExecPlan> {
   const isNodeFirst =
     ['connect', 'write', 'node', 'name'].some(name => args.string(name) !== undefined) ||
     ['module', 'publish', 'event', 'limit'].some(name => args.strings(name).length > 0)
-  if (!isNodeFirst) {
-    // Only modules, mocks and a control port use the plug-ins.
-    doWithoutPlugins()
-    return { options, listFile, isNodeFirst }
-  }
-  await invocation.host.loadPlugins?.()
-  const { readNodeOptions } = await loadExecNode()
+  if (!isNodeFirst) return { options, listFile, isNodeFirst }
+  const { readNodeOptions } = await loadExecNode(invocation.host, { isNodeFirst })
   return { options: { ...options, ...(await readNodeOptions(invocation)) }, listFile, isNodeFirst }
 }

@@ -30,7 +30,7 @@ export const exec: CommandRun = async invocation => {
   const { options, listFile } = plan
   try {
     const writeList = listFile === undefined ? null : listWriter(out, listFile)
-    const load: LoadNodeCode = async () => (await loadExecNode()).NODE_CODE
+    const load: LoadNodeCode = async () => (await loadExecNode(host, plan)).NODE_CODE
     const network = await openNetwork(options, load, (_, text) => out.note(`putnext: ${text}`))
     const exit = await runProgram(invocation, plan, network, ignoresHangup).finally(() =>
       network.close(args.number('close-timeout')),
@@ -60,7 +60,8 @@ async function runProgram(
   network: OpenNetwork,
   ignoresHangup: boolean,
 ): Promise<GuestExit> {
-  const start = async (): Promise<GuestNode> => (await loadExecNode()).startNode(network, out)
+  const start = async (): Promise<GuestNode> =>
+    (await loadExecNode(host, { isNodeFirst })).startNode(network, out)
   if (isNodeFirst) await start()
   const { exited } = network.spawn(args.rest[0]!, args.rest.slice(1), {
     env: host.env,

@@ -27,5 +27,5 @@ it('"node stop" sees the end of a node on another machine, whose socket stays', 
   const env = { PUTNEXT_STATE_DIR: directory }
   const said = await runLine({ commands: COMMANDS, groups: GROUPS }, `node stop ${path}`, { env })
   expect(said.stdout).toBe('n1 ended\n')
-  expect(asked).toEqual(['/status', '/shutdown', '/status', '/status'])
+  expect(asked).toEqual(['/status', '/shutdown', '/status?only=services', '/status?only=services'])
 })
