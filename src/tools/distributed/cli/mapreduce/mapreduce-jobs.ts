@@ -10,7 +10,7 @@ import type { Invocation } from '../../../cli/command.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 import { type FoundCluster, findClusterStore } from '../cluster/cluster-work.ts'
 import { inLine } from '../remote/node-store.ts'
-import { failureOf, progressText, statesOf } from './mapreduce.ts'
+import { awaitStore, failureOf, progressText, statesOf } from './mapreduce.ts'
 
 export interface ListedJob {
   readonly row: readonly string[]
@@ -30,9 +30,13 @@ async function clusterOf(invocation: Invocation): Promise<Cluster | null> {
   return findClusterStore({ ...invocation, args: new Arguments(node, new Map(), []) })
 }
 
-async function find(invocation: Invocation, job: string): Promise<Cluster & { readonly known: KnownJob }> {
+async function find(
+  invocation: Invocation,
+  job: string,
+  look = knownJobs,
+): Promise<Cluster & { readonly known: KnownJob }> {
   const cluster = await clusterOf(invocation)
-  const [known] = cluster === null ? [] : await knownJobs(cluster.store, cluster.name, job)
+  const [known] = cluster === null ? [] : await look(cluster.store, cluster.name, job)
   if (cluster !== null && known !== undefined) return { ...cluster, known }
   throw new StackError('ERR_NOT_FOUND', `there is no MapReduce job ${job}`, {
     hint: '"putnext job list" shows those that run, and those that ended in the last ten minutes',
@@ -106,7 +110,11 @@ export async function show(invocation: Invocation, job: string): Promise<void> {
 
 /** @throws StackError if the job failed, with the reason */
 export async function waitFor(invocation: Invocation, job: string): Promise<undefined> {
-  const { store, name, known } = await find(invocation, job)
+  const begunMs = performance.now()
+  // The store may lose its leader during the first look, as during any later one.
+  const look: typeof knownJobs = (...which) =>
+    knownJobs(...which).catch(error => awaitStore(error, begunMs, invocation).then(() => look(...which)))
+  const { store, name, known } = await find(invocation, job, look)
   for await (const state of statesOf({ store, name, job }, invocation)) {
     if (state.phase === JobPhase.FAILED) throw failureOf(state)
     if (isOver(state)) invocation.out.report(documentOf({ ...known, state }))

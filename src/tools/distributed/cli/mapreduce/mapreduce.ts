@@ -145,7 +145,7 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
  */
 export async function* statesOf(
   { store, name, job }: Omit<GivenJob, 'output'>,
-  { out, signal }: Pick<Invocation, 'out' | 'signal'>,
+  invocation: Pick<Invocation, 'out' | 'signal'>,
 ): AsyncGenerator<JobState> {
   for (let awayMs: number | null = null; ; )
     try {
@@ -156,10 +156,19 @@ export async function* statesOf(
       return
     } catch (error) {
       awayMs ??= performance.now()
-      if (!isAway(error) || signal.aborted || performance.now() - awayMs > STORE_AWAY_MS) throw error
-      out.progress('the store does not answer; the job continues when it does')
-      await delay(LOOK_MS)
+      await awaitStore(error, awayMs, invocation)
     }
+}
+
+/** Pauses before another try. @param awayMs - time of the first failure @throws the error, unless the store may return */
+export async function awaitStore(
+  error: unknown,
+  awayMs: number,
+  { out, signal }: Pick<Invocation, 'out' | 'signal'>,
+): Promise<void> {
+  if (!isAway(error) || signal.aborted || performance.now() - awayMs > STORE_AWAY_MS) throw error
+  out.progress('the store does not answer; the job continues when it does')
+  await delay(LOOK_MS)
 }
 
 /**
