@@ -56,7 +56,7 @@ const ROWS = {
     ETCD,
   ],
 }
-/** Of each common use, the row that is harder for Putnext. */
+/** The rows that the README repeats. Where a use has several rows, this takes a hard one for Putnext. */
 export const HEADLINES = [ROWS.socket, ROWS.plainReceive, ROWS.http, ROWS.exec, ROWS.stacks, ROWS.store]
 
 const HEAD = ['job', 'Putnext', 'faster than', 'level with', 'slower than']
