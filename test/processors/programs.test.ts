@@ -187,7 +187,9 @@ describe.skipIf(reason !== '')(titled('programs on several processors', reason),
       const index = process.env.PUTNEXT_PROCESSOR
       require('node:fs').writeSync(stdout.fd, [index, stdin.fd, stdout.fd, stderr.fd].join(' ') + '\\n')
       const buffered = pino.destination({ dest: stdout.fd, sync: false, minLength: 4096 })
-      pino({ base: null, timestamp: false }, buffered).info(index)`,
+      // Pino holds its destinations weakly, so a logger that nothing refers to may be collected with its buffer.
+      exports.logger = pino({ base: null, timestamp: false }, buffered)
+      exports.logger.info(index)`,
     )
     const said = await run(`await (await start({ services: { app: ${app} } })).close()`)
     expect(said.sort()).toEqual(['0 0 1 2', '1 0 1 2', '{"level":30,"msg":"0"}', '{"level":30,"msg":"1"}'])

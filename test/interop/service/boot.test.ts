@@ -117,10 +117,9 @@ describe.skipIf(reason !== '')(titled('the boot service and other programs', rea
         domain: 'lab',
       },
     })
-    // Offer, acknowledgment, and TFTP's confirmation of the options, with the request for it.
-    const capture = launch(
-      `tcpdump -i br0 -Z root --immediate-mode -c 4 -w boot.pcap udp and ( src ${HEAD} or dst port 69 )`,
-    )
+    // Our DHCP messages, TFTP's request, and the confirmation of its options.
+    const wanted = `( src ${HEAD} and ( port 67 or udp[8:2] = 6 ) ) or dst port 69`
+    const capture = launch(`tcpdump -i br0 -Z root --immediate-mode -U --print -ln -w boot.pcap ${wanted}`)
     await until(() => capture.text.includes('listening'))
     expect((await inside(FIRMWARE)).split('\n')).toEqual(
       expect.arrayContaining([
@@ -140,11 +139,15 @@ describe.skipIf(reason !== '')(titled('the boot service and other programs', rea
         ],
       ]),
     )
-    await inside(`curl -sS -o got tftp://${HEAD}/kernel`)
+    // Tshark goes by ports: it takes some of the ephemeral ones for other protocols, or for a traceroute.
+    await inside(`curl -sS --local-port 20069 -o got tftp://${HEAD}/kernel`)
+    await until(() => capture.text.includes('> 10.77.1.1.20069'))
+    capture.child.kill()
     await capture.ended
     const shown = await inside('tshark -r boot.pcap -T fields -e _ws.col.Info -e _ws.expert.message')
-    expect(shown).toMatch(
-      /DHCP Offer.*\t\nDHCP ACK.*\t\nRead Request.*\nOption Acknowledgement.*tsize=300000.*\t\n/,
+    // A client that waits too long asks again.
+    expect(shown.replace(/^Running as user.*\n/m, '')).toMatch(
+      /^(DHCP Offer.*\t\n)+(DHCP ACK.*\t\n)+(Read Request.*\t\n)+(Option Acknowledgement.*tsize=300000.*\t\n)+$/,
     )
   })
 

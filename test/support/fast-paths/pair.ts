@@ -4,6 +4,7 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { NodeLoop } from '../../../src/node/loop/loop.ts'
+import { Prng } from '../../../src/stack/base/prng.ts'
 import { ManualClock, microseconds, milliseconds } from '../../../src/stack/base/time.ts'
 import type { Tun } from '../../../src/stack/driver/tun.ts'
 import { createNamespace, deleteNamespace, netnsPath } from '../../../src/stack/host/namespace.ts'
@@ -66,8 +67,11 @@ export class PairedStack {
     this.isRouted = driver === 'tun'
     const calls = { soon: nothing, nextTurn: nothing, setAlarm: nothing, cancelAlarm: nothing }
     const own = { clock: pair.clock, shim: this.driven(pair), preciseAlarm: () => null, ...calls }
+    const machine = Object.assign(new HostMachine(null), own)
     this.loop = new NodeLoop({
-      machine: Object.assign(new HostMachine(null), own),
+      machine,
+      // The identity seeds the hash of the destination cache. Addresses that collide there get new identifications.
+      life: { ...machine.beginLife(), identity: new Prng(side + 1) },
       arena: new Arena({ sizeBytes: 32 * 1024 * 1024, poison: false }),
       spinUs,
       onEvent: ({ level, text }) => level !== 'info' && this.events.push(text),
