@@ -85,10 +85,11 @@ async function runOnNodes(invocation: Invocation, spec: JobSpec, leftOut: readon
   signal.addEventListener('abort', giveUp, { once: true })
   const { name, store } = await findClusterStore({ ...invocation, signal: calls.signal })
   const job = randomBytes(6).toString('hex')
-  await submitJob(store, name, job, spec)
+  const given = { store, name, job, output: spec.output }
+  await submit(invocation, given, spec)
   signal.removeEventListener('abort', giveUp)
   const began = performance.now()
-  const end = await follow(invocation, { store, name, job, output: spec.output })
+  const end = await follow(invocation, given)
   if (end === null) return out.note('the job is cancelled')
   const seconds = Math.round(performance.now() - began) / 1_000
   if (end.phase === JobPhase.FAILED) throw failureOf(end)
@@ -100,6 +101,25 @@ interface GivenJob {
   readonly name: string
   readonly job: string
   readonly output: string
+}
+
+/** Asks again while the outcome is unknown, so that no job runs behind a failed command. The store takes an id once. */
+async function submit(invocation: Invocation, { store, name, job }: GivenJob, spec: JobSpec): Promise<void> {
+  for (let unsureMs: number | null = null; ; )
+    try {
+      return await submitJob(store, name, job, spec)
+    } catch (error) {
+      if (!(error instanceof StackError) || (unsureMs === null && !error.mayHaveRun)) throw error
+      if (error.code === 'ERR_ALREADY') return
+      unsureMs ??= performance.now()
+      await awaitStore(error, unsureMs, invocation).catch(() => {
+        throw new StackError(error.code, error.message, {
+          hint: `the job may have been accepted: "putnext job show ${invocation.args.required('NODE')} ${job}" finds it if so`,
+          mayHaveRun: true,
+          cause: error,
+        })
+      })
+    }
 }
 
 /** Reports a job's progress. @returns its final state, or null if the user cancelled it */
