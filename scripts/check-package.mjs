@@ -22,6 +22,7 @@ const UNWANTED =
  * @typedef {object} Manifest
  * @property {Record<string, string>} bin
  * @property {Record<string, unknown>} exports
+ * @property {Record<string, unknown>} [typesVersions]
  */
 
 /**
@@ -39,6 +40,7 @@ export function promisedFiles(manifest) {
   }
   walk(manifest.bin)
   walk(manifest.exports)
+  walk(manifest.typesVersions)
   return promised
 }
 
