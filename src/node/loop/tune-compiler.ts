@@ -7,11 +7,11 @@ const FLAGS: Readonly<Record<number, string>> = {
   // small functions. So compile after a few hundred calls instead of thousands.
   20: '--interrupt-budget=10000',
   22: '--invocation-count-for-turbofan=500',
-  // Maglev compiles early and cheaply. TurboFan takes ten times as long, which only so many calls repay. At its default
-  // of 3,000, it takes a fifth of a CPU for seconds, and the first bare ACK or close discards much of its work: V8
-  // deoptimizes at every branch that had not run yet.
-  24: '--invocation-count-for-turbofan=50000',
-  26: '--invocation-count-for-turbofan=50000',
+  // Maglev compiles early and cheaply. At TurboFan's default of 3,000, compiling takes over a third of a CPU in the first
+  // second, and the first bare ACK or close discards much of that work: V8 deoptimizes at every branch that had not run
+  // yet. A much higher count leaves an HTTP server in the same process slower for its first 200,000 requests.
+  24: '--invocation-count-for-turbofan=12000',
+  26: '--invocation-count-for-turbofan=12000',
 }
 
 /**
