@@ -29,6 +29,9 @@ import { FIGURES_SINCE, LAST_RELEASE } from './releases.mjs'
  * @typedef {import('../build/installed.mjs').Installed} Installed
  */
 
+/** Exit code of a script whose table misses a limit. */
+const EXIT_MISSED = 3
+
 const minutesOf = (/** @type {readonly Measurement[]} */ plan) =>
   Math.ceil(plan.reduce((sum, one) => sum + one.minutes, 0))
 
@@ -127,9 +130,9 @@ async function take(putnext, { save, command, minutes, printsTable, warmsUp }, s
   const options = { limitMs: (3 * minutes + 2) * 60_000, signal }
   if (warmsUp) await runMeasurement(putnext, inOneRound(command), { ...options, isSilent: true })
   let machine = printsTable ? bench.describeMachine() : null
-  const { output, fault } = await runMeasurement(putnext, command, options)
-  // A table is published also if its figures miss the script's target.
-  if (fault !== null && !fault.endsWith('misses its target')) return `failed, ${fault}`
+  const { code, output, fault } = await runMeasurement(putnext, command, options)
+  // A table is published also if its figures miss the script's limits.
+  if (fault !== null && !(printsTable && code === EXIT_MISSED)) return `failed, ${fault}`
   if (machine !== null) tables.push({ save, command, output, machine })
   else {
     const saved = { ...JSON.parse(output), installed: true }

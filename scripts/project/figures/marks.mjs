@@ -1,6 +1,6 @@
 // The figures of the documents, written from saved runs of putnext bench. In Markdown a mark is a comment, which no reader sees:
 //
-//     carries <!--= rpc / flight / stack / calls/s -->638,000<!--/--> calls a second
+//     takes <!--= tcp / hold / node / resident MB -->1,140<!--/--> MB
 //
 // names a kind, a scenario, an arm and a figure, and is followed by the median; with one more arm behind, by the ratio to that arm.
 // A mark alone on its line is followed by whole lines: `summary`, `machine`, `runs` (their files), a kind and one of its

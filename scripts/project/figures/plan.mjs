@@ -95,10 +95,7 @@ export const NEEDS = {
 
 /** @param {string} command @returns {string} the same with one round, whose loads are too long for a trial */
 export const inOneRound = command =>
-  command
-    .replace(/--rounds \d+/, '--rounds 1')
-    .replace(/ --decide \d+/, '')
-    .replace(/--seconds 0\.[12]\b/, '--seconds 0.25')
+  command.replace(/--rounds \d+/, '--rounds 1').replace(/--seconds 0\.[12]\b/, '--seconds 0.25')
 
 /** @param {string} command @returns {string[]} a command for each scenario that it names; itself if it names none */
 export function byScenario(command) {

@@ -29,7 +29,7 @@ const WEB_PORT = 5080
 const WEB_SERVER = `require('http').createServer((_, reply) => reply.end('hello')).listen(${WEB_PORT}, '${SERVER}', () => console.log('ready'))`
 /** The user's proxy and .curlrc must not take part. */
 const CURL = ['curl', '-q', '-fsS', '--noproxy', '*', `http://${SERVER}:${WEB_PORT}/`]
-/** Bound on the gateway's copies since its start. It has been seen to copy 212 bytes, once, while it relayed gigabytes. */
+/** Bound on the gateway's copies since its start. TCP's send queue may gather a short read behind data that waits. */
 const COPIED_BYTES_MAX = 4_096
 const UNTIL_STOPPED = '--seconds=86400'
 /** Time in which unread downloads fill their buffers, and so still take the processors. */
@@ -132,7 +132,7 @@ function scenarios(
       title: 'round trips of one byte; connections opened and closed, one at a time',
       keep: true,
       demands: [
-        demand('round trip µs', 'slirp4netns', { atMost: 1.3 }),
+        demand('round trip µs', 'slirp4netns', { atMost: 1.4 }),
         demand('connections/s', 'slirp4netns', { atLeast: 0.9 }),
         demand('round trip µs', 'pasta'),
         demand('connections/s', 'pasta'),

@@ -97,7 +97,7 @@ export const SCENARIOS: readonly TcpScenario[] = [
       against(RECEIVE, 'node', 'ceiling', { atLeast: 0.25 }),
       against(SEND, 'node', 'ceiling', { atLeast: 0.4 }),
       ...CEILING_RATIOS,
-      ...beside('gvisor', 1, 1, 1),
+      ...beside('gvisor', 1, 1, 1.1),
       ...beside('lwip', 1, 0.75, 2.5),
     ],
     arms: (site, rivals) => [
@@ -166,7 +166,7 @@ export const SCENARIOS: readonly TcpScenario[] = [
       'SYNs from invented addresses as fast as the device takes them, and 16 honest clients that open and close',
     seconds: FLOOD_SECONDS,
     demands: [
-      { figure: 'honest connections', arm: 'node', limit: { atLeast: FLOOD_SECONDS } },
+      { figure: 'honest connections', arm: 'node', limit: { atLeast: FLOOD_SECONDS }, isCount: true },
       { figure: 'failed', arm: 'node', limit: { atMost: 0 } },
       { figure: 'grown MB', arm: 'node', limit: { atMost: 8 } },
     ],

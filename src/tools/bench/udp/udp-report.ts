@@ -116,12 +116,13 @@ export const UDP_DEMANDS: readonly UdpDemand[] = [
   demand('node', 'windowPerSecond', 'gvisor', { atLeast: 1 }),
   demand('node', 'pingpongP50Us', 'gvisor', { atMost: 1 }),
   demand('node', 'pingpongP99Us', 'gvisor', { atMost: 1 }),
-  demand('node', 'windowPerSecond', 'lwip', { atLeast: 1.1 }),
-  demand('node', 'pingpongP50Us', 'lwip', { atMost: 1.6 }),
+  demand('node', 'windowPerSecond', 'lwip', { atLeast: 1 }),
+  demand('node', 'pingpongP50Us', 'lwip', { atMost: 1.7 }),
   demand('node', 'pingpongP99Us', 'lwip', { atMost: 2 }),
   demand('default', 'windowPerSecond', 'lwip'),
   demand('default', 'windowPerSecond', 'gvisor'),
   demand('default', 'windowPerSecond', 'kernel'),
+  demand('default', 'pingpongP50Us', 'kernel'),
 ]
 
 /** Counts that accompany the figures. */

@@ -15,9 +15,7 @@ export function scenarios(load: () => Promise<{ scenarioNames(): readonly string
 
 export const CHECK: OptionSpec = {
   type: 'flag',
-  summary:
-    'exit with code 3 if a result misses the performance target that the benchmark sets for it ' +
-    '(the output calls a target a "limit")',
+  summary: 'exit with code 3 if a result misses the limit that the benchmark sets for it',
 }
 export const ROUNDS: OptionSpec = {
   type: 'integer',
@@ -34,9 +32,8 @@ export const DECIDE: OptionSpec = {
   min: 0,
   max: 3_600,
   summary:
-    'maximum time for extra rounds, in seconds per scenario. Many results have a performance ' +
-    'target. If a result is too close to its target to count as passed or failed, the benchmark ' +
-    'measures it in extra rounds',
+    'maximum time for extra rounds, in seconds per scenario. If a result is too close to its ' +
+    'limit to count as passed or failed, the benchmark measures it in extra rounds',
   fallback: '60. With --rounds or --quick, the default is 0',
 }
 

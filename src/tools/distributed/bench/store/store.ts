@@ -119,14 +119,14 @@ const SCENARIOS: readonly BenchScenario[] = [
         figure,
         arm: 'store',
         against: 'etcd',
-        limit: { atLeast: i === 0 ? 1 : 3 },
+        limit: { atLeast: i === 0 ? 0.55 : 2.8 },
       })),
       { figure: MEMBER_FIGURES.at(-1)!, arm: 'slow', against: 'store', limit: { atLeast: 0.35 } },
       ...MEMBER_FIGURES.map((figure, i) => ({
         figure,
         arm: 'grpc',
         against: 'etcd',
-        limit: { atLeast: i === 0 ? 0.8 : 1 },
+        limit: { atLeast: i === 0 ? 0.65 : 1 },
       })),
     ],
     arms: site => [

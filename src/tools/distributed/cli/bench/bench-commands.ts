@@ -147,7 +147,7 @@ const benchCentre: CommandSpec = {
     { command: 'bench centre', text: 'Run the benchmark with 1,000 nodes (needs no root)' },
     {
       command: 'bench centre --nodes 10000 --check',
-      text: 'Check that a change reaches 10,000 nodes within the target time (takes several minutes)',
+      text: 'Check that a change reaches 10,000 nodes within the time limit (takes several minutes)',
     },
   ],
   load: async () => (await import('./bench-centre.ts')).benchCentre,
