@@ -23,7 +23,7 @@ export default defineConfig({
       deps: {
         external: [/^(?!.*@oxc-project).*\.m?js$/, /(?<!\.test)\.ts$/],
         // Their tests load them again, or replace what they import. Only vitest can do that.
-        inline: [/\/(net\/memory|host-port)\.ts$/],
+        inline: [/\/(net\/memory|v8-flags|host-port)\.ts$/],
       },
     },
     projects: [

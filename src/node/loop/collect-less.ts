@@ -1,5 +1,5 @@
 /** Makes V8 collect a store's heap less often: see {@link collectLessOften}. */
-import { setFlagsFromString } from 'node:v8'
+import { fixV8Flag } from '../../stack/host/v8-flags.ts'
 
 /**
  * Lets the heap grow to four times its live size between full collections, the most that V8 itself chooses. A store
@@ -7,5 +7,5 @@ import { setFlagsFromString } from 'node:v8'
  * alone, so a busy follower would spend a quarter of its time on collections.
  */
 export function collectLessOften(): void {
-  setFlagsFromString('--heap-growing-percent=300')
+  fixV8Flag('heap-growing-percent', 300)
 }

@@ -1,17 +1,17 @@
 /** Sets when V8 compiles a node's code: see {@link tuneCompiler}. */
-import { setFlagsFromString } from 'node:v8'
+import { fixV8Flag } from '../../stack/host/v8-flags.ts'
 
 /** V8 flags by major Node version. Node 20 counts executed bytecode; later versions count calls. */
-const FLAGS: Readonly<Record<number, string>> = {
+const FLAGS: Readonly<Record<number, readonly [name: string, value: number]>> = {
   // Without Maglev, a function stays ten times slower until TurboFan has compiled it, and a request passes through many
   // small functions. So compile after a few hundred calls instead of thousands.
-  20: '--interrupt-budget=10000',
-  22: '--invocation-count-for-turbofan=500',
+  20: ['interrupt-budget', 10_000],
+  22: ['invocation-count-for-turbofan', 500],
   // Maglev compiles early and cheaply. At TurboFan's default of 3,000, compiling takes over a third of a CPU in the first
   // second, and the first bare ACK or close discards much of that work: V8 deoptimizes at every branch that had not run
   // yet. A much higher count leaves an HTTP server in the same process slower for its first 200,000 requests.
-  24: '--invocation-count-for-turbofan=12000',
-  26: '--invocation-count-for-turbofan=12000',
+  24: ['invocation-count-for-turbofan', 12_000],
+  26: ['invocation-count-for-turbofan', 12_000],
 }
 
 /**
@@ -19,6 +19,6 @@ const FLAGS: Readonly<Record<number, string>> = {
  * rejects cached code.
  */
 export function tuneCompiler(version = process.versions.node): void {
-  const flags = FLAGS[Number.parseInt(version, 10)]
-  if (flags !== undefined) setFlagsFromString(flags)
+  const flag = FLAGS[Number.parseInt(version, 10)]
+  if (flag !== undefined) fixV8Flag(...flag)
 }

@@ -67,6 +67,15 @@ describe('socket/net/memory', () => {
     expect(flags).toEqual([GROWS, young(8), AS_V8_LIKES, young(32)])
   })
 
+  it('a growth that a store has fixed outlasts the chunks', async () => {
+    const { flags, move } = await withHeap(20)
+    const { fixV8Flag } = await import('../../host/v8-flags.ts')
+    fixV8Flag('heap-growing-percent', 300)
+    move(65)
+    vi.runAllTimers()
+    expect(flags).toEqual([GROWS])
+  })
+
   it('a large heap is left alone', async () => {
     const { flags, move, heapWeight } = await withHeap(64)
     move(100)

@@ -7,7 +7,8 @@
  * `data.buffer`. A `FinalizationRegistry` learns of garbage only when V8 marks the whole heap, and would reuse memory
  * of which the program still holds a `subarray`.
  */
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { getHeapStatistics } from 'node:v8'
+import { changeV8Flag } from '../../host/v8-flags.ts'
 
 /** Chunk bytes after which tuning pays off. */
 const MUCH_BYTES = 64 * 1024 * 1024
@@ -23,7 +24,8 @@ const FLAGS: readonly (readonly [name: string, tuned: number, usual: number])[] 
   // little other garbage it would choose a tenth.
   ['heap-growing-percent', 300, 0],
   // Chunks start a collection of young garbage at four times this size. With Node 24's default, a full collection
-  // always comes first, at 64 MB. Other versions lack the flag.
+  // always comes first, at 64 MB. Other versions lack the flag. Node 26's `external-memory-accounted-in-global-limit`
+  // avoids those collections too, but lets hundreds of MB of garbage pile up.
   ...(process.versions.node.startsWith('24.')
     ? [['scavenger-max-new-space-capacity-mb', 8, 32] as const]
     : []),
@@ -62,12 +64,10 @@ function keepPages(): void {
   block.transfer?.(0)
 }
 
-/** Keeps the flags tuned for as long as chunks flow. A flag that the user has set stays. */
+/** Keeps the flags tuned for as long as chunks flow. */
 function review(): void {
   if (isTuned !== hasFlowed)
-    for (const [name, tuned, usual] of FLAGS)
-      if (!process.execArgv.some(option => option.replaceAll('_', '-').startsWith(`--${name}`)))
-        setFlagsFromString(`--${name}=${hasFlowed ? tuned : usual}`)
+    for (const [name, tuned, usual] of FLAGS) changeV8Flag(name, hasFlowed ? tuned : usual)
   isTuned = hasFlowed
   hasFlowed = false
   if (isTuned) setTimeout(review, QUIET_MS).unref()
