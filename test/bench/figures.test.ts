@@ -119,10 +119,11 @@ describe('the summary', () => {
   it('says why an alternative has no figure', () => {
     const gap = { scenario: 'bulk', arm: 'a', kind: 'failed', reason: 'exit code 1' } as const
     expect(linesOf('ms', { node: five(1), a: five(Number.NaN), c: [2] }, [gap])).toEqual([
-      '| job | 1.0 | | C 2.0× (too few rounds) | |',
+      '| job | 1.0 | | | |',
       '',
       '- job, A: failed (exit code 1)',
       '- job, B: not measured yet',
+      '- job, C 2.0×: too few rounds to tell',
     ])
   })
 

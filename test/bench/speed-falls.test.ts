@@ -101,13 +101,24 @@ it.each(['honest connections', '% of its twin'])('more is better for %s', figure
   expect(bench.figureInfo(figure).better).toBe('more')
 })
 
+it('fails a figure that the checkout lacks', async () => {
+  const before = saved('tcp-bulk-churn')
+  const isLost = ({ arm, figure }: BenchRun['figures'][number]) => arm === 'node' && figure.includes('p50')
+  const now = { ...before, figures: before.figures.filter(one => !isLost(one)) }
+  const all = await judgeFigures(bench, async () => ({ before, now }))
+  expect(all.filter(({ verdict }) => verdict === 'fell').map(({ name }) => name)).toEqual([
+    expect.stringMatching(/^tcp bulk: node, .*p50/),
+  ])
+})
+
 it('leaves out a figure that the release lacks', async () => {
-  const pair = { before: saved('wire-tcp'), now: saved('tcp-bulk-churn') }
+  const now = saved('tcp-bulk-churn')
+  const pair = { before: { ...now, figures: [] }, now }
   expect(await judgeFigures(bench, async () => pair)).toEqual([])
 })
 
 it('takes one round of one scenario at a time', () => {
-  expect(byScenario(inOneRound('tcp bulk pair --rounds 5 --seconds 1 --decide 9'))).toEqual([
+  expect(byScenario(inOneRound('tcp bulk pair --rounds 5 --seconds 1'))).toEqual([
     'tcp bulk --rounds 1 --seconds 1',
     'tcp pair --rounds 1 --seconds 1',
   ])
@@ -115,5 +126,5 @@ it('takes one round of one scenario at a time', () => {
 })
 
 it('lengthens the loads of a single round, which would otherwise run without a warm-up', () => {
-  expect(inOneRound('udp --rounds 20 --seconds 0.1 --decide 60')).toBe('udp --rounds 1 --seconds 0.25')
+  expect(inOneRound('udp --rounds 20 --seconds 0.1')).toBe('udp --rounds 1 --seconds 0.25')
 })

@@ -67,6 +67,7 @@ const signal = interruption()
 /** @type {string[]} */
 const faults = []
 let compared = 0
+let unclear = 0
 for (const [at, command] of chosen.entries()) {
   if (signal.aborted) stop('interrupted', 130)
   say(`[${at + 1}/${chosen.length}] putnext bench ${command}`)
@@ -75,6 +76,7 @@ for (const [at, command] of chosen.entries()) {
     let pairs = 0
     const figures = await judgeFigures(bench, () => takePair(command, pairs++))
     compared += figures.length
+    unclear += figures.filter(({ verdict }) => verdict === 'unclear').length
     report(figures)
   } catch (error) {
     if (error instanceof NewScenario) say(`${version} does not have it`)
@@ -84,7 +86,7 @@ for (const [at, command] of chosen.entries()) {
 if (compared === 0 && faults.length === 0) faults.push(`no figure could be compared with ${version}`)
 for (const fault of faults) say(`FAILED: ${fault}`)
 if (faults.length > 0) process.exitCode = 1
-else say(`figures compared with ${version}: ${compared}; none has fallen by a tenth`)
+else say(`figures compared with ${version}: ${compared}; fallen by a tenth: 0; cannot tell: ${unclear}`)
 
 /** @returns {[Installed, Installed]} */
 function installBoth() {

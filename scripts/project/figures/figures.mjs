@@ -136,7 +136,10 @@ async function take(putnext, { save, command, minutes, printsTable, warmsUp }, s
   if (machine !== null) tables.push({ save, command, output, machine })
   else {
     const saved = { ...JSON.parse(output), installed: true }
-    machine = bench.reportIn(saved, save).machine
+    const report = bench.reportIn(saved, save)
+    machine = report.machine
+    const failed = bench.runOf(report).gaps.find(({ kind }) => kind === 'failed')
+    if (failed !== undefined) return `not saved: ${failed.arm} ${failed.reason}`
     writeFileSync(join(folder, `${save}.json`), `${JSON.stringify(saved)}\n`)
   }
   if (save === 'copies') drawPicture()

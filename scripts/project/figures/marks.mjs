@@ -93,8 +93,9 @@ function figureOf(bench, saved, path) {
   const own = rounds(arm)
   const other = against === undefined ? undefined : rounds(against)
   if (own === undefined || (against !== undefined && other === undefined)) return null
-  if (other === undefined) return bench.digits(bench.median(own))
-  return bench.exact(Number(bench.compareCommon(own, other).medianOfRatios.toPrecision(2)))
+  const value = other === undefined ? bench.median(own) : bench.compareCommon(own, other).medianOfRatios
+  if (!Number.isFinite(value)) return null
+  return other === undefined ? bench.digits(value) : bench.exact(Number(value.toPrecision(2)))
 }
 
 /** @param {Bench} bench @param {readonly Told[]} saved @param {string} name @returns {string | null} */

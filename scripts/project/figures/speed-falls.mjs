@@ -40,33 +40,36 @@ function shareOf(before, now, isRate) {
 }
 
 /**
- * Leaves out figures that a run lacks, and counts that reach 0: their own limits decide.
+ * Leaves out figures that the release lacks, and counts that reach 0: their own limits decide. A figure that only the
+ * checkout lacks has fallen.
  * @param {Bench} bench @param {readonly RunPair[]} pairs @returns {FigureChange[]}
  */
 function changesOf(bench, pairs) {
-  return [...guardedFigures(bench, /** @type {RunPair} */ (pairs[0]).now)].flatMap(
-    ([name, { scenario, arm, figure }]) => {
-      const valuesOf = (/** @type {keyof RunPair} */ side) =>
-        pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [0]))
-      const [before, now] = [valuesOf('before'), valuesOf('now')]
-      const { better } = bench.figureInfo(figure)
-      const isRate = better === 'more'
-      const isLeftOut = isRate
-        ? before.every(value => value === 0)
-        : [...before, ...now].some(value => value <= 0)
-      if (better === null || isLeftOut) return []
-      const shares = now.map((value, at) => shareOf(before[at] ?? 0, value, isRate))
-      return [
-        {
-          name,
-          before: bench.median(before),
-          now: bench.median(now),
-          share: bench.median(shares),
-          shares,
-        },
-      ]
-    },
+  const first = /** @type {RunPair} */ (pairs[0])
+  const lost = [...guardedFigures(bench, first.before)].filter(
+    ([, { scenario, arm, figure }]) => bench.roundsOf(first.now.figures, scenario, arm, figure) === undefined,
   )
+  return [...guardedFigures(bench, first.now), ...lost].flatMap(([name, { scenario, arm, figure }]) => {
+    const valuesOf = (/** @type {keyof RunPair} */ side, /** @type {number} */ absent) =>
+      pairs.map(pair => bench.median(bench.roundsOf(pair[side].figures, scenario, arm, figure) ?? [absent]))
+    const [before, now] = [valuesOf('before', 0), valuesOf('now', Number.NaN)]
+    const { better } = bench.figureInfo(figure)
+    const isRate = better === 'more'
+    const isLeftOut = isRate
+      ? before.every(value => value === 0)
+      : [...before, ...now].some(value => value <= 0)
+    if (better === null || isLeftOut) return []
+    const shares = now.map((value, at) => shareOf(before[at] ?? 0, value, isRate))
+    return [
+      {
+        name,
+        before: bench.median(before),
+        now: bench.median(now),
+        share: bench.median(shares),
+        shares,
+      },
+    ]
+  })
 }
 
 /** True if the rest of the first pairs cannot move the median across the line. @param {FigureChange} change */

@@ -96,12 +96,14 @@ function describeRow(bench, told, [title, path, unit, rivals]) {
     const { medianOfRatios, interval } = isRate
       ? bench.compareCommon(own, other)
       : bench.compareCommon(other, own)
-    const [low, high] = interval ?? [0, Infinity]
-    const spread = interval ? interval.map(twoDigits).join('–') : 'too few rounds'
-    // Too few rounds prove no difference.
-    columns[low > 1 ? 'faster' : high < 1 ? 'slower' : 'level'].push(
-      `${name} ${twoDigits(medianOfRatios)}× (${spread})`,
-    )
+    const ratio = `${name} ${twoDigits(medianOfRatios)}×`
+    if (!interval) notes.push(`${title}, ${ratio}: too few rounds to tell`)
+    else {
+      const [low, high] = interval
+      columns[low > 1 ? 'faster' : high < 1 ? 'slower' : 'level'].push(
+        `${ratio} (${interval.map(twoDigits).join('–')})`,
+      )
+    }
   }
   const compared = Object.values(columns).map(column => column.join(', '))
   return { cells: [title, twoDigits(bench.median(own)) + unit, ...compared], notes }
