@@ -9,6 +9,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { PLAN } from './plan.mjs'
 import { HEADLINES, rivalVersions, summaryText } from './summary.mjs'
 
 /**
@@ -131,17 +132,17 @@ function measuredOn(saved) {
 function runsTable(bench, saved) {
   const rows = [...new Map(saved.map(({ file, run }) => [file, run]))]
     .sort(([a], [b]) => a.localeCompare(b))
-    .map(([file, { machine, rounds, figures }]) => {
-      const most = Math.max(rounds, ...figures.map(figure => figure.rounds.length))
-      const date = machine.startedAt.slice(0, 10) + (machine.busy ? ', on a busy machine' : '')
+    .map(([file, { machine }]) => {
+      const name = file.replace('.json', '')
+      const command = PLAN.find(({ save }) => save === name)?.command ?? ''
       return [
-        `[${file.replace('.json', '')}](benchmarks/${file})`,
-        most > rounds ? `${rounds} to ${most}` : `${rounds}`,
+        `[${name}](benchmarks/${file})`,
+        `\`${command.startsWith('scripts/') ? '' : 'putnext bench '}${command}\``,
         machine.node,
-        date,
+        machine.startedAt.slice(0, 10) + (machine.busy ? ', on a busy machine' : ''),
       ]
     })
-  return bench.markdownTable({ head: ['run', 'rounds', 'Node.js', 'date'], rows })
+  return bench.markdownTable({ head: ['saved run', 'command', 'Node.js', 'date'], rows })
 }
 
 /** @param {string} text of a document @param {Printed} printed @returns {string} with that table in its mark, if it has the mark */

@@ -17,8 +17,8 @@ export const PLAN = [
   { save: 'http', command: 'http http1 --rounds 20 --seconds 0.1', minutes: 0.6 },
   {
     save: 'exec',
-    command: 'exec turns start --rounds 10 --seconds 0.2',
-    minutes: 1.2,
+    command: 'exec bulk turns start --rounds 10 --seconds 0.2',
+    minutes: 2.2,
     warmsUp: true,
   },
   {

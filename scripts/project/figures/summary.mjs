@@ -38,6 +38,7 @@ const ROWS = {
   http: ['`node:http`, one request at a time', 'http / http1 / stack / calls/s, one at a time', '/s', LINUX],
   httpBusy: ['`node:http`, 50 connections', 'http / http1 / stack / calls/s, 50 in flight', '/s', LINUX],
   exec: ['`putnext exec -- curl`, start to exit', 'exec / start / putnext / curl ms', ' ms', RELAYS],
+  download: ['`putnext exec`, one download', 'exec / bulk / putnext / receive Gbit/s', ' Gbit/s', RELAYS],
   connections: ['`putnext exec`, new connections', 'exec / turns / putnext / connections/s', '/s', RELAYS],
   hosts: ['Starting a lab of 100 Linux hosts', 'labs / segment / linux / up, s', ' s', MININET],
   stacks: ['Starting a lab of 100 Putnext stacks', 'labs / segment / stack / up, s', ' s', MININET],

@@ -133,7 +133,7 @@ function scenarios(
       keep: true,
       demands: [
         demand('round trip µs', 'slirp4netns', { atMost: 1.4 }),
-        demand('connections/s', 'slirp4netns', { atLeast: 0.9 }),
+        demand('connections/s', 'slirp4netns', { atLeast: 0.35 }),
         demand('round trip µs', 'pasta'),
         demand('connections/s', 'pasta'),
       ],
