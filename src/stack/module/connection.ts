@@ -3,6 +3,7 @@
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { PacketModuleOptions } from '../packet/options.ts'
+import { unusedHookWarner } from '../packet/unused-hooks.ts'
 import { type ModuleInfo, qenable } from '../streams/index.ts'
 import type { ConnectionModuleDefinition } from './connection-definition.ts'
 import { ConnectionInstance } from './connection-instance.ts'
@@ -18,6 +19,7 @@ export type * from './connection-definition.ts'
 export function defineConnectionModule<S>(
   definition: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> {
+  const warnOfHooks = unusedHookWarner(definition, 'open, greet, isReady, up, down, upEnd and downEnd')
   const info: ModuleInfo<ConnectionInstance<S>> = {
     name: definition.name,
     hiwat: 65_536,
@@ -31,6 +33,7 @@ export function defineConnectionModule<S>(
       })
     },
     open(q, given, former?: ConnectionInstance<S>) {
+      warnOfHooks(q.stream.runtime)
       const options = new PacketModuleOptions(definition.name, given)
       const state = definition.open(options, former?.state)
       options.refuseUnknown()

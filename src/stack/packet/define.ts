@@ -22,6 +22,7 @@ import {
 import { splitPacket } from './headers.ts'
 import { PacketModuleOptions } from './options.ts'
 import { Packet } from './packet.ts'
+import { unusedHookWarner } from './unused-hooks.ts'
 
 /** The argument of {@link definePacketModule}. `S` is the state of each instance of the module. */
 export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'packets' | 'superDatagrams'> {
@@ -69,6 +70,7 @@ export function definePacketModule<S = undefined>(
   module: PacketModule<S>,
 ): ModuleInfo<PacketModuleInstance<S>> {
   const { open, up, down, overhead, split, ...declared } = module
+  const warnOfHooks = unusedHookWarner(module, 'open, up, down and overhead')
   const stateOf = (options: PacketModuleOptions, former: unknown): S => {
     const state = open?.(options, former) as S
     options.refuseUnknown()
@@ -85,7 +87,8 @@ export function definePacketModule<S = undefined>(
       const text = `${module.name} is a packet module, and the streams of ${driver} carry no IP packets`
       throw new StackError('ERR_BAD_CONFIG', text, { hint: 'push it on a link, such as tun0' })
     },
-    open(_q, given, handed) {
+    open(q, given, handed) {
+      warnOfHooks(q.stream.runtime)
       const former = handed as Partial<PacketModuleInstance<unknown>> | undefined
       const options = new PacketModuleOptions(module.name, given)
       const state = stateOf(options, former?.state)

@@ -44,7 +44,7 @@ import { Callbacks, failIoctls, Head, headInfo, IOCTLS_MAX, NOBODY, type Program
 export const MODULES_MAX = 24
 const NAME_SEPARATOR = '#'
 const TAKEN_OFF =
-  'threw and was taken off; what it had in hand is lost, and a TCP connection that it stood on is reset'
+  'threw and was removed, so the data that it held is lost (if it was on a TCP connection, that is reset)'
 
 const NO_LINKS: ReadonlyMap<number, Stream> = new Map()
 

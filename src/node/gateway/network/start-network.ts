@@ -78,7 +78,7 @@ export class GuestNetwork {
     this.network = network
     this.running = running
     const onEvent = ({ level, name, text }: NodeEvent): void => {
-      if (level === 'warn' && name.startsWith('gateway.')) warn(name, text)
+      if (level === 'warn' && /^(gateway|module)\./.test(name)) warn(name, text)
     }
     for (const event of this.node.events.since()) onEvent(event)
     this.node.events.listen(onEvent)

@@ -179,10 +179,11 @@ function lowerReadPut(ip: Ip, q: Queue<IpInterface>, mp: Mblk): void {
 }
 
 function linkFailed(ip: Ip, q: Queue<IpInterface>, error: StackError): void {
-  linkChanged(ip, q.state, `failed: ${error.message}`)
+  // A failed module has been removed, so the link itself may still work.
+  const mayWork = error.code === 'ERR_MODULE_FAULT'
+  linkChanged(ip, q.state, `${mayWork ? 'restarts, because' : 'failed:'} ${error.message}`)
   enableUppers(ip)
-  // The failed module has been removed, so the link itself may still work.
-  if (error.code === 'ERR_MODULE_FAULT') askLink(ip, q)
+  if (mayWork) askLink(ip, q)
 }
 
 function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
