@@ -123,6 +123,25 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
     ])
   })
 
+  it("warns of a module that saw no traffic, and a fault's port brings the loopback to it", async () => {
+    writeFileSync(`${outside.folder}/nat.ts`, NAT)
+    const run = (...options: string[]) =>
+      bash('echo own >/dev/udp/127.0.0.1/3001', '--module', './nat.ts port=70', ...options)
+    const [missed, seen] = await Promise.all([run(), run('--impair', 'to=localhost:3001')])
+    expect(missed.stderr).toMatch(/^putnext: nat: saw no traffic of the program; .*to=localhost:PORT.*\n$/)
+    expect(seen.stderr).toBe('')
+  })
+
+  it('does not call the link failed when a module throws', async () => {
+    writeFileSync(
+      `${outside.folder}/bad.ts`,
+      NAT.replace('up(packet, { port }) {', "$& throw new Error('boom');"),
+    )
+    const { code, stderr } = await bash(`: </dev/tcp/${SERVER.v4}/7`, '--module', './bad.ts port=70')
+    expect(code).toBe(0)
+    expect(stderr).toContain('putnext: tun0 restarts, because module nat failed: boom')
+  })
+
   it('delivers a datagram and an upload that the program sent just before its end', async () => {
     await Promise.all([
       bash(`echo plain > /dev/udp/${SERVER.v4}/9`),

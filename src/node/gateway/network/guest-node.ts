@@ -76,6 +76,24 @@ async function startOn(
   }
 }
 
+/** Warns if no packet of a program has passed the link, so that its modules had nothing to work on. */
+function reportUnusedModules(node: Node, modules: readonly string[], guest: ResetContext['guest']): void {
+  if (modules.length === 0) return
+  const { driver, bottom } = node.links.get('tun0')!.stream
+  // The guest's kernel sends multicast by itself.
+  const multicast = node.counters()['ip']?.['multicast-not-member'] ?? 0
+  if (driver.counters!(bottom.state)['rx-packets']! > multicast) return
+  const remedy = guest.loopback?.hasCarried
+    ? "; the program's own loopback carried traffic, which bypasses modules and captures" +
+      ': to include a port, name it in a fault, as in --impair to=localhost:PORT'
+    : ''
+  node.events.add(
+    'warn',
+    'gateway.unmatched',
+    `${modules.join(', ')}: saw no traffic of the program${remedy}`,
+  )
+}
+
 /** The guest's programs may run already: the node reads no packet before the gateway exists. */
 export async function startGuestNode(
   guest: { readonly descriptor: number } & ResetContext['guest'],
@@ -94,8 +112,11 @@ export async function startGuestNode(
   let gateway!: Gateway
   let faults!: LinkFaults
   let port: ControlPort | undefined
+  let modules: readonly string[] = []
   const node = await startOn(guest.descriptor, options, linked => {
     const { stream } = linked.links.get('tun0')!
+    // The gateway's own modules are not on the link yet.
+    modules = stream.modules
     const { mtu = 1_500 } = options
     const { addresses } = addressesOf(options)
     const loopback =
@@ -134,6 +155,7 @@ export async function startGuestNode(
   const finish = async (limitMs?: number): Promise<void> => {
     await gateway.drain.run(limitMs)
     faults.reportUnmatched()
+    reportUnusedModules(node, modules, guest)
   }
   return { node, gateway, faults, player, close: limitMs => finish(limitMs).finally(close) }
 }
