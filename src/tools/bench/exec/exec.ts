@@ -158,7 +158,8 @@ function scenarios(
     },
     {
       name: 'start',
-      title: 'whole runs of `true` and of curl; from the start until a program has its first answer',
+      title:
+        'start to exit of `true` (run ms) and of curl (curl ms); start to the first answer from a server',
       demands: [
         demand('run ms', 'node', { atMost: 4 }),
         ...(hasCurl

@@ -7,10 +7,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../../stack/host/testing/requirements.ts'
-import { buildPeers, parsePing, runPeer } from './peers.ts'
+import { buildPeers, outputIn, parsePing, runPeer } from './peers.ts'
 import { PeerProcess } from './processes.ts'
 
 describe('bench/peers', () => {
+  it.each([
+    ['exec sleep 999', 10, /^sh timed out after 0.01 s$/],
+    ['kill -TERM $$', 60_000, /^sh was killed by SIGTERM$/],
+    ['echo no; exit 3', 60_000, /^sh ended with exit code 3: no$/],
+  ])('says how a program ended: %s', async (script, timeoutMs, message) => {
+    await expect(outputIn(null, 'sh', ['-c', script], timeoutMs, undefined)).rejects.toThrow(message)
+  })
+
   it('reads the summary of ping(8), also one that lost some', () => {
     const text = (received: number): string =>
       `PING 10.77.1.2 (10.77.1.2) 56(84) bytes of data.\n\n--- 10.77.1.2 ping statistics ---\n` +

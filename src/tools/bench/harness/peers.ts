@@ -80,9 +80,14 @@ export function spawnIn(
 
 interface Ended {
   readonly code: number | null
+  /** How the program ended, in words that follow its name. */
+  readonly ending: string
   readonly stdout: string
   readonly stderr: string
 }
+
+export const endingOf = (code: number | null, signal: NodeJS.Signals | null): string =>
+  signal === null ? `ended with exit code ${code}` : `was killed by ${signal}`
 
 /** Runs a program to completion. Kills it on timeout or when `signal` is aborted. */
 async function runIn(
@@ -95,16 +100,21 @@ async function runIn(
   signal?.throwIfAborted()
   const child = spawnIn(place, command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const kill = (): void => void child.kill('SIGKILL')
-  const timer = setTimeout(kill, timeoutMs)
+  let isLate = false
+  const timer = setTimeout(() => {
+    isLate = true
+    kill()
+  }, timeoutMs)
   signal?.addEventListener('abort', kill, { once: true })
   try {
-    const [stdout, stderr, [code]] = await Promise.all([
+    const [stdout, stderr, [code, killedBy]] = await Promise.all([
       textOf(child.stdout!),
       textOf(child.stderr!),
-      once(child, 'close') as Promise<[number | null]>,
+      once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>,
     ])
     signal?.throwIfAborted()
-    return { code, stdout, stderr }
+    const ending = isLate ? `timed out after ${timeoutMs / 1_000} s` : endingOf(code, killedBy)
+    return { code, ending, stdout, stderr }
   } finally {
     clearTimeout(timer)
     signal?.removeEventListener('abort', kill)
@@ -119,15 +129,16 @@ async function textOf(stream: NodeJS.ReadableStream): Promise<string> {
 
 /** Runs a program to completion. @returns its output @throws StackError `ERR_HOST` if it failed */
 export async function outputIn(
-  place: PeerSite,
+  place: PeerSite | null,
   command: string,
   args: readonly string[],
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const { code, stdout, stderr } = await runIn(place, command, args, timeoutMs, signal)
+  const { code, ending, stdout, stderr } = await runIn(place, command, args, timeoutMs, signal)
   if (code === 0) return stdout
-  throw new StackError('ERR_HOST', `${command} ended with ${code}: ${(stderr || stdout).trim().slice(-500)}`)
+  const output = (stderr || stdout).trim().slice(-500)
+  throw new StackError('ERR_HOST', `${command} ${ending}${output && `: ${output}`}`)
 }
 
 /**
@@ -143,14 +154,12 @@ export async function runPeer(
 ): Promise<Record<string, number>> {
   const { seconds, warmupSeconds, signal } = times
   const all = [...args, `--seconds=${seconds}`, `--warmup=${warmupSeconds}`]
-  const { code, stdout, stderr } = await runIn(place, peerPath(name), all, limitMsOf(times), signal)
+  const { code, ending, stdout, stderr } = await runIn(place, peerPath(name), all, limitMsOf(times), signal)
   const last = stdout.trim().split('\n').at(-1) ?? ''
   const reported: Record<string, number> = last.startsWith('{')
     ? JSON.parse(last, (_, value) => value ?? Number.NaN)
     : {}
   if (code === 0 && reported['error'] === undefined) return unlessStarved(reported, times)
-  const ending =
-    code === null ? `killed, or not finished within ${limitMsOf(times)} ms` : `ended with ${code}`
   throw new StackError(
     'ERR_HOST',
     `${name} ${args.join(' ')}: ${String(reported['error'] ?? (stderr.trim() || ending))}`,

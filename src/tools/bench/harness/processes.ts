@@ -14,7 +14,7 @@ import type { EndOptions, EndQuestion } from '../end/end-types.ts'
 import { type CopiesByPlace, copiesByPlace } from './copy-counts.ts'
 import type { ArmProcess } from './harness.ts'
 import type { HeapState } from './heap.ts'
-import { type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
+import { endingOf, type PeerProgram, type PeerSite, peerPath, spawnIn } from './peers.ts'
 import { type End, moveTo } from './placement.ts'
 
 /** V8 shrinks a process that has been idle for some seconds, as an arm is while the others have their turn. */
@@ -52,7 +52,7 @@ export abstract class BenchProcess implements ArmProcess {
       const said = this.said.trim() || 'it said nothing'
       throw new StackError('ERR_HOST', `a process of the measurement ${text}: ${said}`)
     }
-    const ended = once(this.child!, 'exit', { signal }).then(([code]) => fail(`ended with ${String(code)}`))
+    const ended = once(this.child!, 'exit', { signal }).then(([code, by]) => fail(endingOf(code, by)))
     const late = once(AbortSignal.timeout(timeoutMs), 'abort', { signal }).then(() => fail('does not answer'))
     const all = [wanted, ended, late]
     try {

@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { tableMarkup } from '../report/page.ts'
 import { runOf } from '../report/run.ts'
 import { reportIn } from '../report/saved.ts'
-import { markdownTable, scenarioTable, textTable } from '../report/tables.ts'
+import { markdownTable, runText, scenarioTable, textTable } from '../report/tables.ts'
 import { type Arm, asRival } from './harness.ts'
 import { type Demand, reportScenarios } from './scenario-run.ts'
 
@@ -87,4 +87,21 @@ it("measures without the user's settings for Node, reports them and restores the
   const { warnings } = await measured([armOf('ours', () => (isClean() ? 1 : fail()))])
   expect(warnings).toContainEqual(expect.stringContaining('NODE_OPTIONS (--jitless)'))
   expect(process.env).toMatchObject(given)
+})
+
+it('says of each ratio whether it is faster or slower, and prints no empty table of limits', async () => {
+  const figures = [RATE, 'curl ms', 'memory MB', 'p50 µs']
+  const ours = armOf('ours', () => 2, { 'curl ms': 2, 'memory MB': 2, 'p50 µs': 1, failed: 0 })
+  const theirs = armOf('theirs', () => 1, { 'curl ms': 1, 'memory MB': 1, 'p50 µs': 1 })
+  const demands = figures.map(figure => ({ figure, arm: 'ours', against: 'theirs' }))
+  const text = runText(runOf(await measured([ours, theirs], demands)))
+  const verdicts = text
+    .split('\n')
+    .slice(-4)
+    .map(row => row.split(/ {2,}/).at(-1))
+  expect(verdicts).toEqual(['faster', 'slower', 'higher', 'cannot tell'])
+  expect(text).toContain('failed connections')
+  expect(runText(runOf(await measured([ours, theirs], [versus('theirs')])))).toMatch(
+    /faster\n\nLimits\n.*\n.*held$/,
+  )
 })

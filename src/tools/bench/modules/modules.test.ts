@@ -18,7 +18,7 @@ describe('bench/modules', () => {
     expect(report.requirements.map(({ verdict }) => verdict)).toEqual(['unclear', 'unclear'])
     expect(report.warnings).toContain('2 rounds decide nothing: take at least 5')
     expect(said.at(-1)).toMatch(/^\[\d+\/\d+\] modules, round 2 of 2: .* \(about \d+ s left\)$/)
-    expect(runText(runOf(report))).toMatch(/each module +-?[0-9.]+ /)
+    expect(runText(runOf(report))).toMatch(/through 1 module .*each module +-?[0-9.]+ /s)
   })
 
   it('ends when it is aborted', async () => {

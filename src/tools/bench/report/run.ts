@@ -118,8 +118,10 @@ function ofPrices(
   )
   const each = slope === null ? [] : [time(MODULES, 'each module', slope)]
   const calls = operations.map(({ name, nanoseconds }) => time(CALLS, name, nanoseconds))
+  // Saved runs and scripts know the arm as "through 1 modules", so only its title is singular.
+  const armOf = ({ arm }: BenchFigure) => ({ name: arm, title: arm.replace(/ 1 modules$/, ' 1 module') })
   const scenario = (name: string, title: string, figures: readonly BenchFigure[]): ScenarioTable[] =>
-    figures.length === 0 ? [] : [{ name, title, arms: named(figures.map(({ arm }) => arm)) }]
+    figures.length === 0 ? [] : [{ name, title, arms: figures.map(armOf) }]
   return {
     figures: [...through, ...each, ...calls],
     scenarios: [
@@ -131,7 +133,7 @@ function ofPrices(
 
 const ofModules = ({ points, slope, operations, memory }: ModulesReport): RunSummary => ({
   ...ofPrices(points, slope, operations),
-  setting: `bytes moved by: ${memory}`,
+  setting: `copies are made ${memory === 'shim' ? 'by the native addon' : 'in JavaScript'}`,
   ratios: [],
 })
 

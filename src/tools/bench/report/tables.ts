@@ -2,10 +2,10 @@
 
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
-import { figureName, roundsOf } from '../harness/figures.ts'
+import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
 import { gapOf, gapText } from '../harness/gaps.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
-import { type Ratio, ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import { judge, type Ratio, ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
 import { digits, narrowRange } from './numbers.ts'
 import type { BenchRun, ScenarioTable } from './run.ts'
 
@@ -38,6 +38,10 @@ export const ratioCell = ({ medianOfRatios, min, max, interval }: Ratio): Cell =
 /** Shows an inconclusive verdict as `cannot tell`. */
 export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
 
+/** The figure `failed` counts connections, whereas the cell `failed` marks a rival. */
+const headingOf = (figure: string): string =>
+  figure === 'failed' ? 'failed connections' : figureName(figure)
+
 /**
  * A table with a row per arm and a column per figure. @param only - figures to show; by default all of the scenario's
  */
@@ -60,7 +64,7 @@ export function scenarioTable(
   }
   return {
     caption: title,
-    head: ['', ...shown.map(figureName), ...reported],
+    head: ['', ...shown.map(headingOf), ...reported],
     rows: arms
       .filter(arm => shown.some(figure => has(figure, arm.name) || gapOf(gaps, name, arm.name, figure)))
       .map(arm => [
@@ -74,11 +78,24 @@ export function scenarioTable(
   }
 }
 
+/** Matches the name of a rate or a time. */
+const SPEED = /\/s\b|(^| )[nµm]?s\b/
+
+/** Says how the first arm of a ratio did, since a ratio above 1 is good for a rate and bad for a time. */
+function comparisonText({ figure, ratio, verdict }: BenchRun['ratios'][number]): string {
+  if (verdict !== '') return verdictText(verdict)
+  const isHigher = judge(ratio.samples, { atMost: 1 }) === 'missed'
+  if (!isHigher && judge(ratio.samples, { atLeast: 1 }) !== 'missed') return verdictText('unclear')
+  const { better } = figureInfo(figure)
+  if (better === null || !SPEED.test(figureName(figure))) return isHigher ? 'higher' : 'lower'
+  return isHigher === (better === 'more') ? 'faster' : 'slower'
+}
+
 /** Table of the comparisons within the run. */
 const ratiosTable = (ratios: BenchRun['ratios']): ResultTable => ({
-  caption: 'One over the other, by round',
+  caption: 'Ratios: the result of the first variant, divided by that of the second',
   head: ['', 'ratio', 'verdict'],
-  rows: ratios.map(({ name, ratio, verdict }) => [name, ratioCell(ratio), verdictText(verdict)]),
+  rows: ratios.map(one => [one.name, ratioCell(one.ratio), comparisonText(one)]),
 })
 
 /** Formats a number that was chosen, not measured. */
@@ -88,7 +105,7 @@ const limitText = ({ limit }: Pick<BenchRequirement, 'limit'>): string =>
   'atLeast' in limit ? `at least ${exact(limit.atLeast)}` : `at most ${exact(limit.atMost)}`
 
 export const requirementsTable = (requirements: readonly BenchRequirement[]): ResultTable => ({
-  caption: 'What the run had to show',
+  caption: 'Limits',
   head: ['required', 'measured', 'limit', 'verdict'],
   rows: requirements.map(({ name, unit, measured, range, interval, limit, verdict }) => [
     name,
@@ -116,8 +133,7 @@ export function markdownTable({ head, rows, notes = [] }: Omit<ResultTable, 'cap
 
 /** The human-readable report that a command prints. @param first - tables before those of the scenarios */
 export function runText(run: BenchRun, first: readonly ResultTable[] = []): string {
-  const { machine, rounds, seconds, setting, scenarios, requirements } = run
-  const ratios = run.ratios.filter(({ name }) => !requirements.some(one => one.name === name))
+  const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
   const { processor, processors, kernel, node, putnext, load } = machine
   const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))
   const head =
@@ -128,7 +144,7 @@ export function runText(run: BenchRun, first: readonly ResultTable[] = []): stri
     ...first,
     ...scenarios.map(scenario => scenarioTable(run, scenario)),
     ...(ratios.length === 0 ? [] : [ratiosTable(ratios)]),
-    requirementsTable(requirements),
+    ...(requirements.length === 0 ? [] : [requirementsTable(requirements)]),
   ]
   return [head, ...tables.map(table => `${table.caption}\n${textTable(table)}`)].join('\n\n')
 }

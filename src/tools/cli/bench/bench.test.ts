@@ -22,3 +22,10 @@ it.each([
   expect(code).toBe(0)
   expect(stderr.match(/--seconds does not.*/g) ?? []).toEqual(warnings)
 })
+
+it('--check warns if it had no limit to check', async () => {
+  const commands = COMMANDS.map(command => ({ ...command, load: async () => bench(async () => ({ run })) }))
+  const { code, stderr } = await runLine({ commands, groups: GROUPS }, 'bench tcp --check')
+  expect(code).toBe(0)
+  expect(stderr).toContain('--check checked nothing: no limit applies')
+})

@@ -85,6 +85,10 @@ export const bench =
       if (seconds !== undefined && seconds !== (args.number('seconds') ?? seconds))
         out.warn(`--seconds does not apply to ${name}, whose loads take ${seconds} s`)
     if (file !== undefined) out.note(`report: ${file}`)
+    if (args.flag('check') && report.requirements.every(({ verdict }) => verdict === 'unclear'))
+      out.warn(
+        `--check checked nothing: no limit ${report.requirements.length === 0 ? 'applies to the variants that ran' : 'could be decided'}`,
+      )
     const isShort = report.requirements.some(({ verdict }) => verdict === 'missed')
     return isShort && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE
   }
