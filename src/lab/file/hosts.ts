@@ -1,5 +1,5 @@
 /** Name resolution files that let a lab's nodes find each other. */
-import { cidrAddress } from '../topology/addressing.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
 import type { LabNode, Topology } from '../topology/topology.ts'
 
 const tables = new WeakMap<Topology, Record<string, string[]>>()

@@ -2,7 +2,8 @@
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import type { NodeKeys } from '../plugin.ts'
-import { cidrAddress, familyOf } from '../topology/addressing.ts'
+import { familyOf } from '../topology/addressing.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabNode, type Topology, TUN_DEVICE, TUNNEL_LINK } from '../topology/topology.ts'
 import { hostsOf } from './hosts.ts'
 import { pluginKeysOf } from './plugin-settings.ts'

@@ -22,7 +22,7 @@ import type { RunningLab } from '../netns/running-lab.ts'
 import { gatewayState } from '../netns/uplink-gateway.ts'
 import { type JournalSummary, readJournal, summarize } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { cidrAddress } from '../topology/addressing.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
 import { endsHere, farDevice, isFarPair, machineOf, nodesHere } from '../topology/placement.ts'
 import {
   type LabLink,

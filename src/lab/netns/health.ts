@@ -6,7 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { findUnreachable } from '../base/reach.ts'
-import { cidrAddress } from '../topology/addressing.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabNode, namespaceName } from '../topology/topology.ts'
 import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
 

@@ -3,7 +3,8 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { KernelRoute } from '../../stack/host/netlink/links.ts'
 import type { RouteInfo } from '../../stack/host/netlink/rtnetlink.ts'
 import { routesOf } from '../file/routes/routes.ts'
-import { cidrAddress, familyOf } from '../topology/addressing.ts'
+import { familyOf } from '../topology/addressing.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
 import {
   type LabNode,
   type LinkEnd,

@@ -7,6 +7,7 @@ import {
   prefixBytes,
 } from '../../stack/base/address/address-bytes.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { cidrAddress } from './cidr-address.ts'
 
 /** An IPv4 and an IPv6 prefix from which subnets are cut. */
 export interface Pool {
@@ -55,11 +56,6 @@ function networkOf({ address, length }: IpPrefix): bigint {
 export function subnetOf(cidr: string): string {
   const prefix = prefixBytes(cidr)
   return `${toText(networkOf(prefix), prefix.address.length)}/${prefix.length}`
-}
-
-/** Strips the prefix length: `10.77.1.2/24` gives `10.77.1.2`. */
-export function cidrAddress(cidr: string): string {
-  return cidr.split('/')[0]!
 }
 
 /** The address in canonical form, for comparisons: `fd00:0::1/64` gives `fd00::1`. */

@@ -1,7 +1,7 @@
 /** Draws a lab as a self-contained SVG, with the layout of the page's map. */
 
 import { linkAddresses, ownAddresses } from '../../lab/file/expand/own-addresses.ts'
-import { cidrAddress } from '../../lab/topology/addressing.ts'
+import { cidrAddress } from '../../lab/topology/cidr-address.ts'
 import type { LabNode, Topology } from '../../lab/topology/topology.ts'
 import { type CanvasSize, type CentredBox, linesPath } from '../map/geometry.ts'
 import { LINE_HEIGHT, nameLines, type PlacedLabel, settingLines, textSize, textStart } from '../map/labels.ts'

@@ -3,7 +3,7 @@
 import { optionTexts } from '../../lab/file/events/events.ts'
 import { impairOf } from '../../lab/file/impairments.ts'
 import { type PlannedWire, wireLinkName, wiresOf } from '../../lab/file/inproc-wiring.ts'
-import { cidrAddress } from '../../lab/topology/addressing.ts'
+import { cidrAddress } from '../../lab/topology/cidr-address.ts'
 import { machineOf } from '../../lab/topology/placement.ts'
 import {
   isInOneProcess,

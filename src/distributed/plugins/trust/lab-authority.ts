@@ -3,7 +3,7 @@
 import { announcedAddresses } from '../../../lab/file/plugin-settings.ts'
 import type { CertifierFiles } from '../../../lab/plugin.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { cidrAddress } from '../../../lab/topology/addressing.ts'
+import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import { type LabNode, linksOf, type Topology } from '../../../lab/topology/topology.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'

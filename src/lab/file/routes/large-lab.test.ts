@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { asHostRoute, cidrAddress, contains, findOverlap, numberPrefix } from '../../topology/addressing.ts'
+import { asHostRoute, contains, findOverlap, numberPrefix } from '../../topology/addressing.ts'
+import { cidrAddress } from '../../topology/cidr-address.ts'
 import { nodeOf, type PlannedRoute, type Topology } from '../../topology/topology.ts'
 import { macOfEnd } from '../end-mac.ts'
 import { parseLab } from '../lab-file.ts'

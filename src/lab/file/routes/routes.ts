@@ -1,6 +1,7 @@
 /** The routes that each namespace needs for the shortest paths. */
 import type { RouteConfig } from '../../../node/config/schema.ts'
-import { asHostRoute, cidrAddress, familyOf, numberPrefix, subnetOf } from '../../topology/addressing.ts'
+import { asHostRoute, familyOf, numberPrefix, subnetOf } from '../../topology/addressing.ts'
+import { cidrAddress } from '../../topology/cidr-address.ts'
 import {
   type LabLink,
   type LabNode,

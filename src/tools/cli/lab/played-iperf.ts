@@ -15,7 +15,7 @@ import {
   OVERTIME_MS,
 } from '../../../lab/sim/iperf-plan.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { cidrAddress } from '../../../lab/topology/addressing.ts'
+import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { TestParameters } from '../../../node/services/iperf/parameters.ts'

@@ -8,7 +8,8 @@ import { isOfKernel, kernelMetric } from '../../../lab/netns/kernel-routes.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { resolveLabNode } from '../../../lab/state/targets.ts'
-import { asHostRoute, cidrAddress, familyOf, isCidr, subnetOf } from '../../../lab/topology/addressing.ts'
+import { asHostRoute, familyOf, isCidr, subnetOf } from '../../../lab/topology/addressing.ts'
+import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import {
   isInOneProcess,
   type LabNode,
