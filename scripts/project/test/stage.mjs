@@ -13,8 +13,11 @@ import { resolve } from 'node:path'
 
 export const FOLDER = 'build/test'
 
-/** Stages at once: one more than processors, since those that use devices and namespaces wait much. */
-const AT_ONCE = availableParallelism() + 1
+/**
+ * Stages at once. A short run takes one more than processors, so that its checks run beside the tests. In a longer run
+ * each stage has two workers, and a further stage would only slow down the tests that run in real time.
+ */
+const atOnce = () => availableParallelism() + (process.env['PUTNEXT_TEST_SIZE'] === 'short' ? 1 : 0)
 
 /** Longest time of a stage, in minutes, so that one that hangs fails. It is above what a machine under load needs. */
 const limitMinutes = () => (process.env['PUTNEXT_TEST_SIZE'] === 'release' ? 600 : 80)
@@ -107,7 +110,7 @@ export async function runStages(stages) {
       outcomes.push(await runStage(stage, stages.length === 1))
   }
   const together = stages.filter(stage => !stage.isAlone)
-  await Promise.all(Array.from({ length: AT_ONCE }, () => work(together)))
+  await Promise.all(Array.from({ length: atOnce() }, () => work(together)))
   await work(stages.filter(stage => stage.isAlone))
   return outcomes
 }

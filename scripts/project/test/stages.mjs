@@ -1,4 +1,5 @@
-// The stages of scripts/test. Several run at once, and start in this order: the longest first, then what fails often.
+// The stages of scripts/test. Several run at once, and start in this order. Those that wait much come first. The unit
+// tests then end the run, since they keep the processors busy without help.
 
 import { COMPILER_ENVIRONMENT } from '../build/types.mjs'
 import { CORE } from './files.mjs'
@@ -63,6 +64,13 @@ export const stagesAt = size => [
     counts: true,
   },
   {
+    name: 'nodes',
+    title: 'sockets, TLS, simulations and loaders on the other pinned versions of Node',
+    command: [node, 'scripts/project/test/on-nodes.mjs'],
+    from: 'all',
+    counts: true,
+  },
+  {
     name: 'unit',
     title: 'unit tests and campaigns',
     command: vitest('unit*'),
@@ -104,13 +112,6 @@ export const stagesAt = size => [
     // A new seed may find an old fault, which is no reason to refuse this commit.
     command: ['scripts/fuzz', ...(size === 'release' ? ['--seconds=10'] : ['--seed=1', '--seconds=0.2'])],
     from: 'all',
-  },
-  {
-    name: 'nodes',
-    title: 'sockets, TLS, simulations and loaders on the other pinned versions of Node',
-    command: [node, 'scripts/project/test/on-nodes.mjs'],
-    from: 'all',
-    counts: true,
   },
   {
     name: 'shim',
