@@ -8,7 +8,7 @@ import nodeModule, { createRequire, SourceMap } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { isMainThread } from 'node:worker_threads'
 import { compileModule } from './compile-module.mjs'
-import { WORKER_ENVIRONMENT, WORKER_OPTIONS } from './worker-options.mjs'
+import { THRIFTY_OPTIONS, WORKER_ENVIRONMENT, WORKER_OPTIONS } from './worker-options.mjs'
 
 const ROOT = new URL('../../../', import.meta.url).href
 /** Compiled modules and their source maps, named by the hash of their source. */
@@ -24,7 +24,9 @@ if (isMainThread) {
   else if (registerHooks !== undefined) registerHooks({ resolve: resolveOurs, load: loadOurs })
   else nodeModule.register(import.meta.url)
   // Processes that tests fork are to run as a user's do.
-  process.execArgv = process.execArgv.filter(option => !WORKER_OPTIONS.includes(option))
+  process.execArgv = process.execArgv.filter(
+    option => ![...WORKER_OPTIONS, ...THRIFTY_OPTIONS].includes(option),
+  )
   for (const name of Object.keys(WORKER_ENVIRONMENT)) delete process.env[name]
   // Vitest formats stack traces itself, and has the source maps of the test files only.
   const format = Error.prepareStackTrace

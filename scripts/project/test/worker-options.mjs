@@ -26,5 +26,13 @@ export const WORKER_OPTIONS = PINNED_NODES.has(THIS_NODE)
     ]
   : []
 
+/**
+ * For the workers of the unit tests, whose code runs too briefly to repay all of TurboFan's work. From Node 24 on,
+ * Maglev serves until TurboFan comes. Earlier versions need TurboFan soon, but it may inline less.
+ */
+export const THRIFTY_OPTIONS = PINNED_NODES.has(THIS_NODE)
+  ? [THIS_NODE >= 24 ? '--invocation-count-for-turbofan=30000' : '--max-inlined-bytecode-size-cumulative=100']
+  : []
+
 /** See mallopt(3). Once it has freed an arena, glibc would take the next from its heap, and write zeros over all of it. */
 export const WORKER_ENVIRONMENT = { MALLOC_MMAP_THRESHOLD_: '4000000', MALLOC_TRIM_THRESHOLD_: '8000000' }

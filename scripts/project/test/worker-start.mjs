@@ -10,7 +10,6 @@ export const kept = []
 process.nextTick(() => kept.push(executionAsyncResource()))
 
 // The programs that tests start load the same modules again and again. From Node 22 on they share the bytecode.
-// V8's coverage is coarser for cached code, so the worker itself has no cache, and a test that measures it sets
-// NODE_DISABLE_COMPILE_CACHE.
+// V8's coverage is coarser for cached code, so a test that measures it in a program sets NODE_DISABLE_COMPILE_CACHE.
 const bytecode = process.env['PUTNEXT_TEST_BYTECODE']
 if (bytecode !== undefined) process.env['NODE_COMPILE_CACHE'] = bytecode
