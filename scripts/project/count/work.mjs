@@ -11,6 +11,7 @@ import { getPriority } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { isMain } from '../check/source-text.mjs'
 
 /** @typedef {(entry: string) => Promise<any>} Load imports an entry point of the measured package */
@@ -118,6 +119,9 @@ async function modules(load) {
     const put = new Function('putnext', `return function put${n}(q, mp) { putnext(q, mp) }`)(putnext)
     stream.push({ ...nullModule, name: `null${n}`, write: { put } })
   }
+  // This work allocates nothing, so the queues might stay young for ever. Each hop would then pay for a write barrier.
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc(); gc()')
   return units => {
     for (let sent = 0; sent < units; sent += MODULES) {
       const mp = allocb(runtime.arena, PAYLOAD.length)
