@@ -110,13 +110,14 @@ export const COMMANDS: Readonly<Record<string, string>> = {
     put i 1
     del i
     get h --rev 3
+    get h --rev 28
     compaction 1000
-    compaction 40
-    get h --rev 39
-    get h --rev 40
-    compaction 40
-    compaction 39
-    compaction 42 --physical
+    compaction 29
+    get h --rev 28
+    get h --rev 29
+    compaction 29
+    compaction 28
+    compaction 31 --physical
     compaction x
     compaction
     get h -w json

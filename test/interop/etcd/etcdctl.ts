@@ -4,6 +4,7 @@ import type { TcpSite } from '../tcp/site.ts'
 
 /** Seconds for one command, after which it has failed. */
 const LIMIT = '20'
+const EXIT_TIMED_OUT = 124
 
 export class Etcdctl {
   private readonly site: TcpSite
@@ -40,6 +41,8 @@ export class Etcdctl {
     const program = this.site.run('timeout', [LIMIT, 'etcdctl', '--endpoints', this.endpoint, ...args])
     program.child.stdin!.end(input.replaceAll('|', '\n'))
     const { code, stdout, stderr } = await program.ended
+    // Two servers that both say nothing would seem to agree.
+    if (code === EXIT_TIMED_OUT) throw new Error(`etcdctl ${line}: no end within ${LIMIT} s`)
     const lease = /lease ([\da-f]+) granted|"ID":(\d+)/.exec(stdout)
     if (args[0] === 'lease' && args[1] === 'grant' && lease !== null)
       this.said.set('LEASE', lease[1] ?? BigInt(lease[2]!).toString(16))
