@@ -69,7 +69,7 @@ describe('socket/net/memory', () => {
 
   it('a growth that a store has fixed outlasts the chunks', async () => {
     const { flags, move } = await withHeap(20)
-    const { fixV8Flag } = await import('../../host/v8-flags.ts')
+    const { fixV8Flag } = await import('../v8-flags.ts')
     fixV8Flag('heap-growing-percent', 300)
     move(65)
     vi.runAllTimers()

@@ -8,7 +8,7 @@
  * of which the program still holds a `subarray`.
  */
 import { getHeapStatistics } from 'node:v8'
-import { changeV8Flag } from '../../host/v8-flags.ts'
+import { changeV8Flag } from '../v8-flags.ts'
 
 /** Chunk bytes after which tuning pays off. */
 const MUCH_BYTES = 64 * 1024 * 1024
