@@ -4,6 +4,7 @@
  */
 import { expect, it } from 'vitest'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { LabWatch } from '../../src/lab/inproc/lab-watch.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { Node } from '../../src/node/node.ts'
 import type { MarkEntry, PacketEntry } from '../../src/node/watch/entries.ts'
@@ -52,9 +53,11 @@ async function run(seed: number) {
   /** By event: its vector clock, and the sending of a receipt. */
   const truths: { readonly clock: number[]; readonly sending: number | undefined }[] = []
   const clocks = outline.nodes.map(() => outline.nodes.map(() => 0))
+  /** Receipts whose sending nobody saw. The stack would take an exception here for a module's fault. */
+  let unstamped = 0
   /** By serial number. */
   const sendings: { readonly id: number; readonly identification: number }[] = []
-  const onStarted = ({ name: node, runtime }: Node): void => {
+  const started = ({ name: node, runtime }: Node): void => {
     const lane = outline.nodes.findIndex(({ name }) => name === node)
     const add = (entry: PacketEntry | MarkEntry, sending?: number): void => {
       const heard = truths[sending ?? -1]?.clock
@@ -70,6 +73,7 @@ async function run(seed: number) {
       const seen = Buffer.concat(blocks)
       const isOwn = outline.nodes[lane]!.addresses.includes(seen.subarray(12, 16).join('.'))
       const stamp = isSent && isOwn ? undefined : sendings[seen.readUInt16BE(4)]!
+      if (!isSent && stamp === undefined) unstamped++
       if (stamp !== undefined) identify(seen, stamp.identification)
       if (isSent)
         identify(blocks[0]!, sendings.push({ id: entries.length, identification: seen.readUInt16BE(4) }) - 1)
@@ -82,11 +86,13 @@ async function run(seed: number) {
     }
     const mark = (given: Mark): void => add({ type: 'mark', node, us: runtime.clock.now(), ...given })
     runtime.watcher = { mark, packet, frame() {}, refused() {}, copied() {} }
-    runtime.roles.forEach(mark)
   }
-  const simulation = await Simulation.start(topology, { say() {}, onStarted })
+  // A restarted node sends before its start has ended, so it is watched from its creation on.
+  const watch = Object.assign(new LabWatch(topology), { started })
+  const simulation = await Simulation.start(topology, { say() {}, watch })
   await simulation.runTo(9_000)
   await simulation.end()
+  expect(unstamped).toBe(0)
   const timeline = new Timeline(outline)
   timeline.add(entries)
   const precedes = (a: number, b: number): boolean =>
