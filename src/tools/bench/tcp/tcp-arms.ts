@@ -1,9 +1,10 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
+import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import type { EndCopies, EndUsed } from '../end/end-types.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
-import { type Arm, type LoadTimes, limitMsOf } from '../harness/harness.ts'
+import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
 import {
   ensurePair,
   LEFT_STACK,
@@ -189,6 +190,19 @@ export function pairArm(
   return { name, title, parts: [right, left], run }
 }
 
+/** More packets than a handshake and the kernel's own messages bring. */
+const FLOWING_PACKETS = 100
+
+/** Waits until a peer reads acknowledgments from its device. On a busy machine that can take longer than a load. */
+async function waitForFlow({ pid }: PeerProcess): Promise<void> {
+  // The tenth column counts the packets that the kernel has given to the device.
+  const column = new RegExp(`${TUN}:(?:\\s*\\d+\\s){9}\\s*(\\d+)`)
+  const packets = async () =>
+    Number(column.exec(await readFile(`/proc/${pid}/net/dev`, 'latin1').catch(() => ''))?.[1])
+  const end = performance.now() + PATIENCE_MS
+  while ((await packets()) < FLOWING_PACKETS && performance.now() < end) await delay(5)
+}
+
 /** The arm with `tun-tcp` at both ends. */
 export function ceilingPairArm(site: BenchSite): Arm {
   const { left, right } = ensurePair(site, 'cc')
@@ -207,6 +221,7 @@ export function ceilingPairArm(site: BenchSite): Arm {
     run: async ({ seconds, warmupSeconds }, round) => {
       if (round > 0) for (const peer of [far, near]) await peer.start()
       await delay((seconds + warmupSeconds) * 1_000)
+      await waitForFlow(near)
       const reported = await near.stop()
       await far.stop()
       return { 'Gbit/s': Number(reported?.['gbitPerSecond']) }
