@@ -77,7 +77,7 @@ describe.skipIf(!compiled)(`cli: a module fails outside its procedures${why}`, (
     )
     const node = start('node', 'run', file)
     await node.told('ready: n1')
-    await node.told('w0/stray.read threw and was taken off')
+    await node.told('w0/stray.read threw and was removed')
     expect(putnext('plumb', 'n1')).toMatchObject({ code: 0, text: expect.not.stringContaining('stray') })
     expect(await node.end()).toBe(0)
   })
@@ -90,7 +90,7 @@ describe.skipIf(!compiled)(`cli: a module fails outside its procedures${why}`, (
     await lab.told('is up in this process')
     putnext('plumb', 'two/b', 'push', 'eth0', join(directory, 'stray.mjs'))
     expect(putnext('node', 'status', 'two/b', '--events').text).toContain(
-      'eth0/stray.read threw and was taken off',
+      'eth0/stray.read threw and was removed',
     )
     expect(putnext('ping', 'two/a', 'b', '--count', '1').code).toBe(0)
     expect(await lab.end()).toBe(0)
