@@ -133,16 +133,17 @@ async function take(putnext, { save, command, minutes, printsTable, warmsUp }, s
   const { code, output, fault } = await runMeasurement(putnext, command, options)
   // A table is published also if its figures miss the script's limits.
   if (fault !== null && !(printsTable && code === EXIT_MISSED)) return `failed, ${fault}`
+  let failed
   if (machine !== null) tables.push({ save, command, output, machine })
   else {
     const saved = { ...JSON.parse(output), installed: true }
     const report = bench.reportIn(saved, save)
     machine = report.machine
-    const failed = bench.runOf(report).gaps.find(({ kind }) => kind === 'failed')
-    if (failed !== undefined) return `not saved: ${failed.arm} ${failed.reason}`
+    failed = bench.runOf(report).gaps.find(({ kind }) => kind === 'failed')
     writeFileSync(join(folder, `${save}.json`), `${JSON.stringify(saved)}\n`)
   }
   if (save === 'copies') drawPicture()
+  if (failed !== undefined) return `saved, but ${failed.arm} ${failed.reason}`
   return machine.busy && !isQuick ? 'saved, but the machine was busy when it began' : null
 }
 
