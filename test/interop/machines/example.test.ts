@@ -200,6 +200,21 @@ describe.skipIf(withoutEngine('ssh') !== '')(titled('on ssh, as root', withoutEn
     expect(seconds.at(-1)! - seconds[0]!).toBeLessThan(5_000)
   })
 
+  it('records the frames that the real network loses, and warns of them', async () => {
+    const m2 = head.cluster.machines[1]!
+    // Only the pings below give datagrams of this size.
+    m2.drop('lossy', 'udp length 700-900')
+    await head.sh(`putnext lab record machines -o lossy.jsonl 2>lossy.log & recorder=$!
+      until grep -q 'machine m2 lose frames' lossy.jsonl; do
+        kill -0 $recorder; putnext lab exec h1 -- ping -4 -c 3 -i 0.1 -W 0.1 -s 700 h2 || true
+      done
+      kill $recorder; wait $recorder || true`)
+    m2.sh('nft delete table lossy')
+    const lines = readFileSync(join(head.cluster.folder, 'lossy.jsonl'), 'utf8').trimEnd().split('\n')
+    const losses = lines.map(line => JSON.parse(line)).filter(({ type }) => type === 'tunnel')
+    expect(losses.find(({ machine }) => machine === 'm2')?.lost).toBeGreaterThan(0)
+  })
+
   it('kills and starts a stack, which gets a certificate from the same CA', async () => {
     const client = new ControlClient(`/proc/${head.cluster.head.pid}/root${head.state}/machines/n2.sock`)
     expect(await client.isRunning()).toBe(true)

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { readJournal, summarize } from '../../../src/lab/state/journal.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import type { TestAccount } from '../../support/machines/cluster.ts'
-import type { TestMachine } from '../../support/machines/machine.ts'
 import { HeadSession, type TestEngine, withoutEngine } from './session.ts'
 
 const LAB = `version: 1
@@ -25,13 +24,6 @@ export default definePacketModule({ name: 'mark', open: () => ({}), down: lower(
 
 /** The silence of the cases that wait for its end. It also limits the probe of the tunnels. */
 const SHORT_SILENCE = '20s'
-
-/** Drops the packets that match, before the kernel reassembles fragments. */
-function dropAt(machine: TestMachine, table: string, match: string): void {
-  machine.sh(`nft add table ${table}
-    nft add chain ${table} in '{ type filter hook prerouting priority -500; }'
-    nft 'add rule ${table} in ${match} drop'`)
-}
 
 async function sessionWithLab(engine: TestEngine, account: TestAccount): Promise<HeadSession> {
   const head = await HeadSession.start(engine, account)
@@ -68,7 +60,7 @@ describe.skipIf(withoutEngine('ssh') !== '')(
     beforeAll(async () => {
       head = await sessionWithLab('ssh', 'user')
       // Many real networks drop IP fragments. Every lab that starts here shows that the tunnels need none.
-      dropAt(head.cluster.machines[2]!, 'fragments', 'ip frag-off & 0x3fff != 0')
+      head.cluster.machines[2]!.drop('fragments', 'ip frag-off & 0x3fff != 0')
     })
     afterAll(() => head?.cluster.stop())
 
@@ -91,7 +83,7 @@ describe.skipIf(withoutEngine('ssh') !== '')(
       ['a path that drops large datagrams', 'ip saddr m2 udp length gt 1000'],
     ])('fails to start with %s, and names both machines and the port', async (_, match) => {
       const m3 = head.cluster.machines[2]!
-      dropAt(m3, 'firewall', match)
+      m3.drop('firewall', match)
       const { code, stderr } = await head.up('small.yaml --udp-port 7171', SHORT_SILENCE)
       m3.sh('nft delete table firewall')
       expect(code, stderr).toBeGreaterThan(0)
@@ -128,7 +120,7 @@ describe.skipIf(withoutEngine('ssh') !== '')(
       const m3 = head.cluster.machines[2]!
       await start(head, 'small.yaml --udp-port 7171', SHORT_SILENCE)
       expect(await head.exec('c', 'hostname')).toBe('c\n')
-      dropAt(m3, 'firewall', 'udp dport 7171 udp length gt 1000')
+      m3.drop('firewall', 'udp dport 7171 udp length gt 1000')
       await expectEnded(
         head,
         'small',

@@ -59,6 +59,13 @@ export class TestMachine {
     })
   }
 
+  /** Drops the packets that match, before the kernel reassembles fragments. Deleting the nftables table ends that. */
+  drop(table: string, match: string): void {
+    this.sh(`nft add table ${table}
+      nft add chain ${table} in '{ type filter hook prerouting priority -500; }'
+      nft 'add rule ${table} in ${match} drop'`)
+  }
+
   /** Ends all its processes at once. Its cable is pulled first, so other machines get no FIN or RST. */
   async losePower(): Promise<void> {
     if (!this.isOn) return
