@@ -103,9 +103,11 @@ async function startCable(lab: RunningLab): Promise<void> {
       (child.exitCode ?? child.signalCode) === null || (await isListening(cableSocket(directory)))
     if (mayCome && performance.now() < end) continue
     child.kill('SIGKILL')
+    const problem = mayCome ? `did not start within ${UPDATE_MS / 1_000} s` : 'does not start'
     throw new StackError(
       'ERR_HOST',
-      `the cable process of ${name} does not start\n${logTail(directory, FABRIC)}`,
+      `the cable process of ${name} ${problem}\n${logTail(directory, FABRIC)}`.trimEnd(),
+      mayCome ? { hint: 'the machine may be overloaded: check its load, and try again' } : {},
     )
   }
 }
