@@ -27,7 +27,7 @@ const HELP = `usage: scripts/check-speed [BENCHMARK [SCENARIO...]]
 
 Fails if a figure has fallen by a tenth since the last release, ${version}. Builds that release from git in ${RELEASE},
 installs it and this checkout from their tarballs, and runs their benchmarks in turn on the pinned Node 24.
-Needs root and a quiet machine; all take about two hours.
+Needs root and a quiet machine; all take two to three hours.
 
   BENCHMARK SCENARIO   only these, as in "scripts/check-speed tcp bulk"
 `
