@@ -11,7 +11,13 @@ import { readEvent } from '../../src/lab/file/events/events.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { applyEvent } from '../../src/lab/netns/apply-event.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
-import { openTunnelSocket, probeTunnels, readTunnels, startRelay } from '../../src/lab/netns/relay.ts'
+import {
+  openTunnelSocket,
+  probeTunnels,
+  readTunnels,
+  startRelay,
+  type TunnelReading,
+} from '../../src/lab/netns/relay.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { markedProcesses } from '../../src/lab/state/marks.ts'
@@ -254,8 +260,13 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
   })
 
   it('frames that the network loses are counted for their link', async () => {
-    await untilReported()
-    const before = await tunnelOf(1, 'a--b')
+    // An earlier case may have lost a frame, which only the next report shows.
+    let before!: TunnelReading
+    const unreported = async (): Promise<number> => {
+      before = await tunnelOf(1, 'a--b')
+      return (await tunnelOf(0, 'a--b')).sent - before.received - before.lost
+    }
+    await expect.poll(unreported, PATIENT).toBe(0)
     let lost = 0
     onWire = datagram => (datagram.length === 1_232 && ++lost ? [] : [datagram])
     await ping('a', 'b', '-s1400', '-W0.1')
