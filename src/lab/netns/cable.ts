@@ -13,6 +13,7 @@ import { endProcesses, isAlive, spawnMarked } from '../state/marks.ts'
 import { FABRIC, type LabLink } from '../topology/topology.ts'
 import { logTail } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
+import { startFailure } from './start-failure.ts'
 
 /** Longest wait for the start and for an update, and for a reading, in ms. */
 const [UPDATE_MS, READ_MS] = [60_000, 2_000]
@@ -103,11 +104,6 @@ async function startCable(lab: RunningLab): Promise<void> {
       (child.exitCode ?? child.signalCode) === null || (await isListening(cableSocket(directory)))
     if (mayCome && performance.now() < end) continue
     child.kill('SIGKILL')
-    const problem = mayCome ? `did not start within ${UPDATE_MS / 1_000} s` : 'does not start'
-    throw new StackError(
-      'ERR_HOST',
-      `the cable process of ${name} ${problem}\n${logTail(directory, FABRIC)}`.trimEnd(),
-      mayCome ? { hint: 'the machine may be overloaded: check its load, and try again' } : {},
-    )
+    throw startFailure(`the cable process of ${name}`, logTail(directory, FABRIC), mayCome ? UPDATE_MS : null)
   }
 }

@@ -7,7 +7,6 @@ import { constants } from 'node:os'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../node/control/client.ts'
-import { StackError } from '../../stack/base/errors.ts'
 import { addressIn } from '../../stack/host/guest/subnets.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
@@ -23,6 +22,7 @@ import { HEALTH_TIMEOUT_MS } from './health.ts'
 import { using } from './namespaces.ts'
 import { logTail } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
+import { startFailure } from './start-failure.ts'
 
 const NAME = `${FABRIC}.uplink`
 const POLL_MS = 20
@@ -69,8 +69,9 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
         const result = call()
         if (isWanted(result)) return result
       }
+      const waitedMs = gateway !== null && isAlive(gateway) ? HEALTH_TIMEOUT_MS : null
       if (gateway !== null) signalProcess(gateway, 'SIGKILL')
-      throw new StackError('ERR_HOST', `the uplink's gateway does not start\n${logTail(directory, NAME)}`)
+      throw startFailure("the uplink's gateway", logTail(directory, NAME), waitedMs)
     }
     const accept = (): number => shim.unixAccept(listener)
     const socket = hold(await awaited(accept, fd => fd !== -EAGAIN))

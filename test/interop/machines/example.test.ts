@@ -202,7 +202,7 @@ describe.skipIf(withoutEngine('ssh') !== '')(titled('on ssh, as root', withoutEn
 
   it('records the frames that the real network loses, and warns of them', async () => {
     const m2 = head.cluster.machines[1]!
-    // Only the pings below give datagrams of this size.
+    // The pings below give datagrams of this size. The relays' reports are smaller, and must pass.
     m2.drop('lossy', 'udp length 700-900')
     await head.sh(`putnext lab record machines -o lossy.jsonl 2>lossy.log & recorder=$!
       until grep -q 'machine m2 lose frames' lossy.jsonl; do
