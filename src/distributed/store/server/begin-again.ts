@@ -12,6 +12,7 @@ import { isLatest, readMark } from '../journal/mark.ts'
 import { isDamage } from '../journal/recover.ts'
 import { readSnapshot, readSnapshotHeader, type SnapshotInfo } from '../journal/snapshot.ts'
 import { PartKind, savedPartXdr } from '../protocol/store-types.ts'
+import { decodeStored } from '../protocol/stored.ts'
 import { readMembers } from '../raft/members.ts'
 import type { Members } from '../raft/raft-types.ts'
 import { FORGOTTEN } from '../raft/standing.ts'
@@ -76,7 +77,7 @@ export class MembersFound {
   }
 
   private partOf(snapshot: Uint8Array): Members | null {
-    const part = this.xdr.decode(savedPartXdr, snapshot)
+    const part = decodeStored(this.xdr, savedPartXdr, snapshot)
     return part.kind === PartKind.MEMBERS ? readMembers(part.members) : null
   }
 }

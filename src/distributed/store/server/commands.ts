@@ -9,6 +9,7 @@ import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
 import { arePlainPuts, PlainPuts } from '../protocol/plain-puts.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import { type Change, type Command, CommandKind, commandXdr, type TxnReply } from '../protocol/store-types.ts'
+import { decodeStored } from '../protocol/stored.ts'
 import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
 import type { Applied, OneCommand, StoreState } from '../state/state.ts'
 
@@ -216,7 +217,7 @@ export function applyEntry(state: StoreState, xdr: XdrBytes, entry: Uint8Array, 
     for (const puts = new PlainPuts(entry); puts.next(); ) applyOrRefuse(state, puts.command, onApplied)
     return
   }
-  const command = xdr.decode(commandXdr, entry)
+  const command = decodeStored(xdr, commandXdr, entry)
   if (command.kind !== CommandKind.SEVERAL) return applyOrRefuse(state, command, onApplied)
   for (const change of command.several) applyOrRefuse(state, { kind: CommandKind.CHANGE, change }, onApplied)
 }

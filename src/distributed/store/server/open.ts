@@ -20,7 +20,8 @@ export interface OpenStoreOptions {
 
 /**
  * Opens a store, or creates one if the folder has none. Closing it is optional: no acknowledged change is lost.
- * @throws StackError `ERR_BUSY` if another program has it open; `ERR_DAMAGED`; `ERR_BAD_CONFIG` if it has another owner
+ * @throws StackError `ERR_BUSY` if another program has it open; `ERR_DAMAGED`; `ERR_BAD_CONFIG` if it has another
+ * owner; `ERR_NOT_SUPPORTED` if a later version wrote it
  */
 export async function openStore(folder: string, options: OpenStoreOptions = {}): Promise<StoreClient> {
   const { name = 'store', machine = new HostMachine() } = options

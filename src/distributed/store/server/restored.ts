@@ -18,6 +18,7 @@ import {
   savedPartXdr,
   type UndoCounts,
 } from '../protocol/store-types.ts'
+import { decodeStored } from '../protocol/stored.ts'
 import { isCommand } from '../raft/members.ts'
 import { execute } from '../state/execute.ts'
 import { openSavepoints } from '../state/open-savepoints.ts'
@@ -42,7 +43,7 @@ export async function restore(journal: Pick<Journal, 'snapshot' | 'readSnapshot'
   let savedBytes = 0
   if (journal.snapshot !== null)
     for await (const bytes of journal.readSnapshot()) {
-      const part = xdr.decode(savedPartXdr, bytes)
+      const part = decodeStored(xdr, savedPartXdr, bytes)
       if (part.kind === PartKind.MEMBERS) members = part.members
       state.load(part)
       savedBytes += bytes.length
@@ -55,7 +56,7 @@ export async function clusterIn(journal: Journal): Promise<bigint> {
   const xdr = new XdrBytes()
   for await (const { data } of journal.read(undefined, false)) {
     if (!isCommand(data)) continue
-    const command = xdr.decode(commandXdr, data)
+    const command = decodeStored(xdr, commandXdr, data)
     if (command.kind === CommandKind.FOUND) return command.cluster
   }
   return 0n
