@@ -14,6 +14,8 @@ for (const name of ['n1', 'restored', 'empty']) {
   )
 }
 
+for (const name of ['n1', 'other']) await show(`txn list ./${name}.sock`)
+
 const store = await open('n1')
 const holders = JSON.parse(readFileSync('holders.json', 'utf8'))
 const holderOf = name => ({

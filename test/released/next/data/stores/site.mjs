@@ -1,4 +1,4 @@
-// A replicated store, and two plain ones that start empty.
+// A replicated store, and three plain ones that start empty.
 import { resolve } from 'node:path'
 import { InprocLab, parseLab } from 'putnext/lab'
 import { connectStore } from 'putnext/store'
@@ -13,8 +13,9 @@ nodes:
   n1..2: { services: { store: { <<: *small, replicated: true } } }
   restored: { services: { store: { directory: stores } } }
   empty: { services: { store: { directory: stores } } }
+  other: { services: { store: { directory: stores } } }
 links:
-  - { segment: lan, members: [n1, n2, restored, empty] }
+  - { segment: lan, members: [n1, n2, restored, empty, other] }
 `
 export const lab = await InprocLab.start(parseLab(resolve('stores.yaml'), FILE))
 for (const name of lab.names) await expose(lab.node(name))

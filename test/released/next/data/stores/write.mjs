@@ -1,7 +1,9 @@
-// A store's predecessors, the outcomes of savepoints, a holder whose key was removed, and a backup that names its
-// store. It ends like a crash.
+// A store's predecessors, the outcomes of savepoints, a holder whose key was removed, the addresses of other stores,
+// and a backup that names its store. It ends like a crash.
 import { writeFileSync } from 'node:fs'
+import { transactTogether } from 'putnext/commit'
 import { Leases } from 'putnext/lease'
+import { connectStore } from 'putnext/store'
 import { putnext, until } from '../../../0.3.0/data/commands.mjs'
 import { lab, open } from './site.mjs'
 
@@ -24,6 +26,13 @@ await change('displaced', false)
 const [entry] = (await store.list('lease/displaced')).values
 await store.remove(entry.key)
 writeFileSync('holders.json', JSON.stringify(holders))
+
+// n1 will have the address of the other store in its snapshot. That store has those of n1 and n2 in its log.
+const both = await Promise.all(['n1', 'other'].map(address => connectStore(lab.node('empty'), { address })))
+await transactTogether(both, (...parts) => {
+  for (const part of parts) part.put('together', 'done')
+})
+await until(async () => (await putnext('txn list ./n1.sock')).transactions.length === 0)
 
 // Without the history, only the snapshot tells of the removed key.
 await store.api.compact(await store.put('compacted', 'up to here'))
