@@ -22,6 +22,7 @@ it('only the sets that recordings.test.ts and formats.test.ts open lack a read.m
     '0.4.0/data/arms',
     '0.4.0/data/recordings',
     '0.4.0/data/rules',
+    '0.5.0/data/recordings',
   ])
 })
 

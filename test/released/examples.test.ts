@@ -23,8 +23,8 @@ const WHOLE = scratchFolder('examples')
 const textOf = (path: string): string => readFileSync(join(HERE, path), 'utf8')
 const isLab = (path: string): boolean => /^nodes:/m.test(textOf(path))
 const namesCode = (path: string): boolean => /\b(?:modules|own|app):/.test(textOf(path))
-/** alerts.yaml is a file of Prometheus. */
-const FILES = storedFiles('examples', /(?<!\balerts)\.yaml$/)
+/** alerts.yaml is a file of Prometheus, and labs.yaml one of Kubernetes. */
+const FILES = storedFiles('examples', /(?<!\balerts|\blabs)\.yaml$/)
 /** This lab shows that a module is refused if it was changed after signing. */
 const ALTERED = FILES.filter(path => basename(path) === '6-signed-module.yaml')
 const WITH_CODE = FILES.filter(path => namesCode(path) && !ALTERED.includes(path))

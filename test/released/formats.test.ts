@@ -1,11 +1,14 @@
-/** The lists of rules and the arms of 0.4.0. Their commands need a network or a minute, so this calls their readers. */
+/** Data whose commands need a network or a minute, or that no command prints. These tests call its readers. */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { Store } from '../../src/distributed/store/server/store.ts'
 import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { isAllowed, parseRule } from '../../src/node/gateway/rules/rules.ts'
 import { openRulesFile, readAllowed } from '../../src/node/gateway/rules/rules-file.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { HostMachine } from '../../src/stack/machine/host.ts'
+import { timersOf } from '../../src/stack/machine/timers.ts'
 import { loadArms } from '../../src/tools/bench/copies/arm-file.ts'
 import { runLine } from '../support/cli/run-line.ts'
 import { HERE, inTemporaryFolder, unpack } from './files.mjs'
@@ -96,4 +99,20 @@ it('a result with those arms can be compared, arm by arm', () =>
       expect(medianOf(`parse-1: ${arm}, copied in user space, bytes per byte`)).toBe(1)
     }
     expect(medianOf('65536 bytes: private, throughput, Gbit/s')).toBeCloseTo(4.744, 3)
+  }))
+
+it("a store of 0.5.0 knows the addresses of another store's members", () =>
+  inTemporaryFolder(async folder => {
+    await unpack(join(HERE, '0.5.0/data/stores/written.tar.gz'), folder)
+    const machine = new HostMachine()
+    const { disk, identity: random } = machine.beginLife()
+    const time = { clock: machine.clock, timers: timersOf(machine) }
+    const place = { disk, folder: join(folder, 'stores/other'), name: 'other' }
+    const store = await Store.open({ ...place, found: true, random, ...time })
+    const { knownStores, committed } = store.joint
+    const addresses = knownStores.map(id => store.joint.placesOf(id).map(({ address }) => address))
+    await store.close()
+    // The client knew that store by the name n1.
+    expect(addresses.map(some => some.sort())).toEqual([['10.77.1.2', '10.77.2.2', 'n1']])
+    expect(committed).toEqual([])
   }))

@@ -29,6 +29,12 @@ export const RELEASES = [
     date: '2026-12-29T23:37:08Z',
     mayFall: {},
   },
+  {
+    version: '0.5.0',
+    commit: '75ee09eb5f494a8995247d7b9b59961277dbdc17',
+    date: '2026-12-31T19:54:21Z',
+    mayFall: {},
+  },
 ]
 
 export const LAST_RELEASE = /** @type {Release} */ (RELEASES.at(-1))
