@@ -12,7 +12,8 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, 
 import { join, resolve } from 'node:path'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { HERE, inTemporaryFolder, readData, storedFiles, VERSIONS } from './files.mjs'
-import { describeSurface } from './surface.mjs'
+
+const OLDEST_NODE = '20'
 
 const [version = '', clonePath = '', ...chosen] = process.argv.slice(2)
 if (!VERSIONS.includes(version) || clonePath === '')
@@ -40,6 +41,16 @@ function recordResults() {
   }
 }
 
+/** Runs on the oldest supported Node: sockets inherit Node's methods, and a newer Node has more of them. */
+function recordSurface() {
+  const program = `import { describeSurface } from './surface.mjs'
+    const text = JSON.stringify(await describeSurface(process.argv[1]), null, 1)
+    process.stdout.write(text + '\\n', () => process.exit())`
+  const args = [OLDEST_NODE, 'node', '--input-type=module', '-e', program, clone]
+  const text = execFileSync(join(HERE, '../../scripts/on-node'), args, { cwd: HERE })
+  writeFileSync(join(place, 'surface.json'), text)
+}
+
 /** @param {string} set @param {string} copy of this folder, in which `putnext` is the clone */
 async function recordData(set, copy) {
   const scripts = join(copy, version, 'data', set)
@@ -58,7 +69,7 @@ if (chosen.length === 0) {
   recordExamples()
   recordResults()
   cpSync(join(clone, 'docs/reference/entry-points.md'), join(place, 'entry-points.md'))
-  writeFileSync(join(place, 'surface.json'), `${JSON.stringify(await describeSurface(clone), null, 1)}\n`)
+  recordSurface()
 }
 await inTemporaryFolder(async copy => {
   cpSync(HERE, copy, { recursive: true })
