@@ -60,10 +60,6 @@ function undoGlobalLink() {
   }
 }
 
-// "npm ci" and "npm install" in a clone remove them.
-if (!existsSync(`${root}node_modules/vitest`))
-  console.error('prepare: tests, lint and the check of types need more packages: run scripts/setup --tests')
-
 if (installPackages() && compile()) {
   await provideShim()
   undoGlobalLink()

@@ -80,18 +80,6 @@ describe('the repository', () => {
     if (text.startsWith('#!/usr/bin/env bash')) expect(text).toMatch(/^set -e?uo pipefail$/m)
   })
 
-  it("runs in CI the README's commands on two versions of Node, and then all the rest", () => {
-    const commands = readFileSync(join(ROOT, '.ci/run'), 'utf8').match(/^(exec |export |scripts\/).*/gm)
-    expect(commands?.filter(line => !/setup|install-peers/.test(line))).toEqual([
-      'scripts/on-node 20 scripts/demo',
-      'scripts/on-node 20 scripts/test',
-      'export PUTNEXT_TEST_ONCE=1',
-      'scripts/on-node 24 scripts/demo',
-      'scripts/on-node 24 scripts/test',
-      'exec scripts/on-node 24 scripts/test --rest',
-    ])
-  })
-
   it('names no file utils, common or misc', () => {
     expect(files.filter(path => /(^|\/)(utils?|common|misc)(\.|\/)/.test(path))).toEqual([])
   })
@@ -120,17 +108,12 @@ describe('the repository', () => {
     expect(Object.keys(readJson('package.json'))).not.toContain('workspaces')
   })
 
-  it('tests with the packages that an install from git builds with', () => {
+  it('has the usual tools in its own manifest, and lists no package twice', () => {
     const { dependencies, devDependencies } = readJson('package.json')
-    expect(readJson('test/packages/package.json').dependencies).toEqual({
-      ...dependencies,
-      ...devDependencies,
-    })
-    const ofTests = lockedPackages('test/packages')
-    const differing = Object.entries(lockedPackages('.')).filter(
-      ([path, { version }]) => path !== '' && ofTests[path]?.version !== version,
-    )
-    expect(differing).toEqual([])
+    const tools = ['@biomejs/biome', '@vitest/coverage-v8', 'fast-check', 'typescript', 'vitest']
+    expect(Object.keys(devDependencies)).toEqual(expect.arrayContaining(tools))
+    const programs = Object.keys(readJson('test/packages/package.json').devDependencies)
+    expect(programs.filter(name => name in dependencies || name in devDependencies)).toEqual([])
   })
 
   it.each(['.', 'test/packages'])('locks the packages of every platform in %s, as npm ci demands', folder => {

@@ -1,6 +1,15 @@
 /** A project with the files of docs/guides/simulate.md. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
@@ -15,7 +24,8 @@ export function install(name: string, installedAs = name): void {
   const path = join(project, 'node_modules', name)
   mkdirSync(dirname(path), { recursive: true })
   rmSync(path, { force: true })
-  symlinkSync(join(ROOT, 'node_modules', installedAs), path)
+  const places = ['test/node_modules', 'node_modules'].map(folder => join(ROOT, folder, installedAs))
+  symlinkSync(places.find(existsSync)!, path)
 }
 
 export function edit(file: string, old: string, replacement: string): void {

@@ -53,9 +53,8 @@ function asTemplate(text) {
 export function buildTemplates(root) {
   // The code also builds in a copy of the tree that has no documents.
   if (!existsSync(root + EXAMPLES)) return
-  const versions = (/** @type {string} */ path) => JSON.parse(readSource(root, path)).devDependencies
-  const { vitest } = versions('test/packages/package.json')
-  const { typescript, '@types/node': nodeTypes } = versions('package.json')
+  const { devDependencies } = JSON.parse(readSource(root, 'package.json'))
+  const { typescript, vitest, '@types/node': nodeTypes } = devDependencies
   /** @type {Record<string, object>} */
   const templates = {}
   for (const [kind, [source = '', page = '', use = '']] of Object.entries(KINDS))

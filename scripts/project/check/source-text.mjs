@@ -2,7 +2,7 @@
 // A check must not be fooled by a word in a comment, and TypeScript 7 has no programming interface to parse with.
 
 import { readdirSync, readFileSync, realpathSync } from 'node:fs'
-import { join, relative, sep } from 'node:path'
+import { join, posix } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 /**
@@ -149,15 +149,17 @@ export function filesUnder(root, folder, name) {
   /** @type {import('node:fs').Dirent[]} */
   let entries
   try {
-    entries = readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+    entries = readdirSync(join(root, folder), { withFileTypes: true })
   } catch (error) {
     if (/** @type {NodeJS.ErrnoException} */ (error).code === 'ENOENT') return []
     throw error
   }
   return entries
-    .filter(entry => entry.isFile() && name.test(entry.name))
-    .map(entry => relative(root, join(entry.parentPath, entry.name)).split(sep).join('/'))
-    .filter(path => !path.includes('node_modules/'))
+    .flatMap(entry => {
+      const path = posix.join(folder, entry.name)
+      if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : filesUnder(root, path, name)
+      return entry.isFile() && name.test(entry.name) ? [path] : []
+    })
     .sort()
 }
 

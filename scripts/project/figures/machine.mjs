@@ -51,8 +51,8 @@ const CHECKS = {
   disk: () =>
     statfsSync(tmpdir()).type === TMPFS ? 'TMPDIR is in memory: set it to a folder on a disk' : null,
   chromium: () => unless(findBrowser('chrome') !== null, 'chromium'),
-  express: () => unless(existsSync('node_modules/express'), 'express', 'run scripts/setup --tests'),
-  grpc: () => unless(existsSync('node_modules/@grpc/grpc-js'), '@grpc/grpc-js', 'run scripts/setup --tests'),
+  express: () => unless(existsSync('node_modules/express'), 'express', 'run npm install'),
+  grpc: () => unless(existsSync('node_modules/@grpc/grpc-js'), '@grpc/grpc-js', 'run npm install'),
   libtirpc: () => unless(existsSync('build/peers-bin/rpc-load'), 'libtirpc-dev'),
   sqlite: () => unless(existsSync('build/peers-bin/sqlite-load'), 'libsqlite3-dev'),
 }

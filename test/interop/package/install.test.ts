@@ -61,7 +61,7 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
   }
 
   it.each(['tarball', 'git'] as const)(
-    'from %s: no package of the tests is fetched; the command, a node that the kernel pings, and a program work',
+    'from %s: no program of test/packages is fetched; the command, a node that the kernel pings, and a program work',
     way => {
       const project = join(directory, way)
       mkdirSync(project)

@@ -18,7 +18,7 @@ const CLONE = PACKAGE_ROOT.replace(/\/$/, '')
 const GIT = `git+file://${CLONE}`
 /** npm 12 needs Node 22 or later, whichever Node runs this test. */
 const ON_NODE_24 = [`${PACKAGE_ROOT}scripts/on-node`, '24']
-const YARN_4 = `${PACKAGE_ROOT}node_modules/@yarnpkg/cli-dist/bin/yarn.js`
+const YARN_4 = `${PACKAGE_ROOT}test/node_modules/@yarnpkg/cli-dist/bin/yarn.js`
 
 /** These are large, and only this test fetches them. */
 const TOOLS = {

@@ -102,7 +102,7 @@ it('NestJS runs from its source, and injects by type', async () => {
       @Injectable() export class AppService { hello(): string { return 'Hello World!' } }`,
     'client.mjs': '',
   }
-  const directory = project(files, { ...TYPESCRIPT_5, '@nestjs': 'node_modules/@nestjs' })
+  const directory = project(files, { ...TYPESCRIPT_5, '@nestjs': 'test/node_modules/@nestjs' })
   await simulate({ directory, record: false }, async sim => {
     await sim.host('api', 'src/main.ts')
     const client = await sim.host('client', 'client.mjs')
@@ -144,7 +144,7 @@ it('c8 and node --test report the lines that ran, together with those of the tes
     { ...hosts, 'hosts.test.mjs': test, 'package.json': '{ "type": "module" }' },
     { ...ESBUILD, putnext: '.' },
   )
-  const c8 = [resolve('node_modules/c8/bin/c8.js'), '--reporter=lcovonly', process.execPath]
+  const c8 = [resolve('test/node_modules/c8/bin/c8.js'), '--reporter=lcovonly', process.execPath]
   const flags = ['--experimental-test-coverage', '--test-coverage-include=?.*', '--test-reporter=lcov']
   const ofNode = node(directory, [...c8, '--test', ...flags])
   for (const report of [ofNode, fs.readFileSync(join(directory, 'coverage/lcov.info'), 'utf8')]) {
@@ -163,7 +163,7 @@ it('counts a worker that is ended without the event exit, as those of Jest and v
     process.removeAllListeners('exit')`
   const host = covered("import { join } from 'node:path'", () => 'export ')
   const directory = project({ 'a.mjs': host, 'test.mjs': test }, { putnext: '.' })
-  const c8 = [resolve('node_modules/c8/bin/c8.js'), '--include=a.mjs', process.execPath, 'test.mjs']
+  const c8 = [resolve('test/node_modules/c8/bin/c8.js'), '--include=a.mjs', process.execPath, 'test.mjs']
   expect(node(directory, c8)).toMatch(/a\.mjs .*\| 7-8 /)
 })
 
@@ -191,7 +191,7 @@ it("hosts import and require packages from the zip files of Yarn's Plug'n'Play",
   })
   fs.cpSync('dist', join(directory, 'putnext/dist'), { recursive: true })
   const env = { HOME: directory, YARN_ENABLE_TELEMETRY: '0', YARN_ENABLE_NETWORK: '0' }
-  node(directory, [resolve('node_modules/@yarnpkg/cli-dist/bin/yarn.js'), 'install'], env)
+  node(directory, [resolve('test/node_modules/@yarnpkg/cli-dist/bin/yarn.js'), 'install'], env)
   const flags = ['--no-warnings', '--require=./.pnp.cjs', '--experimental-loader=./.pnp.loader.mjs']
   expect(node(directory, [...flags, 'test.mjs'], env)).toBe('true required,true required\n')
 })

@@ -17,7 +17,7 @@ import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-const JEST = [join(ROOT, 'node_modules/jest/bin/jest.js'), '--no-cache', '--transform={}', '--runInBand']
+const JEST = [join(ROOT, 'test/node_modules/jest/bin/jest.js'), '--no-cache', '--transform={}', '--runInBand']
 const REQUIRED = "const putnext = require('putnext/simulate')\n"
 const IMPORTED = "import * as putnext from 'putnext/simulate'\n"
 const HANG = "const { hang, later } = require('./hang.cjs')(putnext)\n"
@@ -137,7 +137,7 @@ it("works in vitest's VM pools", () => {
 it("reports mocha's time-out", () => {
   const tests = "it('hangs', hang).timeout(300); it('goes on', later).timeout(60_000)"
   const files = { 'a.js': `${REQUIRED}${HANG}describe('a shop', () => { ${tests} })` }
-  const run = runProject(files, [join(ROOT, 'node_modules/mocha/bin/mocha.js'), 'a.js'])
+  const run = runProject(files, [join(ROOT, 'test/node_modules/mocha/bin/mocha.js'), 'a.js'])
   expectGivenUp(run, "npx mocha a.js -g 'a shop hangs'")
 })
 
