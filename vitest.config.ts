@@ -1,71 +1,32 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
-import { ALONE, CAMPAIGNS, INSTALL, INTEROP, LONG } from './scripts/project/test/files.mjs'
-import { apartWorkers, LongestFirst, youngWorkers } from './scripts/project/test/vitest-workers.mjs'
-import {
-  THRIFTY_OPTIONS,
-  WORKER_ENVIRONMENT,
-  WORKER_OPTIONS,
-} from './scripts/project/test/worker-options.mjs'
+import { PATTERNS } from './scripts/project/test/files.mjs'
+import { apartWorkers, LongestFirst } from './scripts/project/test/vitest-workers.mjs'
 
-/** Files that `scripts/test --rest` need not run again. */
-const DONE: string[] = JSON.parse(process.env['PUTNEXT_TEST_DONE'] ?? '[]')
-const LEFT_OUT = process.env['PUTNEXT_TEST_SIZE'] === 'short' ? LONG : DONE
-
-// For what hangs: no test is to depend on time, and a slow or busy machine may take its own.
-const LIMITS = { testTimeout: 300_000, hookTimeout: 300_000 }
-
-const SETUP = ['scripts/project/test/native-imports.mjs', 'scripts/project/test/plugins.mjs']
-const CACHED_SETUP = ['scripts/project/test/worker-bytecode.mjs', ...SETUP]
+const SOURCES = import.meta.dirname.replaceAll('\\', '/').replace(/[^\w/]/g, character => `\\${character}`)
 
 export default defineConfig({
   test: {
-    pool: 'forks',
-    // CI and every developer's machine have two cores.
-    maxWorkers: 2,
+    globalSetup: 'scripts/project/test/build-first.mjs',
+    setupFiles: 'test/support/set-up.ts',
+    runner: 'scripts/project/test/file-runner.mjs',
+    maxWorkers: availableParallelism(),
     sequence: { sequencer: LongestFirst },
-    execArgv: WORKER_OPTIONS,
-    env: WORKER_ENVIRONMENT,
-    server: {
-      deps: {
-        external: [/^(?!.*@oxc-project).*\.m?js$/, /(?<!\.test)\.ts$/],
-        // Their tests load them again, or replace what they import. Only vitest can do that.
-        inline: [/\/(net\/memory|v8-flags|host-port)\.ts$/],
-      },
+    // These limits only end what hangs: no test depends on time, and a busy machine may be slow.
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+    // Node itself loads dist/, and the files that tests write, as it does for users.
+    server: { deps: { external: [new RegExp(`^(?!${SOURCES}/(src|test|scripts|docs)/|.*@oxc-project)`)] } },
+    coverage: {
+      include: ['src/**/*.{ts,tsx}'],
+      reporter: ['text-summary', 'html', 'json'],
+      reportsDirectory: 'build/coverage',
+      reportOnFailure: true,
     },
     projects: [
-      {
-        extends: true,
-        test: {
-          name: 'unit',
-          include: ['src/**/*.test.ts', 'test/**/*.test.ts'],
-          exclude: ['**/node_modules/**', ...CAMPAIGNS, ...INTEROP, ...LEFT_OUT],
-          pool: youngWorkers,
-          execArgv: THRIFTY_OPTIONS,
-          setupFiles: SETUP,
-          isolate: false,
-          ...LIMITS,
-        },
-      },
-      {
-        extends: true,
-        test: { name: 'unit-campaigns', include: CAMPAIGNS, exclude: LEFT_OUT, setupFiles: SETUP, ...LIMITS },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'interop',
-          include: INTEROP,
-          exclude: [...ALONE, ...INSTALL],
-          setupFiles: CACHED_SETUP,
-          ...apartWorkers,
-          ...LIMITS,
-        },
-      },
-      {
-        extends: true,
-        test: { name: 'hundred', include: ALONE, setupFiles: SETUP, ...apartWorkers, ...LIMITS },
-      },
-      { extends: true, test: { name: 'install', include: INSTALL, setupFiles: SETUP, ...LIMITS } },
+      { extends: true, test: { name: 'unit', ...PATTERNS.unit } },
+      { extends: true, test: { name: 'interop', ...PATTERNS.interop, ...apartWorkers } },
+      { extends: true, test: { name: 'install', ...PATTERNS.install } },
     ],
   },
 })

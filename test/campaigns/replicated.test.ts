@@ -6,7 +6,7 @@ import { expectWell } from './stores.ts'
 /** The members have found each other by then, so that two of them can mend what the third one lost. */
 const LONG_SECONDS = 6
 
-it.each(seedsOf(20, 1))('a member whose log rots: seed %i', seed =>
+it.each(seedsOf(20))('a member whose log rots: seed %i', seed =>
   expectWell(seed, 'replicated', LONG_SECONDS),
 )
 

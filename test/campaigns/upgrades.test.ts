@@ -8,7 +8,7 @@ const runs = (kind: Run[0], count: number, nodes: number): Run[] =>
   Array.from({ length: count }, (_, at) => [kind, at + 1, nodes])
 
 it.each([
-  ...runs('bad', sized(seedsOf(8, 1).length, 2), 7),
+  ...runs('bad', sized(seedsOf(8).length, 2), 7),
   ...runs('good', 1, 7),
   ...runs('bad', sized(0, 100), 100),
   ...runs('good', sized(0, 10), 100),

@@ -1,128 +1,119 @@
-/** The verdict of scripts/test. The reporter is tried on a real run of vitest. */
-import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+/** The verdict of scripts/test, on real runs of it in a tiny project. */
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { beforeAll, describe, expect, it } from 'vitest'
-import { finishedPartOf, NOTHING_DONE } from '../../scripts/project/test/rest.mjs'
-import { COUNTED, SETUP } from '../../scripts/project/test/stages.mjs'
-import {
-  closingLines,
-  findLeftOut,
-  findRunTwice,
-  hasPassedAgain,
-  secondTriesOf,
-  sumOf,
-} from '../../scripts/project/test/verdict.mjs'
-import type { Counts } from '../../scripts/project/test/vitest-counts.mjs'
-import { ROOT } from './tree.ts'
+import { expect, it } from 'vitest'
+import { type Report, skippedLines } from '../../scripts/project/test/summary.mjs'
+import { AFTER_TIMEOUT, secondTriesOf, sumOf, withSecondTry } from '../../scripts/project/test/verdict.mjs'
+import { SHELL_ENVIRONMENT, toolsCopy } from './tools-copy.ts'
 
-const FILES = {
-  right: `it('right', () => expect(0).toBe(0))`,
-  wrong: `it('wrong', () => expect(662).toBe(0))`,
-  quoted: `it('quoted', () => expect.fail('Test timed out in 5ms'))`,
-  retried: `let n = 0; it('retried', { retry: 1 }, () => expect(n++).toBe(1))`,
-  hangs: `it('hangs', { timeout: 5 }, () => new Promise(() => {}))`,
-  waits: `it('waits', () => until(() => false, 'an answer', 5))`,
-  hook: `describe('hook', () => { beforeAll(() => { throw new Error('no lab') }); it('never', () => {}) })`,
-  held: `it.skip('held [skipped: only with --release]', () => {})`,
-  only: `it.only('only', () => {}); it('other', () => expect(662).toBe(0))`,
-  lacks: `it('lacks', ({ skip }) => skip('not root'))`,
+const IMPORTS = `import { existsSync, writeFileSync } from 'node:fs'
+  import { spawnSync } from 'node:child_process'
+  import { beforeAll, describe, expect, it } from 'vitest'
+  import { until } from './support/until.ts'\n`
+
+/** @param tests - the text of each test file, by its name */
+function runTests(tests: Record<string, string>, env = {}) {
+  const files = Object.entries(tests).map(([name, text]) => [`test/${name}.test.ts`, IMPORTS + text])
+  const cwd = toolsCopy(Object.fromEntries(files))
+  const path = join(cwd, 'report.json')
+  const options = { cwd, env: { ...SHELL_ENVIRONMENT, PUTNEXT_TEST_REPORT: path, ...env } }
+  const { status, stdout } = spawnSync('scripts/test', ['unit'], { ...options, encoding: 'utf8' })
+  const report: Report = JSON.parse(readFileSync(path, 'utf8'))
+  return { status, report, summary: stdout.slice(stdout.lastIndexOf('=== summary')) }
 }
 
-async function runVitest(): Promise<Counts> {
-  mkdirSync(join(ROOT, 'build'), { recursive: true })
-  const cwd = mkdtempSync(join(ROOT, 'build/verdict-'))
-  try {
-    const imports = `import { until } from '../../test/support/until.ts'\n`
-    for (const [name, text] of Object.entries(FILES))
-      writeFileSync(join(cwd, `${name}.test.js`), imports + text)
-    writeFileSync(join(cwd, 'vitest.config.js'), 'export default { test: { globals: true, isolate: false } }')
-    const args = [
-      join(ROOT, 'node_modules/vitest/vitest.mjs'),
-      'run',
-      '--maxWorkers=1',
-      ...COUNTED.map(option => option.replace('=./', `=${ROOT}/`)),
-    ]
-    // Vitest itself refuses `only` where CI is set.
-    const env = { ...process.env, CI: '', PUTNEXT_TEST_COUNTS: join(cwd, 'counts.json') }
-    await new Promise(settle => execFile(process.execPath, args, { cwd, env }, settle))
-    return JSON.parse(readFileSync(env.PUTNEXT_TEST_COUNTS, 'utf8'))
-  } finally {
-    rmSync(cwd, { recursive: true })
-  }
-}
+const shortName = ({ file }: { file?: string }): string =>
+  file?.slice('test/'.length, -'.test.ts'.length) ?? ''
 
-describe('a run of tests', () => {
-  let counts: Counts
-  const failuresOf = (...files: string[]): Counts => ({
-    ...counts,
-    failures: counts.failures.filter(({ name }) => files.includes(name.split('.')[0]!)),
-  })
-  beforeAll(async () => void (counts = await runVitest()))
-
-  it('counts as passed only what was right at once', () => {
-    const failed = counts.failures.map(({ name }) => name.split('.')[0]).sort()
-    expect(failed).toEqual(['hangs', 'hook', 'only', 'quoted', 'retried', 'waits', 'wrong'])
-    expect(counts.passed).toBe(1)
-    expect(counts.files.filter(file => file.isWhole).map(file => file.name)).toEqual(['right.test.js'])
-    expect(counts.skipped).toContainEqual({ name: 'lacks.test.js > lacks', reason: 'not root' })
-  })
-
-  it.each(['wrong', 'quoted', 'retried', 'hook'])('tries nothing again beside the failure "%s"', file => {
-    expect(secondTriesOf(failuresOf(file))).toEqual([])
-    expect(secondTriesOf(failuresOf(file, 'hangs'))).toEqual([])
-  })
-
-  it.each(['hangs', 'waits'])('gives the time-out "%s" a second try', file => {
-    expect(secondTriesOf(failuresOf(file))).toEqual([expect.stringMatching(` run ${file}.test.js$`)])
-  })
-
-  it('does not take a second try for passed that skipped the case', () => {
-    const first = failuresOf('hangs')
-    const second = { ...sumOf([]), passed: 1 }
-    const skipped = [{ name: 'hangs.test.js > hangs', reason: 'the port is taken' }]
-    expect(hasPassedAgain(first, second)).toBe(true)
-    expect(hasPassedAgain(first, { ...second, skipped })).toBe(false)
-    expect(hasPassedAgain(first, { ...second, passed: 0 })).toBe(false)
-    expect(hasPassedAgain(first, { ...second, failures: first.failures })).toBe(false)
-  })
-
-  it('fails if a file did not run, or keeps all its cases for a release', () => {
-    const all = ['right', 'lacks', 'held', 'forgotten'].map(name => `${name}.test.js`)
-    expect(findLeftOut(all, counts).map(({ name }) => name.split('.')[0])).toEqual(['held', 'forgotten'])
-  })
-
-  it('fails if a file ran twice on one version of Node', () => {
-    const file = counts.files[0]!
-    expect(findRunTwice([...counts.files, { ...file, node: 99 }])).toEqual([])
-    expect(findRunTwice([...counts.files, file, file]).map(({ name }) => name)).toEqual([
-      `${file.name} ran twice on Node ${process.versions.node.split('.')[0]}`,
-    ])
-  })
-
-  it('leaves a file with a skipped case to --rest, unless the first run had all peers', () => {
-    const files = counts.files.filter(({ name }) => name === 'lacks.test.js')
-    const run = { ...NOTHING_DONE, files, skipped: counts.skipped }
-    expect(finishedPartOf(run)).toMatchObject({ files: [], skipped: [] })
-    expect(finishedPartOf({ ...run, isOnce: true })).toMatchObject({
-      files: [{ passed: 0 }],
-      skipped: counts.skipped,
-    })
-  })
-})
-
-it('the last lines say why a test failed, since CI may keep no others', () => {
-  const counts = { ...sumOf([]), failures: [{ name: 'a > b', why: 'expected 662 to be 0', again: 'run a' }] }
-  expect(closingLines([{ stage: SETUP, seconds: 1, counts }])[0]).toBe(
-    'FAILED: a > b\n  expected 662 to be 0\n  again: run a',
+it('passes only what was right at once, stops a file at its first time-out, and says what to rerun', () => {
+  const { status, report, summary } = runTests(
+    {
+      right: `it('right', () => void spawnSync(process.execPath, ['-e', 'while (process.cpuUsage().user < 3e5);']))`,
+      wrong: `it('wrong', () => expect(662).toBe(0))`,
+      quoted: `it('quoted', () => expect.fail('Test timed out in 5ms'))`,
+      retried: `let n = 0; it('retried', { retry: 1 }, () => expect(n++).toBe(1))`,
+      hangs: `it('hangs', { timeout: 5 }, () => new Promise(() => {})); it('next', () => {})
+        describe('later', () => { beforeAll(() => { throw new Error('ran') }); it('never', () => {}) })`,
+      waits: `describe('lab', () => { beforeAll(() => until(() => false, 'a lab', 5)); it('in it', () => {}) })
+        it('next', () => {})`,
+      hook: `describe('hook', () => { beforeAll(() => { throw new Error('no lab') }); it('never', () => {}) })`,
+      only: `it.only('only', () => {}); it('other', () => expect(662).toBe(0))`,
+      lacks: `it('lacks', ({ skip }) => skip('not root')); describe.skip('a [skipped: not root]', () => it('b', () => {}))`,
+      held: `it.skip('held [skipped: only with --release]', () => {})`,
+    },
+    { PUTNEXT_TEST_SEED: '77' },
   )
+  const failed = ['hangs', 'held', 'hook', 'only', 'quoted', 'retried', 'waits', 'wrong']
+  expect(report.failures.map(shortName).sort()).toEqual(failed)
+  expect(
+    report.failures
+      .filter(({ isTimeout }) => isTimeout)
+      .map(shortName)
+      .sort(),
+  ).toEqual(['hangs', 'waits'])
+  expect(
+    report.skipped
+      .filter(({ reason }) => reason === AFTER_TIMEOUT)
+      .map(({ name }) => name)
+      .sort(),
+  ).toEqual(['test/hangs.test.ts > later > never', 'test/hangs.test.ts > next', 'test/waits.test.ts > next'])
+  expect(summary).toContain('skipped 2 tests in test/lacks.test.ts: not root\n')
+  expect(summary).toMatch(/test\/wrong.test.ts > wrong\n {2}expected 662 to be \+0/)
+  expect(summary).toMatch(/\nsecond tries: none\n1 passed, 8 failed, \d+ skipped\n$/)
+  const [, rerun = ''] = /^ {2}PUTNEXT_TEST_SEED=77 .*scripts\/test (.*)/m.exec(summary) ?? []
+  expect(
+    rerun
+      .split(' ')
+      .map(file => shortName({ file }))
+      .sort(),
+  ).toEqual(failed)
+  if (process.platform === 'linux')
+    expect(report.files.find(({ name }) => name.includes('right'))?.cpu).toBeGreaterThan(0.25)
+  expect(status).toBe(1)
 })
 
-it('the last lines name and count the second tries', () => {
-  const counts = { ...sumOf([]), passed: 7 }
-  expect(closingLines([{ stage: SETUP, seconds: 1, counts, secondTries: ['a > b'] }])).toEqual([
-    'timed out, and passed at its second try: a > b',
-    'second tries: 1',
-    '7 passed, 0 failed, 0 skipped',
+it('runs a file again after a time-out, to its end, and counts that test apart', () => {
+  const { status, summary } = runTests({
+    once: `it('first', () => {})
+      it('slow', () => until(() => existsSync('seen'), 'an answer', 5).finally(() => writeFileSync('seen', '')))
+      it('last', () => {})`,
+  })
+  expect(summary).toContain('timed out, and passed at its second try: test/once.test.ts > slow\n')
+  expect(summary).toMatch(/\nsecond tries: 1\n2 passed, 0 failed, 0 skipped\n$/)
+  expect(status).toBe(0)
+})
+
+const timeoutIn = (file: string) => ({ name: `${file} > slow`, file, isTimeout: true })
+
+it('tries nothing again beside a wrong value, or if many files timed out', () => {
+  const triesOf = (...failures: { name: string }[]) => secondTriesOf({ ...sumOf([]), failures })
+  expect(triesOf(timeoutIn('a'), timeoutIn('b'))).toEqual(['a', 'b'])
+  expect(triesOf(timeoutIn('a'), { name: 'wrong' })).toEqual([])
+  expect(triesOf(...['a', 'b', 'c', 'd'].map(timeoutIn))).toEqual([])
+})
+
+it('a second try has not passed if it skipped the case, ran nothing, or failed in a later case', () => {
+  const first = { ...sumOf([]), failures: [timeoutIn('a')] }
+  const files = [{ name: 'a', node: 24, passed: 1, cpu: 1, wall: 1 }]
+  const failuresAfter = (second: object) =>
+    withSecondTry(first, 'a', { ...sumOf([]), files, ...second }).failures.map(({ name }) => name)
+  expect(failuresAfter({})).toEqual([])
+  expect(failuresAfter({ skipped: [{ name: 'a > slow', file: 'a', reason: 'port taken' }] })).toEqual([
+    'a > slow',
+  ])
+  expect(failuresAfter({ files: [] })).toEqual(['a > slow'])
+  expect(failuresAfter({ failures: [timeoutIn('a')] })).toEqual(['a > slow'])
+  expect(failuresAfter({ failures: [{ name: 'a > last', file: 'a' }] })).toEqual(['a > slow', 'a > last'])
+})
+
+it('groups skipped tests by reason, in a few lines', () => {
+  const skip = (file: string, reason: string) => ({ name: `${file} > x`, file, reason })
+  const rare = Array.from({ length: 20 }, (_, at) => skip('c', `no program ${at}`))
+  const lines = skippedLines([...rare, skip('a', 'no IPv6'), skip('a', 'no IPv6'), skip('b', 'no IPv6')])
+  expect(lines).toHaveLength(8)
+  expect([lines[0], lines[7]]).toEqual([
+    'skipped 3 tests in 2 files: no IPv6',
+    'skipped 14 tests in c: 14 other reasons',
   ])
 })

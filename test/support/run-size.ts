@@ -2,17 +2,9 @@
  * How much of its seeds and sizes a test takes. `scripts/test` says which run this is; vitest alone runs as `--all` does.
  * Every case runs in CI. A release check only repeats it, makes it larger, plants more mistakes, or boots a machine.
  */
-const SIZE = process.env['PUTNEXT_TEST_SIZE'] ?? 'all'
-const IS_RELEASE = SIZE === 'release'
+import { RUN_SEED } from './seed.ts'
 
-/** In CI, plain `scripts/test` takes the seeds of `--all`, so that its files need not run again. */
-const HAS_FEW_SEEDS = SIZE === 'short' && process.env['PUTNEXT_TEST_ONCE'] !== '1'
-
-/** Number of seeds of a campaign in plain `scripts/test`. */
-const FEW_SEEDS = 2
-
-/** First of the seeds that no earlier release check had. `scripts/test --release` draws and prints it. */
-const NEW_SEED = Number(process.env['PUTNEXT_TEST_NEW_SEED'] ?? Number.NaN)
+const IS_RELEASE = process.env['PUTNEXT_TEST_SIZE'] === 'release'
 
 const range = (first: number, length: number): number[] => Array.from({ length }, (_, at) => first + at)
 
@@ -24,12 +16,11 @@ export const sized = (usual: number, atRelease: number): number => (IS_RELEASE ?
 
 /**
  * @param count - number of fixed seeds in a release check, which adds a tenth of new ones
- * @param few - most seeds in plain `scripts/test`
  * @returns the seeds of this run, from 1 on
  */
-export function seedsOf(count: number, few = FEW_SEEDS): number[] {
-  const fixed = range(1, HAS_FEW_SEEDS ? Math.min(few, repeats(count)) : repeats(count))
-  return IS_RELEASE && NEW_SEED > 0 ? [...fixed, ...range(NEW_SEED, Math.ceil(count / 10))] : fixed
+export function seedsOf(count: number): number[] {
+  const fixed = range(1, repeats(count))
+  return IS_RELEASE ? [...fixed, ...range(count + RUN_SEED, Math.ceil(count / 10))] : fixed
 }
 
 /** The reason to skip a whole boot in QEMU, or a repetition at a larger size; '' in a release check. */

@@ -1,21 +1,11 @@
-// Which test files run how. `scripts/test --all` runs every file; these lists only say where and in which order.
+// The kinds of test files. `scripts/test --all` runs every file; these lists only say where.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { filesUnder } from '../check/source-text.mjs'
 
 /** @param {string} root of the clone @returns {string[]} */
 export const testFilesOf = root =>
   ['src', 'test'].flatMap(folder => filesUnder(root, folder, /\.test\.[cm]?[jt]sx?$/))
-
-/** Files with a process of their own: V8 optimizes best for long campaigns there, and some measure its heap or count its steps. */
-export const CAMPAIGNS = [
-  'src/lab/sim/{soak,script,share}/*.test.ts',
-  'src/stack/inet/tcp/transfer.test.ts',
-  'src/stack/inet/{ip/fragments/reassembly-limits,tcp/hostile,tcp/receive/reassembly,tcp/recover/sack}.test.ts',
-  'test/{campaigns,conformance,hostile}/*.test.ts',
-  'test/rpc/{at-most-once,hostile,overload}.test.ts',
-  'test/store/raft/*.test.ts',
-]
 
 /** Folders whose tests pass without the distributed layer. */
 export const CORE = [
@@ -64,22 +54,35 @@ export const INTERNALS = [
   'src/stack/host/file/times.',
 ]
 
-/** The longest of those. CI runs them on 22, 24 and 26; it spends Node 20's share of time on plain `scripts/test`. */
-export const NOT_ON_20 = [
-  'test/processors/programs.test.ts',
-  ...['guide', 'known-bugs', 'repeat'].map(name => `test/simulate/${name}.test.ts`),
-]
-
-/** Files that talk to the kernel or to other people's programs. Each gets a network of its own. */
-export const INTEROP = ['test/{interop,page,lab,gateway}/**/*.test.ts']
-
 /** A hundred nodes restart in one process, in real time. With a small share of a processor their connections time out. */
 export const ALONE = ['test/interop/guide/hundred-nodes.test.ts']
 
 const INSTALLERS = 'test/interop/package/installers.test.ts'
 
 /** They need the package registry, which a network of its own does not reach. */
-export const INSTALL = ['test/interop/package/install.test.ts', INSTALLERS]
+const INSTALL = ['test/interop/package/install.test.ts', INSTALLERS]
+
+/** Folders whose tests talk to the kernel or to other people's programs. Each file gets a network of its own. */
+const INTEROP = ['test/interop', 'test/page', 'test/lab', 'test/gateway']
+
+/** The files of each project of vitest. */
+export const PATTERNS = {
+  unit: {
+    include: ['{src,test}/**/*.test.ts'],
+    exclude: ['**/node_modules/**', ...INTEROP.map(folder => `${folder}/**`)],
+  },
+  interop: { include: INTEROP.map(folder => `${folder}/**/*.test.ts`), exclude: INSTALL },
+  install: { include: INSTALL, exclude: [] },
+}
+
+/** @param {string} file @returns {keyof typeof PATTERNS} */
+export function projectOf(file) {
+  if (INSTALL.includes(file)) return 'install'
+  return INTEROP.some(folder => file.startsWith(`${folder}/`)) ? 'interop' : 'unit'
+}
+
+/** Whether a test file may run the programs of test/packages. @param {string} file */
+export const runsPrograms = file => /^test\/(interop|simulate)\//.test(file)
 
 /**
  * Files that only boot Linux in QEMU or an earlier release, try every installer, or repeat a lab at full size. Only
@@ -92,8 +95,3 @@ export const BOOTS = [
   'test/lab/size.test.ts',
   INSTALLERS,
 ]
-
-/** Files that plain `scripts/test` leaves to `--all`, because each needs more than a few seconds of a processor. */
-export const LONG = readFileSync(new URL('../../../test/long-files.txt', import.meta.url), 'utf8')
-  .split('\n')
-  .filter(line => line !== '' && !line.startsWith('#'))

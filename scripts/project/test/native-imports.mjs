@@ -1,6 +1,6 @@
-// Lets Node itself import our TypeScript in tests; vitest transforms only the test files. Its transformation turns each use of an
-// import into a call of a getter, which takes half of the time of a simulation.
-// This file is a set-up file of vitest, and the module of hooks that it registers.
+// Lets Node import our TypeScript: in the workers of fast.config.mjs, and in programs that are started with
+// `--import` of this file. Node 20 cannot do that by itself, and Node 22 lacks `using`.
+// This file is also the module of hooks that it registers.
 
 import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 const read = path => JSON.parse(readFileSync(new URL(path, import.meta.url), 'utf8'))
 
 /** Major version of the oldest Node that Putnext supports. An older one is pinned only to see it refused. */
-const OLDEST = Number(/\d+/.exec(read('../../../package.json').engines.node))
+export const OLDEST_NODE = Number(/\d+/.exec(read('../../../package.json').engines.node))
 
 /** @type {Readonly<Record<string, string>>} */
 const pins = read('../../peers/package.json').optionalDependencies
@@ -16,7 +16,7 @@ export const PINNED_NODES = new Map(
   Object.values(pins)
     .map(pin => pin.slice(pin.lastIndexOf('@') + 1))
     .map(release => /** @type {const} */ ([Number.parseInt(release, 10), release]))
-    .filter(([major]) => major >= OLDEST),
+    .filter(([major]) => major >= OLDEST_NODE),
 )
 
 /** Major version of the Node that runs this process. */

@@ -2,22 +2,28 @@
 
 import { spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
+import { findLeftOut, secondTriesOf, sumOf, withSecondTry } from './verdict.mjs'
 
 /**
  * @typedef {import('./stages.mjs').Stage} Stage
- * @typedef {import('./vitest-counts.mjs').Counts} Counts
- * @typedef {{ stage: Stage, seconds: number, counts: Counts, secondTries?: readonly string[] }} Outcome
+ * @typedef {import('./verdict.mjs').Counts} Counts
+ * @typedef {{ stage: Stage, seconds: number, counts: Counts }} Outcome
  */
 
 export const FOLDER = 'build/test'
 
+/** Time between two lines of progress from a stage that writes to its log, in ms. */
+const PROGRESS_MS = 60_000
+
+/** Lines of a failed stage's output that the summary repeats. */
+const REASON_LINES = 8
+
 /**
- * Stages at once. A short run takes one more than processors, so that its checks run beside the tests. In a longer run
- * each stage has two workers, and a further stage would only slow down the tests that run in real time.
+ * Stages at once. Each stage of tests has a worker for each core, so a third would only slow down the tests that run in
+ * real time. A short run has just one such stage, and its checks run beside it.
  */
-const atOnce = () => availableParallelism() + (process.env['PUTNEXT_TEST_SIZE'] === 'short' ? 1 : 0)
+const atOnce = () => (process.env['PUTNEXT_TEST_SIZE'] === 'short' ? 3 : 2)
 
 /** Longest time of a stage, in minutes, so that one that hangs fails. It is above what a machine under load needs. */
 const limitMinutes = () => (process.env['PUTNEXT_TEST_SIZE'] === 'release' ? 600 : 80)
@@ -31,14 +37,21 @@ const end = child => void (child.pid && process.kill(-child.pid))
 export const endStages = () => running.forEach(end)
 
 /** @param {Stage} stage */
-export const logOf = ({ name }) => resolve(FOLDER, `${name}.log`)
+const logOf = ({ name }) => resolve(FOLDER, `${name}.log`)
 
-/** @param {Stage} stage @param {string} countsPath @param {number | 'inherit'} output @returns {Promise<string>} what is wrong */
-function run({ command: [program = '', ...args], usesRegistry }, countsPath, output) {
+/** @param {Stage} stage */
+const countsOf = ({ name }) => resolve(FOLDER, `${name}.jsonl`)
+
+/** @param {string} path */
+const readIfThere = path => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+
+/** @param {Stage} stage @param {number | 'inherit'} output @returns {Promise<string>} what is wrong */
+function run(stage, output) {
+  const [program = '', ...args] = [...stage.command, ...(stage.files ?? [])]
   /** @type {NodeJS.ProcessEnv} */
-  const env = { ...process.env, PUTNEXT_TEST_COUNTS: countsPath }
+  const env = { ...process.env, PUTNEXT_TEST_COUNTS: countsOf(stage) }
   // With this set, Node 20 parses all root certificates at each start: 70 ms for each of thousands of processes.
-  if (!usesRegistry) delete env['NODE_EXTRA_CA_CERTS']
+  if (!stage.usesRegistry) delete env['NODE_EXTRA_CA_CERTS']
   return new Promise(settle => {
     const child = spawn(program, args, { stdio: ['ignore', output, output], env, detached: true })
     running.add(child)
@@ -58,46 +71,70 @@ function run({ command: [program = '', ...args], usesRegistry }, countsPath, out
   })
 }
 
-/** @param {Stage} stage @param {string} path @param {string} wrong @returns {Counts} */
-function readCounts({ name, command, counts }, path, wrong) {
-  /** @type {Counts} */
-  const counted =
-    counts && existsSync(path)
-      ? JSON.parse(readFileSync(path, 'utf8'))
-      : { passed: 0, failures: [], skipped: [], files: [] }
-  if (counts && !existsSync(path)) wrong ||= 'it left no counts'
-  // A stage that fails without a failed test is one failure, too.
-  if (wrong !== '' && counted.failures.length === 0)
-    counted.failures.push({
-      name: `${name}: ${wrong}`,
-      again: counts ? `scripts/test --all ${name}` : command.join(' '),
-    })
-  return counted
+/** The last line may still be incomplete. @param {Stage} stage @returns {Counts} */
+const readCounts = stage =>
+  sumOf(
+    readIfThere(countsOf(stage))
+      .split('\n')
+      .slice(0, -1)
+      .map(line => JSON.parse(line)),
+  )
+
+/** @param {Stage} stage */
+function printProgress(stage) {
+  const { files, failures } = readCounts(stage)
+  const failed = [...new Set(failures.map(({ file }) => file))]
+  const first = failed.length > 0 ? `; ${failed.length} failed, first ${failed[0]}` : ''
+  console.log(`${stage.name}: ${files.length} of ${stage.files?.length} files${first}`)
+}
+
+/** @param {Stage} stage @param {string} wrong how its process ended, if not well @returns {Counts} */
+function judge(stage, wrong) {
+  const counts = readCounts(stage)
+  const leftOut = findLeftOut(stage.files ?? [], counts)
+  // A stage that fails without a failed test, or breaks off, is one failure.
+  if (wrong !== '' && (counts.failures.length === 0 || counts.files.length < (stage.files?.length ?? 0))) {
+    const lines = readIfThere(logOf(stage)).split('\n')
+    const from = Math.max(
+      0,
+      lines.findIndex(line => /fail|error/i.test(line)),
+    )
+    const why = lines
+      .slice(from, from + REASON_LINES)
+      .join('\n')
+      .trim()
+    counts.failures.push({ name: `${stage.name}: ${wrong}`, why })
+  } else
+    counts.failures.push(...leftOut.map(failure => ({ ...failure, ...(stage.node && { node: stage.node }) })))
+  return counts
 }
 
 /** @param {Stage} stage @param {boolean} isLive it writes as it goes, not into its log @returns {Promise<Outcome>} */
 export async function runStage(stage, isLive) {
   const { name, title } = stage
   console.log(isLive ? `\n=== ${name}: ${title}` : `${name} begins; it writes to ${FOLDER}/${name}.log`)
-  const countsPath = resolve(FOLDER, `${name}.json`)
   mkdirSync(FOLDER, { recursive: true })
-  for (const path of [countsPath, logOf(stage)]) rmSync(path, { force: true })
+  for (const path of [countsOf(stage), logOf(stage)]) rmSync(path, { force: true })
   const start = performance.now()
   const output = isLive ? 'inherit' : openSync(logOf(stage), 'w')
-  const wrong = await run(stage, countsPath, output)
+  const progress = !isLive && stage.files ? setInterval(printProgress, PROGRESS_MS, stage) : undefined
+  const wrong = await run(stage, output)
+  clearInterval(progress)
   if (output !== 'inherit') closeSync(output)
   const seconds = (performance.now() - start) / 1_000
-  const counts = readCounts(stage, countsPath, wrong)
-  const isOk = counts.failures.length === 0
-  if (isOk) printLog(stage)
-  console.log(`--- ${name}: ${isOk ? 'ok' : 'FAILED'} in ${seconds.toFixed(1)} s`)
+  const counts = judge(stage, wrong)
+  if (!isLive) process.stdout.write(`\n=== ${name}: ${title}\n${readIfThere(logOf(stage))}`)
+  console.log(`--- ${name}: ${counts.failures.length === 0 ? 'ok' : 'FAILED'} in ${seconds.toFixed(1)} s`)
   return { stage, seconds, counts }
 }
 
-/** @param {Stage} stage */
-export function printLog(stage) {
-  if (existsSync(logOf(stage)))
-    process.stdout.write(`\n=== ${stage.name}: ${stage.title}\n${readFileSync(logOf(stage), 'utf8')}`)
+/** @param {Outcome} outcome */
+async function tryTimeoutsAgain(outcome) {
+  const { stage } = outcome
+  for (const file of secondTriesOf(outcome.counts)) {
+    const second = await runStage({ ...stage, name: `${stage.name}-again`, title: file, files: [file] }, true)
+    outcome.counts = withSecondTry(outcome.counts, file, second.counts)
+  }
 }
 
 /** Runs all stages, even if one fails. @param {readonly Stage[]} stages @returns {Promise<Outcome[]>} */
@@ -112,5 +149,6 @@ export async function runStages(stages) {
   const together = stages.filter(stage => !stage.isAlone)
   await Promise.all(Array.from({ length: atOnce() }, () => work(together)))
   await work(stages.filter(stage => stage.isAlone))
+  for (const outcome of outcomes) await tryTimeoutsAgain(outcome)
   return outcomes
 }

@@ -2,7 +2,8 @@
 // tests then end the run, since they keep the processors busy without help.
 
 import { COMPILER_ENVIRONMENT } from '../build/types.mjs'
-import { CORE } from './files.mjs'
+import { ALONE, CORE, INTERNALS, projectOf } from './files.mjs'
+import { OLDEST_NODE, PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 
 /**
  * @typedef {'short' | 'all' | 'release'} Size plain scripts/test, --all, or --release
@@ -15,7 +16,8 @@ import { CORE } from './files.mjs'
  * @property {boolean} [isAlone] it runs after all others, with the machine to itself
  * @property {boolean} [isByName] it runs only if it is named, since other stages have its tests
  * @property {boolean} [usesRegistry] it fetches npm packages
- * @property {boolean} [counts] it has tests, which are counted
+ * @property {readonly string[]} [files] the test files that it runs and counts; they follow its command
+ * @property {number} [node] the major version of Node, if it is not this one
  */
 
 /** @type {readonly Size[]} */
@@ -30,8 +32,25 @@ export const COUNTED = [
   '--reporter=./scripts/project/test/vitest-counts.mjs',
 ]
 
-/** @param {string} project */
-const vitest = project => ['node_modules/.bin/vitest', 'run', `--project=${project}`, ...COUNTED]
+const VITEST = [
+  'node_modules/vitest/vitest.mjs',
+  'run',
+  '--config=scripts/project/test/fast.config.mjs',
+  ...COUNTED,
+]
+
+/** @param {readonly string[]} files @param {(file: string) => boolean} isWanted */
+const tests = (files, isWanted) => ({ command: [node, ...VITEST], files: files.filter(isWanted) })
+
+/** A version that is not installed is a failure. @param {number} major @param {readonly string[]} files @returns {Stage} */
+const onNode = (major, files) => ({
+  name: `node-${major}`,
+  title: `sockets, TLS, simulations and loaders on Node ${major}`,
+  command: ['scripts/on-node', String(major), 'node', ...VITEST],
+  files: files.filter(file => INTERNALS.some(start => file.startsWith(start))),
+  from: 'all',
+  node: major,
+})
 
 /** @param {string} name @param {string} title @returns {Stage} */
 const check = (name, title) => ({ name, title, command: [node, `scripts/check-${name}.mjs`], from: 'short' })
@@ -54,36 +73,34 @@ export const ADDONS = {
   usesRegistry: true,
 }
 
-/** @param {Size} size @returns {Stage[]} the stages of all sizes, as a run of this size has them */
-export const stagesAt = size => [
+/**
+ * @param {{ size: Size, seed: number }} run
+ * @param {readonly string[]} files the test files of the run
+ * @param {readonly string[]} [later] those for the versions of Node on which CI does not run plain scripts/test
+ * @returns {Stage[]} the stages of all sizes, as a run of this size has them
+ */
+export const stagesAt = ({ size, seed }, files, later = files) => [
   {
     name: 'interop',
     title: 'tests with the kernel and real tools; labs in namespaces; the guides',
-    command: vitest('interop'),
+    ...tests(files, file => projectOf(file) === 'interop' && !ALONE.includes(file)),
     from: 'all',
-    counts: true,
   },
-  {
-    name: 'nodes',
-    title: 'sockets, TLS, simulations and loaders on the other pinned versions of Node',
-    command: [node, 'scripts/project/test/on-nodes.mjs'],
-    from: 'all',
-    counts: true,
-  },
+  ...[...PINNED_NODES.keys()]
+    .filter(major => major !== THIS_NODE)
+    .map(major => onNode(major, major === OLDEST_NODE ? files : later)),
   {
     name: 'unit',
     title: 'unit tests and campaigns',
-    command: vitest('unit*'),
+    ...tests(files, file => projectOf(file) === 'unit'),
     from: 'short',
-    counts: true,
   },
   {
     name: 'core',
     title: 'the unit tests and campaigns that need no distributed layer',
-    command: [...vitest('unit*'), ...CORE.map(folder => `${folder}/`)],
+    ...tests(files, file => CORE.some(folder => file.startsWith(`${folder}/`))),
     from: 'all',
     isByName: true,
-    counts: true,
   },
   { name: 'lint', title: 'format and lint', command: ['npm', 'run', '--silent', 'lint'], from: 'short' },
   {
@@ -101,16 +118,14 @@ export const stagesAt = size => [
   {
     name: 'install',
     title: 'the installed package',
-    command: vitest('install'),
+    ...tests(files, file => projectOf(file) === 'install'),
     from: 'all',
     usesRegistry: true,
-    counts: true,
   },
   {
     name: 'fuzz',
-    title: 'fuzzing: the kept inputs and one fixed seed; with --release a new seed, 10 s for each parser',
-    // A new seed may find an old fault, which is no reason to refuse this commit.
-    command: ['scripts/fuzz', ...(size === 'release' ? ['--seconds=10'] : ['--seed=1', '--seconds=0.2'])],
+    title: 'fuzzing: the kept inputs, and new ones from the seed; with --release 10 s for each parser',
+    command: ['scripts/fuzz', `--seed=${seed}`, `--seconds=${size === 'release' ? 10 : 0.2}`],
     from: 'all',
   },
   {
@@ -122,10 +137,15 @@ export const stagesAt = size => [
   {
     name: 'hundred',
     title: 'the guide to a hundred nodes, with the machine to itself',
-    command: vitest('hundred'),
+    ...tests(files, file => ALONE.includes(file)),
     from: 'all',
     isAlone: true,
-    counts: true,
+  },
+  {
+    name: 'elsewhere',
+    title: "the README's two commands on imitations of other people's machines",
+    command: ['scripts/project/elsewhere/run'],
+    from: 'release',
   },
   {
     name: 'nfs-vm',

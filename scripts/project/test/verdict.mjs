@@ -1,11 +1,20 @@
-// Decides whether a run of scripts/test is green, and writes the last lines that say so. No I/O.
+// Decides whether a run of scripts/test is green. No I/O.
 
 import { BOOTS } from './files.mjs'
 
 /**
- * @typedef {import('./stage.mjs').Outcome} Outcome
- * @typedef {import('./vitest-counts.mjs').Counts} Counts
- * @typedef {Counts['failures'][number]} Failure
+ * @typedef {object} Failure
+ * @property {string} name
+ * @property {string} [why]
+ * @property {string} [file] the test file, if the failure belongs to one
+ * @property {number} [node] the major version of Node that ran the file
+ * @property {boolean} [isTimeout]
+ *
+ * @typedef {object} Counts
+ * @property {Failure[]} failures
+ * @property {{ name: string, file: string, reason: string }[]} skipped
+ * @property {(import('./times.mjs').FileTimes & { node: number, passed: number })[]} files
+ * @property {string[]} secondTries the tests that timed out and then passed. They do not count as passed
  */
 
 /** Most files of a stage that get a second try: more have a common cause. */
@@ -14,82 +23,80 @@ const SECOND_TRIES_MAX = 3
 /** The limits of vitest, and that of `until` in test/support. An assertion that only quotes these words is no time-out. */
 const TIMEOUT = /^(?:(?:Test|Hook) timed out in \d+ms\b|[^\n]* did not come true in \d+ ms$)/
 
+/** The reason to skip the rest of a file. */
+export const AFTER_TIMEOUT = 'an earlier test of the file timed out'
+
 /** @param {readonly { name?: string | undefined, message: string }[]} errors those of one failed test */
 export const isTimeout = errors =>
   errors.length > 0 && errors.every(({ name, message }) => name !== 'AssertionError' && TIMEOUT.test(message))
 
-/**
- * A wrong value is never tried again, and neither is anything else of a stage that has one.
- * @param {Counts} counts
- * @returns {string[]} the commands that get a second try
- */
-export function secondTriesOf({ failures }) {
-  const commands = [...new Set(failures.map(({ again }) => again))]
-  return failures.every(failure => failure.isTimeout) && commands.length <= SECOND_TRIES_MAX ? commands : []
-}
-
-/**
- * A case that is skipped at its second try has not passed.
- * @param {Counts} first
- * @param {Counts} second
- */
-export const hasPassedAgain = (first, second) =>
-  second.failures.length === 0 &&
-  second.passed > 0 &&
-  !second.skipped.some(({ name }) => first.failures.some(failure => failure.name === name))
-
-/**
- * @param {readonly string[]} all the test files of the tree
- * @param {Pick<Counts, 'files' | 'skipped'>} run what a whole run has counted
- * @returns {Failure[]} the files that it did not run, or that hold all their cases back for a release
- */
-export function findLeftOut(all, { files, skipped }) {
-  const passed = new Map(files.map(file => [file.name, file.passed]))
-  /** @param {string} file */
-  const isHeldBack = file =>
-    passed.get(file) === 0 &&
-    skipped.every(
-      ({ name, reason }) => !name.startsWith(`${file} `) || `${name} ${reason}`.includes('--release'),
-    ) &&
-    skipped.some(({ name }) => name.startsWith(`${file} `))
-  return all
-    .filter(file => !passed.has(file) || (isHeldBack(file) && !BOOTS.includes(file)))
-    .map(file => ({
-      name: `${file} did not run; --all runs every test file`,
-      again: `npx vitest run ${file}`,
-    }))
-}
-
-/**
- * @param {Counts['files']} files those of all runs
- * @returns {Failure[]} the files that ran twice on one version of Node
- */
-export function findRunTwice(files) {
-  const runs = files.map(({ name, node }) => `${name} ran twice on Node ${node}`)
-  const twice = new Set(runs.filter((run, at) => runs.indexOf(run) < at))
-  return [...twice].map(name => ({ name, again: '.ci/run' }))
-}
-
 /** @param {readonly Counts[]} all @returns {Counts} */
 export const sumOf = all => ({
-  passed: all.reduce((sum, { passed }) => sum + passed, 0),
   failures: all.flatMap(({ failures }) => failures),
   skipped: all.flatMap(({ skipped }) => skipped),
   files: all.flatMap(({ files }) => files),
+  secondTries: all.flatMap(({ secondTries }) => secondTries),
 })
 
 /**
- * A test that passed at its second try is not among those that passed.
- * @param {readonly Outcome[]} outcomes
- * @returns {string[]}
+ * A wrong value is never tried again, and neither is anything else of a stage that has one.
+ * @param {Counts} counts
+ * @returns {string[]} the files that get a second try
  */
-export function closingLines(outcomes) {
-  const { passed, failures, skipped } = sumOf(outcomes.map(({ counts }) => counts))
-  const secondTries = outcomes.flatMap(outcome => outcome.secondTries ?? [])
-  return [
-    ...failures.map(({ name, why, again }) => `FAILED: ${name}\n${why ? `  ${why}\n` : ''}  again: ${again}`),
-    ...secondTries.map(name => `timed out, and passed at its second try: ${name}`),
-    `second tries: ${secondTries.length || 'none'}`,
-    `${passed} passed, ${failures.length} failed, ${skipped.length} skipped`,
-  ]
+export function secondTriesOf({ failures }) {
+  const files = [...new Set(failures.flatMap(({ file }) => file ?? []))]
+  return failures.every(failure => failure.isTimeout) && files.length <= SECOND_TRIES_MAX ? files : []
+}
+
+/**
+ * @param {Counts} first those of a stage
+ * @param {string} file one of its files, which timed out
+ * @param {Counts} second those of that file's second try
+ * @returns {Counts} with the second try in place of the first, if it has passed; else with the failures of both
+ */
+export function withSecondTry(first, file, second) {
+  const timedOut = first.failures.filter(failure => failure.file === file).map(({ name }) => name)
+  const passed = second.files[0]?.passed ?? 0
+  // A case that is skipped at its second try has not passed.
+  if (
+    second.failures.length > 0 ||
+    passed === 0 ||
+    second.skipped.some(({ name }) => timedOut.includes(name))
+  )
+    return {
+      ...first,
+      failures: [...first.failures, ...second.failures.filter(one => !timedOut.includes(one.name))],
+    }
+  const others = {
+    ...first,
+    failures: first.failures.filter(failure => failure.file !== file),
+    skipped: first.skipped.filter(test => test.file !== file),
+    files: first.files.filter(({ name }) => name !== file),
+  }
+  return sumOf([others, { ...second, secondTries: timedOut }])
+}
+
+/**
+ * @param {readonly string[]} wanted the test files that were to run
+ * @param {Counts} counts
+ * @returns {Failure[]} the files that did not run, or that hold all their cases back for a release
+ */
+export function findLeftOut(wanted, { files, skipped }) {
+  const passed = new Map(files.map(file => [file.name, file.passed]))
+  /** @param {string} file */
+  function isHeldBack(file) {
+    const reasons = skipped.filter(test => test.file === file).map(({ reason }) => reason)
+    return reasons.length > 0 && reasons.every(reason => reason.includes('--release'))
+  }
+  return wanted
+    .filter(
+      file => !passed.has(file) || (passed.get(file) === 0 && isHeldBack(file) && !BOOTS.includes(file)),
+    )
+    .map(file => ({ name: `${file} did not run`, file }))
+}
+
+/** @param {Counts['files']} files @returns {Failure[]} the files that ran twice on one version of Node */
+export function findRunTwice(files) {
+  const runs = files.map(({ name, node }) => `${name} ran twice on Node ${node}`)
+  return [...new Set(runs.filter((run, at) => runs.indexOf(run) < at))].map(name => ({ name }))
 }

@@ -1,9 +1,8 @@
 // The processes in which vitest runs test files, and the order of the files.
 
 import { fork, spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, relative } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BaseSequencer, ForksPoolWorker } from 'vitest/node'
 import { keptTimes } from './times.mjs'
@@ -12,14 +11,6 @@ import { keptTimes } from './times.mjs'
 
 const RESIDENT_MAX_MIB = 400
 const APART = fileURLToPath(new URL('apart', import.meta.url))
-
-// For worker-start.mjs. It lasts one run, since many of the programs lie in temporary folders.
-// Vitest loads this file once for each project.
-if (process.env['PUTNEXT_TEST_BYTECODE'] === undefined) {
-  const bytecode = mkdtempSync(join(tmpdir(), 'putnext-bytecode-'))
-  process.env['PUTNEXT_TEST_BYTECODE'] = bytecode
-  process.once('exit', () => rmSync(bytecode, { recursive: true, force: true, maxRetries: 3 }))
-}
 
 /**
  * Runs one file after the other until it has grown large. A process for each file would load the same modules 500 times.
@@ -81,7 +72,7 @@ export class LongestFirst extends BaseSequencer {
   async sort(files) {
     const times = keptTimes()
     const seconds = (/** @type {{ moduleId: string }} */ file) =>
-      times[relative('', file.moduleId)] ?? Number.MAX_SAFE_INTEGER
-    return files.toSorted((a, b) => b.project.name.localeCompare(a.project.name) || seconds(b) - seconds(a))
+      times.get(relative('', file.moduleId))?.wall ?? Number.MAX_SAFE_INTEGER
+    return files.toSorted((a, b) => a.project.name.localeCompare(b.project.name) || seconds(b) - seconds(a))
   }
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { seedsOf } from '../../support/run-size.ts'
 import { runCampaign } from './campaign.ts'
 
-const SEEDS = seedsOf(2_400, 100)
+const SEEDS = seedsOf(2_400)
 /** Seeds in one case, so that a case that fails says at once which part it is. */
 const PART = 100
 

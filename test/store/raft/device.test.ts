@@ -7,7 +7,7 @@ import { runCampaign } from './campaign.ts'
 import { DEVICE } from './device.ts'
 import { DeviceGroup } from './device-group.ts'
 
-const SEEDS = seedsOf(1_200, 100)
+const SEEDS = seedsOf(1_200)
 
 describe('raft with a quorum device', () => {
   it(`keeps its promises in ${SEEDS.length} campaigns`, () => {

@@ -1,0 +1,41 @@
+// The global set-up of vitest. Commands, labs and users' modules run from dist/, so it is brought up to date before any
+// test that may use it. Other tests do not wait for a build.
+
+import { spawnSync } from 'node:child_process'
+import { relative } from 'node:path'
+import { runsPrograms } from './files.mjs'
+import { mayUseBuild } from './uses-build.mjs'
+
+/** A file that dist/ or the native addon is made from. */
+const SOURCE = /^(?:src|native-shims|docs\/examples\/modules)\/.*(?<!\.test\.ts)$/
+
+/** @param {import('vitest/node').TestProject} project */
+export default function setup(project) {
+  const { vitest } = project
+  const { root } = vitest.config
+
+  /** @param {readonly string[]} tests their absolute paths */
+  function buildFor(tests) {
+    if (!tests.some(mayUseBuild)) return
+    const options = tests.some(path => runsPrograms(relative(root, path))) ? ['--tests'] : []
+    if (spawnSync('scripts/setup', options, { cwd: root, stdio: ['ignore', 2, 2] }).status !== 0)
+      throw new Error('scripts/setup failed, so dist/ is not current; its output is above')
+  }
+
+  buildFor(vitest.state.getPaths())
+  if (!vitest.config.watch) return
+
+  project.onTestsRerun(specifications => {
+    try {
+      buildFor(specifications.map(({ moduleId }) => moduleId))
+    } catch (error) {
+      // Watching goes on. A failed build leaves no dist/, so its tests cannot pass.
+      vitest.logger.error(String(error))
+    }
+  })
+  // Vitest follows imports, and does not see what a test runs from dist/.
+  vitest.vite.watcher.on('all', (_, path) => {
+    if (!SOURCE.test(relative(root, path))) return
+    for (const test of vitest.state.getPaths().filter(mayUseBuild)) vitest.watcher.onFileChange(test)
+  })
+}

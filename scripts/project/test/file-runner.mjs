@@ -1,0 +1,48 @@
+// Vitest's runner, with two additions. A file stops at its first time-out, since its later tests would mostly wait as
+// long for the same reason. And each file reports its CPU time.
+
+import { TestRunner } from 'vitest'
+import { cpuSeconds } from './cpu-time.mjs'
+import { AFTER_TIMEOUT, isTimeout } from './verdict.mjs'
+
+/** @typedef {import('vitest').RunnerTask} Task */
+
+/** @param {Task} task */
+function skipIfPending(task) {
+  if (task.result !== undefined || task.mode === 'skip' || task.mode === 'todo') return
+  if (task.type === 'test')
+    Object.assign(task, { mode: 'skip', result: { state: 'skip', note: AFTER_TIMEOUT } })
+  // A skipped suite would not report its tests, so it runs without its hooks.
+  else Object.assign(TestRunner.getSuiteHooks(task), { aroundAll: [], beforeAll: [], afterAll: [] })
+}
+
+/** @param {Task} task @returns {Task[]} it, and all tasks in it */
+const tasksOf = task => [task, ...(task.type === 'suite' ? task.tasks.flatMap(tasksOf) : [])]
+
+/** @param {Task} task one that has ended */
+function stopAfterTimeout(task) {
+  if (task.result?.errors?.some(error => isTimeout([error]))) tasksOf(task.file).forEach(skipIfPending)
+}
+
+export default class FileRunner extends TestRunner {
+  #cpuAtStart = 0
+
+  /** @override @param {string} path @param {'collect' | 'setup'} source */
+  importFile(path, source) {
+    if (source === 'collect') this.#cpuAtStart = cpuSeconds()
+    return super.importFile(path, source)
+  }
+
+  /** @override @param {Task} task */
+  onAfterRunTask(task) {
+    stopAfterTimeout(task)
+    return super.onAfterRunTask(task)
+  }
+
+  /** @override @param {import('vitest').RunnerTestSuite} suite */
+  onAfterRunSuite(suite) {
+    stopAfterTimeout(suite)
+    if (suite === suite.file) Object.assign(suite.meta, { cpuSeconds: cpuSeconds() - this.#cpuAtStart })
+    return super.onAfterRunSuite(suite)
+  }
+}

@@ -1,0 +1,76 @@
+// The last lines of scripts/test and of CI. Short logs keep only these, so they say what failed, why, and what to run.
+
+/**
+ * @typedef {import('./verdict.mjs').Counts} Counts
+ * @typedef {{ command: string, argument?: string }} Rerun a command that repeats a failure, and its last word
+ * @typedef {Omit<Counts, 'failures'> & { failures: (import('./verdict.mjs').Failure & { again: Rerun })[] }} Report
+ */
+
+/** Most reasons for skipping that get a line of their own. */
+const REASONS_MAX = 8
+
+/** Most failures of one file that are listed. */
+const FAILURES_MAX = 3
+
+/** @template T @param {readonly T[]} items @param {(item: T) => string} keyOf @returns {[string, T[]][]} */
+function groups(items, keyOf) {
+  /** @type {Map<string, T[]>} */
+  const found = new Map()
+  for (const item of items) found.set(keyOf(item), [...(found.get(keyOf(item)) ?? []), item])
+  return [...found]
+}
+
+/** @param {number} count @param {string} noun */
+const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`
+
+/** @param {string} word */
+export const quoted = word => (/^[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)
+
+/** @param {Counts['skipped']} skipped @returns {string[]} one line for each reason, the most frequent first */
+export function skippedLines(skipped) {
+  const reasons = groups(skipped, ({ reason }) => reason).sort(([, a], [, b]) => b.length - a.length)
+  const rest = reasons.length > REASONS_MAX ? reasons.splice(REASONS_MAX - 1) : []
+  if (rest.length > 0) reasons.push([`${rest.length} other reasons`, rest.flatMap(([, tests]) => tests)])
+  return reasons.map(([reason, tests]) => {
+    const files = new Set(tests.map(({ file }) => file))
+    const where = files.size === 1 ? [...files][0] : `${files.size} files`
+    return `skipped ${counted(tests.length, 'test')} in ${where}: ${reason}`
+  })
+}
+
+/** @param {readonly Rerun[]} reruns @returns {string} one line for the shell */
+export function rerunCommand(reruns) {
+  return groups(reruns, ({ command }) => command)
+    .map(([command, same]) =>
+      [command, ...new Set(same.flatMap(({ argument }) => argument ?? []).map(quoted))].join(' '),
+    )
+    .join(' && ')
+}
+
+/** @param {Report['failures']} failures */
+function failureLines(failures) {
+  return groups(failures, ({ again }) => rerunCommand([again])).flatMap(([, same]) => [
+    ...same.slice(0, FAILURES_MAX).map(({ name, node, why }) => {
+      const reason = why ? `\n${why.replace(/^/gm, '  ')}` : ''
+      return `FAILED${node === undefined ? '' : ` on Node ${node}`}: ${name}${reason}`
+    }),
+    ...(same.length > FAILURES_MAX
+      ? [`  and ${same.length - FAILURES_MAX} more in ${same[0]?.again.argument}`]
+      : []),
+  ])
+}
+
+/** @param {Report} report @returns {string[]} */
+export function closingLines({ failures, skipped, files, secondTries }) {
+  const passed = files.reduce((sum, file) => sum + file.passed, 0) - secondTries.length
+  return [
+    ...skippedLines(skipped),
+    ...secondTries.map(name => `timed out, and passed at its second try: ${name}`),
+    ...failureLines(failures),
+    ...(failures.length > 0
+      ? [`to rerun what failed:\n  ${rerunCommand(failures.map(({ again }) => again))}`]
+      : []),
+    `second tries: ${secondTries.length || 'none'}`,
+    `${passed} passed, ${failures.length} failed, ${skipped.length} skipped`,
+  ]
+}

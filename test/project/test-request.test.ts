@@ -1,0 +1,71 @@
+/** Which stages and files a command line of scripts/test selects. */
+import { expect, it } from 'vitest'
+import { OLDEST_NODE, PINNED_NODES, THIS_NODE } from '../../scripts/project/test/pinned-nodes.mjs'
+import { chooseStages, readRequest } from '../../scripts/project/test/request.mjs'
+import { readSeed } from '../../scripts/project/test/seed.mjs'
+
+const SHORT = 'test/net/short.test.ts'
+const LONG = 'test/net/long.test.ts'
+const WAITING = 'src/lab/waiting.test.ts'
+const NEW = 'src/lab/new.test.ts'
+const LAB = 'test/lab/quick.test.ts'
+const all = [SHORT, LONG, WAITING, NEW, LAB]
+const times = new Map([
+  [SHORT, { cpu: 1, wall: 1 }],
+  [LONG, { cpu: 9, wall: 9 }],
+  [WAITING, { cpu: 1, wall: 60 }],
+  [LAB, { cpu: 1, wall: 1 }],
+])
+
+/** @returns the files of each chosen stage; null for a stage without tests */
+function chosen(...args: string[]): Record<string, readonly string[] | null> {
+  const request = readRequest(args, all)
+  if (typeof request === 'string') throw new Error(request)
+  const stages = chooseStages(request, { all, times, seed: 1 })
+  return Object.fromEntries(stages.map(({ name, files }) => [name, files ?? null]))
+}
+
+const OTHER_NODES = [...PINNED_NODES.keys()].filter(major => major !== THIS_NODE)
+
+it('without a word: the checks, the demo, and the unit tests that are short or new', () => {
+  expect(chosen()).toMatchObject({ unit: [SHORT, NEW], lint: null, types: null, demo: null })
+  expect(Object.values(chosen()).flatMap(files => files ?? [])).toEqual([SHORT, NEW])
+})
+
+it("--all has every file, and those of Node's internals on the other versions", () => {
+  expect(chosen('--all')).toMatchObject({
+    unit: [SHORT, LONG, WAITING, NEW],
+    interop: [LAB],
+    ...Object.fromEntries(OTHER_NODES.map(major => [`node-${major}`, [SHORT, LONG]])),
+  })
+})
+
+it('--rest has all that --all has and the plain run has not', () => {
+  const [plain, rest] = [chosen(), chosen('--rest')]
+  expect([...new Set(Object.keys({ ...plain, ...rest }))].sort()).toEqual(Object.keys(chosen('--all')).sort())
+  expect(Object.keys(rest).filter(name => name in plain)).toEqual(['unit'])
+  expect(rest).toMatchObject({ unit: [LONG, WAITING], interop: [LAB] })
+  for (const major of OTHER_NODES)
+    expect(rest[`node-${major}`]).toEqual(major === OLDEST_NODE ? [LONG] : [SHORT, LONG])
+})
+
+it('named files and folders run once, whatever their size, beside named stages', () => {
+  expect(chosen(`./${LONG}`)).toEqual({ unit: [LONG] })
+  expect(chosen('src/lab/', LAB, 'lint')).toEqual({ interop: [LAB], unit: [WAITING, NEW], lint: null })
+  expect(chosen('unit', LONG, SHORT)).toEqual({ unit: [SHORT, NEW, LONG] })
+})
+
+it.each([
+  [['src/la'], 'src/la is no stage, no test file and no folder with tests'],
+  [['--coverage'], 'npm run coverage'],
+  [['-t', 'x'], 'npx vitest'],
+  [['--all', '--release'], 'exclude each other'],
+])('refuses %j', (args, message) => {
+  expect(readRequest(args, all)).toContain(message)
+})
+
+it('reads a seed, and refuses what is none', () => {
+  expect([undefined, '', '77'].map(readSeed)).toEqual([1, 1, 77])
+  for (const text of ['x', '0', '1.5', '-1', '1e3', '9999999999'])
+    expect(readSeed(text)).toContain(`not "${text}"`)
+})

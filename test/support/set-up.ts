@@ -1,0 +1,17 @@
+/** Runs before each test file. */
+import { relative } from 'node:path'
+import fc from 'fast-check'
+import { beforeEach, expect } from 'vitest'
+import { RUN_SEED, restartRandom } from './seed.ts'
+
+const file = relative('', expect.getState().testPath ?? '')
+
+// Tests get their plug-ins as programs do from the entry points. The lowest floor has none, and starts faster without.
+if (!file.startsWith('src/stack/')) {
+  await import('../../src/entry/tool-plugins.ts')
+  await import('../../src/entry/with-plugins.ts')
+}
+
+fc.configureGlobal({ seed: RUN_SEED })
+restartRandom(file)
+beforeEach(({ task }) => restartRandom(task.fullName))
