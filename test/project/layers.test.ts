@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { checkLayers } from '../../scripts/check-layers.mjs'
+import { checkLayers } from '../../scripts/project/check/check-layers.mjs'
 import { findCircles } from '../../scripts/project/check/circles.mjs'
 import { ROOT, Tree } from './tree.ts'
 

@@ -1,12 +1,12 @@
 // Checks that the folders under src import only what their floor allows, and only through doors, and that no files import
-// each other in a circle. Type-only imports count: they too tie files together. Usage: node scripts/check-layers.mjs [ROOT]
+// each other in a circle. Type-only imports count: they too tie files together. Usage: node scripts/project/check/check-layers.mjs [ROOT]
 
 import { posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildInputs } from './project/build/inputs.mjs'
-import { findCircles } from './project/check/circles.mjs'
-import { checkDoors } from './project/check/doors.mjs'
-import { codeOnly, filesUnder, importsOf, isMain, readSource, report } from './project/check/source-text.mjs'
+import { buildInputs } from '../build/inputs.mjs'
+import { findCircles } from './circles.mjs'
+import { checkDoors } from './doors.mjs'
+import { codeOnly, filesUnder, importsOf, isMain, readSource, report } from './source-text.mjs'
 
 /** @param {string} floor @param {string} names @returns {string[]} */
 const on = (floor, names) => names.split(' ').map(name => posix.join(floor, name))
@@ -168,7 +168,7 @@ const MAY_USE_TESTING = ['entry', 'tools/bench', 'tools/cli']
 /** Further packages that tests may use: the runner, its helpers and Node itself. */
 const TEST_PACKAGES = ['vitest', 'fast-check', 'ipaddr.js', '@valibot/to-json-schema']
 
-const ENTRY_POINTS = Object.values(buildInputs(fileURLToPath(new URL('../', import.meta.url))))
+const ENTRY_POINTS = Object.values(buildInputs(fileURLToPath(new URL('../../../', import.meta.url))))
 const TEST_FILE = /\.test\.[cm]?ts$/
 const INDEX_STATEMENT = /^export\s+(type\s+)?(\*(\s+as\s+\w+)?|\{[^}]*\})\s+from\s+['"] *['"]$/
 
@@ -261,7 +261,9 @@ export function checkLayers(root) {
   const problems = files.flatMap(({ path, source, imports }) => {
     const place = placeOf(path)
     if (place.folder !== 'entry' && ALLOWED[place.folder] === undefined) {
-      return [`${path}: the folder src/${place.folder} is not in the table of scripts/check-layers.mjs`]
+      return [
+        `${path}: the folder src/${place.folder} is not in the table of scripts/project/check/check-layers.mjs`,
+      ]
     }
     const found = imports.flatMap(({ specifier, line }) => {
       const wrong = judge(place, specifier)
