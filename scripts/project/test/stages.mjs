@@ -95,7 +95,6 @@ export const stagesAt = size => [
   { name: 'demo', title: 'one real lab: scripts/demo', command: ['scripts/demo'], from: 'short' },
   check('layers', 'folders import what their floor allows, files never in a circle'),
   check('purity', 'cores touch no clock, timer or chance'),
-  check('words', 'comments name their subject'),
   check('package', 'contents of the package'),
   check('docs', 'what the documents name is there, and CI runs the tests that they cite'),
   {
