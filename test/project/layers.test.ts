@@ -8,7 +8,7 @@ const judged = (files: Record<string, string>): string[] => {
   return checkLayers(tree.root).problems
 }
 
-describe('scripts/check-layers', () => {
+describe('check-layers', () => {
   it('passes the tree as it is, and looks at all of it', () => {
     const { files, problems } = checkLayers(ROOT)
     expect(problems).toEqual([])

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { expect, it } from 'vitest'
-import { namedIn } from '../../scripts/check-docs.mjs'
+import { namedIn } from '../../scripts/project/check/check-docs.mjs'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { ROOT } from './tree.ts'
 

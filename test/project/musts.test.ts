@@ -1,8 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { idsOf, makeDocument, TABLES, table, testsByRequirement } from '../../scripts/make-must-table.mjs'
-import { MUSTS } from '../../scripts/project/rfc9293-musts.mjs'
-import { SHOULDS } from '../../scripts/project/rfc9293-shoulds.mjs'
+import {
+  idsOf,
+  makeDocument,
+  TABLES,
+  table,
+  testsByRequirement,
+} from '../../scripts/project/check/make-must-table.mjs'
+import { MUSTS } from '../../scripts/project/check/rfc9293-musts.mjs'
+import { SHOULDS } from '../../scripts/project/check/rfc9293-shoulds.mjs'
 import { Tree } from './tree.ts'
 
 describe('the requirements of RFC 9293', () => {
@@ -22,7 +28,7 @@ describe('the requirements of RFC 9293', () => {
     expect(ids.filter(id => !tests.has(id))).toEqual([])
   })
 
-  it('the tables of rfc9293.md are what node scripts/make-must-table.mjs makes', () => {
+  it('the tables of rfc9293.md are what node scripts/project/check/make-must-table.mjs makes', () => {
     const { text, problems } = makeDocument('.')
     expect(problems).toEqual([])
     expect(readFileSync('test/conformance/rfc9293.md', 'utf8')).toBe(text)

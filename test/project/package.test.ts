@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { namedIn } from '../../scripts/check-docs.mjs'
-import { judgeContents, judgeSize, promisedFiles } from '../../scripts/check-package.mjs'
 import { typeEntries, typesReached } from '../../scripts/project/build/types.mjs'
+import { namedIn } from '../../scripts/project/check/check-docs.mjs'
+import { judgeContents, judgeSize, promisedFiles } from '../../scripts/project/check/check-package.mjs'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { ROOT } from './tree.ts'
 
@@ -23,7 +23,7 @@ const WHOLE = [
 ]
 const COMPANIONS = new Set(WHOLE.filter(path => /\.(d\.ts|map)$/.test(path)))
 
-describe('scripts/check-package', () => {
+describe('check-package', () => {
   it('finds every file that package.json promises', () => {
     expect(promisedFiles(MANIFEST)).toEqual(['dist/cli/main.js', 'dist/index.d.ts', 'dist/index.js'])
   })
@@ -114,17 +114,18 @@ describe('the published types', () => {
   })
 })
 
-describe('scripts/check-docs', () => {
+describe('check-docs', () => {
   it('finds scripts, links and commands', () => {
     const text = [
       'Run scripts/demo, see [the guide](docs/guide.md#start) and [RFC](https://example.org).',
+      'Then run scripts/measure/time-start and scripts/measure/time-nat.mjs.',
       '```sh',
       '$ npx putnext lab up docs/examples/labs/pair.yaml',
       'putnext doctor --json   # [not](a-link)',
       '```',
     ].join('\n')
     expect(namedIn(text)).toEqual({
-      scripts: ['scripts/demo'],
+      scripts: ['scripts/demo', 'scripts/measure/time-nat.mjs', 'scripts/measure/time-start'],
       links: ['docs/guide.md#start', 'https://example.org'],
       commands: ['doctor', 'lab'],
     })

@@ -1,9 +1,14 @@
 import { existsSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { checkPurity, EXCEPTIONS, PURE_FOLDERS, SIMULATIONS } from '../../scripts/check-purity.mjs'
+import {
+  checkPurity,
+  EXCEPTIONS,
+  PURE_FOLDERS,
+  SIMULATIONS,
+} from '../../scripts/project/check/check-purity.mjs'
 import { ROOT, Tree } from './tree.ts'
 
-describe('scripts/check-purity', () => {
+describe('check-purity', () => {
   it('passes the tree as it is, and looks at all of it', () => {
     const { files, problems } = checkPurity(ROOT)
     expect(problems).toEqual([])

@@ -34,7 +34,12 @@ export const COUNTED = [
 const vitest = project => ['node_modules/.bin/vitest', 'run', `--project=${project}`, ...COUNTED]
 
 /** @param {string} name @param {string} title @returns {Stage} */
-const check = (name, title) => ({ name, title, command: [node, `scripts/check-${name}.mjs`], from: 'short' })
+const check = (name, title) => ({
+  name,
+  title,
+  command: [node, `scripts/project/check/check-${name}.mjs`],
+  from: 'short',
+})
 
 /** @type {Stage} All others wait for it. */
 export const SETUP = {

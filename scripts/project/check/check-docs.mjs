@@ -1,13 +1,13 @@
 // Checks that what the documents name is there: scripts and files, links between documents, and the putnext
 // commands of fenced examples; and that CI runs the tests that they rest on.
-// Needs dist/ for the commands. Usage: node scripts/check-docs.mjs
+// Needs dist/ for the commands. Usage: node scripts/project/check/check-docs.mjs
 
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
 import { posix } from 'node:path'
-import { anchorOf } from './project/check/anchor.mjs'
-import { filesUnder, isMain, readSource, report } from './project/check/source-text.mjs'
-import { judgeClaims } from './project/test/claims.mjs'
+import { judgeClaims } from '../test/claims.mjs'
+import { anchorOf } from './anchor.mjs'
+import { filesUnder, isMain, readSource, report } from './source-text.mjs'
 
 const NEEDED = [
   'README.md',
@@ -36,7 +36,7 @@ export function namedIn(text) {
   )
   return {
     scripts: unique(
-      [...text.matchAll(/(?<![\w/.-])scripts\/[a-z][a-z-]*(?:\.mjs)?/g)].map(match => match[0]),
+      [...text.matchAll(/(?<![\w/.-])scripts(?:\/[a-z][a-z\d-]*)+(?:\.[a-z]+)?/g)].map(match => match[0]),
     ),
     links: unique([...prose.matchAll(/\]\(([^)\s]+)\)/g)].map(match => match[1] ?? '')),
     commands: unique(commands),
@@ -65,7 +65,7 @@ function isExecutable(path) {
  */
 function judgeFiles(document, named) {
   const scripts = named.scripts
-    .filter(script => !existsSync(script) || (!script.endsWith('.mjs') && !isExecutable(script)))
+    .filter(script => !existsSync(script) || (posix.extname(script) === '' && !isExecutable(script)))
     .map(script => `${document}: ${script} is not there or not executable`)
   const links = named.links
     .filter(link => !/^([a-z]+:|#)/.test(link))

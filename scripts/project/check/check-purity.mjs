@@ -1,10 +1,10 @@
 // Checks that protocol code takes time and randomness as values: in the folders below, and in all that is loaded to run
 // whole nodes in simulation, no clock, timer, global randomness, process or console. Test files are exempt.
-// Usage: node scripts/check-purity.mjs [ROOT]
+// Usage: node scripts/project/check/check-purity.mjs [ROOT]
 
 import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { codeOnly, filesUnder, isMain, lineAt, readSource, report } from './project/check/source-text.mjs'
+import { codeOnly, filesUnder, isMain, lineAt, readSource, report } from './source-text.mjs'
 
 export const PURE_FOLDERS = [
   'stack/base',
@@ -225,7 +225,9 @@ export function checkPurity(root, exceptions = EXCEPTIONS) {
     }
   }
   for (const { path, name } of unused) {
-    problems.push(`scripts/check-purity.mjs: ${path} no longer uses ${name}; remove the exception`)
+    problems.push(
+      `scripts/project/check/check-purity.mjs: ${path} no longer uses ${name}; remove the exception`,
+    )
   }
   return { files: files.length, problems }
 }

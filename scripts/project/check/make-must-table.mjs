@@ -1,12 +1,12 @@
-// Makes the tables of test/conformance/rfc9293.md from the lists of scripts/project/rfc9293-musts.mjs and
+// Makes the tables of test/conformance/rfc9293.md from the lists of scripts/project/check/rfc9293-musts.mjs and
 // rfc9293-shoulds.mjs, and the tests whose names begin with MUST-n or SHLD-n.
-// Usage: node scripts/make-must-table.mjs [--check]
+// Usage: node scripts/project/check/make-must-table.mjs [--check]
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
-import { filesUnder, isMain, readSource, report } from './project/check/source-text.mjs'
-import { MUSTS } from './project/rfc9293-musts.mjs'
-import { SHOULDS } from './project/rfc9293-shoulds.mjs'
+import { MUSTS } from './rfc9293-musts.mjs'
+import { SHOULDS } from './rfc9293-shoulds.mjs'
+import { filesUnder, isMain, readSource, report } from './source-text.mjs'
 
 const DOCUMENT = 'test/conformance/rfc9293.md'
 const END = '<!-- end of that table -->'
@@ -16,12 +16,12 @@ export const TABLES = [
   {
     kind: 'MUST',
     list: MUSTS,
-    begin: '<!-- begin of the table that scripts/make-must-table.mjs makes -->',
+    begin: '<!-- begin of the table that scripts/project/check/make-must-table.mjs makes -->',
   },
   {
     kind: 'SHLD',
     list: SHOULDS,
-    begin: '<!-- begin of the second table that scripts/make-must-table.mjs makes -->',
+    begin: '<!-- begin of the second table that scripts/project/check/make-must-table.mjs makes -->',
   },
 ]
 
@@ -137,7 +137,7 @@ if (isMain(import.meta.url)) {
   const { text, problems } = makeDocument('.')
   if (process.argv.includes('--check')) {
     if (text !== readFileSync(DOCUMENT, 'utf8'))
-      problems.push(`${DOCUMENT} is not what node scripts/make-must-table.mjs makes`)
+      problems.push(`${DOCUMENT} is not what node scripts/project/check/make-must-table.mjs makes`)
   } else writeFileSync(DOCUMENT, text)
   report('requirements', problems, `${MUSTS.length + SHOULDS.length} of RFC 9293`)
 }

@@ -1,13 +1,13 @@
 // Checks what npm would publish: everything package.json points at is there, every script has its map, every
-// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup). Usage: node scripts/check-package.mjs
+// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup). Usage: node scripts/project/check/check-package.mjs
 
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, posix, resolve } from 'node:path'
-import { typeEntries, typesReached } from './project/build/types.mjs'
-import { filesUnder, isMain, report } from './project/check/source-text.mjs'
+import { typeEntries, typesReached } from '../build/types.mjs'
+import { filesUnder, isMain, report } from './source-text.mjs'
 
 const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl'].map(
   system => `prebuilds/linux-${system}/putnext.node`,
