@@ -147,13 +147,10 @@ const FOR_THE_PROJECT = {
   'sim/lab': 'src/lab/sim/lab.ts',
   'socket/dgram': 'src/stack/socket/dgram/dgram.ts',
   'store/server/server': 'src/distributed/store/server/server.ts',
-  'timeline/timeline': 'src/tools/timeline/timeline.ts',
   'transport/trust': 'src/stack/transport/trust.ts',
   'trust/certificates/revocation-list': 'src/distributed/trust/certificates/revocation-list.ts',
   'trust/signatures/secret-key': 'src/distributed/trust/signatures/secret-key.ts',
   'trust/signatures/signed-files': 'src/distributed/trust/signatures/signed-files.ts',
-  'view/page-node': 'src/tools/view/page-node.ts',
-  'view/recording-file': 'src/tools/view/recording-file.ts',
   'view/sim-feed': 'src/tools/view/sim-feed.ts',
 }
 
