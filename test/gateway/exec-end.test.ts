@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
-import { loadedCode } from '../../scripts/project/time/loaded-code.mjs'
+import { loadedCode } from '../../scripts/measure/lib/loaded-code.mjs'
 import { describeOutside, SERVER } from '../support/gateway/outside.ts'
 import { until } from '../support/until.ts'
 

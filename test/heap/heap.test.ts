@@ -34,7 +34,7 @@ describe('heap', () => {
   )
 
   it('the example NAT allocates nothing, whatever the form of its packets', () => {
-    const output = execFileSync(process.execPath, ['scripts/time-nat.mjs', '--heap'], { cwd: ROOT })
+    const output = execFileSync(process.execPath, ['scripts/measure/time-nat.mjs', '--heap'], { cwd: ROOT })
     const { bytesPerRun, collections } = JSON.parse(output.toString()) as Allocation
     expect(bytesPerRun).toBeLessThan(2)
     expect(collections).toBe(0)

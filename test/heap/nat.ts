@@ -1,4 +1,4 @@
-/** The time and the allocations of a NAT module for one packet. scripts/time-nat.mjs runs this. */
+/** The time and the allocations of a NAT module for one packet. scripts/measure/time-nat.mjs runs this. */
 import { deepStrictEqual, notDeepStrictEqual } from 'node:assert'
 import { discardDriver, nullModule } from '../../src/stack/driver/null.ts'
 import {

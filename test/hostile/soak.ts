@@ -1,9 +1,9 @@
-// Hostile packets through a whole node, counted: no crash, nothing leaked, memory flat. See scripts/soak-hostile --help.
+// Hostile packets through a whole node, counted: no crash, nothing leaked, memory flat. See scripts/measure/soak-hostile --help.
 
 import { parseArgs } from 'node:util'
 import { HostileNode } from './node.ts'
 
-const HELP = `usage: scripts/soak-hostile [options]
+const HELP = `usage: scripts/measure/soak-hostile [options]
 
 Injects structured hostile packets at the link of a whole node with echo and discard endpoints, in one process.
 
@@ -111,7 +111,9 @@ function main(): number {
   try {
     options = parse()
   } catch (error) {
-    console.error(`scripts/soak-hostile: ${error instanceof Error ? error.message : error}\n\n${HELP}`)
+    console.error(
+      `scripts/measure/soak-hostile: ${error instanceof Error ? error.message : error}\n\n${HELP}`,
+    )
     return 2
   }
   if (options === null) {

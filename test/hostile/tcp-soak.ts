@@ -1,10 +1,10 @@
 // Hostile segments through a whole node, counted: no crash, memory within its budget, honest connections succeed. See
-// scripts/soak-hostile-tcp --help.
+// scripts/measure/soak-hostile-tcp --help.
 
 import { parseArgs } from 'node:util'
 import { HostileTcpNode } from './tcp-node.ts'
 
-const HELP = `usage: scripts/soak-hostile-tcp [options]
+const HELP = `usage: scripts/measure/soak-hostile-tcp [options]
 
 Injects hostile segments at the link of a whole node with TCP services, in one process and in virtual time: floods of SYNs, every event in every
 state, mutated traffic, forged ICMP errors. In the middle of it an honest host opens connections, which have to succeed.
@@ -114,7 +114,9 @@ async function main(): Promise<number> {
   try {
     options = parse()
   } catch (error) {
-    console.error(`scripts/soak-hostile-tcp: ${error instanceof Error ? error.message : error}\n\n${HELP}`)
+    console.error(
+      `scripts/measure/soak-hostile-tcp: ${error instanceof Error ? error.message : error}\n\n${HELP}`,
+    )
     return 2
   }
   if (options === null) {

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { sourcesOf } from '../../scripts/measure/lib/loaded-code.mjs'
 import { bindNames, RUN_ONCE } from '../../scripts/project/build/bind.mjs'
 import { planChunks } from '../../scripts/project/build/chunks.mjs'
 import {
@@ -13,7 +14,6 @@ import {
   WITH_EFFECTS,
 } from '../../scripts/project/build/inputs.mjs'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
-import { sourcesOf } from '../../scripts/project/time/loaded-code.mjs'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 

@@ -1,9 +1,9 @@
-/** How much code a command loads. `scripts/time-start` prints the figures of a node. */
+/** How much code a command loads. `scripts/measure/time-start` prints the figures of a node. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { loadedCode } from '../../scripts/project/time/loaded-code.mjs'
+import { loadedCode } from '../../scripts/measure/lib/loaded-code.mjs'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 

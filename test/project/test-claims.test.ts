@@ -9,7 +9,7 @@ it.each([
   [IN_CI, 0],
   [`${IN_CI}; with \`--release\` also ${BOOT}`, 0],
   ['', 1],
-  ['[a script](../../scripts/soak-store)', 1],
+  ['[a script](../../scripts/measure/soak-store)', 1],
   [BOOT, 1],
   [`\`--release\`: ${BOOT}`, 1],
   [`${IN_CI}, ${BOOT}`, 1],

@@ -1,9 +1,9 @@
-// Remote procedure calls for as long as one likes: every campaign of test/rpc, with ever new seeds. See scripts/soak-rpc --help.
+// Remote procedure calls for as long as one likes: every campaign of test/rpc, with ever new seeds. See scripts/measure/soak-rpc --help.
 import { parseArgs } from 'node:util'
 import { heapBytes, MIB } from './heap.ts'
 import { CAMPAIGNS } from './soak-campaigns.ts'
 
-const HELP = `usage: scripts/soak-rpc [options]
+const HELP = `usage: scripts/measure/soak-rpc [options]
 
 Rounds of campaigns of remote procedure calls, each with a seed of its own, in one process and in virtual time: calls over a wire that loses, doubles
 and reorders packets while the server crashes, of which none may have its effect twice; mutated messages and records at servers and clients; several
@@ -119,7 +119,7 @@ async function main(): Promise<number> {
   try {
     options = parse()
   } catch (error) {
-    console.error(`scripts/soak-rpc: ${error instanceof Error ? error.message : error}\n\n${HELP}`)
+    console.error(`scripts/measure/soak-rpc: ${error instanceof Error ? error.message : error}\n\n${HELP}`)
     return 2
   }
   if (options === null) {

@@ -1,6 +1,6 @@
 /*
  * link-probe FROM TO ADDRESS KIND: sends numbered datagrams from one network namespace to ADDRESS in another, and
- * prints lines of "FIGURE MEAN P95". KIND is delay, rate or loss. For scripts/compare-netem.
+ * prints lines of "FIGURE MEAN P95". KIND is delay, rate or loss. For scripts/measure/compare-netem.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>

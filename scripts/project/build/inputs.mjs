@@ -94,7 +94,7 @@ const EXEC_RUN = [
 
 /**
  * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`.
- * `scripts/time-start` shows what an `import()` costs that is missing here.
+ * `scripts/measure/time-start` shows what an `import()` costs that is missing here.
  */
 export const URGENT_RUNS = [NODE_RUN, [...NODE_RUN, 'src/node/config/config.ts'], EXEC_RUN]
 

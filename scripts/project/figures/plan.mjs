@@ -23,8 +23,8 @@ export const PLAN = [
   },
   {
     save: 'labs',
-    command: 'scripts/time-labs json 100 5',
-    quick: 'scripts/time-labs json 3 1',
+    command: 'scripts/measure/time-labs json 100 5',
+    quick: 'scripts/measure/time-labs json 3 1',
     minutes: 4,
   },
   { save: 'modules', command: 'modules --rounds 20 --seconds 0.02', minutes: 0.3 },
@@ -34,18 +34,18 @@ export const PLAN = [
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1.4 },
   { save: 'copies', command: 'copies --rounds 20', minutes: 3 },
   { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.7 },
-  { save: 'simulate', command: 'scripts/time-simulate.mjs', minutes: 0.2, printsTable: true },
+  { save: 'simulate', command: 'scripts/measure/time-simulate.mjs', minutes: 0.2, printsTable: true },
   {
     save: 'vxlan',
-    command: 'scripts/compare-vxlan 5 2',
-    quick: 'scripts/compare-vxlan 1 1',
+    command: 'scripts/measure/compare-vxlan 5 2',
+    quick: 'scripts/measure/compare-vxlan 1 1',
     minutes: 0.7,
     printsTable: true,
   },
   {
     save: 'bbr',
-    command: 'scripts/compare-bbr 20',
-    quick: 'scripts/compare-bbr 1',
+    command: 'scripts/measure/compare-bbr 20',
+    quick: 'scripts/measure/compare-bbr 1',
     minutes: 1.8,
     printsTable: true,
   },
@@ -88,9 +88,9 @@ export const NEEDS = {
   names: ['dnsperf', 'dnsmasq'],
   wireguard: ['wireguard-go', 'wg'],
   exec: ['slirp4netns', 'pasta', 'curl'],
-  'scripts/time-labs': ['mn', 'brctl'],
-  'scripts/compare-vxlan': ['iperf3', 'ethtool'],
-  'scripts/compare-bbr': ['iperf3', 'ping'],
+  'scripts/measure/time-labs': ['mn', 'brctl'],
+  'scripts/measure/compare-vxlan': ['iperf3', 'ethtool'],
+  'scripts/measure/compare-bbr': ['iperf3', 'ping'],
 }
 
 /** @param {string} command @returns {string} the same with one round, whose loads are too long for a trial */

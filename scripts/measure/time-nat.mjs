@@ -1,15 +1,15 @@
 // Times docs/examples/modules/nat.ts against a NAT written by hand, or measures its allocations. Both are bundled, as
-// dist/ is. Usage: node scripts/time-nat.mjs [--heap]
+// dist/ is. Usage: node scripts/measure/time-nat.mjs [--heap]
 
 import { fileURLToPath } from 'node:url'
 import { build } from 'rolldown'
-import { enterInstalled } from './project/build/installed.mjs'
+import { enterInstalled } from '../project/build/installed.mjs'
 
 // Only for its Node and environment: the two NATs are driven through modules that the package does not export.
 if (!process.argv.includes('--heap')) await enterInstalled()
 
 /** @param {string} path */
-const inTree = path => fileURLToPath(new URL(`../${path}`, import.meta.url))
+const inTree = path => fileURLToPath(new URL(`../../${path}`, import.meta.url))
 const ENTRY = ['docs/examples/modules/nat.ts', 'test/heap/nat.ts'].map(
   path => `export * from ${JSON.stringify(inTree(path))}`,
 )

@@ -1,20 +1,20 @@
 #!/usr/bin/env node
 // Times putnext/simulate: HTTP requests one after the other, and an idle hour of socket.io.
 import { fileURLToPath } from 'node:url'
-import { median } from '../dist/bench/documents.js'
-import { enterInstalled } from './project/build/installed.mjs'
+import { median } from '../../dist/bench/documents.js'
+import { enterInstalled } from '../project/build/installed.mjs'
 
 if (process.argv.length > 2) {
-  console.log(`usage: scripts/time-simulate.mjs
+  console.log(`usage: scripts/measure/time-simulate.mjs
 
 Simulates 3,000 HTTP requests, and an idle hour of socket.io, on a link with 10 ms of delay. Prints the median real
 time and processor time of five runs, with the start and end of the hosts. Needs a build.`)
   process.exit(['--help', '-h'].includes(process.argv[2] ?? '') ? 0 : 2)
 }
 
-/** @type {typeof import('../src/entry/simulate.ts')} */
+/** @type {typeof import('../../src/entry/simulate.ts')} */
 const { simulate } = await import(`${await enterInstalled()}/dist/simulate/entry.mjs`)
-const PROGRAM = fileURLToPath(new URL('project/time/timed-host.cjs', import.meta.url))
+const PROGRAM = fileURLToPath(new URL('lib/timed-host.cjs', import.meta.url))
 const CASES = [
   { name: 'requests', title: '3,000 HTTP requests, one after the other', idleMs: 0 },
   { name: 'idle', title: 'an idle hour of socket.io', idleMs: 3_600_000 },

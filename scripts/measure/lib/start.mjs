@@ -1,4 +1,4 @@
-// The measurements of scripts/time-start.
+// The measurements of scripts/measure/time-start.
 
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

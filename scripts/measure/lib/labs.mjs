@@ -1,13 +1,13 @@
-// The measurements of scripts/time-labs. Each time includes the start or the exit of its interpreter.
+// The measurements of scripts/measure/time-labs. Each time includes the start or the exit of its interpreter.
 
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { buildCommit } from '../build/built-commit.mjs'
-import { install } from '../build/installed.mjs'
-import { loadBench } from '../figures/machine.mjs'
-import { LAST_RELEASE } from '../figures/releases.mjs'
+import { buildCommit } from '../../project/build/built-commit.mjs'
+import { install } from '../../project/build/installed.mjs'
+import { loadBench } from '../../project/figures/machine.mjs'
+import { LAST_RELEASE } from '../../project/figures/releases.mjs'
 
 /** @typedef {{ up: number, down: number }} LabTimes in seconds */
 /** @typedef {{ name: string, title: string, run: (nodes: number) => LabTimes }} Arm */
@@ -41,7 +41,7 @@ const mininet = {
   },
 }
 
-/** @param {import('../build/installed.mjs').Installed} putnext @param {string} kind of the nodes @param {string} title @returns {Arm} */
+/** @param {import('../../project/build/installed.mjs').Installed} putnext @param {string} kind of the nodes @param {string} title @returns {Arm} */
 const labOf = ({ root, main, node, env }, kind, title) => ({
   name: kind,
   title,

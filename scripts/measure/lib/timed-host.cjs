@@ -1,4 +1,4 @@
-// The programs that scripts/time-simulate.mjs times.
+// The programs that scripts/measure/time-simulate.mjs times.
 const http = require('node:http')
 
 exports.requests = {
