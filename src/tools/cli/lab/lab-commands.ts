@@ -262,7 +262,7 @@ const status: CommandSpec = {
     { command: 'lab status', text: 'Show the status of all labs' },
     { command: 'lab status pair --json', text: 'Show the status of one lab as JSON' },
   ],
-  load: async () => (await import('./lab-look.ts')).labStatusCommand,
+  load: async () => (await import('./lab-status.ts')).labStatusCommand,
 }
 
 const fresh: CommandSpec = {
@@ -341,7 +341,7 @@ const exec: CommandSpec = {
       text: "Run tcpdump on an interface of the lab's plain Linux host",
     },
   ],
-  load: async () => (await import('./lab-look.ts')).labExec,
+  load: async () => (await import('./lab-exec.ts')).labExec,
 }
 
 const logs: CommandSpec = {
@@ -354,7 +354,7 @@ const logs: CommandSpec = {
   },
   examples: [{ command: 'lab logs n1 -f', text: 'Follow the log of n1' }],
   streams: true,
-  load: async () => (await import('./lab-look.ts')).labLogs,
+  load: async () => (await import('./lab-logs.ts')).labLogs,
 }
 
 const fault: CommandSpec = {
