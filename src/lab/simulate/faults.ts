@@ -40,7 +40,7 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
 
 /** Moves every second crash or power-off into a call that changes files, if one comes. The fault's end stays. */
 async function aim(
-  { stage: { world }, strikes }: SeedRun,
+  { stage: { world }, crashPoints }: SeedRun,
   fault: LabEvent,
   number: number,
 ): Promise<LabEvent> {
@@ -48,7 +48,7 @@ async function aim(
   const random = new Prng(~(world.seed * FAULTS_MAX + number))
   if (chance(random, 0.5)) return fault
   // A host that changes no file is still down for a while.
-  await strikes!.wait(fault.targets[0]!, random, world.delay(Math.floor(fault.forMs! * 0.75)))
+  await crashPoints!.wait(fault.targets[0]!, random, world.delay(Math.floor(fault.forMs! * 0.75)))
   const atMs = Math.floor(world.nowMs)
   return { ...fault, atMs, forMs: Math.max(0, fault.atMs + fault.forMs! - Math.ceil(world.nowMs)) }
 }
@@ -60,7 +60,7 @@ export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly 
     const number = run.drawn.push(fault)
     if (only?.includes(number) === false) return
     await world.delay(fault.atMs - world.nowMs)
-    const actual = run.strikes ? await aim(run, fault, number) : fault
+    const actual = run.crashPoints ? await aim(run, fault, number) : fault
     run.drawn[number - 1] = actual
     await run.play(actual)
     await run.undoLater(actual)

@@ -21,7 +21,7 @@ export interface LifeOwner {
   /** Called at the start of each call of Node's binding for files, under the option `loseUnsynced`. */
   readonly disks?: { begin(life: Life, name: string, args: unknown[]): CallEnd | undefined } | undefined
   /** Receives each call that changes files, under the options `workTime` and `loseUnsynced`. */
-  readonly strikes?: { meet(life: Life, isSynchronous: boolean): void } | undefined
+  readonly crashPoints?: { meet(life: Life, isSynchronous: boolean): void } | undefined
 }
 
 const lives = new AsyncLocalStorage<Life | undefined>()

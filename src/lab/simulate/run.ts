@@ -14,8 +14,8 @@ import { World } from '../sim/world.ts'
 import type { LabEvent, LabNode } from '../topology/topology.ts'
 import { withAliases } from './aliases.ts'
 import { TestCalls } from './calls.ts'
+import { CrashPoints } from './disk/crash-points.ts'
 import { HostDisks } from './disk/disks.ts'
-import { Strikes } from './disk/strikes.ts'
 import { Driver } from './driver.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
@@ -45,7 +45,7 @@ export class SeedRun {
   readonly calls = new TestCalls()
   readonly workUs: number
   readonly disks: HostDisks | undefined
-  readonly strikes: Strikes | undefined
+  readonly crashPoints: CrashPoints | undefined
   /** Work that frees real resources, once all lives have ended. */
   readonly closings: (() => Promise<void>)[] = []
   isOver = false
@@ -89,7 +89,7 @@ export class SeedRun {
     const { workTime = 0, loseUnsynced } = settings
     this.workUs = Math.round(workTime * 1_000)
     this.disks = loseUnsynced ? new HostDisks(loseUnsynced === 'folder-only') : undefined
-    this.strikes = workTime || loseUnsynced ? new Strikes() : undefined
+    this.crashPoints = workTime || loseUnsynced ? new CrashPoints() : undefined
     this.body = this.newLife('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])
   }

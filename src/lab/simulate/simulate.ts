@@ -5,15 +5,16 @@ import { eventText } from '../file/events/events.ts'
 import { type SeedList, seedsIn, shardOf } from '../sim/seeds.ts'
 import { shrink } from '../sim/shrink.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
+import { differenceOf, followCourse, type RunCourse } from './determinism-check.ts'
 import { currentLife, outsideLives, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
-import { patchChance, patchTemporaryNames } from './node/chance.ts'
 import { patchClocks } from './node/clocks.ts'
 import { patchContexts } from './node/contexts.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
 import { patchFileDates } from './node/file-dates.ts'
 import { patchHttpTimes } from './node/http-times.ts'
 import { patchMachine } from './node/machine.ts'
+import { patchRandom, patchTemporaryNames } from './node/random.ts'
 import { patchSockets } from './node/sockets.ts'
 import { patchSqlite } from './node/sqlite.ts'
 import { patchTimers } from './node/timers.ts'
@@ -34,17 +35,16 @@ import { formatStacks } from './program/stacks.ts'
 import { RunRecorder } from './recorder.ts'
 import { asError, lastWordsOf, saveRecording, signatureOf, withMessage } from './report.ts'
 import { SeedRun } from './run.ts'
+import { type AbortSignals, untilAborted } from './runner/abort.ts'
 import { type CallingTest, followTests } from './runner/calling-test.ts'
 import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
-import { type GivingUp, untilGivenUp } from './runner/giving-up.ts'
 import { type Sim, simOf } from './sim.ts'
-import { differenceOf, followCourse, type RunCourse } from './twice.ts'
 
 const PATCHES = [
   patchTestContext,
   patchTimers,
   patchClocks,
-  patchChance,
+  patchRandom,
   patchHttpTimes,
   patchSockets,
   patchWork,
@@ -77,7 +77,7 @@ export interface Simulate {
   <T>(body: TestBody<T>): Promise<SeedResult<T>[]>
 }
 
-interface SimulatedTest extends SimulateSettings, Pick<CallingTest, 'id' | 'command'>, GivingUp {
+interface SimulatedTest extends SimulateSettings, Pick<CallingTest, 'id' | 'command'>, AbortSignals {
   readonly body: TestBody
   /** Numbers of the drawn faults that are played; undefined for all. */
   readonly faults: readonly number[] | undefined
@@ -295,7 +295,7 @@ export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): 
     const results = inContextOf(body, () => {
       if (isSet('PUTNEXT_TWICE')) settings.twice = true
       const test = { ...settings, ...caller, body, encode, faults: numbersIn('PUTNEXT_FAULTS') }
-      return untilGivenUp(caller, signal, signals => runTest({ ...test, ...signals }))
+      return untilAborted(caller, signal, signals => runTest({ ...test, ...signals }))
     })
     return results.finally(correctReports) as Promise<SeedResult<T>[]>
   }

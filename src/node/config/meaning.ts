@@ -16,37 +16,39 @@ export interface Contradiction {
 /** Finds errors that no single value shows: duplicate names, references to missing links. */
 export function contradictions(config: NodeConfig): Contradiction[] {
   const found: Contradiction[] = []
-  const say = (path: Contradiction['path'], message: string): void => void found.push({ path, message })
+  const reportError = (path: Contradiction['path'], message: string): void =>
+    void found.push({ path, message })
   const links = new Set<string>()
   for (const [i, link] of config.links.entries()) {
-    if (links.has(link.name)) say(['links', i, 'name'], `a second link named ${link.name}`)
+    if (links.has(link.name)) reportError(['links', i, 'name'], `a second link named ${link.name}`)
     links.add(link.name)
     if ('dhcp' in link && !link.dhcp && link.leaseFile !== undefined)
-      say(['links', i, 'leaseFile'], 'this needs {dhcp: true}')
+      reportError(['links', i, 'leaseFile'], 'this needs {dhcp: true}')
     if (link.driver === 'tun' && link.joinDatagrams === true && link.offload === 'off')
-      say(['links', i, 'joinDatagrams'], 'this needs {offload: auto}')
+      reportError(['links', i, 'joinDatagrams'], 'this needs {offload: auto}')
     if (link.driver === 'wire' && !link.ethernet) {
       for (const key of ['mac', 'dhcp', 'slaac'] as const)
-        if (link[key]) say(['links', i, key], 'this needs a wire with {ethernet: true}')
+        if (link[key]) reportError(['links', i, key], 'this needs a wire with {ethernet: true}')
     }
   }
   for (const [i, route] of config.routes.entries()) {
     if (route.link !== undefined && !links.has(route.link))
-      say(['routes', i, 'link'], `there is no link named ${route.link}`)
+      reportError(['routes', i, 'link'], `there is no link named ${route.link}`)
     const zone = route.via?.split('%')[1]
-    if (zone !== undefined && !links.has(zone)) say(['routes', i, 'via'], `there is no link named ${zone}`)
+    if (zone !== undefined && !links.has(zone))
+      reportError(['routes', i, 'via'], `there is no link named ${zone}`)
     if (route.link === undefined && route.via === undefined)
-      say(['routes', i], 'a route needs via, link, or both')
+      reportError(['routes', i], 'a route needs via, link, or both')
     if (
       route.via !== undefined &&
       route.to !== 'default' &&
       route.via.includes(':') !== route.to.includes(':')
     )
-      say(['routes', i, 'via'], `${route.via} is not in the same address family as ${route.to}`)
+      reportError(['routes', i, 'via'], `${route.via} is not in the same address family as ${route.to}`)
   }
-  checkNetwork(config, say)
-  checkProcessors(config, say)
-  for (const plugin of nodePlugins<{ NodeConfig: NodeConfig }>()) plugin.check?.(config, say)
+  checkNetwork(config, reportError)
+  checkProcessors(config, reportError)
+  for (const plugin of nodePlugins<{ NodeConfig: NodeConfig }>()) plugin.check?.(config, reportError)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 

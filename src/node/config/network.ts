@@ -20,7 +20,7 @@ import { MODULES_MAX } from '../../stack/streams/stream.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './schema.ts'
 
 export type ConfigPath = readonly (string | number)[]
-type Say = (path: ConfigPath, message: string) => void
+type ReportError = (path: ConfigPath, message: string) => void
 
 /** A link's subnet, which implies a route. */
 interface Subnet {
@@ -37,10 +37,10 @@ const LINK_LOCAL = parsePrefix('fe80::/64')!
 export const hasFrames = (link: LinkConfig): boolean =>
   link.driver === 'wire' ? link.ethernet : link.driver === 'tap' || link.driver === 'ethernet'
 
-export function checkNetwork(config: NodeConfig, say: Say): void {
-  checkLinks(config, say)
+export function checkNetwork(config: NodeConfig, reportError: ReportError): void {
+  checkLinks(config, reportError)
   if (config.kind === 'switch') return
-  checkRoutes(config, checkAddresses(config, say), say)
+  checkRoutes(config, checkAddresses(config, reportError), reportError)
 }
 
 /** Counts how often each key was seen. */
@@ -49,51 +49,52 @@ function counter(): (key: string) => number {
   return key => counts.set(key, (counts.get(key) ?? 0) + 1).get(key)!
 }
 
-function checkLinks({ autopush, kind, links }: NodeConfig, say: Say): void {
+function checkLinks({ autopush, kind, links }: NodeConfig, reportError: ReportError): void {
   const count = counter()
   for (const [i, link] of links.entries()) {
     const at = (...keys: ConfigPath): ConfigPath => ['links', i, ...keys]
-    if (link.name === 'lo' && kind === 'host') say(at('name'), 'lo is the name of the loopback')
+    if (link.name === 'lo' && kind === 'host') reportError(at('name'), 'lo is the name of the loopback')
     if (link.driver === 'wire') {
-      if (count(`wire ${link.wire}`) > 2) say(at('wire'), `a third end of the wire ${link.wire}`)
+      if (count(`wire ${link.wire}`) > 2) reportError(at('wire'), `a third end of the wire ${link.wire}`)
     } else if (link.driver === 'ethernet') {
       if (link.memory !== undefined && link.memory.in === link.memory.out)
-        say(at('memory'), 'in and out must be different files')
+        reportError(at('memory'), 'in and out must be different files')
     } else if (link.driver !== 'wireguard') {
       const device = link.device ?? link.name
       // Skip a link with a duplicate name, which gets its own error.
       if (count(`link ${link.name}`) === 1 && count(`device ${link.netns} ${device}`) > 1)
-        say(at('device'), `a second device named ${device}`)
+        reportError(at('device'), `a second device named ${device}`)
       for (const [j, { to, via }] of link.kernel.routes.entries())
         if (via !== undefined && to !== 'default' && via.includes(':') !== to.includes(':'))
-          say(at('kernel', 'routes', j, 'via'), `${via} is not in the same address family as ${to}`)
+          reportError(at('kernel', 'routes', j, 'via'), `${via} is not in the same address family as ${to}`)
       const ipv6 = link.kernel.addresses.findIndex(address => address.includes(':'))
       if (ipv6 >= 0 && link.mtu < IPV6_MTU_MIN)
-        say(at('kernel', 'addresses', ipv6), `IPv6 needs an mtu of ${IPV6_MTU_MIN} or more`)
+        reportError(at('kernel', 'addresses', ipv6), `IPv6 needs an mtu of ${IPV6_MTU_MIN} or more`)
     }
     const hasEther = kind === 'host' && hasFrames(link)
     const written = link.modules.filter(({ module }) => !hasEther || module !== 'ether').length
     const own = Number(hasEther) + Number('memory' in link && link.memory !== undefined)
     const modules = written + own + (autopush[link.driver]?.length ?? 0)
     if (modules > MODULES_MAX)
-      say(at('modules'), `the link needs ${modules} modules, but the limit is ${MODULES_MAX}`)
-    checkImpair(link.modules, at('modules'), say)
+      reportError(at('modules'), `the link needs ${modules} modules, but the limit is ${MODULES_MAX}`)
+    checkImpair(link.modules, at('modules'), reportError)
   }
-  for (const [driver, modules] of Object.entries(autopush)) checkImpair(modules, ['autopush', driver], say)
+  for (const [driver, modules] of Object.entries(autopush))
+    checkImpair(modules, ['autopush', driver], reportError)
 }
 
-function checkImpair(modules: LinkConfig['modules'], path: ConfigPath, say: Say): void {
+function checkImpair(modules: LinkConfig['modules'], path: ConfigPath, reportError: ReportError): void {
   for (const [j, { module, options }] of modules.entries())
     try {
       if (module === 'impair') parseImpairOptions(options)
     } catch (error) {
       if (!(error instanceof StackError)) throw error
-      say([...path, j], error.message)
+      reportError([...path, j], error.message)
     }
 }
 
 /** @returns the subnets of the node */
-function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
+function checkAddresses({ links }: NodeConfig, reportError: ReportError): Subnet[] {
   const owners = new Map<string, string>()
   const subnets = new Map<string, Subnet>()
   let count = LOOPBACK_SUBNETS.length
@@ -106,10 +107,10 @@ function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
       // Link-local addresses such as fe80::1 need to be unique only per link.
       const key = hasZone(prefix.address.words[0]) ? `${address}%${link.name}` : address
       const fault = addressFault(prefix, false, link.driver === 'wireguard')
-      if (fault !== null) say(path, `${text} cannot be an address of a link: ${fault}`)
-      else if (owners.has(key)) say(path, `${address} is an address of ${owners.get(key)} already`)
+      if (fault !== null) reportError(path, `${text} cannot be an address of a link: ${fault}`)
+      else if (owners.has(key)) reportError(path, `${address} is an address of ${owners.get(key)} already`)
       if (++count === ADDRESSES_MAX + 1)
-        say(
+        reportError(
           path,
           `too many addresses: a node has at most ${ADDRESSES_MAX}, with loopback and link-local ones`,
         )
@@ -128,7 +129,11 @@ function checkAddresses({ links }: NodeConfig, say: Say): Subnet[] {
   return [...LOOPBACK_SUBNETS, ...subnets.values()]
 }
 
-function checkRoutes({ links, routes }: NodeConfig, subnets: readonly Subnet[], say: Say): void {
+function checkRoutes(
+  { links, routes }: NodeConfig,
+  subnets: readonly Subnet[],
+  reportError: ReportError,
+): void {
   const mayLearnSubnets = links.some(
     link => link.driver === 'wireguard' || ('dhcp' in link && (link.dhcp || link.slaac)),
   )
@@ -138,9 +143,12 @@ function checkRoutes({ links, routes }: NodeConfig, subnets: readonly Subnet[], 
     const via = route.via === undefined ? null : parseAddress(route.via)
     const link = route.link ?? route.via?.split('%')[1] ?? (via === null ? undefined : linkTo(via, subnets))
     if (via !== null && isMulticast(via))
-      say(['routes', i, 'via'], `${route.via} is a multicast address, not a next hop`)
+      reportError(['routes', i, 'via'], `${route.via} is a multicast address, not a next hop`)
     else if (via !== null && link === undefined && !mayLearnSubnets)
-      say(['routes', i, 'via'], `${route.via} is on no subnet of this node: correct it, or name the link`)
+      reportError(
+        ['routes', i, 'via'],
+        `${route.via} is on no subnet of this node: correct it, or name the link`,
+      )
     const prefixes = prefixesOf(route, via)
     const way = `${link} ${via === null ? '' : formatAddress(via)} ${route.metric ?? 0}`
     const isConnected = (prefix: string): boolean =>
@@ -148,11 +156,11 @@ function checkRoutes({ links, routes }: NodeConfig, subnets: readonly Subnet[], 
       !route.metric &&
       subnets.some(each => each.link === link && formatPrefix(each.prefix) === prefix)
     if (prefixes.some(prefix => count(`${prefix} ${way}`) > 1 || isConnected(prefix)))
-      say(['routes', i], `there is such a route to ${route.to} already`)
+      reportError(['routes', i], `there is such a route to ${route.to} already`)
     total += prefixes.length
   }
   if (total > ROUTES_MAX && subnets.length <= ROUTES_MAX)
-    say(
+    reportError(
       ['routes'],
       `the node needs ${total} routes with those of its subnets, but a stack holds at most ${ROUTES_MAX}`,
     )

@@ -42,10 +42,11 @@ export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Ma
 /** Reports the parts of a node that cannot be divided among processors. */
 export function checkProcessors(
   config: ProcessorsConfig & { readonly services: ServicesConfig },
-  say: (path: KeyPath, message: string) => void,
+  reportError: (path: KeyPath, message: string) => void,
 ): void {
   if ((config.processors ?? 1) === 1) return
-  const refuse = (path: KeyPath, why: string): void => say(path, `${why}, so it needs "processors: 1"`)
+  const refuse = (path: KeyPath, why: string): void =>
+    reportError(path, `${why}, so it needs "processors: 1"`)
   if (config.kind === 'switch') refuse(['kind'], 'a switch learns all its addresses in one table')
   for (const { name, info } of configured(config.services))
     if (info.needsOneProcessor !== undefined) refuse(['services', name], info.needsOneProcessor)

@@ -15,7 +15,7 @@ const WAIT_MS = 10_000
 const PAUSE_MS = 2
 
 /** Takes over the descriptor of a dead node's device. */
-type DeviceHeir = (link: PlannedLink, fd: number) => void
+type AdoptFd = (link: PlannedLink, fd: number) => void
 
 export interface GuardClaim {
   /** The listening socket that the guard inherits. */
@@ -27,10 +27,10 @@ export interface GuardClaim {
  * Ends the guard that holds `name`, and blocks until it is gone.
  * @returns null if a live node holds the name or it is otherwise unavailable; opening the device reports those errors
  */
-export function claim(shim: Shim, namespace: string, name: string, heir: DeviceHeir): GuardClaim | null {
+export function claim(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): GuardClaim | null {
   const living = shim.abstractListen(namespace, `putnext/node/${name}`)
   if (living < 0) return null
-  const listener = takeFromGuard(shim, namespace, `putnext/guard/${name}`, heir)
+  const listener = takeFromGuard(shim, namespace, `putnext/guard/${name}`, adoptFd)
   if (listener < 0) {
     shim.fdClose(living)
     return null
@@ -43,7 +43,7 @@ export function claim(shim: Shim, namespace: string, name: string, heir: DeviceH
 }
 
 /** @returns the socket, or -errno */
-function takeFromGuard(shim: Shim, namespace: string, name: string, heir: DeviceHeir): number {
+function takeFromGuard(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): number {
   const taken = -constants.errno.EADDRINUSE
   let fd = shim.abstractListen(namespace, name)
   if (fd !== taken) return fd
@@ -54,12 +54,12 @@ function takeFromGuard(shim: Shim, namespace: string, name: string, heir: Device
     fd = shim.abstractListen(namespace, name)
   }
   if (request < 0) return fd
-  receiveDevices(shim, request, heir)
+  receiveDevices(shim, request, adoptFd)
   shim.fdClose(request)
   return fd
 }
 
-function receiveDevices(shim: Shim, request: number, heir: DeviceHeir): void {
+function receiveDevices(shim: Shim, request: number, adoptFd: AdoptFd): void {
   // Check the peer's user, because any user can listen on an abstract name.
   const peer = new Int32Array(2)
   if (shim.unixPeer(request, peer) < 0 || peer[1] !== process.geteuid!()) return
@@ -70,6 +70,6 @@ function receiveDevices(shim: Shim, request: number, heir: DeviceHeir): void {
   if (typeof mapped === 'number') return
   for (const link of readPlan(new Uint8Array(mapped))?.links ?? []) {
     const fd = shim.receiveDescriptor(request)
-    if (fd >= 0) heir(link, fd)
+    if (fd >= 0) adoptFd(link, fd)
   }
 }

@@ -22,7 +22,8 @@ import { claim, type GuardClaim } from './claims.ts'
 import { addressAt, type GuardPlan, MEMORY_BYTES, type PlannedLink, writePlan } from './plan.ts'
 import { SharedConnections } from './shared-connections.ts'
 
-const STAY_MS = 15 * 60_000
+/** Default time for which a guard answers for a dead node, in ms. */
+const LINGER_MS = 15 * 60_000
 
 /** Modules that the guard's packets may safely bypass. Any other module could be a cipher or a filter. */
 const TRANSPARENT = ['ether', 'bypass', 'impair', 'capture', 'null']
@@ -37,7 +38,7 @@ interface GuardedNode {
 }
 
 /** Resources that a node holds once one of its links is guarded. */
-interface Post {
+interface Resources {
   readonly memory: SharedMemory
   /** The mailbox's sending and receiving descriptors. */
   readonly mailbox: Int32Array
@@ -47,9 +48,9 @@ interface Post {
 }
 
 /** Guards of this process's nodes. */
-const posted = new Set<NodeGuard>()
+const active = new Set<NodeGuard>()
 function atExit(): void {
-  for (const guard of posted) guard.exits()
+  for (const guard of active) guard.exits()
 }
 
 const deviceOf = ({ stream }: NodeLink): Tun => stream.bottom.state as Tun
@@ -62,9 +63,9 @@ export class NodeGuard {
   /** Devices handed back by a guard for links not yet opened, keyed by `deviceSetup`. */
   private readonly inherited = new Map<string, number>()
   private readonly stopListening: () => void
-  private post: Post | null = null
+  private resources: Resources | null = null
   /** Descriptors in the mailbox. */
-  private mailed: readonly number[] = []
+  private parked: readonly number[] = []
   private pending: NodeJS.Immediate | null = null
   private isOver = false
 
@@ -84,7 +85,7 @@ export class NodeGuard {
     const { shim, node, inherited } = this
     const { namespace, names } = claimedNames(link, node.config.name)
     const multiQueue = Boolean(node.processors)
-    const heir = ({ setup }: PlannedLink, fd: number): void => {
+    const adoptFd = ({ setup }: PlannedLink, fd: number): void => {
       const isWanted =
         setup !== null && [link, ...node.config.links].some(one => deviceSetup(one, multiQueue) === setup)
       if (isWanted && !inherited.has(setup)) inherited.set(setup, fd)
@@ -92,7 +93,7 @@ export class NodeGuard {
     }
     this.claims.set(
       link.name,
-      names.flatMap(name => claim(shim, namespace, name, heir) ?? []),
+      names.flatMap(name => claim(shim, namespace, name, adoptFd) ?? []),
     )
     const setup = deviceSetup(link, multiQueue) ?? ''
     const descriptor = inherited.get(setup)
@@ -109,13 +110,13 @@ export class NodeGuard {
   }
 
   /** True once a link is guarded. */
-  get isPosted(): boolean {
-    return this.post !== null
+  get isActive(): boolean {
+    return this.resources !== null
   }
 
   /** @returns a new descriptor of the memory with the table of connections, for another processor */
   openMemory(): number {
-    return openSync(`/proc/self/fd/${this.post!.memory.fd}`, 'r+')
+    return openSync(`/proc/self/fd/${this.resources!.memory.fd}`, 'r+')
   }
 
   private updateSoon(): void {
@@ -129,23 +130,23 @@ export class NodeGuard {
    * Sends the node's current links, addresses and routes to the guard. If no guard is possible, the node runs without
    * one.
    */
-  update(stayMs = this.node.config.guard ?? STAY_MS): void {
-    if (this.isOver || stayMs === false || this.node.config.kind === 'switch') return
+  update(lingerMs = this.node.config.guard ?? LINGER_MS): void {
+    if (this.isOver || lingerMs === false || this.node.config.kind === 'switch') return
     // Guard only claimed links, because without a claim the next node could not end the guard.
     const links = [...this.node.links.values()].filter(
       link =>
         this.claims.get(link.config.name)?.length &&
         link.stream.modules.every(name => TRANSPARENT.includes(name)),
     )
-    if (this.post === null && links.length === 0) return
+    if (this.resources === null && links.length === 0) return
     try {
-      this.post ??= this.begin()
+      this.resources ??= this.begin()
       const listeners = [...this.claims.values()].flat().map(({ listener }) => listener)
-      this.mail(
-        this.post,
+      this.parkFds(
+        this.resources,
         links.length === 0 ? [] : [...links.map(link => deviceOf(link).device.fd), ...listeners],
       )
-      if (!writePlan(this.post.memory.bytes, planOf(links, this.post.view(), stayMs)))
+      if (!writePlan(this.resources.memory.bytes, planOf(links, this.resources.view(), lingerMs)))
         throw new Error('the node has too many addresses and routes')
     } catch (error) {
       this.warn(error as Error)
@@ -158,7 +159,7 @@ export class NodeGuard {
     this.node.events.add('warn', 'node.no-guard', text)
   }
 
-  private begin(): Post {
+  private begin(): Resources {
     const { shim, node } = this
     const memory = makeSharedMemory(shim, MEMORY_BYTES)
     const mailbox = new Int32Array(2)
@@ -168,35 +169,35 @@ export class NodeGuard {
     const connections = new SharedConnections(memory.bytes, crypto.getRandomValues(new Int32Array(1))[0]!)
     const view = node.network.mirrorTo!(connections, () => this.updateSoon())
     const guard = new WaitingGuard(node.config.name, [mailbox[1]!, memory.fd], error => this.warn(error))
-    if (posted.size === 0) process.on('exit', atExit)
-    posted.add(this)
+    if (active.size === 0) process.on('exit', atExit)
+    active.add(this)
     return { memory, mailbox, connections, view, guard }
   }
 
-  private mail({ mailbox }: Post, descriptors: readonly number[]): void {
+  private parkFds({ mailbox }: Resources, descriptors: readonly number[]): void {
     const { shim } = this
-    if (String(descriptors) === String(this.mailed)) return
-    for (const _ of this.mailed) shim.fdClose(shim.receiveDescriptor(mailbox[1]!))
-    this.mailed = descriptors
+    if (String(descriptors) === String(this.parked)) return
+    for (const _ of this.parked) shim.fdClose(shim.receiveDescriptor(mailbox[1]!))
+    this.parked = descriptors
     for (const fd of descriptors) orThrow(shim.sendDescriptor(mailbox[0]!, fd), 'hand a device to the guard')
   }
 
   /** Handles a program that exits without closing the node. The guard resets open connections and then exits. */
   exits(): void {
-    if (this.post?.connections.size === 0 && !this.node.processors) void this.dismiss()
+    if (this.resources?.connections.size === 0 && !this.node.processors) void this.dismiss()
     else this.update(0)
   }
 
   private async dismiss(): Promise<void> {
-    const { post, shim } = this
+    const { resources, shim } = this
     this.isOver = true
-    this.post = null
-    if (post === null) return
-    posted.delete(this)
-    if (posted.size === 0) process.off('exit', atExit)
-    this.mail(post, [])
-    for (const fd of [...post.mailbox, post.memory.fd]) shim.fdClose(fd)
-    await post.guard.dismiss()
+    this.resources = null
+    if (resources === null) return
+    active.delete(this)
+    if (active.size === 0) process.off('exit', atExit)
+    this.parkFds(resources, [])
+    for (const fd of [...resources.mailbox, resources.memory.fd]) shim.fdClose(fd)
+    await resources.guard.dismiss()
   }
 
   /**
@@ -215,7 +216,7 @@ export class NodeGuard {
 function planOf(
   links: readonly NodeLink[],
   { addresses, routes, macs }: StackView,
-  stayMs: number,
+  lingerMs: number,
 ): GuardPlan {
   const names = links.map(({ config }) => config.name)
   const planned = (link: NodeLink): PlannedLink => ({
@@ -242,7 +243,7 @@ function planOf(
       link: names.indexOf(name),
       via: gateway === null ? null : addressAt(gateway.words),
     })),
-    stayMs,
+    stayMs: lingerMs,
   }
 }
 

@@ -168,7 +168,7 @@ export class ProcessorThreads {
   /** Has the others keep their connections in the guard's table, as soon as there is one. */
   shareGuard(guard: NodeGuard): void {
     const { group } = this
-    if (this.isGuarded || !guard.isPosted) return
+    if (this.isGuarded || !guard.isActive) return
     this.isGuarded = true
     for (let index = 1; index < group.count; index++) this.send(group.call(index, GUARD, guard.openMemory()))
   }

@@ -1,6 +1,6 @@
 /** Searches among the events around one. All searches for one question share a bound. */
 import { type EventTable, HAS_PAYLOAD, PACKET, SENT } from './event-table.ts'
-import { isSamePacket } from './sendings.ts'
+import { isSamePacket } from './sent-packets.ts'
 
 /** Most events that one search looks at, and that all of them do. */
 const SEARCH_STEPS_MAX = 300_000

@@ -38,7 +38,7 @@ describe('timeline/merge', () => {
 
   it('mends the stamps of several clocks, so that no packet arrives before it was sent', () => {
     const passed: TimelineEntry[] = []
-    const merger = new EntryMerger(entries => passed.push(...entries), { mendsStamps: true })
+    const merger = new EntryMerger(entries => passed.push(...entries), { correctsClockSkew: true })
     const [first, second] = [
       { from: 1, to: 2, id: 1 },
       { from: 2, to: 3, id: 2 },

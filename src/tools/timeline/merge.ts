@@ -4,7 +4,7 @@ import type { EntrySink, PacketEntry, TimelineEntry } from '../../node/watch/ent
 import { RecentMap } from '../../stack/base/bounded-map.ts'
 import { EventTable, HEAD_BYTES_MAX } from './event-table.ts'
 import { PacketHead } from './packet/head.ts'
-import { Sendings } from './sendings.ts'
+import { SentPackets } from './sent-packets.ts'
 import { TextNumbers } from './text-numbers.ts'
 
 /** Longest wait for the batch of a node whose packet another node has reported as received, in µs. */
@@ -23,7 +23,7 @@ interface Reporter {
   first: Waiting | null
   last: Waiting | null
   latestUs: number
-  /** The mended stamp of its last entry that was passed on. */
+  /** The corrected stamp of its last entry that was passed on. */
   passedUs: number
   /** True while one of its receipts waits for the entries of other nodes to be passed on. */
   isBlocked: boolean
@@ -48,24 +48,24 @@ function headOf({ head, bytes }: PacketEntry): PacketHead {
 
 /**
  * The order is that of the stamps, except that the entries of a node keep their order, and that a packet's sending
- * stands before its receipt. Stamps are not changed, unless `mendsStamps` asks for it.
+ * stands before its receipt. Stamps are not changed, unless `correctsClockSkew` asks for it.
  */
 export class EntryMerger {
   private waiting: Waiting[] = []
   private readonly sink: EntrySink
-  private readonly mendsStamps: boolean
+  private readonly correctsClockSkew: boolean
   private readonly nodes = new TextNumbers()
   private readonly reporters: Reporter[] = []
   /** The node that first sent from an address. */
   private readonly sources = new RecentMap<string, Reporter>(ADDRESSES_KEPT)
   private readonly sent = new EventTable(WAITING_MAX * 2)
-  private readonly sendings = new Sendings(this.sent)
+  private readonly sentPackets = new SentPackets(this.sent)
   private readonly waitingSendings = new Map<number, Waiting>()
 
-  /** @param mendsStamps - for stamps from several clocks: raises each one that would contradict the order */
-  constructor(sink: EntrySink, { mendsStamps = false } = {}) {
+  /** @param correctsClockSkew - for stamps from several clocks: raises each one that would contradict the order */
+  constructor(sink: EntrySink, { correctsClockSkew = false } = {}) {
     this.sink = sink
-    this.mendsStamps = mendsStamps
+    this.correctsClockSkew = correctsClockSkew
   }
 
   readonly take: EntrySink = entries => {
@@ -126,7 +126,7 @@ export class EntryMerger {
     const place = this.sent.addPacket(us, reporter.lane, entry)
     const head = this.sent.headAt(place)
     this.sent.columns.size[place] = head.size
-    this.sendings.add(place, head)
+    this.sentPackets.add(place, head)
     const { source } = head
     this.sources.set(source, this.sources.get(source) ?? reporter)
     return this.sent.first + place
@@ -136,7 +136,8 @@ export class EntryMerger {
   private sendingOf({ received, reporter, us }: Waiting): number {
     if (received === null) return -1
     const found =
-      this.sendings.withBytesOf(received, reporter.lane, us) ?? this.sendings.withSequenceOf(received, us)
+      this.sentPackets.withBytesOf(received, reporter.lane, us) ??
+      this.sentPackets.withSequenceOf(received, us)
     return found === null ? -1 : this.sent.first + found.place
   }
 
@@ -158,7 +159,7 @@ export class EntryMerger {
       const sendingId = this.sendingOf(one)
       const sending = this.waitingSendings.get(sendingId)
       if (sending !== undefined) this.passUpTo(sending, passed)
-      passed.push(this.mendsStamps ? this.mended(one, sendingId) : one.entry)
+      passed.push(this.correctsClockSkew ? this.corrected(one, sendingId) : one.entry)
       one.isPassed = true
       reporter.first = one.next
       this.waitingSendings.delete(one.id)
@@ -167,7 +168,7 @@ export class EntryMerger {
   }
 
   /** @returns the entry, no earlier than its node's previous entry and than the sending that it received */
-  private mended({ entry, reporter, id }: Waiting, sendingId: number): TimelineEntry {
+  private corrected({ entry, reporter, id }: Waiting, sendingId: number): TimelineEntry {
     if (reporter.lane === 0) return entry
     const { first, columns } = this.sent
     const us = Math.max(

@@ -17,7 +17,7 @@ import type { Lanes } from './lanes.ts'
 import { ARP, type PacketHead } from './packet/head.ts'
 import { rpcStartOf } from './packet/rpc.ts'
 import { PacketEnds } from './packet-ends.ts'
-import { type FoundSending, Sendings } from './sendings.ts'
+import { type FoundSending, SentPackets } from './sent-packets.ts'
 import { type MssLookup, Transfers } from './transfers.ts'
 
 /** Time after which a packet that has not arrived counts as lost, in µs. */
@@ -28,7 +28,7 @@ export class PacketLog {
   readonly transfers: Transfers
   private readonly table: EventTable
   private readonly ends: PacketEnds
-  private readonly sendings: Sendings
+  private readonly sentPackets: SentPackets
   /** Ids of calls that may wait for a reply, by a hash of lane, ports and transaction id. */
   private readonly calls = new RecentMap<number, number>(CALLS_KEPT)
   /** By lane. */
@@ -40,7 +40,7 @@ export class PacketLog {
     this.table = table
     this.ends = new PacketEnds(table, lanes)
     this.transfers = new Transfers(table, lanes, mssOf)
-    this.sendings = new Sendings(table)
+    this.sentPackets = new SentPackets(table)
     this.arrived = new Float64Array(lanes.names.length ** 2)
     this.blind = lanes.names.map(() => new BlindTimes())
     // Nodes that are processes are watched one after the other, and kernel hosts never.
@@ -90,7 +90,7 @@ export class PacketLog {
     table.setFlag(place, owner === lane || owner === 0 || head.protocol === ARP ? SENT : SENT | PASSED_ON)
     const origin = table.has(place, PASSED_ON) ? this.latestFrom(lane, owner) : 0
     if (origin > table.first) table.columns.origin[place] = table.first + place - origin
-    this.sendings.add(place, head)
+    this.sentPackets.add(place, head)
   }
 
   /** True for a sent packet that its destination would have reported by `nowUs`, had it arrived. */
@@ -122,7 +122,7 @@ export class PacketLog {
     const lane = columns.lane[place]!
     const peer = columns.peer[place]!
     const us = columns.us[place]!
-    const found = this.sendings.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
+    const found = this.sentPackets.withBytesOf(head, lane, us) ?? this.bySequence(head, lane, us)
     if (found !== null) {
       columns.from[place] = place - found.place
       this.noteArrival(lane, found.place)
@@ -142,7 +142,7 @@ export class PacketLog {
   }
 
   private bySequence(head: PacketHead, lane: number, us: number): FoundSending | null {
-    const found = this.sendings.withSequenceOf(head, us)
+    const found = this.sentPackets.withSequenceOf(head, us)
     if (found === null) return null
     const { columns } = this.table
     const [sender, sentUs] = [columns.lane[found.place]!, columns.us[found.place]!]

@@ -15,7 +15,7 @@ import {
 } from './event-table.ts'
 import type { PacketHead } from './packet/head.ts'
 import { findsNeighbours, isPing, replyOf } from './packet/replies.ts'
-import { isSamePacket } from './sendings.ts'
+import { isSamePacket } from './sent-packets.ts'
 
 /** Most marks and packets that one search reads. */
 const READ_MAX = 500

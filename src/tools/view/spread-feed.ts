@@ -58,7 +58,7 @@ export class SpreadFeed implements Feed {
 
   async run(sink: EntrySink, signal: AbortSignal): Promise<void> {
     await this.prepare(signal)
-    const merger = new EntryMerger(sink, { mendsStamps: true })
+    const merger = new EntryMerger(sink, { correctsClockSkew: true })
     let watched = this.followers.length
     const followed = this.followers.map(async (follower, at) => {
       await follower.run(merger.take, this.ended.signal, this.hasPackets).catch(async (error: Error) => {

@@ -10,13 +10,13 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import * as attributes from './attributes.ts'
 import { mayAccess } from './caller.ts'
-import { FileChange, type FileUse } from './change.ts'
 import type { Exported } from './exported.ts'
 import { type FailedStatus, NfsFailure, nfsStatusOf } from './failure.ts'
 import { READING, reopen, statsOf } from './file/host-files.ts'
 import type { OpenFile } from './file/open-file.ts'
 import { exportIdIn } from './handle.ts'
 import { type NfsFh3, Nfsstat3, type PostOpAttr, type WccData } from './protocol/nfs3-types.ts'
+import { FileChange, type FileUse } from './wcc.ts'
 
 /** Path segments from an export's root; null if unknown. */
 export type ExportPath = OpenFile['path']

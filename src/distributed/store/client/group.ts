@@ -16,14 +16,14 @@ import { isTemporary } from './sent-changes.ts'
 export interface GroupOptions {
   /** Aborts an operation that takes too long. */
   readonly signal?: AbortSignal
-  readonly say?: (text: string) => void
+  readonly log?: (text: string) => void
 }
 
 /** A link to the leader, such as {@link LeaderLink}. */
 export interface WayToLeader {
   call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
   /** Pauses after a failed call, and looks up the leader meanwhile. */
-  back(): Promise<void>
+  backOff(): Promise<void>
   close(): void
 }
 
@@ -52,11 +52,11 @@ export class Group {
         throw link.otherStore(answeredAt, false, mayHaveRun) ?? error
       }
     }
-    const back = async (): Promise<void> => {
-      await link.back()
-      await delay(host.runtime, LOOK_MS)
+    const backOff = async (): Promise<void> => {
+      await link.backOff()
+      await delay(host.runtime, POLL_MS)
     }
-    return new Group({ call, back, close: () => link.close() }, options)
+    return new Group({ call, backOff, close: () => link.close() }, options)
   }
 
   /** Returns the members as seen by the node that was contacted first. */
@@ -69,9 +69,9 @@ export class Group {
    * is alone, or finds no leader.
    */
   async members(): Promise<MembersTold> {
-    for (let looks = 0; ; looks++) {
-      const reported = await this.again(api => api.members())
-      if (reported.stage !== MemberStage.FOLLOWING || looks === LOOKS_MAX) return reported
+    for (let polls = 0; ; polls++) {
+      const reported = await this.retry(api => api.members())
+      if (reported.stage !== MemberStage.FOLLOWING || polls === POLLS_MAX) return reported
       await this.wait()
     }
   }
@@ -79,12 +79,12 @@ export class Group {
   /** Founds a new store with the contacted node as its first member. */
   found(): Promise<void> {
     return Effects.of(async effects => {
-      const refusal = await this.again(api => effects.note(api.found()))
+      const refusal = await this.retry(api => effects.note(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
       const hasBegun =
         refusal === FOUNDED && effects.mayHaveRun && (await this.members()).members.length === 1
       if (refusal !== '' && !hasBegun) throw new StoreRefusal(refusal)
-      this.options.say?.('founded')
+      this.options.log?.('founded')
       await this.until(({ stage }) => stage === MemberStage.LEADING)
     })
   }
@@ -100,7 +100,7 @@ export class Group {
       await this.change(effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
       await this.until(isIn)
     })
-    this.options.say?.(`${address} has the log, and a vote`)
+    this.options.log?.(`${address} has the log, and a vote`)
   }
 
   async remove(name: string): Promise<void> {
@@ -122,7 +122,7 @@ export class Group {
     await Effects.of(async effects => {
       for (let requests = 0; requests < REQUESTS_MAX; requests++) {
         await this.change(effects, { wish: MemberWish.LEAD_NEXT, name, address: '', port: 0 })
-        for (let looks = 0; looks < LOOKS_MAX; looks++) {
+        for (let polls = 0; polls < POLLS_MAX; polls++) {
           if (leads(await this.members())) return
           await this.wait()
         }
@@ -147,7 +147,7 @@ export class Group {
     request: MemberRequest,
     isDone: (reported: MembersTold) => boolean = () => false,
   ): Promise<void> {
-    const refusal = await this.again(async api =>
+    const refusal = await this.retry(async api =>
       isDone(await api.members()) ? '' : effects.note(api.changeMembers(request)),
     )
     if (refusal !== '') throw new StoreRefusal(refusal)
@@ -157,11 +157,11 @@ export class Group {
     while (!isWanted(await this.members())) await this.wait()
   }
 
-  private async again<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+  private async retry<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
     for (;;)
       try {
         const answer = await this.link.call('answer', act)
-        if (!MOVING.has(answer as string)) return answer
+        if (!RETRYABLE.has(answer as string)) return answer
         await this.wait()
       } catch (error) {
         if (!isTemporary(error)) throw error
@@ -171,7 +171,7 @@ export class Group {
 
   private async wait(): Promise<void> {
     this.options.signal?.throwIfAborted()
-    await this.link.back()
+    await this.link.backOff()
   }
 
   close(): void {
@@ -180,13 +180,13 @@ export class Group {
 }
 
 /** Polling interval during a membership change, in ms. */
-const LOOK_MS = 20
+const POLL_MS = 20
 /** Most polls for the leader while the members elect one. */
-const LOOKS_MAX = 20
+const POLLS_MAX = 20
 /** Maximum leadership transfer requests. Each lasts for one election timeout. */
 const REQUESTS_MAX = 5
 const FOUNDED = 'founded-before' satisfies RefusalReason
-const MOVING: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
+const RETRYABLE: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
 
 /** Joins waiting nodes into one store. The first node founds it. */
 export async function foundGroup(

@@ -123,7 +123,7 @@ export class JointCalls implements JointApi {
         const isElsewhere = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
         if (!isElsewhere || !this.mayGoOn(end))
           throw inWordsOfStore(link.isClosed ? error : withCause(error, link.isLeaderless), 'change')
-        await link.back(moves)
+        await link.backOff(moves)
       }
     }
   }
@@ -143,7 +143,8 @@ export class JointCalls implements JointApi {
   private async askOnce(question: (api: StoreV1Client) => Promise<Outcome>): Promise<Outcome> {
     const { link } = this
     const outcome = await link.call('answer', question).catch(() => Outcome.ELSEWHERE)
-    if (outcome === Outcome.ELSEWHERE && !link.isClosed && this.host.runtime.gone === null) await link.back()
+    if (outcome === Outcome.ELSEWHERE && !link.isClosed && this.host.runtime.gone === null)
+      await link.backOff()
     return outcome
   }
 

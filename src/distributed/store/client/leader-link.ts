@@ -317,7 +317,7 @@ export class LeaderLink implements LineOwner {
    * Pauses after a failed call, until the leader has been looked up.
    * @param moves - the link's `moves` before that call
    */
-  async back(moves = this.moves): Promise<void> {
+  async backOff(moves = this.moves): Promise<void> {
     // Another leader was found meanwhile.
     if (moves !== this.moves) return
     const { current } = this

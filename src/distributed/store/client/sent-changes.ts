@@ -259,7 +259,7 @@ export class SentChanges {
               : withCause(unsure ?? error, this.link.isLeaderless),
             asked,
           )
-        await this.link.back(moves)
+        await this.link.backOff(moves)
         // The backup may have the change, and a restored store cannot tell.
         if (unsure !== null && asked === 'change' && this.link.cluster !== cluster)
           throw inWordsOfStore(unsure, asked)

@@ -79,7 +79,7 @@ export class LinkedPeer implements StorePeer {
         const end = after(began, milliseconds(ELECTION_MS + SEARCH_ROUND_TRIPS * link.roundTripMs))
         if (!(hasOthers || isElecting) || !isTemporary(error) || link.isClosed || time.clock.now() >= end)
           throw error
-        await link.back(moves)
+        await link.backOff(moves)
       }
     }
   }

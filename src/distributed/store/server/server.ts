@@ -16,7 +16,7 @@ import { StoreRefusal } from '../protocol/refusal.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
 import { handOver } from '../raft/hand-over.ts'
 import { RAFT, raftV1Service } from '../raft/raft-types.ts'
-import { mayBegin } from './beginning.ts'
+import { canBootstrap } from './bootstrap.ts'
 import { CLIENT_LIMITS, type ClientLimits, ClientQuotas } from './client-limits.ts'
 import { type CallerOf, guarded } from './guarded.ts'
 import { ReplicaMembership } from './membership.ts'
@@ -208,23 +208,23 @@ export class StoreServer {
 
   private async open(): Promise<void> {
     const { disk, folder } = this.options
-    const found = await mayBegin(disk, folder)
-    const store = await this.openStore(found)
+    const isNew = await canBootstrap(disk, folder)
+    const store = await this.openStore(isNew)
     // The node stopped meanwhile.
     if (this.isClosed) return store.close()
     this.store = store
     this.openedAt = this.written
-    if (found) this.host.runtime.event('info', 'store.new', `J1: a new store begins in ${folder}`)
+    if (isNew) this.host.runtime.event('info', 'store.new', `J1: a new store begins in ${folder}`)
     for (const { id, text } of store.findings)
       if (id !== 'J2' && id !== 'J3') this.host.runtime.event('info', 'store.found', `${id}: ${text}`)
     this.resolve()
   }
 
-  private async openStore(found: boolean): Promise<Store> {
+  private async openStore(isNew: boolean): Promise<Store> {
     const { replicaSettings: settings, options } = this
-    if (settings === null) return Store.open({ ...options, found })
+    if (settings === null) return Store.open({ ...options, found: isNew })
     const { runtime } = this.host
-    this.replica = await Replica.open(this.host, { ...options, found }, settings, {
+    this.replica = await Replica.open(this.host, { ...options, found: isNew }, settings, {
       onOver: error => (error === null ? this.anew() : this.ended(error as StackError)),
       onLeads: leads =>
         runtime.event('info', leads ? 'store.leads' : 'store.follows', `term ${this.replica?.log.core.term}`),

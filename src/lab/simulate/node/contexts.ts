@@ -2,8 +2,8 @@
 import vm from 'node:vm'
 import { outsideLives } from '../life.ts'
 import { Patches, type Untyped } from '../patches.ts'
-import { fraction, spareRandomOf } from './chance.ts'
 import { patchDate, patchFormats, patchTemporal } from './clocks.ts'
+import { fraction, spareRandomOf } from './random.ts'
 
 const patched = new WeakSet<object>()
 const FIND_GLOBAL = new vm.Script('[this, {}]')

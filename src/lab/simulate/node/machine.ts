@@ -2,8 +2,8 @@
 import os from 'node:os'
 import perfHooks, { type EventLoopUtilization, performance } from 'node:perf_hooks'
 import v8 from 'node:v8'
+import { divideForHosts, swapForHosts } from '../isolation/for-hosts.ts'
 import { currentLife, type Life } from '../life.ts'
-import { divideForHosts, swapForHosts } from '../own/for-hosts.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 

@@ -4,7 +4,7 @@
  */
 import { currentLife, type Life, outsideLives } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { spareBytes } from './chance.ts'
+import { spareBytes } from './random.ts'
 import { warn } from './warnings.ts'
 
 /** The part of `DatabaseSync` that is used here. The types of Node 20 lack the class. */

@@ -130,8 +130,8 @@ function fileCall(name: string): Replacement {
     if (activeDriver === undefined) return call()
     const request = args.find(each => each instanceof fsBinding.Request)
     const isSynchronous = !request && !args.includes(fsBinding.usePromises)
-    const { disks, strikes } = life.owner
-    if (strikes && isChangingCall(name, args)) strikes.meet(life, isSynchronous)
+    const { disks, crashPoints } = life.owner
+    if (crashPoints && isChangingCall(name, args)) crashPoints.meet(life, isSynchronous)
     const isSlowCopy = name === 'copyFile' && life.hasWorkTime && !isSynchronous
     const cancelPart = isSlowCopy ? copyPartAtEnd(life, args) : undefined
     const start = (): Untyped => {

@@ -1,8 +1,8 @@
 /** Undoes the changes that programs make to built-in objects, which all hosts share with the test runner. */
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
+import { forgetViews, viewOf } from '../isolation/members.ts'
 import { outsideLives } from '../life.ts'
-import { forgetViews, viewOf } from '../own/members.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 /** Shared objects of this run, with their properties from before a program could change them. */

@@ -2,8 +2,8 @@
 import http from 'node:http'
 import https from 'node:https'
 import { ADD_REQUEST, agentModule, loadUndici } from '../internals.ts'
+import { STORAGES, storageOf } from '../isolation/storages.ts'
 import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
-import { STORAGES, storageOf } from '../own/storages.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 type OfLife = (life: Life) => Untyped

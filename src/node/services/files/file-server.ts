@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { createServer } from '../../../stack/host/node-http.ts'
 import { admitRequest } from '../admission.ts'
 import { FileHandler, type RequestCounters } from './file-handler.ts'
-import { takeTurns } from './request-turns.ts'
+import { serializeRequests } from './request-queue.ts'
 import { ServedDirectory, type SymlinkPolicy } from './served-directory.ts'
 
 export interface FileServerOptions {
@@ -64,7 +64,7 @@ export function createFileServer(options: FileServerOptions, counters?: RequestC
   server.timeout = STALLED_MS
   // RFC 9112 §9.6: a client that has ended its own direction still wants the response.
   Object.assign(server, { httpAllowHalfOpen: true })
-  takeTurns(
+  serializeRequests(
     server,
     (request, response) => {
       if (onRequest !== undefined) logRequest(request, response, onRequest)

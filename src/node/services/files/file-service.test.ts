@@ -8,7 +8,7 @@ import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { checkNodeConfig } from '../../config/config.ts'
 import { Node } from '../../node.ts'
 import { type FileService, startFileService } from './file-service.ts'
-import { REQUESTS_AHEAD_MAX } from './request-turns.ts'
+import { REQUESTS_AHEAD_MAX } from './request-queue.ts'
 import { ServedDirectory } from './served-directory.ts'
 
 const REQUEST = 'GET /file HTTP/1.1\r\nhost: a\r\n\r\n'

@@ -4,7 +4,7 @@ import type { ListenOptions, StreamNetwork, StreamSocket } from '../../../stack/
 import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import type { RequestCounters } from './file-handler.ts'
 import { createFileServer, type FileServerOptions } from './file-server.ts'
-import { endWithStatus } from './request-turns.ts'
+import { endWithStatus } from './request-queue.ts'
 import { realDirectory } from './served-directory.ts'
 
 /** Most connections at once. Further ones get "503 Service Unavailable". */

@@ -3,7 +3,7 @@
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { basename } from 'node:path'
-import { warn } from './say.ts'
+import { warn } from './log.ts'
 
 const SOCKET_CALLS: ReadonlySet<string> = new Set([
   ...['socket', 'uv_tcp_init', 'uv_tcp_init_ex', 'uv_udp_init', 'uv_udp_init_ex'],

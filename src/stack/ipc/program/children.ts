@@ -3,15 +3,15 @@ import { ChildProcess } from 'node:child_process'
 import { syncBuiltinESMExports } from 'node:module'
 import threads, { type WorkerOptions } from 'node:worker_threads'
 import { dropsPreload, hasPermissionModel, PERMISSION_REFUSAL, withPreload } from './environment.ts'
+import { warn } from './log.ts'
 import { bindingOf, type SpawnOptions } from './node-handles.ts'
-import { warn } from './say.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
 const VARIABLES = ['PUTNEXT_PORT', 'PUTNEXT_CONTROL', 'PUTNEXT_LATE_MS']
 
 /** @param onChild - called with each child process that is on the same node */
-export function leadChildren(onChild: (child: ChildProcess) => void): void {
+export function onChildProcess(onChild: (child: ChildProcess) => void): void {
   const own: Environment = Object.fromEntries(
     VARIABLES.flatMap(name => (name in process.env ? [[name, process.env[name]]] : [])),
   )

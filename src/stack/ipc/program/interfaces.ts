@@ -8,7 +8,7 @@ import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { RelayLink } from './link.ts'
 
-export function leadInterfaces(link: RelayLink): void {
+export function interceptInterfaces(link: RelayLink): void {
   os.networkInterfaces = () => interfacesOf(link.ask({ kind: 'links' }).value ?? [])
   syncBuiltinESMExports()
 }

@@ -35,13 +35,13 @@ const UNKNOWN = ['ENOTFOUND', 'ENODATA']
 
 type Found = readonly string[] | string
 
-export function leadNames(link: RelayLink): void {
+export function interceptDns(link: RelayLink): void {
   const cares = bindingOf('cares_wrap')
   const own = cares.ChannelWrap.prototype
   const names = new NodeNames(link)
-  leadQueries(own, names, leadServers(own, names, link))
-  leadLookups(cares, names, link)
-  leadReverseLookups(cares, names)
+  interceptQueries(own, names, interceptServers(own, names, link))
+  interceptLookups(cares, names, link)
+  interceptReverseLookups(cares, names)
 }
 
 /** The node's lookup settings, as last heard. */
@@ -104,7 +104,7 @@ function relayPorts(link: RelayLink): (server: NameServerPath) => number {
   }
 }
 
-function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
+function interceptServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Servers {
   const { getServers, setServers, setLocalAddress } = own
   /** Servers that the program chose itself. */
   const chosen = new WeakMap<ResolverHandle, readonly ServerWords[]>()
@@ -173,7 +173,7 @@ function leadServers(own: ResolverHandle, names: NodeNames, link: RelayLink): Se
   }
 }
 
-function leadQueries(own: ResolverHandle, names: NodeNames, servers: Servers): void {
+function interceptQueries(own: ResolverHandle, names: NodeNames, servers: Servers): void {
   for (const method of Object.getOwnPropertyNames(own).filter(each => /^query|^getHost/.test(each))) {
     const query = (own as unknown as Record<string, ResolverHandle['queryA']>)[method]!
     const family = { queryA: 4, queryAaaa: 6 }[method]
@@ -202,7 +202,7 @@ const ask = (
     if (resolver[method](request, name) !== 0) resolve('EBADNAME')
   })
 
-function leadLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
+function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
   const { getaddrinfo } = cares
 
   /** @returns addresses, or a `getaddrinfo` error code */
@@ -254,7 +254,7 @@ function pointerName(address: string): string {
 }
 
 /** `dns.lookupService` tries the same sources as `dns.lookup`. */
-function leadReverseLookups(cares: Cares, names: NodeNames): void {
+function interceptReverseLookups(cares: Cares, names: NodeNames): void {
   const { getnameinfo } = cares
   /** The C library names a port only together with an address, and knows the loopback's without a name server. */
   const serviceAt = (port: number): Promise<string> =>

@@ -5,33 +5,33 @@
  */
 import { createRequire } from 'node:module'
 import { warnOfAddOns } from './add-ons.ts'
-import { leadChildren } from './children.ts'
+import { onChildProcess } from './children.ts'
 import { PERMISSION_REFUSAL } from './environment.ts'
 import { passHandles } from './handle-passing.ts'
-import { leadInterfaces } from './interfaces.ts'
+import { interceptInterfaces } from './interfaces.ts'
 import { RelayLink } from './link.ts'
-import { leadNames } from './names.ts'
-import { say } from './say.ts'
-import { leadTcp } from './tcp.ts'
+import { log } from './log.ts'
+import { interceptDns } from './names.ts'
+import { interceptTcp } from './tcp.ts'
 import { refuseTransfers } from './transfers.ts'
-import { leadUdp } from './udp.ts'
+import { interceptUdp } from './udp.ts'
 
 const LATE_MS = 60_000
 const path = process.env['PUTNEXT_PORT']
 
 if (path && process.permission !== undefined) {
-  say(PERMISSION_REFUSAL)
+  log(PERMISSION_REFUSAL)
   process.exit(1)
 }
 
 if (path) {
   const lateMs = Number(process.env['PUTNEXT_LATE_MS'] ?? LATE_MS)
   const link = new RelayLink(path, process.env['PUTNEXT_CONTROL'] || null, lateMs, clusterName())
-  const sockets = { tcp: leadTcp(link), udp: leadUdp(link) }
-  leadNames(link)
-  leadInterfaces(link)
+  const sockets = { tcp: interceptTcp(link), udp: interceptUdp(link) }
+  interceptDns(link)
+  interceptInterfaces(link)
   passHandles(process, sockets)
-  leadChildren(child => passHandles(child, sockets))
+  onChildProcess(child => passHandles(child, sockets))
   refuseTransfers(sockets.tcp)
   warnOfAddOns()
   process.on('exit', () => link.end())

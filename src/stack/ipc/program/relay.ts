@@ -8,6 +8,7 @@ import { ConnectionRelay } from './connection-relay.ts'
 import { DatagramRelay } from './datagram-relay.ts'
 import { insist } from './insist.ts'
 import { ListenerRelay } from './listener-relay.ts'
+import { log } from './log.ts'
 import {
   type LookupConfig,
   NO_NAMES,
@@ -19,7 +20,6 @@ import {
 import { NameRelay } from './name-relay.ts'
 import { nodeLinks, sortAddresses } from './node-addresses.ts'
 import { askNames, openPort } from './node-control.ts'
-import { say } from './say.ts'
 
 const { path, control, lateMs, share } = workerData as RelayData
 /** Workers share only the servers that their primary passes to them. */
@@ -44,7 +44,7 @@ class Relay {
       this.use(await attach(path, options))
     } catch (error) {
       const { message, hint } = error as StackError
-      say(`${message}: sockets get the error ENETDOWN${hint === undefined ? '' : `\nhint: ${hint}`}`)
+      log(`${message}: sockets get the error ENETDOWN${hint === undefined ? '' : `\nhint: ${hint}`}`)
       void this.attachAgain(() => {})
     }
   }
@@ -76,14 +76,14 @@ class Relay {
     this.datagrams.lost()
     this.listeners.lost()
     const isNeeded = this.bound.length > 0
-    if (isNeeded) say(`node ${name} has gone; this program listens again when the node is back`)
+    if (isNeeded) log(`node ${name} has gone; this program listens again when the node is back`)
     const client = await this.attachAgain(() => {
-      if (isNeeded) say(`node ${name} is still away: servers and sockets get the error ENETDOWN`)
+      if (isNeeded) log(`node ${name} is still away: servers and sockets get the error ENETDOWN`)
       for (const id of this.bound) post({ kind: 'broken', id, code: 'ENETDOWN' })
     })
     void old.close()
     await Promise.all([this.renewNames(), ...this.bound.map(id => this.restore(client, id))])
-    if (isNeeded && this.client === client) say(`node ${name} is back, and this program listens again`)
+    if (isNeeded && this.client === client) log(`node ${name} is back, and this program listens again`)
   }
 
   /** Ids of the sockets that are bound to a port on the node. */
@@ -99,7 +99,7 @@ class Relay {
       onLate: error => {
         const name = owner.nameOf(id)
         if (name === null) return
-        say(`this program cannot have ${name.address} port ${name.port} again: ${codeOf(error)}`)
+        log(`this program cannot have ${name.address} port ${name.port} again: ${codeOf(error)}`)
         post({ kind: 'broken', id, code: codeOf(error) })
       },
     })

@@ -75,7 +75,7 @@ const UV_TCP_REUSEPORT = 2
 /** The bits of the type of service that TCP keeps for itself. */
 const ECN_BITS = 3
 
-export function leadTcp(link: RelayLink): TcpPart {
+export function interceptTcp(link: RelayLink): TcpPart {
   const tcp = new TcpPart(link)
   const own: NodeTcpHandle = tcp.binding.TCP.prototype
   const { close, ref, unref } = own

@@ -77,7 +77,7 @@ const SENT = 1
 const ACCEPTED_MS = 1_000
 const ACCEPTED_MAX = 4_096
 
-export function leadUdp(link: RelayLink): UdpPart {
+export function interceptUdp(link: RelayLink): UdpPart {
   const udp = new UdpPart(link)
   const own = udp.UDP.prototype
   const { close, ref, unref } = own

@@ -9,7 +9,7 @@ import { createServer } from '../../../stack/host/node-http.ts'
 import { distFile } from '../../../stack/host/package-path.ts'
 import { admit, cookieOf, isTicket, type PageAccess } from './access.ts'
 import { withoutTickets } from './capture-tickets.ts'
-import { captureOf, ROUTES } from './questions.ts'
+import { captureOf, ROUTES } from './routes.ts'
 import type { Shown } from './shown.ts'
 
 const BODY_BYTES_MAX = 16_384

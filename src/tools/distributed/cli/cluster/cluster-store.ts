@@ -20,7 +20,7 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
 
 function groupOf(invocation: Invocation, node?: string): Group {
   const { out, signal } = invocation
-  return new Group(storeCallerOf(invocation, signal, node).way, { signal, say: text => out.note(text) })
+  return new Group(storeCallerOf(invocation, signal, node).way, { signal, log: text => out.note(text) })
 }
 
 /** A node on another machine is named by its address, and reached through a local node. */
@@ -29,7 +29,7 @@ function groupAt(invocation: Invocation, node: string, via: string): Group {
   const { args, out, signal } = invocation
   const place = { addresses: [node], port: args.number('port') ?? STORE_PORT, hint: OTHER_HINT }
   const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
-  return new Group(way, { signal, say: text => out.note(text) })
+  return new Group(way, { signal, log: text => out.note(text) })
 }
 
 const OTHER_HINT =

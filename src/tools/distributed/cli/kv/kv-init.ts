@@ -1,6 +1,6 @@
 /** `putnext kv init`: initializes a store on a dedicated disk. */
 import { statSync } from 'node:fs'
-import { allowBeginning } from '../../../../distributed/store/server/beginning.ts'
+import { allowBootstrap } from '../../../../distributed/store/server/bootstrap.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { CommandRun } from '../../../cli/command.ts'
@@ -12,7 +12,7 @@ export const kvInit: CommandRun = async ({ args, out }) => {
     throw new StackError('ERR_NOT_FOUND', `there is no folder ${directory}`, {
       hint: 'mount the disk there first; a node makes a directory that does not exist by itself',
     })
-  await allowBeginning(new HostMachine().beginLife().disk, directory)
+  await allowBootstrap(new HostMachine().beginLife().disk, directory)
   if (found.dev === statSync(`${directory}/..`).dev)
     out.warn(
       `${directory} is on the same file system as the folder above it. If a disk belongs there, remove ${directory}/lock, mount the disk, and run this again`,

@@ -111,7 +111,7 @@ export class NodeStoreCaller implements RpcCaller {
       } catch (error) {
         this.goOn(error, isRepeatable(procedure), left > 0)
       }
-      await this.back()
+      await this.backOff()
     }
   }
 
@@ -135,12 +135,12 @@ export class NodeStoreCaller implements RpcCaller {
   get way(): WayToLeader {
     const api = new StoreV1Client({ call: this.once.bind(this) })
     let leaderless = 0
-    const back = async (): Promise<void> => {
-      await this.back()
+    const backOff = async (): Promise<void> => {
+      await this.backOff()
       leaderless = this.leader === null ? leaderless + 1 : 0
       if (leaderless > LEADERLESS_LOOKS) throw new StoreRefusal('not-leader')
     }
-    return { call: (_, act) => act(api), back, close: () => {} }
+    return { call: (_, act) => act(api), backOff, close: () => {} }
   }
 
   /** True if a store at this address replies within {@link SILENT_MS}, also with a denial. */
@@ -153,7 +153,7 @@ export class NodeStoreCaller implements RpcCaller {
       )
   }
 
-  private async back(): Promise<void> {
+  private async backOff(): Promise<void> {
     const leader = () => this.once(storeV1Procedures.leader, undefined)
     const { address, port } = await leader().catch(error => {
       this.goOn(error, true, true)

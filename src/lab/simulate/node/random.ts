@@ -76,7 +76,7 @@ export function patchTemporaryNames(patches: Patches): void {
   })
 }
 
-export function patchChance(patches: Patches): void {
+export function patchRandom(patches: Patches): void {
   const swapWithCallback = (
     name: string,
     draw: (life: Life, args: Untyped[], original: Untyped) => unknown,

@@ -3,7 +3,7 @@ import { writeSync } from 'node:fs'
 const STDERR = 2
 
 /** Prints a line for the user at once, from any thread. */
-export function say(text: string): void {
+export function log(text: string): void {
   try {
     writeSync(STDERR, `putnext: ${text}\n`)
   } catch {
@@ -12,5 +12,5 @@ export function say(text: string): void {
 }
 
 export function warn(text: string): void {
-  if (process.env['NODE_NO_WARNINGS'] !== '1') say(`warning: ${text}`)
+  if (process.env['NODE_NO_WARNINGS'] !== '1') log(`warning: ${text}`)
 }

@@ -90,7 +90,7 @@ export function isSamePacket(a: PacketHead, b: PacketHead): boolean {
   return true
 }
 
-export class Sendings {
+export class SentPackets {
   private readonly table: EventTable
   /** For each hash, the id of its latest sending plus 1. */
   private latest: Float64Array | null = null

@@ -12,7 +12,7 @@ const LOCK = 'lock'
 const hasStore = (names: readonly string[]): boolean => names.some(name => isOfJournal(name) || name === ANEW)
 
 /** @returns false if the folder has a store @throws StackError `ERR_NOT_FOUND` J1; `ERR_DAMAGED` */
-export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
+export async function canBootstrap(disk: Disk, folder: string): Promise<boolean> {
   let names: string[]
   try {
     names = await disk.list(folder)
@@ -36,7 +36,7 @@ export async function mayBegin(disk: Disk, folder: string): Promise<boolean> {
  * Allows a new store to start in an existing folder.
  * @throws StackError `ERR_ALREADY` if the folder has a store; `ERR_NOT_FOUND`
  */
-export async function allowBeginning(disk: Disk, folder: string): Promise<void> {
+export async function allowBootstrap(disk: Disk, folder: string): Promise<void> {
   if (hasStore(await disk.list(folder)))
     throw new StackError('ERR_ALREADY', `${folder} has a store already`, { hint: 'start its node' })
   await (await disk.lock(`${folder}/${LOCK}`)).release()

@@ -5,7 +5,7 @@ import type { Life } from '../life.ts'
 /** A waiting crash strikes at one in this many calls, so that it reaches the later steps of a sequence too. */
 const CALLS_PER_STRIKE = 3
 
-export class Strikes {
+export class CrashPoints {
   private readonly waiting = new Map<string, { random: Random; strike: () => void }>()
   private readonly struck = new WeakSet<Life>()
 

@@ -1,4 +1,4 @@
-/** Joins the ways in which a test is given up into one signal. */
+/** Joins the ways in which a test is aborted into one signal. */
 import { clearTimeout, setTimeout } from 'node:timers'
 import type { CallingTest } from './calling-test.ts'
 
@@ -8,8 +8,8 @@ const RECORD_AFTER_MS = 500
 const RECORD_AFTER_SHARE = 0.75
 const TIMER_MAX_MS = 2 ** 31 - 1
 
-export interface GivingUp {
-  /** Aborts when the test is given up. Its listeners must do their work at once: the process may be ending. */
+export interface AbortSignals {
+  /** Aborts when the test must stop. Its listeners must do their work at once: the process may be ending. */
   readonly signal: AbortSignal
   /** Aborts when that is near. Recording slows a run, so it begins only then. */
   readonly warning: AbortSignal
@@ -41,10 +41,10 @@ function abortAfter(controller: AbortController, ms: number | undefined): NodeJS
 }
 
 /** @param given - the option `signal` */
-export async function untilGivenUp<T>(
+export async function untilAborted<T>(
   caller: CallingTest,
   given: AbortSignal | undefined,
-  work: (signals: GivingUp) => Promise<T>,
+  work: (signals: AbortSignals) => Promise<T>,
 ): Promise<T> {
   given?.throwIfAborted()
   const [end, warning] = [new AbortController(), new AbortController()]

@@ -24,16 +24,16 @@ type Answer = (request: IncomingMessage, response: ServerResponse) => void
  * @param answer - must end or destroy the response
  * @param statusOf - returns the status for a malformed request, such as `400 Bad Request`
  */
-export function takeTurns(server: Server, answer: Answer, statusOf: (error: Error) => string): void {
-  const turns = new WeakMap<Socket, Turns>()
-  server.on('connection', socket => turns.set(socket, new Turns(socket, answer)))
+export function serializeRequests(server: Server, answer: Answer, statusOf: (error: Error) => string): void {
+  const queues = new WeakMap<Socket, RequestQueue>()
+  server.on('connection', socket => queues.set(socket, new RequestQueue(socket, answer)))
   const take = (request: IncomingMessage, response: ServerResponse): void =>
-    turns.get(request.socket)!.add(request, response)
+    queues.get(request.socket)!.add(request, response)
   server.on('request', take)
   // RFC 9110 §10.1.1: an unknown expectation may be ignored. If Node answered it, the response would be out of turn.
   server.on('checkExpectation', take)
   server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
-    turns.get(socket as Socket)!.refuse(statusOf(error), error.code === 'ERR_HTTP_REQUEST_TIMEOUT'),
+    queues.get(socket as Socket)!.refuse(statusOf(error), error.code === 'ERR_HTTP_REQUEST_TIMEOUT'),
   )
 }
 
@@ -49,7 +49,7 @@ export function endWithStatus(socket: Duplex, status: string): void {
   socket.on('close', () => clearTimeout(late))
 }
 
-class Turns {
+class RequestQueue {
   private readonly socket: Socket
   private readonly answer: Answer
   /** Parsed requests; the first is being answered. */
