@@ -92,7 +92,7 @@ async function runFlock(program: string, fd: number, path: string): Promise<bool
   let said = ''
   try {
     const child = spawn(program, ['-x', '-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] })
-    child.stderr?.on('data', text => {
+    child.stderr?.setEncoding('utf8').on('data', text => {
       said += text
     })
     const [status, signal] = await once(child, 'close')

@@ -38,8 +38,8 @@ export abstract class BenchProcess implements ArmProcess {
   protected begun(child: ChildProcess): ChildProcess {
     this.child = child
     this.said = ''
-    child.stderr?.on('data', chunk => {
-      this.said = (this.said + String(chunk)).slice(-STDERR_TAIL_BYTES)
+    child.stderr?.setEncoding('utf8').on('data', chunk => {
+      this.said = (this.said + chunk).slice(-STDERR_TAIL_BYTES)
     })
     return child
   }
@@ -266,8 +266,8 @@ export class PeerProcess extends BenchProcess {
     this.reported = ''
     const line = new Promise<void>((resolve, reject) => {
       child.on('error', reject)
-      child.stdout!.on('data', chunk => {
-        this.reported += String(chunk)
+      child.stdout!.setEncoding('utf8').on('data', chunk => {
+        this.reported += chunk
         if (this.reported.includes('\n')) resolve()
       })
     })

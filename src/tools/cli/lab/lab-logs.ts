@@ -1,7 +1,7 @@
 /** `lab logs`: prints or follows the log of a lab's node. */
 
 import { existsSync, type FSWatcher, watch } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { type LabTarget, resolveLabNode } from '../../../lab/state/targets.ts'
 import { isSpread } from '../../../lab/topology/placement.ts'
@@ -32,39 +32,55 @@ async function printLog({ lab, name }: LabTarget, { args, out, signal }: Invocat
     })
   const file = await open(path, 'r')
   try {
-    let position = 0
-    let torn = ''
-    const readOn = async (): Promise<string[]> => {
-      const text = torn + (await readFrom(file, position))
-      position += Buffer.byteLength(text) - Buffer.byteLength(torn)
-      const lines = text.split('\n')
-      torn = lines.pop()!
-      return lines
-    }
+    const reader = new LogReader(file)
     const print = (line: string): void => out.record({ lab, node: name, line }, line)
-    const lines = await readOn()
+    const lines = await reader.newLines()
     const count = args.number('lines')
     for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count)))
       print(line)
-    if (!args.flag('follow')) {
-      if (torn !== '') print(torn)
-      return
+    let isFollowing = args.flag('follow')
+    while (isFollowing) {
+      // Ask before reading: a node writes its last lines just before `lab down` removes the log.
+      isFollowing = !signal.aborted && existsSync(path)
+      for (const line of await reader.newLines()) print(line)
+      if (isFollowing) await changed(path, signal)
     }
-    while (!signal.aborted && existsSync(path)) {
-      for (const line of await readOn()) print(line)
-      await changed(path, signal)
-    }
+    const last = reader.end()
+    if (last !== '') print(last)
   } finally {
     await file.close()
   }
 }
 
-async function readFrom(file: Awaited<ReturnType<typeof open>>, position: number): Promise<string> {
-  const { size } = await file.stat()
-  if (size <= position) return ''
-  const bytes = new Uint8Array(size - position)
-  const { bytesRead } = await file.read(bytes, 0, bytes.length, position)
-  return new TextDecoder().decode(bytes.subarray(0, bytesRead))
+/** Reads a growing file line by line. The file may hold any bytes, and a read may end within a character. */
+class LogReader {
+  private readonly file: FileHandle
+  private readonly decoder = new TextDecoder()
+  /** Offset of the next read, in bytes. */
+  private position = 0
+  /** Text after the last line feed. */
+  private unfinished = ''
+
+  constructor(file: FileHandle) {
+    this.file = file
+  }
+
+  async newLines(): Promise<string[]> {
+    const { size } = await this.file.stat()
+    if (size <= this.position) return []
+    const bytes = new Uint8Array(size - this.position)
+    const { bytesRead } = await this.file.read(bytes, 0, bytes.length, this.position)
+    this.position += bytesRead
+    const text = this.unfinished + this.decoder.decode(bytes.subarray(0, bytesRead), { stream: true })
+    const lines = text.split('\n')
+    this.unfinished = lines.pop()!
+    return lines
+  }
+
+  /** @returns the last line if it has no line feed, or else an empty text */
+  end(): string {
+    return this.unfinished + this.decoder.decode()
+  }
 }
 
 /** Waits until the file changes, half a second passes, or the user interrupts. */

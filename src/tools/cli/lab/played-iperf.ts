@@ -121,7 +121,7 @@ function iperf3Server(port: number, signal: AbortSignal): Promise<void> {
     killSignal: 'SIGKILL',
   })
   let complaint = ''
-  child.stderr.on('data', chunk => (complaint += chunk))
+  child.stderr.setEncoding('utf8').on('data', chunk => (complaint += chunk))
   return new Promise((resolve, reject) => {
     // Its first output says that it listens.
     child.stdout.on('data', () => resolve())

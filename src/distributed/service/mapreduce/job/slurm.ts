@@ -88,8 +88,8 @@ function logsOf(folder: string): string {
 async function run(command: string, args: readonly string[]): Promise<string> {
   const child = spawnPiped(command, args)
   let [output, error] = ['', '']
-  child.stdout.on('data', text => (output += text))
-  child.stderr.on('data', text => (error += text))
+  child.stdout.setEncoding('utf8').on('data', text => (output += text))
+  child.stderr.setEncoding('utf8').on('data', text => (error += text))
   try {
     const [code] = await whenClosed(child)
     if (code === 0) return output

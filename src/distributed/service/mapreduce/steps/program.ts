@@ -78,8 +78,8 @@ export async function runStepProgram(
   }
   const lines = new LineReader(line)
   let [error, failure]: [string, unknown] = ['', null]
-  stderr.on('data', (text: Buffer) => {
-    error = (error + text.toString()).slice(-ERROR_BYTES)
+  stderr.setEncoding('utf8').on('data', (text: string) => {
+    error = (error + text).slice(-ERROR_BYTES)
   })
   stdout.on('data', (bytes: Buffer) => {
     try {

@@ -31,7 +31,7 @@ export async function unpacked(
   try {
     const program = spawn('gzip', ['-dc'], { stdio: [input, output, 'pipe'] })
     let problem = ''
-    program.stderr!.on('data', text => void (problem += text))
+    program.stderr!.setEncoding('utf8').on('data', text => void (problem += text))
     const [code] = (await once(program, 'close')) as [number | null]
     if (code !== 0) throw new StackError('ERR_DAMAGED', `${path} cannot be unpacked: ${problem.trim()}`)
     return new HostFileSource(output)

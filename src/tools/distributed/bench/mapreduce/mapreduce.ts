@@ -65,8 +65,8 @@ async function command(
   const stop = (): void => void child.kill()
   signal?.addEventListener('abort', stop, { once: true })
   let [output, error] = ['', '']
-  child.stdout.on('data', text => (output += text))
-  child.stderr.on('data', text => (error = (error + text).slice(-2_000)))
+  child.stdout.setEncoding('utf8').on('data', text => (output += text))
+  child.stderr.setEncoding('utf8').on('data', text => (error = (error + text).slice(-2_000)))
   const [code] = (await once(child, 'close')) as [number | null]
   signal?.removeEventListener('abort', stop)
   if (code !== 0) throw new StackError('ERR_HOST', `${file} ${args[0]} failed: ${error.trim()}`)
