@@ -54,10 +54,10 @@ export class GroupMembership implements EtcdMembership {
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
     timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
-    const back = (): Promise<void> => delay(this.time, LOOK_MS)
+    const backOff = (): Promise<void> => delay(this.time, LOOK_MS)
     try {
       await this.way.ask(({ ask }) =>
-        act(new Group({ call: (_, call) => ask(call), back, close: () => {} }, { signal: late.signal })),
+        act(new Group({ call: (_, call) => ask(call), backOff, close: () => {} }, { signal: late.signal })),
       )
     } finally {
       timers.cancel(timer)
