@@ -1,4 +1,5 @@
-// Hostile packets through a whole node, counted: no crash, nothing leaked, memory flat. See scripts/measure/soak-hostile --help.
+// Hostile packets through a whole node, counted: no crash, nothing leaked, memory flat.
+// See scripts/measure/soak-hostile --help.
 
 import { parseArgs } from 'node:util'
 import { HostileNode } from './node.ts'

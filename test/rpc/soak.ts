@@ -1,4 +1,5 @@
-// Remote procedure calls for as long as one likes: every campaign of test/rpc, with ever new seeds. See scripts/measure/soak-rpc --help.
+// Remote procedure calls for as long as one likes: every campaign of test/rpc, with ever new seeds.
+// See scripts/measure/soak-rpc --help.
 import { parseArgs } from 'node:util'
 import { heapBytes, MIB } from './heap.ts'
 import { CAMPAIGNS } from './soak-campaigns.ts'

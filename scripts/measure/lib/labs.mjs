@@ -41,7 +41,10 @@ const mininet = {
   },
 }
 
-/** @param {import('../../project/build/installed.mjs').Installed} putnext @param {string} kind of the nodes @param {string} title @returns {Arm} */
+/**
+ * @param {import('../../project/build/installed.mjs').Installed} putnext
+ * @param {string} kind of the nodes @param {string} title @returns {Arm}
+ */
 const labOf = ({ root, main, node, env }, kind, title) => ({
   name: kind,
   title,

@@ -1,5 +1,6 @@
 // Checks what npm would publish: everything package.json points at is there, every script has its map, every
-// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup). Usage: node scripts/project/check/check-package.mjs
+// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup).
+// Usage: node scripts/project/check/check-package.mjs
 
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
