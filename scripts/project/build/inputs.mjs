@@ -67,7 +67,6 @@ export const URGENT = [
   'src/tools/cli/lab/lab-down.ts',
   'src/tools/cli/lab/lab-exec.ts',
   'src/tools/cli/lab/lab-fault.ts',
-  'src/tools/cli/lab/lab-logs.ts',
   'src/tools/cli/lab/lab-status.ts',
   'src/tools/cli/lab/lab-up.ts',
   'src/tools/cli/node/node-run.ts',
