@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { checkLayers } from '../../scripts/check-layers.mjs'
+import { checkLayers } from '../../scripts/project/check/check-layers.mjs'
 import { findCircles } from '../../scripts/project/check/circles.mjs'
 import { ROOT, Tree } from './tree.ts'
 
@@ -8,7 +8,7 @@ const judged = (files: Record<string, string>): string[] => {
   return checkLayers(tree.root).problems
 }
 
-describe('scripts/check-layers', () => {
+describe('check-layers', () => {
   it('passes the tree as it is, and looks at all of it', () => {
     const { files, problems } = checkLayers(ROOT)
     expect(problems).toEqual([])

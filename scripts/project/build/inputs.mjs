@@ -65,8 +65,9 @@ export const URGENT = [
   'src/tools/cli/exec/exec.ts',
   'src/tools/cli/lab/lab-commands.ts',
   'src/tools/cli/lab/lab-down.ts',
+  'src/tools/cli/lab/lab-exec.ts',
   'src/tools/cli/lab/lab-fault.ts',
-  'src/tools/cli/lab/lab-look.ts',
+  'src/tools/cli/lab/lab-status.ts',
   'src/tools/cli/lab/lab-up.ts',
   'src/tools/cli/node/node-run.ts',
   'src/tools/cli/node/node-status.ts',
@@ -94,7 +95,7 @@ const EXEC_RUN = [
 
 /**
  * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`.
- * `scripts/time-start` shows what an `import()` costs that is missing here.
+ * `scripts/measure/time-start` shows what an `import()` costs that is missing here.
  */
 export const URGENT_RUNS = [NODE_RUN, [...NODE_RUN, 'src/node/config/config.ts'], EXEC_RUN]
 
@@ -147,13 +148,10 @@ const FOR_THE_PROJECT = {
   'sim/lab': 'src/lab/sim/lab.ts',
   'socket/dgram': 'src/stack/socket/dgram/dgram.ts',
   'store/server/server': 'src/distributed/store/server/server.ts',
-  'timeline/timeline': 'src/tools/timeline/timeline.ts',
   'transport/trust': 'src/stack/transport/trust.ts',
   'trust/certificates/revocation-list': 'src/distributed/trust/certificates/revocation-list.ts',
   'trust/signatures/secret-key': 'src/distributed/trust/signatures/secret-key.ts',
   'trust/signatures/signed-files': 'src/distributed/trust/signatures/signed-files.ts',
-  'view/page-node': 'src/tools/view/page-node.ts',
-  'view/recording-file': 'src/tools/view/recording-file.ts',
   'view/sim-feed': 'src/tools/view/sim-feed.ts',
 }
 

@@ -53,7 +53,12 @@ const onNode = (major, files) => ({
 })
 
 /** @param {string} name @param {string} title @returns {Stage} */
-const check = (name, title) => ({ name, title, command: [node, `scripts/check-${name}.mjs`], from: 'short' })
+const check = (name, title) => ({
+  name,
+  title,
+  command: [node, `scripts/project/check/check-${name}.mjs`],
+  from: 'short',
+})
 
 /** @type {Stage} All others wait for it. */
 export const SETUP = {
@@ -112,7 +117,6 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
   { name: 'demo', title: 'one real lab: scripts/demo', command: ['scripts/demo'], from: 'short' },
   check('layers', 'folders import what their floor allows, files never in a circle'),
   check('purity', 'cores touch no clock, timer or chance'),
-  check('words', 'comments name their subject'),
   check('package', 'contents of the package'),
   check('docs', 'what the documents name is there, and CI runs the tests that they cite'),
   {

@@ -1,0 +1,147 @@
+// Checks what npm would publish: everything package.json points at is there, every script has its map, every
+// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup).
+// Usage: node scripts/project/check/check-package.mjs
+
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join, posix, resolve } from 'node:path'
+import { typeEntries, typesReached } from '../build/types.mjs'
+import { filesUnder, isMain, report } from './source-text.mjs'
+
+const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl'].map(
+  system => `prebuilds/linux-${system}/putnext.node`,
+)
+const NEEDED = ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'scripts/build-shim', ...PREBUILT]
+/** With the dependencies. */
+const INSTALLED_BYTES_MAX = 25_000_000
+const UNWANTED =
+  /\.test\.|(^|\/)(test|tests|fuzz|build|node_modules|\.ci|[^/]+-data)\/|\.(node|o|log|cpuprofile|tsbuildinfo)$/
+
+/**
+ * @typedef {object} Manifest
+ * @property {Record<string, string>} bin
+ * @property {Record<string, unknown>} exports
+ * @property {Record<string, unknown>} [typesVersions]
+ */
+
+/**
+ * Every file that package.json promises.
+ * @param {Manifest} manifest
+ * @returns {string[]}
+ */
+export function promisedFiles(manifest) {
+  /** @type {string[]} */
+  const promised = []
+  /** @param {unknown} target */
+  const walk = target => {
+    if (typeof target === 'string') promised.push(posix.normalize(target))
+    else if (typeof target === 'object' && target !== null) Object.values(target).forEach(walk)
+  }
+  walk(manifest.bin)
+  walk(manifest.exports)
+  walk(manifest.typesVersions)
+  return promised
+}
+
+/**
+ * @param {readonly string[]} packed paths in the package
+ * @param {Manifest} manifest
+ * @param {ReadonlySet<string>} companions the declarations that users may need, and the maps that scripts name
+ * @returns {string[]}
+ */
+export function judgeContents(packed, manifest, companions) {
+  const there = new Set(packed)
+  const lacks = (/** @type {string} */ path) => !there.has(path)
+  const scripts = packed.filter(path => /^dist\/.*\.js$/.test(path))
+  const problems = [...NEEDED, ...promisedFiles(manifest), ...companions]
+    .filter(lacks)
+    .map(path => `missing from the package: ${path}`)
+  if (scripts.length === 0) problems.push('missing from the package: everything in dist/; run scripts/setup')
+  if (!packed.some(path => /^native-shims\/.*\.c$/.test(path)))
+    problems.push('missing: the sources of the native addon')
+  const isUseless = (/** @type {string} */ path) =>
+    /^dist\/.*\.(d\.ts|map)$/.test(path) && !companions.has(path)
+  const strangers = packed.filter(
+    path => (UNWANTED.test(path) && !path.startsWith('prebuilds/')) || isUseless(path),
+  )
+  return [...problems, ...strangers.map(path => `does not belong in the package: ${path}`)]
+}
+
+/** @param {number} bytes of the package with its dependencies @returns {string[]} */
+export function judgeSize(bytes) {
+  return bytes > INSTALLED_BYTES_MAX ? [`${bytes} bytes are installed, more than ${INSTALLED_BYTES_MAX}`] : []
+}
+
+/** @returns {number[]} the sizes of the files of all packages that are installed with this one */
+function sizesOfDependencies() {
+  const manifests = new Set([resolve('package.json')])
+  for (const manifest of manifests)
+    for (const name of Object.keys(JSON.parse(readFileSync(manifest, 'utf8')).dependencies ?? {})) {
+      const places = createRequire(manifest).resolve.paths(name) ?? []
+      const found = places.map(place => join(place, name, 'package.json')).find(existsSync)
+      if (found === undefined) throw new Error(`${name} is not installed: run scripts/setup`)
+      manifests.add(found)
+    }
+  return [...manifests]
+    .slice(1)
+    .map(dirname)
+    .flatMap(folder => filesUnder(folder, '.', /./).map(path => statSync(join(folder, path)).size))
+}
+
+/** @param {string} script @returns {string[]} the file of its source map, if it names one */
+const mapOf = script =>
+  /\n\/\/# sourceMappingURL=(?!data:)/.test(readFileSync(script, 'utf8')) ? [`${script}.map`] : []
+
+/** @param {Manifest} manifest */
+function judgeCommands(manifest) {
+  return Object.values(manifest.bin)
+    .filter(path => existsSync(path) && !readFileSync(path, 'utf8').startsWith('#!/usr/bin/env node\n'))
+    .map(path => `${path}: a command has to start with #!/usr/bin/env node`)
+}
+
+/** The binaries have to be those of today's sources; scripts/build-prebuilds writes which they were made from. */
+function judgePrebuilds() {
+  const sum = (/** @type {string | Buffer} */ text) => createHash('sha256').update(text).digest('hex')
+  const sources = readdirSync('native-shims')
+    .filter(name => /\.[ch]$/.test(name))
+    .sort()
+    .map(name => `${sum(readFileSync(`native-shims/${name}`))}  native-shims/${name}\n`)
+  const [madeFrom] = readFileSync('prebuilds/made-from', 'utf8').split('\n')
+  return madeFrom === sum(sources.join(''))
+    ? []
+    : ['prebuilds/ is older than native-shims/: run scripts/build-prebuilds and commit what it writes']
+}
+
+if (isMain(import.meta.url)) {
+  const output = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
+    encoding: 'utf8',
+    maxBuffer: 64 * 1024 * 1024,
+    stdio: ['ignore', 'pipe', 'ignore'],
+  })
+  // npm answered a list of packages up to version 11 and may answer an object by name after it.
+  const answer = JSON.parse(output)
+  const pack = Array.isArray(answer) ? answer[0] : (Object.values(answer)[0] ?? answer)
+  /** @type {string[]} */
+  const packed = pack.files.map((/** @type {{ path: string }} */ file) => file.path)
+  const manifest = JSON.parse(readFileSync('package.json', 'utf8'))
+  const types = typesReached(typeEntries(manifest), path => readFileSync(path, 'utf8'))
+  const maps = packed.filter(path => /^dist\/.*\.js$/.test(path)).flatMap(mapOf)
+  const others = sizesOfDependencies()
+  const installed = {
+    files: packed.length + others.length,
+    bytes: others.reduce((sum, bytes) => sum + bytes, pack.unpackedSize),
+  }
+  const problems = [
+    ...judgeContents(packed, manifest, new Set([...types, ...maps])),
+    ...judgeSize(installed.bytes),
+    ...judgeCommands(manifest),
+    ...judgePrebuilds(),
+  ]
+  report(
+    'package',
+    problems,
+    `${installed.files} files and ${(installed.bytes / 1e6).toFixed(1)} MB with its dependencies`,
+  )
+}

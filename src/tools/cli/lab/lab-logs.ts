@@ -1,0 +1,104 @@
+/** `lab logs`: prints or follows the log of a lab's node. */
+
+import { existsSync, type FSWatcher, watch } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
+import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { type LabTarget, resolveLabNode } from '../../../lab/state/targets.ts'
+import { isSpread } from '../../../lab/topology/placement.ts'
+import { FABRIC } from '../../../lab/topology/topology.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { runOnMachineOf } from './on-machine.ts'
+
+export const labLogs: CommandRun = async invocation => {
+  const word = invocation.args.required('NODE')
+  const [first, second] = word.split('/')
+  // The cable process has a log too.
+  const isCable = second === FABRIC && knownLabs().includes(first!)
+  const { lab, name } = isCable ? { lab: first!, name: FABRIC } : resolveLabNode(word)
+  if (isCable && isSpread(new LabDirectory(lab).readTopology()))
+    throw new StackError('ERR_NOT_SUPPORTED', `each machine of ${lab} has its own log of the cable process`, {
+      hint: `read it on a node's machine: putnext lab exec NODE -- putnext lab logs ${word}`,
+    })
+  const elsewhere = isCable ? null : await runOnMachineOf({ lab, name }, invocation)
+  return elsewhere ?? (await printLog({ lab, name }, invocation))
+}
+
+async function printLog({ lab, name }: LabTarget, { args, out, signal }: Invocation): Promise<undefined> {
+  const path = new LabDirectory(lab).log(name)
+  if (!existsSync(path))
+    throw new StackError('ERR_NOT_FOUND', `${lab}/${name} has printed nothing`, {
+      hint: 'a kernel host prints only what its exec commands print; nodes in one process print where lab up runs',
+    })
+  const file = await open(path, 'r')
+  try {
+    const reader = new LogReader(file)
+    const print = (line: string): void => out.record({ lab, node: name, line }, line)
+    const lines = await reader.newLines()
+    const count = args.number('lines')
+    for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count)))
+      print(line)
+    let isFollowing = args.flag('follow')
+    while (isFollowing) {
+      // Ask before reading: a node writes its last lines just before `lab down` removes the log.
+      isFollowing = !signal.aborted && existsSync(path)
+      for (const line of await reader.newLines()) print(line)
+      if (isFollowing) await changed(path, signal)
+    }
+    const last = reader.end()
+    if (last !== '') print(last)
+  } finally {
+    await file.close()
+  }
+}
+
+/** Reads a growing file line by line. The file may hold any bytes, and a read may end within a character. */
+class LogReader {
+  private readonly file: FileHandle
+  private readonly decoder = new TextDecoder()
+  /** Offset of the next read, in bytes. */
+  private position = 0
+  /** Text after the last line feed. */
+  private unfinished = ''
+
+  constructor(file: FileHandle) {
+    this.file = file
+  }
+
+  async newLines(): Promise<string[]> {
+    const { size } = await this.file.stat()
+    if (size <= this.position) return []
+    const bytes = new Uint8Array(size - this.position)
+    const { bytesRead } = await this.file.read(bytes, 0, bytes.length, this.position)
+    this.position += bytesRead
+    const text = this.unfinished + this.decoder.decode(bytes.subarray(0, bytesRead), { stream: true })
+    const lines = text.split('\n')
+    this.unfinished = lines.pop()!
+    return lines
+  }
+
+  /** @returns the last line if it has no line feed, or else an empty text */
+  end(): string {
+    return this.unfinished + this.decoder.decode()
+  }
+}
+
+/** Waits until the file changes, half a second passes, or the user interrupts. */
+function changed(path: string, signal: AbortSignal): Promise<void> {
+  return new Promise(resolve => {
+    const end = (): void => {
+      clearTimeout(timer)
+      watcher?.close()
+      signal.removeEventListener('abort', end)
+      resolve()
+    }
+    let watcher: FSWatcher | undefined
+    try {
+      watcher = watch(path, end).on('error', end)
+    } catch {
+      // The user's inotify instances are used up, so only the timer ends the wait.
+    }
+    const timer = setTimeout(end, 500)
+    signal.addEventListener('abort', end, { once: true })
+  })
+}
