@@ -1,10 +1,11 @@
-// The fuzz driver: compiled to build/fuzz by scripts/fuzz, and started again as a thread for each target.
+// The fuzz driver: started by scripts/fuzz, and again as a thread for each target.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
+import { WITH_TYPESCRIPT } from '../../scripts/project/test/worker-options.mjs'
 import {
   type CampaignResult,
   inputIn,
@@ -41,7 +42,7 @@ async function findTargets(): Promise<Found[]> {
   const found: Found[] = []
   for (const file of readdirSync(SOURCES).sort()) {
     if (!file.endsWith('.fuzz.ts')) continue
-    const module = new URL(file.replace(/\.ts$/, '.js'), import.meta.url).href
+    const module = new URL(file, import.meta.url).href
     const { targets } = (await import(module)) as { targets?: readonly FuzzTarget[] }
     if (targets === undefined) throw new Error(`${SOURCES}/${file} exports no targets`)
     found.push(...targets.map(target => ({ target, module })))
@@ -77,6 +78,7 @@ function watch(found: Found, options: FuzzOptions): Promise<CampaignResult> {
   return new Promise(settle => {
     const worker = new Worker(fileURLToPath(import.meta.url), {
       workerData: job,
+      execArgv: WITH_TYPESCRIPT,
       resourceLimits: { maxOldGenerationSizeMb: HEAP_LIMIT_MIB },
     })
     let lastRuns = -1

@@ -6,7 +6,6 @@ import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import nodeModule, { createRequire, SourceMap } from 'node:module'
 import { fileURLToPath } from 'node:url'
-import { isMainThread } from 'node:worker_threads'
 import { compileModule } from './compile-module.mjs'
 import { THRIFTY_OPTIONS, WORKER_ENVIRONMENT, WORKER_OPTIONS } from './worker-options.mjs'
 
@@ -17,12 +16,15 @@ const CACHE = fileURLToPath(new URL('build/test/compiled/', ROOT))
 /** @type {Map<string, SourceMap | null>} Read on demand: most tests never format a stack trace. */
 const maps = new Map()
 
-if (isMainThread) {
+/** Marks the copy of this file that runs in Node's thread for hooks. Any other thread needs hooks, as the fuzzer's do. */
+const AS_HOOKS = '?hooks'
+
+if (!import.meta.url.endsWith(AS_HOOKS)) {
   // Node has `registerHooks` since 22.15.
   const { registerHooks } = /** @type {{ registerHooks?: (hooks: object) => void }} */ (nodeModule)
   if (process.execArgv.includes('--expose-internals')) wrapLoader()
   else if (registerHooks !== undefined) registerHooks({ resolve: resolveOurs, load: loadOurs })
-  else nodeModule.register(import.meta.url)
+  else nodeModule.register(import.meta.url + AS_HOOKS)
   // Processes that tests fork are to run as a user's do.
   process.execArgv = process.execArgv.filter(
     option => ![...WORKER_OPTIONS, ...THRIFTY_OPTIONS].includes(option),
