@@ -26,7 +26,7 @@ const STACK = on('stack', 'base streams host machine transport inet packet modul
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
   ...on('node', 'given-plugins.ts plugin.ts base loop tasks services dns config modules network links'),
-  ...on('node', 'plumbing status watch guard running processors . control gateway process node-plugin.ts'),
+  ...on('node', 'plumbing status watch guard running processors . control gateway process'),
 ]
 const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
@@ -162,6 +162,12 @@ const PACKAGES = {
   'tools/distributed': ['yaml', 'valibot'],
 }
 
+/**
+ * The one file that may import upward, and only types of its own floor: every folder of `node` calls the hooks of
+ * plug-ins, and the hooks name the types of those folders.
+ */
+const HOOKS_FILE = 'src/node/plugin.ts'
+
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
 const MAY_USE_TESTING = ['entry', 'tools/bench', 'tools/cli']
 
@@ -239,6 +245,16 @@ function judgePackage(from, specifier) {
 }
 
 /**
+ * @param {string} path of the importing file
+ * @param {import('./project/check/source-text.mjs').Import} one
+ */
+function isTypeOfHook(path, { specifier, isType }) {
+  if (path !== HOOKS_FILE || !isType || !specifier.startsWith('./')) return false
+  const to = placeOf(posix.join(posix.dirname(path), specifier))
+  return to.floor === 'node' && !to.isTest && !to.isTesting
+}
+
+/**
  * An index file is a table of contents: every statement of it re-exports.
  * @param {string} source
  */
@@ -256,7 +272,7 @@ function onlyReExports(source) {
 export function checkLayers(root) {
   const files = filesUnder(root, 'src', /\.[cm]?tsx?$/).map(path => {
     const source = readSource(root, path)
-    return { path, source, imports: importsOf(source) }
+    return { path, source, imports: importsOf(source).filter(one => !isTypeOfHook(path, one)) }
   })
   const problems = files.flatMap(({ path, source, imports }) => {
     const place = placeOf(path)

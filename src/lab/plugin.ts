@@ -9,8 +9,7 @@ import type { NodeConfigInput } from '../node/config/schema.ts'
 import type { ControlClient } from '../node/control/client.ts'
 import { givenPlugins } from '../node/given-plugins.ts'
 import type { CloseReport, Node, NodeOptions } from '../node/node.ts'
-import type { NodePlugin } from '../node/node-plugin.ts'
-import type { KeySet } from '../node/plugin.ts'
+import type { KeySet, NodePlugin } from '../node/plugin.ts'
 import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player } from './player/player.ts'
@@ -101,8 +100,10 @@ export interface LabCertifier {
   inProcess(topology: Topology, virtualMs?: () => number): Promise<InprocCertifier>
 }
 
+export const labPlugins = (): readonly LabPlugin[] => givenPlugins()
+
 export const labCertifier = (): LabCertifier | undefined =>
-  givenPlugins<LabPlugin>().find(({ certifier }) => certifier !== undefined)?.certifier
+  labPlugins().find(({ certifier }) => certifier !== undefined)?.certifier
 
 /** The paths in a lab's directory that the certifier uses. A node's files are removed with the node. */
 export interface CertifierFiles {

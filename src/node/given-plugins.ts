@@ -16,9 +16,9 @@ export function pluginList<Kind extends Plugin>(file: string) {
   let given: readonly Kind[] | null = null
   const waiting: (() => void)[] = []
   /** Must not be called while a module loads, since the plug-ins may load later. */
-  const get = <Hooks extends Kind = Kind>(): readonly Hooks[] => {
+  const get = (): readonly Kind[] => {
     if (given === null) throw new Error(`no plug-ins are given: import ${file} in this program`)
-    return given as readonly Hooks[]
+    return given
   }
   const give = (plugins: readonly Kind[]): void => {
     if (given !== null) throw new Error('the plug-ins are given already')
@@ -33,14 +33,14 @@ export function pluginList<Kind extends Plugin>(file: string) {
       if (given === null) give([])
     },
     /** For a class that gets members from the plug-ins: they must be there before its first use. Calls at once if it can. */
-    when<Hooks extends Kind>(use: (plugins: readonly Hooks[]) => void): void {
+    when(use: (plugins: readonly Kind[]) => void): void {
       if (given === null) waiting.push(() => use(get()))
       else use(get())
     },
   }
 }
 
-/** The plug-ins of nodes and labs. */
+/** The plug-ins of nodes and labs. `nodePlugins` and `labPlugins` return them with the types of their hooks. */
 export const {
   give: givePlugins,
   get: givenPlugins,
@@ -52,9 +52,7 @@ export const {
 export const clientPlugins = pluginList('client-plugins.ts')
 
 /** Returns a function that makes a table or schema from the plug-ins at its first call, and keeps it. */
-export function fromPlugins<Hooks extends Plugin, Made>(
-  make: (plugins: readonly Hooks[]) => Made,
-): () => Made {
+export function fromPlugins<Made>(make: (plugins: readonly Plugin[]) => Made): () => Made {
   let made: Made | undefined
-  return () => (made ??= make(givenPlugins<Hooks>()))
+  return () => (made ??= make(givenPlugins()))
 }

@@ -55,7 +55,6 @@ import type { ConfiguredParts } from './running/apply-settings.ts'
 import type { KernelServices } from './running/kernel-services.ts'
 import { RunningServices } from './running/running-services.ts'
 import { kernelAddressOf } from './services/kernel-options.ts'
-import type { MetricFamily } from './status/metrics.ts'
 import { nodeMetrics, stackFamilies } from './status/node-metrics.ts'
 import { type CloseReport, type NodeStatus, nodeStatus } from './status/node-status.ts'
 import { addMembers, type StartContext, stepsOf } from './steps.ts'
@@ -71,17 +70,6 @@ export const VERSION: string = IS_BUNDLED
 
 /** A function that is called with each newly created node. */
 export type CreationListener = (node: Node) => void
-
-/** The types that the hooks which a node calls itself name. */
-interface OwnTypes {
-  Node: Node
-  NodeConfig: NodeConfig
-  StartContext: StartContext
-  NodeStatus: NodeStatus
-  MetricFamily: MetricFamily
-}
-
-const plugins = nodePlugins<OwnTypes>
 
 /**
  * A network stack with its links, routes and services, created from a configuration. Start one with {@link Node.start},
@@ -104,7 +92,7 @@ export class Node {
   /** Not for programs: set by a gateway. */
   gateway: { counters(): PartCounters } | null = null
   /** Not for programs: the agent of a managed node. */
-  readonly agent: NodeAgent<OwnTypes> | undefined
+  readonly agent: NodeAgent | undefined
   /** The other processors; null on those. */
   private threads: ProcessorThreads | null = null
   private readonly ownArena: boolean
@@ -157,7 +145,7 @@ export class Node {
     registerBuiltinModules(this.loop.runtime.registry)
     this.own = new OwnModules(this.loop.runtime, this.disk)
     this.network = (options.network ?? inetNetwork)(this.loop.runtime, config)
-    this.agent = agentOf<OwnTypes>(config)
+    this.agent = agentOf(config)
     this.services = new RunningServices(this, machine, this.agent !== undefined)
     this.delivered = delayExit(this.network, machine)
   }
@@ -212,9 +200,9 @@ export class Node {
     if (servesOthers(config)) this.loop.hold()
     const startServices = (): Promise<void> => this.startServices(signal)
     const start: StartContext = { ...this.parts, options, version: VERSION, machine, startServices }
-    for (const step of stepsOf(plugins(), plugin => plugin.beforeServices?.(this, start))) await step
+    for (const step of stepsOf(nodePlugins(), plugin => plugin.beforeServices?.(this, start))) await step
     await (this.agent?.insteadOfServices(this, start) ?? startServices())
-    const renewal = securityProvider<OwnTypes>()?.startRenewal(this, start)
+    const renewal = securityProvider()?.startRenewal(this, start)
     if (renewal !== undefined) await renewal
     // Wait one turn: the far end of a wire notices this end only then, and the path is not up before that.
     await turnOf(machine)
@@ -368,7 +356,7 @@ export class Node {
     return Object.assign(
       nodeStatus(this, VERSION),
       gateway,
-      ...plugins().map(plugin => plugin.status?.(this)),
+      ...nodePlugins().map(plugin => plugin.status?.(this)),
     )
   }
 
@@ -396,7 +384,7 @@ export class Node {
   metrics(): string {
     const { name, runtime, uptimeSeconds } = this
     const all = this.whole?.metrics() ?? [stackFamilies(runtime, this.counters())]
-    const gauges = plugins().flatMap(plugin => plugin.gauges?.(this) ?? [])
+    const gauges = nodePlugins().flatMap(plugin => plugin.gauges?.(this) ?? [])
     return nodeMetrics({ name, version: VERSION, uptimeSeconds, gauges }, all)
   }
 
@@ -448,7 +436,7 @@ export class Node {
     if (delivers && threads !== null) await threads.closeServices()
     if (delivers) await this.services.close()
     else this.services.abandon()
-    for (const step of stepsOf(plugins(), plugin => plugin.servicesClosed?.(this, delivers))) await step
+    for (const step of stepsOf(nodePlugins(), plugin => plugin.servicesClosed?.(this, delivers))) await step
     this.port?.shut()
     if (this.whole !== null) await this.whole.close()
     if (delivers) for (const pause of this.deliver()) await pause

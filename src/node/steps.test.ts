@@ -1,13 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig } from './config/config.ts'
-import { givenPlugins } from './given-plugins.ts'
 import { Node } from './node.ts'
-import type { NodePlugin } from './node-plugin.ts'
+import { type NodePlugin, nodePlugins } from './plugin.ts'
 import { addMembers } from './steps.ts'
 
 /** Adds plug-ins after those that all tests have, until the test ends. */
 function alsoGive(...plugins: NodePlugin[]): void {
-  const given = givenPlugins() as NodePlugin[]
+  const given = nodePlugins() as NodePlugin[]
   given.push(...plugins)
   onTestFinished(() => void given.splice(-plugins.length))
 }

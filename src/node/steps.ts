@@ -3,7 +3,7 @@
 import type { Machine } from '../stack/machine/machine.ts'
 import { whenGiven } from './given-plugins.ts'
 import type { NodeOptions } from './node-options.ts'
-import type { HookWork, NodeHooks } from './plugin.ts'
+import type { HookWork, NodePlugin } from './plugin.ts'
 import type { ConfiguredParts } from './running/apply-settings.ts'
 
 /** The insides of a node that the hooks of its start may use. */
@@ -28,7 +28,7 @@ export function* stepsOf<Hooks>(
 
 /** Adds the members of the plug-ins, as soon as these are given. */
 export function addMembers(prototype: object): void {
-  whenGiven<NodeHooks>(plugins => {
+  whenGiven((plugins: readonly NodePlugin[]) => {
     for (const plugin of plugins)
       for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(plugin.members ?? {}))) {
         if (name in prototype)

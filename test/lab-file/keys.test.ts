@@ -5,8 +5,7 @@ import { expect, it } from 'vitest'
 import { KEY_SUPPORT } from '../../src/lab/file/key-support.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { declaredNodeKeys, labSchema, passedIn } from '../../src/lab/file/plugin-settings.ts'
-import type { LabPlugin } from '../../src/lab/plugin.ts'
-import { givenPlugins } from '../../src/node/given-plugins.ts'
+import { labPlugins } from '../../src/lab/plugin.ts'
 
 interface Shape {
   readonly properties?: Record<string, Shape>
@@ -24,9 +23,9 @@ it('the table and the plug-ins have exactly the keys of the schema', () => {
   const lab = toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }) as Shape
   const { nodes, links, defaults } = lab.properties!
   const { node, link } = defaults!.properties!
-  const atTop = givenPlugins<LabPlugin>().flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
+  const atTop = labPlugins().flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
   const onNodes = declaredNodeKeys().flatMap(({ keys = {} }) => Object.keys(keys))
-  const passedOn = givenPlugins<LabPlugin>().flatMap(({ keys }) => Object.keys(passedIn(keys)))
+  const passedOn = labPlugins().flatMap(({ keys }) => Object.keys(passedIn(keys)))
   expect(new Set([...KEY_SUPPORT.lab.keys(), ...atTop])).toEqual(new Set(keysOf(lab)))
   expect(new Set([...KEY_SUPPORT.node.keys(), ...onNodes, ...passedOn])).toEqual(
     new Set([nodes!.additionalProperties, node].flatMap(keysOf)),

@@ -49,6 +49,6 @@ it('no two plug-ins have a key or a service of the same name, or both provide se
 it('the example of "Add a plug-in" names files that exist', () => {
   const manual = readFileSync(new URL('../../docs/internals/recipes.md', import.meta.url), 'utf8')
   const paths = [...manual.matchAll(/'\.\.\/\.\.\/\.\.\/(\S+\.ts)'/g)].map(([, path]) => path)
-  expect(paths).toContain('node/node-plugin.ts')
+  expect(paths).toContain('node/plugin.ts')
   expect(paths.filter(path => !existsSync(new URL(`../../src/${path}`, import.meta.url)))).toEqual([])
 })

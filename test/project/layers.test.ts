@@ -212,6 +212,20 @@ describe('scripts/check-layers', () => {
     ])
   })
 
+  it('lets node/plugin.ts alone import upward, and only the types of its floor', () => {
+    const node = { 'src/node/node.ts': `import { nodePlugins } from './plugin.ts'` }
+    const type = `import type { Node } from './node.ts'`
+    expect(judged({ ...node, 'src/node/plugin.ts': type })).toEqual([])
+    expect(judged({ ...node, 'src/node/plugin.ts': `import { Node } from './node.ts'` })).toEqual([
+      expect.stringMatching(/^src\/node\/plugin.ts:1: .*; not node$/),
+      expect.stringContaining('in a circle'),
+    ])
+    expect(judged({ 'src/node/plugin.ts': `import type { Lab } from '../lab/sim/lab.ts'` })).toEqual([
+      expect.stringMatching(/; not lab\/sim$/),
+    ])
+    expect(judged({ 'src/node/given-plugins.ts': type })).toEqual([expect.stringMatching(/; not node$/)])
+  })
+
   it('names the files of each circle in order, the shortest way round', () => {
     const to = (...names: string[]): string => names.map(name => `import './${name}.ts'`).join('\n')
     const problems = judged({

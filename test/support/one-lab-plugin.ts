@@ -5,7 +5,7 @@ import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { nodeConfigOf } from '../../src/lab/file/node-file.ts'
 import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { givePlugins } from '../../src/node/given-plugins.ts'
-import type { NodePlugin } from '../../src/node/node-plugin.ts'
+import type { NodePlugin } from '../../src/node/plugin.ts'
 
 const greetingIn = (file: object): unknown => ('greeting' in file ? file.greeting : null)
 

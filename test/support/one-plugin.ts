@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { givePlugins } from '../../src/node/given-plugins.ts'
 import { Node } from '../../src/node/node.ts'
-import type { NodePlugin } from '../../src/node/node-plugin.ts'
+import type { NodePlugin } from '../../src/node/plugin.ts'
 import { declareService } from '../../src/node/services/declaration.ts'
 import { serviceOptions } from '../../src/node/services/options.ts'
 

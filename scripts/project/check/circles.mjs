@@ -1,4 +1,5 @@
 // Finds files that import each other in a circle: whoever opens one of them cannot say what is below it.
+// Biome's noImportCycles cannot replace this. It counts either all imports of types or none, and we allow only a few.
 
 import { posix } from 'node:path'
 

@@ -1,7 +1,6 @@
 /** In which order nodes start and end. */
 
-import { givenPlugins } from '../../node/given-plugins.ts'
-import type { LabPlugin } from '../plugin.ts'
+import { labPlugins } from '../plugin.ts'
 import type { LabNode } from '../topology/topology.ts'
 
 /** @returns the names along a cycle, the first again at the end; null if there is no cycle */
@@ -40,4 +39,4 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 }
 
 export const endingTurn = (node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.min(2, ...givenPlugins<LabPlugin>().map(plugin => plugin.endingTurn?.(node) ?? 2))
+  Math.min(2, ...labPlugins().map(plugin => plugin.endingTurn?.(node) ?? 2))

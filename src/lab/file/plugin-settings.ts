@@ -2,13 +2,18 @@
 
 import type * as v from 'valibot'
 import type { NodeConfig } from '../../node/config/schema.ts'
-import { fromPlugins, givenPlugins } from '../../node/given-plugins.ts'
+import { fromPlugins } from '../../node/given-plugins.ts'
 import type { KeySet } from '../../node/plugin.ts'
-import type { LabNodeKeys, LabPlugin, LabReading, LoadSupervisor, NodeKeys } from '../plugin.ts'
+import {
+  type LabNodeKeys,
+  type LabPlugin,
+  type LabReading,
+  type LoadSupervisor,
+  labPlugins,
+  type NodeKeys,
+} from '../plugin.ts'
 import { labSchemaWith, nodeEntries } from '../topology/schema.ts'
 import type { LabNode } from '../topology/topology.ts'
-
-const plugins = givenPlugins<LabPlugin>
 
 const has = (set: KeySet | undefined, key: string): boolean => Object.hasOwn(set?.keys ?? {}, key)
 
@@ -23,7 +28,7 @@ const passedKeys = fromPlugins((given: readonly LabPlugin[]): v.ObjectEntries =>
 })
 
 /** The plug-ins' declarations of keys on nodes. */
-export const declaredNodeKeys = (): LabNodeKeys[] => plugins().flatMap(plugin => plugin.labNodeKeys ?? [])
+export const declaredNodeKeys = (): LabNodeKeys[] => labPlugins().flatMap(plugin => plugin.labNodeKeys ?? [])
 
 export const labSchema = fromPlugins((given: readonly LabPlugin[]) => {
   const atTop = given.flatMap(plugin => plugin.labKeys ?? [])
@@ -32,7 +37,7 @@ export const labSchema = fromPlugins((given: readonly LabPlugin[]) => {
 
 /** Returns true if a plug-in has this key at the top level of lab files, and not on their nodes. */
 export const isLabWide = (key: string): boolean =>
-  plugins().some(plugin => has(plugin.labKeys, key) && !has(plugin.labNodeKeys, key))
+  labPlugins().some(plugin => has(plugin.labKeys, key) && !has(plugin.labNodeKeys, key))
 
 /** Picks the passed keys of a node in a lab file. */
 export const passedIn = (node: object | null | undefined): Record<string, unknown> =>
@@ -47,24 +52,24 @@ function withPassedKeys(node: LabNode, { input, complain }: LabReading): LabNode
 }
 
 export const placePlugins = (nodes: readonly LabNode[], file: LabReading): readonly LabNode[] =>
-  plugins().reduce(
+  labPlugins().reduce(
     (placed, plugin) => plugin.placeInLab?.(placed, file) ?? placed,
     nodes.map(node => withPassedKeys(node, file)) as readonly LabNode[],
   )
 
 export const pluginKeysOf = (node: LabNode): NodeKeys =>
-  Object.assign({}, node.passedOn, ...plugins().map(plugin => plugin.inNodeFile?.(node)))
+  Object.assign({}, node.passedOn, ...labPlugins().map(plugin => plugin.inNodeFile?.(node)))
 
 export const forTrial = (config: NodeConfig): NodeConfig =>
-  plugins().reduce((rest, plugin) => plugin.inLabTrial?.(rest) ?? rest, config)
+  labPlugins().reduce((rest, plugin) => plugin.inLabTrial?.(rest) ?? rest, config)
 
 export const announcedAddresses = (node: LabNode): string[] =>
-  plugins().flatMap(plugin => plugin.announcedBy?.(node) ?? [])
+  labPlugins().flatMap(plugin => plugin.announcedBy?.(node) ?? [])
 
 /** Returns the supervisor of a node, if it has one. @param file - keys of a node file, checked or not */
 export function supervisorOf(
   file: { readonly [Key in keyof NodeConfig]?: unknown },
 ): LoadSupervisor | undefined {
-  const supervisions = plugins().flatMap(plugin => plugin.supervision ?? [])
+  const supervisions = labPlugins().flatMap(plugin => plugin.supervision ?? [])
   return supervisions.find(({ key }) => file[key] !== undefined)?.load
 }

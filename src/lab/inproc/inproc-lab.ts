@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
-import { givenPlugins } from '../../node/given-plugins.ts'
 import { takeOver } from '../../node/links/take-over.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
 import type { Node } from '../../node/node.ts'
@@ -25,7 +24,7 @@ import { endingEvents, plainEvents, repeatCut } from '../file/events/plain-event
 import { hostsOf } from '../file/hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from '../file/inproc-wiring.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
-import { type InprocCertifier, type LabPlugin, type LifeListener, labCertifier } from '../plugin.ts'
+import { type InprocCertifier, type LifeListener, labCertifier, labPlugins } from '../plugin.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
 import { keepInFlight } from './in-flight.ts'
@@ -159,8 +158,7 @@ export class InprocLab implements LiveLab {
       folder: (name: string) => this.folderFor(name, sockets?.control),
     }
     Object.assign(file, this.certifier?.keysOf(node, home))
-    for (const { supervision } of givenPlugins<LabPlugin>())
-      Object.assign(file, supervision?.keysOf(node, home))
+    for (const { supervision } of labPlugins()) Object.assign(file, supervision?.keysOf(node, home))
     const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })

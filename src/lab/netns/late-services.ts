@@ -1,8 +1,7 @@
 /** Makes `lab up` wait for services that are of use only some time after their node answers. */
 
 import { ControlClient } from '../../node/control/client.ts'
-import { givenPlugins } from '../../node/given-plugins.ts'
-import type { LabPlugin } from '../plugin.ts'
+import { labPlugins } from '../plugin.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import type { LabNode } from '../topology/topology.ts'
 
@@ -13,7 +12,7 @@ const ANSWER_MS = 5_000
 export async function untilServing(directory: LabDirectory, nodes: readonly LabNode[]): Promise<void> {
   const asked = nodes.flatMap(node => {
     const control = new ControlClient(directory.socket(node.name), ANSWER_MS)
-    return givenPlugins<LabPlugin>().map(plugin => plugin.untilServing?.(node, control))
+    return labPlugins().map(plugin => plugin.untilServing?.(node, control))
   })
   await Promise.allSettled(asked)
 }

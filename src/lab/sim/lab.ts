@@ -4,7 +4,6 @@
  */
 
 import { declaredServices } from '../../node/config/services.ts'
-import { givenPlugins } from '../../node/given-plugins.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
@@ -22,7 +21,7 @@ import type { WireStatus } from '../inproc/wire-faults.ts'
 import { FlowNames } from '../player/flow-names.ts'
 import { type Player, type PlayerReports, timed } from '../player/player.ts'
 import type { StoredFiles } from '../player/stage.ts'
-import type { InprocCertifier, LabPlugin } from '../plugin.ts'
+import { type InprocCertifier, labPlugins } from '../plugin.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 import { reserveArenas } from './arenas.ts'
 import { OVERTIME_MS } from './iperf-plan.ts'
@@ -119,13 +118,13 @@ function simulated(node: LabNode, say: (text: string) => void): LabNode {
     say(`${node.name}: the service "${name}" is not simulated`)
     delete services[name]
   }
-  const everywhere = givenPlugins<LabPlugin>().map(({ simServices }) => simServices)
+  const everywhere = labPlugins().map(({ simServices }) => simServices)
   return { ...node, ipc: false, services: Object.assign({}, ...everywhere, services) }
 }
 
 /** Creates a world that prints the events of nodes' logs that the plug-ins name. */
 function loggingWorld(seed: number, say: (text: string) => void): World {
-  const printed = givenPlugins<LabPlugin>().flatMap(({ simLog = [] }) => simLog)
+  const printed = labPlugins().flatMap(({ simLog = [] }) => simLog)
   const world: World = new World({
     seed,
     onEvent: (node, { name, text }) => {
@@ -179,7 +178,7 @@ export class Simulation implements LiveLab, WholeStage {
 
   /** @throws StackError of a node that cannot be started */
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
-    const brought = await Promise.all(givenPlugins<LabPlugin>().map(plugin => plugin.players?.() ?? []))
+    const brought = await Promise.all(labPlugins().map(plugin => plugin.players?.() ?? []))
     const simulation = new Simulation(topology, options, [LabIperf, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
     await simulation.startNodes(options)

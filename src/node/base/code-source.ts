@@ -45,11 +45,9 @@ export interface GatedNode {
 export const CANNOT_VERIFY =
   'this build of Putnext cannot verify signatures, so it runs no node with modules.trusted'
 
-type SigningTypes = { SigningConfig: SigningConfig; GatedNode: GatedNode; CodeGate: CodeGate }
-
 /** @throws StackError `ERR_NOT_SUPPORTED` if no plug-in verifies signatures: code must then not run unsigned */
-export function signatures(): SecurityProvider<SigningTypes> {
-  const found = securityProvider<SigningTypes>()
+export function signatures(): SecurityProvider {
+  const found = securityProvider()
   if (found === undefined) throw new StackError('ERR_NOT_SUPPORTED', CANNOT_VERIFY)
   return found
 }

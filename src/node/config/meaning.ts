@@ -46,7 +46,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   }
   checkNetwork(config, say)
   checkProcessors(config, say)
-  for (const plugin of nodePlugins<{ NodeConfig: NodeConfig }>()) plugin.check?.(config, say)
+  for (const plugin of nodePlugins()) plugin.check?.(config, say)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 
@@ -86,7 +86,7 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
 }
 
 function servicePorts(config: NodeConfig): Contradiction[] {
-  const hasTrust = securityProvider<{ NodeConfig: NodeConfig }>()?.protects(config)
+  const hasTrust = securityProvider()?.protects(config)
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
   for (const { service, protocol, port } of servicePlaces(config.services, hasTrust)) {

@@ -484,10 +484,7 @@ const withPluginKeys = <Own extends v.ObjectEntries>(own: Own) =>
 
 /** Generic, because the type {@link NodeConfig} is derived from its result. */
 const completed = <Config>(config: Config): Config =>
-  nodePlugins<{ NodeConfig: NodeConfig }>().reduce(
-    (all, plugin) => plugin.complete?.(all) ?? all,
-    config as NodeConfig,
-  ) as Config
+  nodePlugins().reduce((all, plugin) => plugin.complete?.(all) ?? all, config as NodeConfig) as Config
 
 export const nodeSchema = fromPlugins(() => {
   const services = v.optional(servicesSchema(), {})

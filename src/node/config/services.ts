@@ -27,7 +27,7 @@ export type ServiceName = keyof Services
 
 /** All declared services. They start in this order, and end in the reverse. */
 export const declaredServices = fromPlugins(() => {
-  const plugins = nodePlugins<{ ServiceInfo: ServiceInfo }>()
+  const plugins = nodePlugins()
   const all = [FIRST, ...plugins.map(({ services = {} }) => services), LAST]
   return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })

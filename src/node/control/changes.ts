@@ -86,7 +86,7 @@ export const UPGRADES = new Map<string, (node: Node, url: URL, socket: Duplex) =
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   const { path } = await node.openPrograms((body as ProgramsRequest).path)
   const several = node.processors && { processors: node.processors.count }
-  return { path, ...several, ...securityProvider<{ Node: Node }>()?.programFacts(node) }
+  return { path, ...several, ...securityProvider()?.programFacts(node) }
 }
 
 async function postConfig({ node, body }: ControlContext): Promise<unknown> {

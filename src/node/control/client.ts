@@ -320,8 +320,8 @@ export class ControlClient {
 
   private async changeHeaders(call: ControlCall): Promise<Record<string, string>> {
     const headers = {}
-    for (const plugin of clientPlugins.get<ClientPart>())
-      Object.assign(headers, await plugin.changeHeaders?.(this, this.env, call))
+    const plugins: readonly ClientPart[] = clientPlugins.get()
+    for (const plugin of plugins) Object.assign(headers, await plugin.changeHeaders?.(this, this.env, call))
     return headers
   }
 

@@ -177,7 +177,7 @@ export class ControlPort {
 
   /** Runs a request that may change something, unless a plug-in refuses it. */
   private change(request: IncomingMessage, body: string, run: () => unknown): unknown {
-    return nodePlugins<{ Node: Node }>().reduceRight<() => unknown>(
+    return nodePlugins().reduceRight<() => unknown>(
       (inner, { aroundChange }) =>
         aroundChange ? () => aroundChange(this.node, request, body, inner) : inner,
       run,

@@ -129,7 +129,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
 
 export const controlRoutes = fromPlugins(() => [
   ...OWN_ROUTES,
-  ...nodePlugins<{ ControlRoute: ControlRoute }>().flatMap(({ routes = [] }) => routes),
+  ...nodePlugins().flatMap(({ routes = [] }) => routes),
 ])
 
 function listRoutes(): { method: string; path: string; summary: string }[] {

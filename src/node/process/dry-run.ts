@@ -20,7 +20,7 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   await checkModules(config.modules, pushes, directory, config.signing, config.processors)
   const [unknown] = await checkCongestion(config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
-  const warnings = [...(securityProvider<{ NodeConfig: NodeConfig }>()?.warnings(config) ?? [])]
+  const warnings = [...(securityProvider()?.warnings(config) ?? [])]
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('../links/wireguard-link.ts')

@@ -46,11 +46,11 @@ export function servePrograms(node: ProgramNode): void {
   const processors = node.processors!
   services.keys = []
   processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
-  for (const plugin of nodePlugins<{ ProgramNode: ProgramNode }>()) plugin.joinProcessor?.(node)
+  for (const plugin of nodePlugins()) plugin.joinProcessor?.(node)
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
   processors.handle(RUN_SERVICES, async ({ keys, config }) => {
     node.config = config
-    await securityProvider<{ ProgramNode: ProgramNode }>()?.followCredentials(node)
+    await securityProvider()?.followCredentials(node)
     services.keys = keys
     await services.change()
     return healthOf(node)

@@ -67,7 +67,7 @@ class OtherServices implements ServiceSpread {
     signal?.throwIfAborted()
     const { processors } = this
     const { config } = this.node
-    securityProvider<{ ProgramNode: ProgramNode }>()?.shareCredentials(this.node)
+    securityProvider()?.shareCredentials(this.node)
     const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
     const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
       const index = i + 1

@@ -1,13 +1,11 @@
-/** The types that services, and the hooks around them, need of a node. */
+/** The members of a node that its services, and the hooks around them, need. */
 
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { NodeConfig } from '../config/config.ts'
-import type { ServicesConfig } from '../config/services.ts'
 import type { Network } from '../network/network.ts'
-import type { ServiceHooks } from '../plugin.ts'
 import type { PlumbedNode } from '../plumbing/joints.ts'
-import type { ObservedNode, ServiceContext, ServiceInfo } from '../services/declaration.ts'
+import type { ObservedNode } from '../services/declaration.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import type { WatchedNode } from '../watch/node-watch.ts'
 
@@ -25,13 +23,3 @@ export type ServicesHost = SocketHost &
     metrics(): string
     openPrograms(path: string): Promise<{ readonly path: string }>
   }
-
-/** The result of a plug-in's `aroundServices`. */
-export type HooksAroundServices = ServiceHooks<ServiceTypes>
-
-export interface ServiceTypes {
-  ServicesHost: ServicesHost
-  ServicesConfig: ServicesConfig
-  ServiceContext: ServiceContext
-  ServiceInfo: ServiceInfo
-}

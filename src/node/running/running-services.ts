@@ -13,9 +13,9 @@ import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { importFile } from '../modules/module-loader.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
-import { nodePlugins } from '../plugin.ts'
+import { nodePlugins, type ServiceHooks } from '../plugin.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../services/declaration.ts'
-import type { HooksAroundServices, ServicesHost, ServiceTypes } from './hooks.ts'
+import type { ServicesHost } from './hooks.ts'
 
 /** A service, or one of those that a declaration hosts for a user. */
 interface ServiceUnit {
@@ -73,7 +73,7 @@ export class RunningServices {
   private isEnded = false
   /** The calls and errors of services that were stopped. */
   private readonly stopped = { calls: 0, errors: 0 }
-  private readonly hooks: readonly HooksAroundServices[]
+  private readonly hooks: readonly ServiceHooks[]
   /** True if the services start or change while other nodes run, as those of a managed node do. */
   private readonly startsLate: boolean
   private signedCode: CodeGate | null = null
@@ -82,7 +82,7 @@ export class RunningServices {
     this.node = node
     this.machine = machine
     this.startsLate = startsLate
-    this.hooks = nodePlugins<ServiceTypes>().flatMap(plugin => plugin.aroundServices?.(node) ?? [])
+    this.hooks = nodePlugins().flatMap(plugin => plugin.aroundServices?.(node) ?? [])
   }
 
   /**

@@ -1,5 +1,5 @@
 /** The page that a node serves about itself. */
-import type { NodePlugin } from '../../node/node-plugin.ts'
+import type { NodePlugin } from '../../node/plugin.ts'
 import { view } from './service/declaration.ts'
 import type { SelfView, SelfViewOptions } from './service/shown.ts'
 

@@ -1,7 +1,7 @@
 /** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
 
 import type { Node } from '../../../node/node.ts'
-import type { NodePlugin } from '../../../node/node-plugin.ts'
+import type { NodePlugin } from '../../../node/plugin.ts'
 import type { StartContext } from '../../../node/steps.ts'
 import { credentialsOf } from '../trust/in-node.ts'
 import type { NodeAudit } from './node-audit.ts'

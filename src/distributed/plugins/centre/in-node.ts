@@ -2,7 +2,7 @@
 
 import { KEEPER_VARIABLE } from '../../../node/base/keeper-variable.ts'
 import type { Node } from '../../../node/node.ts'
-import type { NodePlugin } from '../../../node/node-plugin.ts'
+import type { NodePlugin } from '../../../node/plugin.ts'
 import { gauge, type MetricFamily } from '../../../node/status/metrics.ts'
 import type { StartContext } from '../../../node/steps.ts'
 import { CallTally, callTallies } from '../../../stack/transport/call-tally.ts'

@@ -1,12 +1,13 @@
 /** The clients of stores that the services of a node share. */
 
-import type { HooksAroundServices, ServicesHost } from '../../../node/running/hooks.ts'
+import type { ServiceHooks } from '../../../node/plugin.ts'
+import type { ServicesHost } from '../../../node/running/hooks.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { NO_CLUSTER } from '../../service/cluster-options.ts'
 import { store as ownStore } from '../../service/store/declaration.ts'
 import type { SharedStore } from '../../store/client/late-store.ts'
 
-export function shareStores(node: ServicesHost): HooksAroundServices {
+export function shareStores(node: ServicesHost): ServiceHooks {
   /** By their addresses and port. */
   const stores = new Map<string, SharedStore>()
   const clientOf: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {

@@ -1,7 +1,7 @@
 /** The store's entries in the status and the metrics of a node. */
 
 import type { Node } from '../../../node/node.ts'
-import type { NodePlugin } from '../../../node/node-plugin.ts'
+import type { NodePlugin } from '../../../node/plugin.ts'
 import { gauge } from '../../../node/status/metrics.ts'
 import { auditOf } from '../../../stack/transport/audit.ts'
 import { store } from '../../service/store/declaration.ts'

@@ -1,9 +1,10 @@
 /** Puts the services, and the node's own calls, behind its `trust`. A node without it loads no gate. */
-import type { HooksAroundServices, ServicesHost } from '../../../node/running/hooks.ts'
+import type { ServiceHooks } from '../../../node/plugin.ts'
+import type { ServicesHost } from '../../../node/running/hooks.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import type { NodeGate } from '../../trust/gate/node-gate.ts'
 
-export function gateHooks(node: ServicesHost): HooksAroundServices {
+export function gateHooks(node: ServicesHost): ServiceHooks {
   let gate: NodeGate | undefined
   return {
     prepare(services, load) {

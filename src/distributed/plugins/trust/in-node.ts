@@ -1,7 +1,7 @@
 /** Trust in a `Node`. Every node loads this file, so the steps import their work. */
 
 import type { Node } from '../../../node/node.ts'
-import type { NodePlugin } from '../../../node/node-plugin.ts'
+import type { NodePlugin } from '../../../node/plugin.ts'
 import { gauge, type MetricFamily } from '../../../node/status/metrics.ts'
 import type { StartContext } from '../../../node/steps.ts'
 import { processorTask } from '../../../node/tasks/tasks.ts'
@@ -49,7 +49,7 @@ const FOLLOW_CREDENTIALS = processorTask<CredentialState>('trust.credentials')
 let followed: CredentialState | null = null
 
 const security: NonNullable<NodePlugin['security']> = {
-  protects: ({ trust }) => trust !== undefined,
+  protects: config => 'trust' in config && config.trust !== undefined,
   warnings: ({ trust }) =>
     trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
       ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']

@@ -1,7 +1,7 @@
 /** The rules of a node with `trust`: those of its file, and the defaults that its services declare. */
 
 import { configured, declaredServices, type ServicesConfig } from '../../../node/config/services.ts'
-import type { NodePlugin } from '../../../node/node-plugin.ts'
+import type { NodePlugin } from '../../../node/plugin.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import type { TrustConfig } from './options.ts'
 

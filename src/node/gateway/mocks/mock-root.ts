@@ -51,7 +51,7 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
 
 /** @returns null if no plug-in makes certificates */
 export async function openMockRoot(): Promise<MockRoot | null> {
-  const issuer = await securityProvider<{ MockIssuer: MockIssuer }>()?.makeMockIssuer()
+  const issuer = await securityProvider()?.makeMockIssuer()
   if (issuer === undefined) return null
   const withOwn = (roots: readonly string[]): string => [...new Set(roots), issuer.certificate].join('\n')
   const systemFile = SYSTEM_FILES.find(existsSync)

@@ -87,7 +87,7 @@ export const nodeRun: CommandRun = async invocation => {
     onReady: ipc => sayReady(invocation, plan, ipc),
   }
   if (child !== null) return report(out, await child.run(plan, own))
-  const run = (await agentOf<RunTypes>(config)?.loadSupervisor()) ?? runAlone
+  const run = (await agentOf(config)?.loadSupervisor()) ?? runAlone
   return report(out, await run(plan, own))
 }
 
@@ -97,11 +97,9 @@ function tuneFor({ services }: NodeConfig): void {
   if (workloads.includes('off-heap')) collectLessOften()
 }
 
-type RunTypes = { NodeConfig: NodeConfig; RunNode: RunNode }
-
 /** @returns null unless the supervisor of a managed node has started this process */
 async function joinSupervisor(env: LifeProcess['env']): Promise<{ text: string; run: RunNode } | null> {
-  for (const { agent } of nodePlugins<RunTypes>()) {
+  for (const { agent } of nodePlugins()) {
     const child = await agent?.joinSupervisor(env)
     if (child) return child
   }
