@@ -2,18 +2,96 @@
 
 import './with-plugins.ts'
 
-export * from '../node/base/event-log.ts'
-export * from '../node/base/state-dir.ts'
-export * from '../node/config/config.ts'
+export { EventLog, type NodeEvent } from '../node/base/event-log.ts'
+export {
+  controlSocketPath,
+  defaultPortPath,
+  type KernelHostName,
+  kernelHostOf,
+  knownNodes,
+  PORT_SUFFIX,
+  portPathBeside,
+  programPortPath,
+  removeStaleSockets,
+  resolveNode,
+  stateDirectory,
+} from '../node/base/state-dir.ts'
+export {
+  checkNodeConfig,
+  type DeviceLinkConfig,
+  type EthernetLinkConfig,
+  idleImpairKeys,
+  type LinkConfig,
+  type LocalFile,
+  loadTraces,
+  type NodeConfig,
+  type NodeConfigInput,
+  parseNodeConfig,
+  type RouteConfig,
+  readConfigText,
+  readNodeConfig,
+  type TapLinkConfig,
+  type TunLinkConfig,
+  type WireLinkConfig,
+  withTrace,
+} from '../node/config/config.ts'
 export { ConfigError, type ConfigProblem } from '../node/config/yaml-reader.ts'
-export * from '../node/control/client.ts'
+export {
+  type ClientPart,
+  type ControlCall,
+  ControlClient,
+  type PeerName,
+  type PlumbingView,
+  type ProgramPort,
+  type RemoteWatch,
+  type UserEnvironment,
+} from '../node/control/client.ts'
 export type { ControlContext } from '../node/control/context.ts'
-export * from '../node/control/control.ts'
-export * from '../node/links/wires.ts'
-export * from '../node/loop/loop.ts'
-export * from '../node/network/network.ts'
-export * from '../node/node.ts'
-export * from '../node/plumbing/plumbing.ts'
+export { type ControlOptions, ControlPort, errorAnswer, readText, sendJson } from '../node/control/control.ts'
+export { Wires } from '../node/links/wires.ts'
+export { NodeLoop, type NodeLoopOptions, SPIN_US } from '../node/loop/loop.ts'
+export type {
+  AttachOptions,
+  Datagram,
+  DatagramEndpoint,
+  DatagramOptions,
+  EchoRequest,
+  EchoResult,
+  ListenOptions,
+  Network,
+  NetworkFactory,
+  PartCounters,
+  StreamListener,
+  StreamOptions,
+} from '../node/network/network.ts'
+export {
+  type CloseReport,
+  type CreationListener,
+  type LinkStatus,
+  Node,
+  type NodeOptions,
+  type NodeStatus,
+  VERSION,
+} from '../node/node.ts'
+export {
+  configureModule,
+  describePlumbing,
+  describeStream,
+  describeStreams,
+  findStream,
+  hasFramesBelow,
+  type InstanceView,
+  insertModule,
+  instanceBelow,
+  popModule,
+  pushableModules,
+  pushModule,
+  type QueueView,
+  removeModule,
+  requestOf,
+  type StreamView,
+  UNNAMED_SHOWN_MAX,
+} from '../node/plumbing/plumbing.ts'
 export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
 export type { OwnService } from '../node/services/own/start.ts'
 export { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../stack/host/socket-file.ts'

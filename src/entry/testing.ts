@@ -24,13 +24,35 @@ export {
 } from '../lab/sim/share/compare.ts'
 export { congestionCompliance } from '../lab/sim/share/compliance.ts'
 export { type FlowsOptions, type MeasuredFlow, runFlows } from '../lab/sim/share/flows.ts'
-export * from '../lab/sim/testing/queue-compliance.ts'
-export * from '../lab/sim/testing/transport-compliance.ts'
-export * from '../stack/streams/testing/compliance.ts'
-export * from '../stack/streams/testing/compliance-bench.ts'
-export * from '../stack/streams/testing/driver-compliance.ts'
-export * from '../stack/streams/testing/messages.ts'
-export * from '../stack/streams/testing/packets.ts'
-export * from '../stack/streams/testing/probe.ts'
-export * from '../stack/streams/testing/runtime.ts'
+export { queueCompliance } from '../lab/sim/testing/queue-compliance.ts'
+export { transportCompliance } from '../lab/sim/testing/transport-compliance.ts'
+export { type ComplianceCase, moduleCompliance } from '../stack/streams/testing/compliance.ts'
+export {
+  type Bench,
+  type Check,
+  type ComplianceOptions,
+  DIRECTIONS,
+  type Direction,
+} from '../stack/streams/testing/compliance-bench.ts'
+export {
+  type DriverComplianceOptions,
+  type DriverUnderTest,
+  driverCompliance,
+} from '../stack/streams/testing/driver-compliance.ts'
+export { chainOf, flat } from '../stack/streams/testing/messages.ts'
+export { numberedPacket, packetNumber } from '../stack/streams/testing/packets.ts'
+export {
+  insertBetween,
+  makeRig,
+  PROBE_HIWAT,
+  PROBE_LOWAT,
+  Probe,
+  pushProbe,
+  type Rig,
+} from '../stack/streams/testing/probe.ts'
+export {
+  makeTestRuntime,
+  type TestRuntime,
+  type TestRuntimeOptions,
+} from '../stack/streams/testing/runtime.ts'
 export type { BenchArm } from '../tools/bench/copies/arm-format.ts'

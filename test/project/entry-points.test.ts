@@ -1,6 +1,7 @@
-/** What a program loads that imports one entry point: the files behind it, types left out. */
+/** What an entry point exports, and what a program loads that imports one: the files behind it, types left out. */
 import { posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { typeEntries } from '../../scripts/project/build/types.mjs'
 import { codeOnly, filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
 import { COMMANDS, INTERNAL_COMMANDS } from '../../src/entry/commands.ts'
 import { ROOT } from './tree.ts'
@@ -59,6 +60,16 @@ it('light commands reach no code that reads the plug-ins of nodes, unless they l
 })
 
 describe('entry points', () => {
+  it('name their exports one by one, so that nothing is released by accident', () => {
+    const sources = typeEntries(JSON.parse(readSource(ROOT, 'package.json'))).map(path =>
+      path.replace(/^dist(.*)\.d\.ts$/, 'src$1.ts'),
+    )
+    expect(sources).toContain('src/entry/lab.ts')
+    const hasStar = (path: string): boolean =>
+      /\bexport\s*(type\s*)?\*/.test(codeOnly(readSource(ROOT, path)))
+    expect(sources.filter(hasStar)).toEqual([])
+  })
+
   it('putnext/node has its plug-ins, and reaches no command or benchmark, not even on demand', () => {
     const files = filesReached(['src/entry/node.ts'])
     expect(files).toEqual(expect.arrayContaining(['src/entry/plugins.ts', 'src/entry/client-plugins.ts']))

@@ -39,5 +39,18 @@ export {
   PROG_UNAVAIL,
   SYSTEM_ERR,
 } from './status.ts'
-export * from './stubs.ts'
+export {
+  type Awaitable,
+  type RpcCaller,
+  type RpcCallOptions,
+  type RpcContext,
+  type RpcHandler,
+  type RpcProcedure,
+  type RpcProcedureRow,
+  type RpcService,
+  rpcClientClass,
+  rpcHandler,
+  rpcProcedures,
+  rpcService,
+} from './stubs.ts'
 export type { RpcTrace, RpcTraceEvent } from './trace.ts'

@@ -31,11 +31,39 @@ export {
   sectionBlock,
   statisticsBlock,
 } from '../module/capture/pcapng.ts'
-export * from '../module/capture/pcapng-reader.ts'
-export * from '../module/impair/impair.ts'
-export * from '../module/impair/impair-options.ts'
-export * from './driver-control.ts'
-export * from './duplex.ts'
-export * from './kernel-capture.ts'
-export * from './null.ts'
-export * from './wire.ts'
+export {
+  isPcapng,
+  type PcapngFile,
+  type PcapngInterface,
+  type PcapngPacket,
+  type PcapngStatistics,
+  readPcapng,
+} from '../module/capture/pcapng-reader.ts'
+export { Impair, ImpairLine, impairModule, mustBeLink } from '../module/impair/impair.ts'
+export {
+  actsByChance,
+  actsPerPacket,
+  BUILTIN_QUEUES,
+  checkImpairValues,
+  describeImpairOptions,
+  IMPAIR_DEFAULTS,
+  type ImpairOptions,
+  type ImpairSettings,
+  isBuiltinQueue,
+  isHarmless,
+  NO_IMPAIRMENT,
+  packTrace,
+  parseImpairOptions,
+  TRACE_STEPS_MAX,
+  withUnits,
+} from '../module/impair/impair-options.ts'
+export { driverControl } from './driver-control.ts'
+export { type DuplexLink, type DuplexOptions, makeDuplexDriver } from './duplex.ts'
+export {
+  type CapSocket,
+  type KernelCapture,
+  type KernelCaptureOptions,
+  startKernelCapture,
+} from './kernel-capture.ts'
+export { type Discard, discardDriver, nullModule } from './null.ts'
+export { makeWire, WIRE_CAPABILITIES, WIRE_MTU_DEFAULT, type WireEnd, type WireOptions } from './wire.ts'

@@ -1,10 +1,73 @@
 /// <reference types="node" preserve="true" />
 
-export * from '../base/address/address.ts'
+export {
+  type AddressWords,
+  addressBits,
+  destinationOf,
+  type Family,
+  formatAddress,
+  formatPrefix,
+  formatV4Word,
+  formatV6Words,
+  fromV4Word,
+  fromWords,
+  type IpAddress,
+  isLinkLocal,
+  isLinkLocalV4,
+  isLinkLocalV6,
+  isLoopback,
+  isLoopbackV4,
+  isLoopbackV6,
+  isMapped,
+  isMulticast,
+  isMulticastV4,
+  isMulticastV6,
+  isReservedV4,
+  isThisNetworkV4,
+  isUniqueLocalV6,
+  isUnspecified,
+  isUnspecifiedV6,
+  LIMITED_BROADCAST,
+  LOOPBACK_V4,
+  LOOPBACK_V6,
+  MAPPED_WORD,
+  maskWord,
+  network,
+  type Prefix,
+  parseAddress,
+  parsePrefix,
+  prefixContains,
+  rezoned,
+  sameAddress,
+  UNSPECIFIED_V4,
+  UNSPECIFIED_V6,
+} from '../base/address/address.ts'
 export { IPPROTO_UDP } from '../base/wire.ts'
 export type { DatagramEnd, EndpointNames } from '../transport/datagram-end.ts'
 export type { SocketName } from '../transport/names.ts'
-export * from '../transport/path-errors.ts'
+export {
+  ERROR_BROADCAST,
+  ERROR_FILTERED,
+  ERROR_HEADER_CHAIN,
+  ERROR_HOP_LIMIT,
+  ERROR_HOST_UNREACHABLE,
+  ERROR_MALFORMED,
+  ERROR_MULTICAST,
+  ERROR_NET_UNREACHABLE,
+  ERROR_NEXT_HEADER,
+  ERROR_NO_BUFFERS,
+  ERROR_OPTION,
+  ERROR_PARAMETER,
+  ERROR_PORT_UNREACHABLE,
+  ERROR_PROHIBITED,
+  ERROR_PROTOCOL_UNREACHABLE,
+  ERROR_REASSEMBLY_TIME,
+  ERROR_SOURCE_NOT_OURS,
+  ERROR_SOURCE_ROUTE,
+  ERROR_TOO_BIG,
+  ERROR_ZONE,
+  errorMeaning,
+} from '../transport/path-errors.ts'
 export type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
 // Two word indexes keep the names under which they were released.
 export {
@@ -45,15 +108,54 @@ export {
   UNITDATA_WORDS,
   unitdataAt,
 } from '../transport/unitdata.ts'
-export * from './icmp/errors.ts'
-export * from './icmp/module.ts'
-export * from './icmp/rate-limit.ts'
-export * from './ip/control.ts'
-export * from './ip/fragments/reassembly.ts'
-export * from './ip/ip.ts'
-export * from './ip/module.ts'
-export * from './ip/plumb.ts'
-export * from './stack.ts'
+export { errorOfIcmp4, errorOfIcmp6, icmpOfError } from './icmp/errors.ts'
+export { ECHO_ENDPOINTS_MAX, makeIcmpDriver } from './icmp/module.ts'
+export { BUCKETS, RATE_LIMIT_DEFAULTS, RateLimit, type RateLimitOptions } from './icmp/rate-limit.ts'
+export {
+  addAddress,
+  addRoute,
+  attachInterface,
+  clearPathMtu,
+  createIp,
+  describeIp,
+  describeRoutes,
+  detachInterface,
+  doubtPath,
+  findInterface,
+  hasRoute,
+  isBroadcast,
+  isOwnAddress,
+  linkAddresses,
+  linkChanged,
+  linkMtu,
+  pathMtu,
+  type RouteOptions,
+  removeAddress,
+  removeRoute,
+  setErrorLimit,
+  setForwarding,
+  setHopLimit,
+  sourceFor,
+  withZone,
+} from './ip/control.ts'
+export {
+  REASSEMBLY_COUNTERS,
+  REASSEMBLY_LIMITS,
+  Reassembly,
+  type ReassemblyCounter,
+  type ReassemblyLimits,
+  type ReassemblyOptions,
+} from './ip/fragments/reassembly.ts'
+export { HOP_LIMIT_DEFAULT, Ip, type IpOptions, type SegmentTaker } from './ip/ip.ts'
+export { makeIpDriver, packetInput } from './ip/module.ts'
+export { LOOPBACK_ADDRESSES, type PlumbedIp, plumbIp } from './ip/plumb.ts'
+export {
+  InetStack,
+  type InetStackOptions,
+  type LinkOptions,
+  type StackCounters,
+  type StackView,
+} from './stack.ts'
 export type { UdpCounter, UdpCounters } from './udp/counters.ts'
 export { type UdpLinkOptions, udpDriver } from './udp/module.ts'
 export type { SourceChoice } from './udp/state.ts'

@@ -8,7 +8,12 @@ import { type ModuleInfo, qenable } from '../streams/index.ts'
 import type { ConnectionModuleDefinition } from './connection-definition.ts'
 import { ConnectionInstance } from './connection-instance.ts'
 
-export type * from './connection-definition.ts'
+export type {
+  ByteConverter,
+  ByteSender,
+  ConnectionModuleDefinition,
+  ModuleConnection,
+} from './connection-definition.ts'
 
 /**
  * Creates a module that transforms the byte stream of a connection, for example to compress or encrypt it. You write

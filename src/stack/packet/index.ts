@@ -22,7 +22,7 @@ export {
 } from '../base/wire.ts'
 export { type PacketAddress, packetAddress } from './address.ts'
 export { buildFragments, buildMessage, buildPacket } from './build.ts'
-export type * from './build-spec.ts'
+export type { PacketSpec, PortsSpec, TcpOptionSpec, TcpSpec } from './build-spec.ts'
 export { definePacketModule, type PacketModule, type PacketModuleInstance } from './define.ts'
 export { popHeaders, pushHeader, pushIp, pushUdp, splitPacket } from './headers.ts'
 export type { PacketFault } from './layout.ts'

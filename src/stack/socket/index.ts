@@ -4,10 +4,41 @@ export type {
   TcpConnectOptions,
   TcpListenOptions,
 } from '../transport/tcp-options.ts'
-export * from './dgram/dgram.ts'
-export * from './dgram/types.ts'
-export * from './endpoint.ts'
-export * from './errors.ts'
+export { createSocket, DatagramSocket, type Dgram, dgramOn } from './dgram/dgram.ts'
+export type {
+  AddressInfo,
+  Lookup,
+  RemoteInfo,
+  SendCallback,
+  SocketEvents,
+  SocketOptions,
+  SocketType,
+} from './dgram/types.ts'
+export {
+  type Destination,
+  destination,
+  localOf,
+  readUdpError,
+  remoteOf,
+  type SendOptions,
+  UdpEndpoint,
+  type UdpError,
+} from './endpoint.ts'
+export {
+  argumentTypeError,
+  badPortError,
+  bufferSizeError,
+  type CodedError,
+  coded,
+  type ErrorKind,
+  errnoNameOf,
+  missingArgumentError,
+  outOfBoundsError,
+  received,
+  type SystemCallError,
+  systemError,
+  usageError,
+} from './errors.ts'
 export type { Hosts, Keepalive, keepaliveOf, SocketHost } from './host.ts'
 export type { Net } from './net/net.ts'
 export {
@@ -18,5 +49,5 @@ export {
   netOn,
   serve,
 } from './net/net.ts'
-export * from './tcp/connection.ts'
-export * from './tcp/listener.ts'
+export { TcpConnection } from './tcp/connection.ts'
+export { TcpListener } from './tcp/listener.ts'

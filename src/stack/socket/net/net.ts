@@ -17,16 +17,21 @@ export type {
 } from '../../transport/tcp-options.ts'
 export type { CodedError, SystemCallError } from '../errors.ts'
 export type { Hosts, Keepalive, keepaliveOf, SocketHost } from '../host.ts'
-export * from '../tcp/connection.ts'
-export * from '../tcp/listener.ts'
+export { TcpConnection } from '../tcp/connection.ts'
+export { TcpListener } from '../tcp/listener.ts'
 export { connectTrusted } from '../trusted.ts'
-export * from './agent.ts'
-export * from './serve.ts'
+export { createAgent, createSecureAgent } from './agent.ts'
+export { type ConnectionInjector, serve } from './serve.ts'
 export { Server } from './server.ts'
 export { type ConnectArguments, connect, peerOf, Socket } from './socket.ts'
 export { connectTls } from './tls.ts'
 export type { ServerOptions, SocketOptions } from './types.ts'
-export * from './undici.ts'
+export {
+  createUndiciConnector,
+  type UndiciCallback,
+  type UndiciConnectOptions,
+  type UndiciConnectorOptions,
+} from './undici.ts'
 
 /** Alias of `connect`. */
 export const createConnection = connect
