@@ -30,7 +30,7 @@ import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from
 import { keepInFlight } from './in-flight.ts'
 import type { LiveLab } from './lab-port.ts'
 import { LabWatch } from './lab-watch.ts'
-import { type NodePlace, ThisProcess } from './node-place.ts'
+import { type InprocPlace, ThisProcess } from './node-place.ts'
 import { withPlace } from './start-error.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
@@ -41,7 +41,7 @@ export interface InprocOptions {
   /** Returns the paths of a node's sockets. Default: no sockets. */
   readonly sockets?: (node: string) => { readonly control: string; readonly ipc: string }
   /** Where the nodes run. Default: this process, in real time. */
-  readonly place?: NodePlace
+  readonly place?: InprocPlace
   /** A watch that is followed from the lab's start. */
   readonly watch?: LabWatch | undefined
 }
@@ -63,7 +63,7 @@ export class InprocLab implements LiveLab {
   private undoing: Promise<void> = Promise.resolve()
   private wires: readonly PlannedWire[]
   private readonly thisProcess = new ThisProcess()
-  private readonly place: NodePlace
+  private readonly place: InprocPlace
   private readonly running = new Map<string, { readonly node: Node; readonly port: ControlPort | null }>()
   private readonly starting = new Set<string>()
   private readonly options: InprocOptions
@@ -337,15 +337,20 @@ export class InprocLab implements LiveLab {
         if (this.running.has(first)) await this.killNode(first)
         return this.startNode(first)
       case 'pause':
-        for (const { stream } of this.node(first).links.values()) keepInFlight(stream)
-        return this.place.setPaused(first, true)
       case 'continue':
-        return this.place.setPaused(first, false)
+        return this.setPaused(first, action === 'pause')
     }
     const play = (await labActions().get(action)?.load?.()) ?? this.place.playOf?.(action)
     if (play === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
     await play(event, this, this.options.say ?? (() => {}))
+  }
+
+  private setPaused(name: string, isPaused: boolean): void {
+    if (this.place.setPaused === undefined)
+      throw new StackError('ERR_NOT_SUPPORTED', `cannot pause ${name}: the lab's place has no setPaused`)
+    if (isPaused) for (const { stream } of this.node(name).links.values()) keepInFlight(stream)
+    this.place.setPaused(name, isPaused)
   }
 
   /** Starts a node that was stopped or killed. @throws StackError `ERR_ALREADY` if it runs, `ERR_NOT_FOUND` */

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { parseLab } from '../file/lab-file.ts'
 import { InprocLab } from './inproc-lab.ts'
+import { type NodePlace, ThisProcess } from './node-place.ts'
 
 const PAIR = parseLab('f', 'version: 1\nname: x\nmode: inproc\nnodes: {a: , b: }\nlinks: [a -- b]')
 
@@ -28,4 +29,18 @@ it.each(['stop', 'kill'])('%s ends a paused node, and it starts only once', asyn
   expect(await ping(lab, 1, 60_000)).toBe('reply')
   await lab.happen('pause a')
   expect(await lab.close()).toBe(true)
+})
+
+it('a place with only start, stop and kill runs a lab, which refuses to pause a node', async () => {
+  const inner = new ThisProcess()
+  const place: NodePlace = {
+    start: config => inner.start(config, () => {}),
+    stop: name => inner.stop(name),
+    kill: name => inner.kill(name),
+  }
+  await using lab = await InprocLab.start(PAIR, { place })
+  await expect(lab.happen('pause b')).rejects.toMatchObject({ code: 'ERR_NOT_SUPPORTED' })
+  await lab.happen('kill b')
+  await lab.happen('start b')
+  expect(await ping(lab, 1, 60_000)).toBe('reply')
 })

@@ -11,15 +11,15 @@ import { LabWires } from './in-flight.ts'
 import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
-export interface NodePlace {
+export interface InprocPlace {
   /** @param onLife - called for each life of a node that has a supervisor, which may restart it */
   start(config: NodeConfig, onCreated: CreationListener, onLife?: LifeListener): Promise<Node>
   /** Stops a node gracefully. */
   stop(name: string): Promise<unknown>
   /** Kills a node, like `kill -9`. */
   kill(name: string): Promise<unknown>
-  /** Stopping or killing a node ends its pause. */
-  setPaused(name: string, isPaused: boolean): void
+  /** Stopping or killing a node ends its pause. Without this method, the lab refuses to pause a node. */
+  setPaused?(name: string, isPaused: boolean): void
   /** Returns a simulation's own way to play an action, if it has one. */
   readonly playOf?: (action: string) => ((event: LabEvent) => unknown) | undefined
   /** Sets a timer in a simulation's time. */
@@ -28,8 +28,14 @@ export interface NodePlace {
   readonly virtualMs?: () => number
 }
 
+/** A program's own way to run the nodes of an `InprocLab`, for its option `place`. */
+export interface NodePlace extends InprocPlace {
+  /** @param onCreated - call it with the new node, or the lab's watch will not show that node */
+  start(config: NodeConfig, onCreated?: CreationListener, onLife?: LifeListener): Promise<Node>
+}
+
 /** Runs nodes in this process in real time, joined by wires whose ends can attach and detach. */
-export class ThisProcess implements NodePlace {
+export class ThisProcess implements InprocPlace {
   private readonly wires = new LabWires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
   private readonly kept = new Map<string, Supervisor>()

@@ -16,7 +16,7 @@ import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
 import { LabWatch } from '../inproc/lab-watch.ts'
-import type { NodePlace } from '../inproc/node-place.ts'
+import type { InprocPlace } from '../inproc/node-place.ts'
 import type { WireStatus } from '../inproc/wire-faults.ts'
 import { FlowNames } from '../player/flow-names.ts'
 import { type Player, type PlayerReports, timed } from '../player/player.ts'
@@ -206,7 +206,7 @@ export class Simulation implements LiveLab, WholeStage {
   private async startNodes(options: SimulationPlace): Promise<void> {
     const { world, say, topology, players } = this
     const { sockets, onStarted, watch = new LabWatch(topology) } = options
-    const place: NodePlace = {
+    const place: InprocPlace = {
       start: async (config, onCreated, onLife) => {
         let isGreeted = false
         const greet = (node: Node): void => {

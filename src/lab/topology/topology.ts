@@ -298,7 +298,7 @@ export function nodeIndex({ nodes }: Topology, name: string): number {
 const linkIndexes = new WeakMap<Topology, ReadonlyMap<string, readonly LabLink[]>>()
 
 /** Returns the links that are attached to a node. The list is empty if the lab has no such node. */
-export function linksOf(topology: Topology, node: string): readonly LabLink[] {
+export function linksOf(topology: Topology, node: string): LabLink[] {
   let index = linkIndexes.get(topology)
   if (index === undefined) {
     const made = new Map<string, LabLink[]>(topology.nodes.map(({ name }) => [name, []]))
@@ -306,7 +306,7 @@ export function linksOf(topology: Topology, node: string): readonly LabLink[] {
     linkIndexes.set(topology, made)
     index = made
   }
-  return index.get(node) ?? []
+  return index.get(node)?.slice() ?? []
 }
 
 /** The namespace of a node, as `ip netns` shows it. */
