@@ -12,6 +12,8 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, 
 import { join, resolve } from 'node:path'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { HERE, inTemporaryFolder, readData, storedFiles, VERSIONS } from './files.mjs'
+import { describeTypes } from './types/describe.mjs'
+import { formatDeclarations } from './types/shapes.mjs'
 
 const OLDEST_NODE = '20'
 
@@ -70,6 +72,7 @@ if (chosen.length === 0) {
   recordResults()
   cpSync(join(clone, 'docs/reference/entry-points.md'), join(place, 'entry-points.md'))
   recordSurface()
+  writeFileSync(join(place, 'types.json'), formatDeclarations(describeTypes(clone)))
 }
 await inTemporaryFolder(async copy => {
   cpSync(HERE, copy, { recursive: true })

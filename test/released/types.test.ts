@@ -1,0 +1,44 @@
+/**
+ * Today's declarations have every type, member, option and parameter that a release had, and none has narrowed.
+ * If this fails, restore what is gone. If no program can have used it, give the reason in types/accepted.ts.
+ *
+ * No existing tool fits, by their documentation. API Extractor writes a report, but does not tell an addition from a
+ * loss. tsdiff is a prototype that tests assignability, which misses a removed optional field. semver-checks leaves
+ * many changes to a reviewer, where a test needs a verdict. Each would also bring a second, older compiler.
+ *
+ * 0.1.0 is not in releases.mjs. Its types are those of commit ee3c5f4ce, which has the exports of its surface.json.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { HERE, VERSIONS } from './files.mjs'
+import { NOT_BUILT, ROOT } from './today.ts'
+import { ACCEPTED, MADE_BY_PUTNEXT } from './types/accepted.ts'
+import { type Loss, lossesSince } from './types/compare.mjs'
+import { describeTypes } from './types/describe.mjs'
+
+describe.skipIf(NOT_BUILT !== '')(titled('the types', NOT_BUILT), () => {
+  const losses = new Map<string, Loss[]>()
+  beforeAll(() => {
+    const today = describeTypes(ROOT)
+    for (const version of VERSIONS) {
+      const released = JSON.parse(readFileSync(join(HERE, version, 'types.json'), 'utf8'))
+      losses.set(version, lossesSince(released, today, MADE_BY_PUTNEXT))
+    }
+  })
+
+  it.each(VERSIONS)('have all that %s declared', version => {
+    const accepted = ACCEPTED.filter(
+      ({ until }) => VERSIONS.indexOf(version) <= VERSIONS.indexOf(until),
+    ).flatMap(one => one.losses)
+    const others = losses.get(version)!.filter(({ text }) => !accepted.some(start => text.startsWith(start)))
+    expect(others.map(({ text, path }) => (path === '' ? text : `${text} (reached by ${path})`))).toEqual([])
+  })
+
+  it('still differ in each way that is accepted', () => {
+    const all = [...losses.values()].flat()
+    const isNeeded = (start: string): boolean => all.some(({ text }) => text.startsWith(start))
+    expect(ACCEPTED.flatMap(one => one.losses).filter(start => !isNeeded(start))).toEqual([])
+  })
+})
