@@ -90,7 +90,7 @@ function primitiveOf(kind) {
   return kind === 'true' || kind === 'false' ? 'boolean' : undefined
 }
 
-/** @param {string} kind @param {string} wider */
+/** @param {string} kind @param {string} wider @returns {boolean} */
 const isKindOf = (kind, wider) =>
   kind === wider ||
   primitiveOf(kind) === wider ||
