@@ -8,20 +8,33 @@
  *
  * 0.1.0 is not in releases.mjs. Its types are those of commit ee3c5f4ce, which has the exports of its surface.json.
  */
+import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { beforeAll, describe, expect, it } from 'vitest'
+import { COMPILER_ENVIRONMENT } from '../../scripts/project/build/types.mjs'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { HERE, VERSIONS } from './files.mjs'
 import { NOT_BUILT, ROOT } from './today.ts'
 import { ACCEPTED, MADE_BY_PUTNEXT } from './types/accepted.ts'
 import { type Loss, lossesSince } from './types/compare.mjs'
-import { describeTypes } from './types/describe.mjs'
+import type { Declarations } from './types/shapes.mjs'
+
+/** In a process of its own, because the compiler's API blocks. It answers one request at a time, so one thread is enough. */
+async function describeToday(): Promise<Declarations> {
+  const program = `import { describeTypes } from './types/describe.mjs'
+    console.log(JSON.stringify(describeTypes(process.argv[1])))`
+  const env = { ...process.env, ...COMPILER_ENVIRONMENT, GOMAXPROCS: '1' }
+  const args = ['--input-type=module', '-e', program, ROOT]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: HERE, env, maxBuffer: 2 ** 26 })
+  return JSON.parse(stdout)
+}
 
 describe.skipIf(NOT_BUILT !== '')(titled('the types', NOT_BUILT), () => {
   const losses = new Map<string, Loss[]>()
-  beforeAll(() => {
-    const today = describeTypes(ROOT)
+  beforeAll(async () => {
+    const today = await describeToday()
     for (const version of VERSIONS) {
       const released = JSON.parse(readFileSync(join(HERE, version, 'types.json'), 'utf8'))
       losses.set(version, lossesSince(released, today, MADE_BY_PUTNEXT))

@@ -4,8 +4,6 @@
 // or the result of a callback) must accept all that it accepted, and require nothing new. An output may gain members
 // and further cases of a union, but must not become optional or another kind of value.
 
-import { isDeepStrictEqual } from 'node:util'
-
 /** @import { Declarations, Members, Shape, SignatureShape, Variant } from './shapes.mjs' */
 /** @typedef {'input' | 'output'} Direction */
 
@@ -103,16 +101,24 @@ const textOf = variant => (typeof variant === 'string' ? variant.replace(/^#/, '
 
 /** @typedef {{ name: string, shape: Shape, isOptional: boolean, isRest: boolean }} Slot a member or a parameter */
 
+/** Trials read the same members many times. @type {WeakMap<Members, Slot[]>} */
+const knownSlots = new WeakMap()
+
 /** @param {Members} members @returns {Slot[]} */
-const slotsOf = members =>
-  Object.entries(members)
-    .filter(([key]) => key !== '(inherited)')
-    .map(([key, shape]) => ({
-      name: key.replace(/^\.\.\.|\?$/g, ''),
-      shape: key.endsWith('?') ? [...variantsOf(shape), 'undefined'] : shape,
-      isOptional: key.endsWith('?') || key.startsWith('...'),
-      isRest: key.startsWith('...'),
-    }))
+function slotsOf(members) {
+  const slots =
+    knownSlots.get(members) ??
+    Object.entries(members)
+      .filter(([key]) => key !== '(inherited)')
+      .map(([key, shape]) => ({
+        name: key.replace(/^\.\.\.|\?$/g, ''),
+        shape: key.endsWith('?') ? [...variantsOf(shape), 'undefined'] : shape,
+        isOptional: key.endsWith('?') || key.startsWith('...'),
+        isRest: key.startsWith('...'),
+      }))
+  knownSlots.set(members, slots)
+  return slots
+}
 
 /** @param {Members} members */
 const inheritedBy = members => String(members['(inherited)'] ?? '').split(' ')
@@ -215,11 +221,13 @@ class Comparison {
    * @param {T} old @param {readonly T[]} candidates @param {(comparison: Comparison, candidate: T) => void} compare
    */
   #withClosest(old, candidates, compare) {
+    if (candidates.length === 1) return compare(this, /** @type {T} */ (candidates[0]))
     // Trials are costly, and a candidate that reads the same is nearly always the right one.
-    const same = candidates.filter(one => isDeepStrictEqual(one, old))
+    const text = JSON.stringify(old)
+    const same = candidates.filter(one => JSON.stringify(one) === text)
     const depth = Math.min(TRIAL_DEPTH, this.#depth - this.#current.level)
     let [closest, least] = [/** @type {T} */ (candidates[0]), Number.POSITIVE_INFINITY]
-    for (const candidate of candidates.length === 1 ? [] : new Set([...same, ...candidates])) {
+    for (const candidate of new Set([...same, ...candidates])) {
       const trial = new Comparison(this.#released, this.#today, this.#madeByPutnext, depth)
       compare(trial, candidate)
       trial.finish()

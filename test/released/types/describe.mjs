@@ -122,7 +122,8 @@ class Describer {
     /** @type {Members} */
     const found = {}
     for (const { name, symbol } of exports) {
-      if (symbol.flags & SymbolFlags.Value) found[name] = this.#shapeOfSymbol(symbol, name)
+      if (symbol.flags & SymbolFlags.Value)
+        found[name] = this.#shapeOf(this.#checker.getTypeOfSymbol(symbol), name)
       if ((symbol.flags & SymbolFlags.Type) === 0) continue
       const shape = this.#shapeOf(this.#checker.getDeclaredTypeOfSymbol(symbol), name)
       // One entry for each number of type arguments that a program may give.
@@ -154,9 +155,14 @@ class Describer {
     )
   }
 
-  /** @param {TypeSymbol} symbol @param {string} place @param {boolean} isOptional */
-  #shapeOfSymbol(symbol, place, isOptional = false) {
-    const shape = this.#shapeOf(this.#checker.getTypeOfSymbol(symbol), place)
+  /** @param {readonly TypeSymbol[]} symbols */
+  #typesOf(symbols) {
+    return symbols.length === 0 ? [] : this.#checker.getTypeOfSymbol(symbols)
+  }
+
+  /** @param {Type | undefined} type @param {string} place @param {boolean} isOptional */
+  #shapeOfSlot(type, place, isOptional) {
+    const shape = this.#shapeOf(type, place)
     return isOptional && Array.isArray(shape) ? unionOf(shape.filter(one => one !== 'undefined')) : shape
   }
 
@@ -194,11 +200,14 @@ class Describer {
       const branded = type.getTypes().find(one => one.flags & TypeFlags.Primitive)
       if (branded !== undefined) return this.#shapeOf(branded, place)
     }
-    if (this.#checker.isTupleType(type)) return this.#tupleShape(type, place)
+    if (type.isTypeReference() && type.getTarget().isTupleType()) return this.#tupleShape(type, place)
     if (this.#isForeignClass(type)) return this.#foreignShape(type, place)
-    const isFunction =
-      (type.getSymbol()?.flags ?? 0) & (SymbolFlags.Function | SymbolFlags.Method | SymbolFlags.TypeLiteral)
-    if (isFunction && this.#checker.getPropertiesOfType(type).length === 0) {
+    const flags = type.getSymbol()?.flags ?? 0
+    const mayBeFunction = flags & (SymbolFlags.Function | SymbolFlags.TypeLiteral)
+    if (
+      flags & SymbolFlags.Method ||
+      (mayBeFunction && this.#checker.getPropertiesOfType(type).length === 0)
+    ) {
       const calls = this.#signaturesOf(type, SignatureKind.Call, place)
       if (calls.length > 0) return { calls }
     }
@@ -290,14 +299,16 @@ class Describer {
     for (const { keyType, valueType } of this.#checker.getIndexInfosOfType(type))
       members[`[${this.#checker.typeToString(keyType)}]?`] = this.#shapeOf(valueType, `${stem}[]`)
     const inherited = []
-    for (const member of byName(this.#checker.getPropertiesOfType(type))) {
+    const properties = byName(this.#checker.getPropertiesOfType(type))
+    const types = this.#typesOf(properties)
+    for (const [index, member] of properties.entries()) {
       const isInherited = (isClass || bases.length > 0 || '[number]?' in members) && this.#isForeign(member)
       const key = member.name.replace(/^.*?@(\w+)@\d+$/, '[Symbol.$1]')
       if (member.flags & SymbolFlags.Prototype || /^_|#/.test(key)) continue
       if (isInherited) inherited.push(key)
       if (isInherited || (!this.#isForeign(member) && isHidden(member))) continue
       const isOptional = (member.flags & SymbolFlags.Optional) !== 0
-      members[isOptional ? `${key}?` : key] = this.#shapeOfSymbol(member, `${stem}.${key}`, isOptional)
+      members[isOptional ? `${key}?` : key] = this.#shapeOfSlot(types[index], `${stem}.${key}`, isOptional)
     }
     if (inherited.length > 0) members['(inherited)'] = inherited.join(' ')
     return members
@@ -307,11 +318,12 @@ class Describer {
   #signaturesOf(type, kind, place) {
     const signatures = this.#checker.getSignaturesOfType(type, kind).filter(one => !isHidden(one))
     return signatures.map(signature => {
+      const types = this.#typesOf(signature.getParameters())
       const parameters = signature.getParameters().map((parameter, index, all) => {
         const isRest = signature.hasRestParameter && index === all.length - 1
         const isOptional = syntaxOf(parameter).questionToken !== undefined
         const key = isRest ? `...${parameter.name}` : isOptional ? `${parameter.name}?` : parameter.name
-        return [key, this.#shapeOfSymbol(parameter, `${place}(${parameter.name})`, isOptional)]
+        return [key, this.#shapeOfSlot(types[index], `${place}(${parameter.name})`, isOptional)]
       })
       const result = this.#shapeOf(this.#checker.getReturnTypeOfSignature(signature), `${place}()`)
       return [Object.fromEntries(parameters), result]
