@@ -21,7 +21,7 @@ import { ACCEPTED, MADE_BY_PUTNEXT } from './types/accepted.ts'
 import { type Loss, lossesSince } from './types/compare.mjs'
 import type { Declarations } from './types/shapes.mjs'
 
-/** In a process of its own, because the compiler's API blocks. It answers one request at a time, so one thread is enough. */
+/** Uses a process of its own, because the compiler's API blocks. One thread is enough for one request at a time. */
 async function describeToday(): Promise<Declarations> {
   const program = `import { describeTypes } from './types/describe.mjs'
     console.log(JSON.stringify(describeTypes(process.argv[1])))`

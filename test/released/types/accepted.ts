@@ -25,7 +25,7 @@ const INTERNAL_STATE =
   'Internal state, which a program reaches only through an undocumented member. No entry point exports these types.'
 const INTERNAL_CALL = "An undocumented member that only Putnext calls, with Putnext's internal objects."
 const REQUIRED_SINCE =
-  'Later releases promise these to the programs that read or implement the type, which would break if they were optional.'
+  'Later releases promise these to programs that read or implement the type, so they cannot become optional.'
 
 export const ACCEPTED: readonly AcceptedLosses[] = [
   {
@@ -113,7 +113,8 @@ export const ACCEPTED: readonly AcceptedLosses[] = [
   },
   {
     until: '0.2.0',
-    reason: `${INTERNAL_CALL} A listener calls TcpConnection.accepted, whose first parameters were of the other two types.`,
+    reason:
+      'Only a listener calls TcpConnection.accepted. Runtime and DriverInfo were the types of its parameters.',
     losses: ['typeof TcpConnection.accepted', 'Runtime.', 'DriverInfo.'],
   },
   {

@@ -277,7 +277,10 @@ class Comparison {
     })
   }
 
-  /** A function may need less of an instance than it did. @param {Members} instance @param {Members} needed @param {string} place */
+  /**
+   * A function may need less of an instance than it did.
+   * @param {Members} instance @param {Members} needed @param {string} place
+   */
   #stillFits(instance, needed, place) {
     const names = namesOf(instance)
     for (const { name, isOptional } of slotsOf(needed))

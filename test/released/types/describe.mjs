@@ -89,7 +89,7 @@ class Describer {
   #pending = []
   /** Each request to the compiler is a round trip to its process. @type {Map<Type, Shape>} */
   #shapes = new Map()
-  /** The names under which types are exported. The compiler forgets that of an inferred type. @type {Map<Type, string>} */
+  /** Exported names. The compiler forgets the name of an inferred type. @type {Map<Type, string>} */
   #exportedAs = new Map()
   #program
   #checker
