@@ -48,7 +48,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   }
   checkNetwork(config, reportError)
   checkProcessors(config, reportError)
-  for (const plugin of nodePlugins<{ NodeConfig: NodeConfig }>()) plugin.check?.(config, reportError)
+  for (const plugin of nodePlugins()) plugin.check?.(config, reportError)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 
@@ -88,7 +88,7 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
 }
 
 function servicePorts(config: NodeConfig): Contradiction[] {
-  const hasTrust = securityProvider<{ NodeConfig: NodeConfig }>()?.protects(config)
+  const hasTrust = securityProvider()?.protects(config)
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
   for (const { service, protocol, port } of servicePlaces(config.services, hasTrust)) {
