@@ -3,7 +3,10 @@ import { defineConfig } from 'vitest/config'
 import { PATTERNS } from './scripts/project/test/files.mjs'
 import { apartWorkers, LongestFirst } from './scripts/project/test/vitest-workers.mjs'
 
-const SOURCES = import.meta.dirname.replaceAll('\\', '/').replace(/[^\w/]/g, character => `\\${character}`)
+const ROOT = import.meta.dirname.replaceAll('\\', '/').replace(/[^\w/]/g, character => `\\${character}`)
+
+/** Vitest loads these. Node loads dist/, and the programs and modules in JavaScript that tests run, as it does for users. */
+const SOURCE = `${ROOT}/(?:src/|scripts/|(?:test|docs)/(?!.*node_modules/).*\\.tsx?\\b)`
 
 export default defineConfig({
   test: {
@@ -15,8 +18,7 @@ export default defineConfig({
     // These limits only end what hangs: no test depends on time, and a busy machine may be slow.
     testTimeout: 300_000,
     hookTimeout: 300_000,
-    // Node itself loads dist/, and the files that tests write, as it does for users.
-    server: { deps: { external: [new RegExp(`^(?!${SOURCES}/(src|test|scripts|docs)/|.*@oxc-project)`)] } },
+    server: { deps: { external: [new RegExp(`^(?!${SOURCE}|.*@oxc-project)`)] } },
     coverage: {
       include: ['src/**/*.{ts,tsx}'],
       reporter: ['text-summary', 'html', 'json'],

@@ -1,5 +1,5 @@
 /** Nodes of one process on wires that carry Ethernet frames: a host on each side of a router. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import type { InetStack } from '../../stack/inet/stack.ts'
 import { Arena, holdq } from '../../stack/streams/index.ts'
@@ -124,6 +124,8 @@ describe('node/ethernet', () => {
   it('a loop of switches is named, and does not stop the nodes', async () => {
     const s1 = await start('s1', { kind: 'switch', links: [wire('x'), wire('y'), wire('h')] })
     await start('s2', { kind: 'switch', links: [wire('x'), wire('y')] })
+    // The limit is a rate, which a slow machine would never reach in real time.
+    vi.spyOn(s1.runtime.clock, 'now').mockReturnValue(s1.runtime.clock.now())
     await start('a', { links: [wire('h', '10.0.0.1/24')] })
     await until(() => s1.events.since().some(({ name }) => name === 'switch.flood'))
     s1.removeLink('y')
