@@ -35,6 +35,7 @@ import { DatagramLine } from './datagram-line.ts'
 import { DatagramOutbox } from './datagram-outbox.ts'
 import { errnoOf, indicationOf, kernelError } from './errors.ts'
 import type { HostAddress } from './host-addresses.ts'
+import { hasIpv6Sockets, lookupLiteral } from './ipv6.ts'
 import { LocalLines } from './local-lines.ts'
 import { reusePortOption } from './reuse-port.ts'
 import type { KernelSockets } from './sockets.ts'
@@ -42,15 +43,6 @@ import { readUdpSettings } from './udp-options.ts'
 
 /** Attempts to bind a port chosen by the kernel. */
 const PORT_TRIES = 3
-
-/** A synchronous lookup that returns the address unchanged, so that binding completes before the call returns. */
-function lookup(
-  address: string,
-  family: number,
-  callback: (error: null, address: string, family: number) => void,
-): void {
-  callback(null, address, family)
-}
 
 export class KernelEndpoint implements DatagramEnd {
   readonly q: AnyQueue
@@ -77,7 +69,7 @@ export class KernelEndpoint implements DatagramEnd {
   constructor(q: AnyQueue, sockets: KernelSockets, options: EndpointOptions) {
     this.q = q
     this.sockets = sockets
-    this.family = options.family ?? 6
+    this.family = options.family ?? (options.ipv6Only === true || hasIpv6Sockets() ? 6 : 4)
     this.peers = new AddressCache(this.family)
     this.settings = readUdpSettings(options, null)
     this.options = options
@@ -94,7 +86,7 @@ export class KernelEndpoint implements DatagramEnd {
         reuseAddr,
         ...reusePortOption(options.reusePort),
         ipv6Only: options.ipv6Only === true,
-        lookup: lookup as never,
+        lookup: lookupLiteral as never,
       }),
     )
     const line = new DatagramLine(sockets, socket, local, mp => this.outbox.done(mp))
@@ -247,8 +239,10 @@ export class KernelEndpoint implements DatagramEnd {
    */
   bind(address: IpAddress | null, port: number, isCalled = false): void {
     if (this.local !== null) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
-    if (address !== null) this.checkFamily('bind', address)
-    const text = address === null ? (this.family === 4 ? '0.0.0.0' : '::') : this.textOf(address)
+    // An endpoint that was to cover both families has only IPv4 on a kernel without IPv6.
+    const isAny = address === null || (address.family === 6 && isUnspecified(address) && !this.options.family)
+    if (!isAny) this.checkFamily('bind', address)
+    const text = isAny ? (this.family === 4 ? '0.0.0.0' : '::') : this.textOf(address)
     for (let left = PORT_TRIES; ; left--) {
       try {
         this.bindLine(this.main, text, port)

@@ -15,9 +15,15 @@ import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import type { ConnectionSettings } from '../transport/settings.ts'
 import type { ListenOrder } from '../transport/socket-requests.ts'
 import { kernelError } from './errors.ts'
+import { hasIpv6Sockets } from './ipv6.ts'
 import { reusePortOption } from './reuse-port.ts'
 import type { KernelSockets } from './sockets.ts'
 import { nodeName, socketName } from './tcp-options.ts'
+
+function hostOf({ address, ipv6Only }: ListenOrder): string {
+  const host = formatAddress(address)
+  return host === '::' && !ipv6Only && !hasIpv6Sockets() ? '0.0.0.0' : host
+}
 
 export class KernelListening implements ListeningEnd {
   readonly q: AnyQueue
@@ -48,7 +54,7 @@ export class KernelListening implements ListeningEnd {
     sockets.add(this.server)
     onKernel(() =>
       this.server.listen({
-        host: formatAddress(request.address),
+        host: hostOf(request),
         port: request.port,
         backlog: this.backlog,
         ipv6Only: request.ipv6Only,

@@ -112,9 +112,7 @@ async function openTcp(
 }
 
 function openUdp(host: SocketHost, { port, address }: RpcListenOptions): DatagramChannel {
-  const family = address === undefined || address.includes(':') ? 6 : 4
-  return new DatagramChannel(host, {
-    family,
-    bind: address === undefined || address === '::' ? { port } : { address, port },
-  })
+  // Without a family, the endpoint covers all that the host has.
+  if (address === undefined || address === '::') return new DatagramChannel(host, { bind: { port } })
+  return new DatagramChannel(host, { family: address.includes(':') ? 6 : 4, bind: { address, port } })
 }
