@@ -102,20 +102,28 @@ async function proveStackPing(node, address, count) {
   )
 }
 
-async function oneNode() {
+/** On a kernel without IPv6, a lab in namespaces gets only its IPv4 addresses. @param {string} lab */
+async function hasIpv6(lab) {
+  const { labs } = await putnextJson(['lab', 'status', lab], { quiet: true })
+  return labs[0].nodes[0].addresses.some((/** @type {string} */ address) => address.includes(':'))
+}
+
+/** @param {boolean} withIpv6 */
+async function oneNode(withIpv6) {
   chapter('One node with its own network stack, in the namespace inetd-n1')
   show(['lab', 'up', INETD])
   tell(
     'A process of Node.js opened a TUN device there. The kernel is 10.77.1.1, the stack in JavaScript 10.77.1.2.',
   )
+  if (!withIpv6) tell('This kernel has no IPv6, so the demo uses IPv4 only.')
 
   chapter("The kernel's ping talks to it")
   await provePing('inetd/n1', '10.77.1.2', 2_000)
-  await provePing('inetd/n1', 'fd77:1::2', 2_000)
+  if (withIpv6) await provePing('inetd/n1', 'fd77:1::2', 2_000)
 
   chapter('A UDP program on kernel sockets uses its echo service')
   await proveEcho('inetd/n1', '10.77.1.2', 500)
-  await proveEcho('inetd/n1', 'fd77:1::2', 500)
+  if (withIpv6) await proveEcho('inetd/n1', 'fd77:1::2', 500)
 
   chapter('What the node has counted')
   await counters('inetd/n1')
@@ -182,18 +190,19 @@ async function capture(node) {
   }
 }
 
-async function twoNodes() {
+/** @param {boolean} withIpv6 */
+async function twoNodes(withIpv6) {
   chapter('Two nodes joined by a wire, and a host of the kernel: n1 -- n2 -- host')
   await putnext(['lab', 'up', PAIR])
   tell((await putnext(['lab', 'status', 'pair'])).stdout.trimEnd())
 
   chapter('The nodes talk to each other, over two TUN devices and the wire')
   await proveStackPing('pair/n1', '10.77.2.2', 20)
-  await proveStackPing('pair/n2', 'fd77:1::2', 20)
+  await proveStackPing('pair/n2', withIpv6 ? 'fd77:1::2' : '10.77.1.2', 20)
 
   chapter('The kernel host and the nodes talk to each other')
   await provePing('pair/host', '10.77.1.2', 500)
-  await provePing('pair/host', 'fd77:2::2', 500)
+  if (withIpv6) await provePing('pair/host', 'fd77:2::2', 500)
   await proveEcho('pair/host', '10.77.2.2', 200)
   await proveStackPing('pair/n1', '10.77.3.2', 20)
 
@@ -325,8 +334,9 @@ async function main() {
   const why = args.includes('--inproc') ? 'in one process, as you asked' : await tryNamespaces()
   if (why !== '') await inOneProcess(why)
   else {
-    await oneNode()
-    await twoNodes()
+    const withIpv6 = await hasIpv6('inetd')
+    await oneNode(withIpv6)
+    await twoNodes(withIpv6)
   }
   console.log(`\nAll of it worked, in ${(performance.now() / 1_000).toFixed(1)} s.`)
 }

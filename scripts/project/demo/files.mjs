@@ -97,7 +97,7 @@ async function curl(host, url, file) {
 /** @param {string} host @param {string} url @param {string} file */
 async function nodeFetch(host, url, file) {
   const began = performance.now()
-  const script = `fetch('${url}').then(r => r.arrayBuffer()).then(b => fs.writeFileSync('${file}', Buffer.from(b)))`
+  const script = `fetch('${url}').then(r => r.arrayBuffer()).then(b => fs.writeFileSync(${JSON.stringify(file)}, Buffer.from(b)))`
   await putnext(['lab', 'exec', host, '--', process.execPath, '-e', script])
   return (performance.now() - began) / 1_000
 }
