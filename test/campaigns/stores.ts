@@ -1,4 +1,6 @@
 /** Runs of a lab with stores, each with the faults of its seed. */
+
+import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
 import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
 import { readLab } from '../../src/lab/file/lab-file.ts'
@@ -6,7 +8,7 @@ import type { Topology } from '../../src/lab/topology/topology.ts'
 
 const fileOf = (lab: string): string => `docs/examples/labs/${lab}.yaml`
 export const labOf = (lab: string): Topology =>
-  readLab(new URL(`../../${fileOf(lab)}`, import.meta.url).pathname)
+  readLab(fileURLToPath(new URL(`../../${fileOf(lab)}`, import.meta.url)))
 export const LAB = labOf('stores')
 /** Virtual time with faults. */
 const SECONDS = 2

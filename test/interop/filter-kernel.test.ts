@@ -2,6 +2,7 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { ruleSetText } from '../../src/stack/inet/filter/rules/print.ts'
@@ -13,7 +14,7 @@ import { seedsOf } from '../support/run-size.ts'
 
 const PACKETS = 500
 const EXAMPLES = '/usr/share/doc/nftables/examples'
-const SCRIPT = new URL('filter-kernel.py', import.meta.url).pathname
+const SCRIPT = fileURLToPath(new URL('filter-kernel.py', import.meta.url))
 const hasNftables = spawnSync('unshare', ['--net', 'nft', 'add', 'table', 'inet', 'probe']).status === 0
 
 const NEXT_HEADERS = `table ip6 headers { chain f {

@@ -293,7 +293,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       const user = (script: string): Promise<string> => sh(script, AS_NOBODY, env)
       // Only the name server behind the tunnel knows this name, and only with the file's search domain.
       const get = "http.get('http://wiki/', answer => answer.pipe(process.stdout))"
-      expect(await user(`putnext run office-vpn -- ${process.execPath} -e "${get}"`)).toBe('10.9.0.1\n')
+      expect(await user(`putnext run office-vpn -- "${process.execPath}" -e "${get}"`)).toBe('10.9.0.1\n')
       expect(await user('putnext socks office-vpn -- curl -sS http://wiki/')).toBe('10.9.0.1\n')
       const shape = (shown: string): string[] => shown.split('\n').map(line => line.replace(/:.*/, ''))
       const shown = await user('putnext wg show')

@@ -137,7 +137,7 @@ links: [a -- s1, b -- s1, host -- s1]`
     const exec = (script: string, words: string): { code: number; text: string } =>
       run('sh', [
         '-c',
-        `${script} PUTNEXT_STATE_DIR=${state.path} ${process.execPath} ${CLI} lab exec ${words}`,
+        `${script} PUTNEXT_STATE_DIR=${state.path} "${process.execPath}" "${CLI}" lab exec ${words}`,
       ])
     const piped = exec("echo 'echo $((6 * 7)); exit 3' |", 'pxc/a 2>&1')
     expect(piped).toMatchObject({ code: 3, text: expect.stringMatching(/^42$/m) })

@@ -232,7 +232,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
       }).listen(80, () => note('listens'))`,
     )
     const own = await freePort()
-    expect(up(other(`exec: ["${process.execPath} ${file} &"], ports: ["${own}:80"]`)).code).toBe(0)
+    expect(up(other(`exec: ["'${process.execPath}' ${file} &"], ports: ["${own}:80"]`)).code).toBe(0)
     const seen = async (count: number): Promise<string[]> => {
       const words = (): string[] => readFileSync(log, 'utf8').split(' ').slice(0, -1)
       await until(() => words().length >= count, 'a note of the server')

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -231,12 +231,12 @@ links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
     const text = `version: 1\nname: pnt\nnodes: { a: { services: [echo], ports: [${port}:7] } }\nlinks: []`
     await bringUp(parseLab('pnt.yaml', text), options())
     expect(await ask()).toBe('hello')
-    const hasIpv6 = existsSync('/proc/net/if_inet6')
+    const hasIpv6 = missing('::1') === ''
     if (hasIpv6) expect(await ask('::1')).toBe('hello')
     await killNode(lab(), 'a')
     await startAgain(lab(), 'a')
     expect(await ask()).toBe('hello')
-    skip(!hasIpv6, 'the kernel has no IPv6')
+    skip(!hasIpv6, missing('::1'))
   })
 
   it("ip-netns(8): a program sees the node's devices in /sys, and the files of /etc/netns/NAME in /etc", async () => {

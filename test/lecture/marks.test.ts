@@ -1,11 +1,12 @@
 /** The marks of the distributed layer explain the example labs. */
 import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { parseLab, readLab } from '../../src/lab/file/lab-file.ts'
 import { chainOf, runMarkedLab, type SeenMark } from '../support/lab/marked-lab.ts'
 
 const pathOf = (name: string): string =>
-  new URL(`../../docs/examples/labs/${name}.yaml`, import.meta.url).pathname
+  fileURLToPath(new URL(`../../docs/examples/labs/${name}.yaml`, import.meta.url))
 
 /** Lines of a chain, without the numbers that depend on the seed. */
 const storyOf = (marks: readonly SeenMark[], pattern: RegExp): string[] =>

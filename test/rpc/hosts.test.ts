@@ -2,7 +2,7 @@
  * The same programs on each host of sockets: a stack of ours, the kernel's sockets (`node:net`, `node:dgram`), and a node's port, over TCP and UDP, IPv4
  * and IPv6. What is asked of RPC is asked of all twelve; nothing here knows which it is.
  */
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import {
   RpcbindServer,
   RpcClient,
@@ -16,7 +16,7 @@ import {
 } from '../../src/distributed/rpc/index.ts'
 import { XdrOpaque, xdrInt, xdrOpaqueView, xdrVoid } from '../../src/distributed/rpc/xdr/index.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { missing, skipFor, titled } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import { Pair } from '../ipc/programs.ts'
 import { makeNetHost } from '../support/socket/host.ts'
@@ -111,6 +111,9 @@ for (const [name, make] of HOSTS) {
   const reason = reasonOf(name)
   describe.skipIf(reason !== '')(titled(`rpc over ${name}`, reason), () => {
     describe.each(WAYS)('%s, %s', (transport, address) => {
+      if (name === "the kernel's sockets" && address === '::1')
+        beforeEach(context => skipFor(context, missing('::1')))
+
       it('calls and outcomes: answered, answered with a status, timed out with unknown effect, refused', async () => {
         await serve(make)
         const client = await RpcClient.connect(host, { address, port, transport })

@@ -1,12 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
 import type { Topology } from '../topology/topology.ts'
 import { parseLab, readLab } from './lab-file.ts'
 
-const EXAMPLES = new URL('../../../docs/examples/labs/', import.meta.url).pathname
+const EXAMPLES = fileURLToPath(new URL('../../../docs/examples/labs/', import.meta.url))
 
 /** The lines of complaint about a file. */
 function complaints(text: string): string[] {

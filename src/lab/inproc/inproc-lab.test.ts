@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { HANG_MS, until } from '../../../test/support/until.ts'
 import type { EchoResult } from '../../node/network/network.ts'
@@ -12,7 +13,7 @@ import { nodeOf } from '../topology/topology.ts'
 import { InprocLab } from './inproc-lab.ts'
 
 const shimReason = missing('shim')
-const PAIR = new URL('../../../docs/examples/labs/pair.yaml', import.meta.url).pathname
+const PAIR = fileURLToPath(new URL('../../../docs/examples/labs/pair.yaml', import.meta.url))
 
 function ping(lab: InprocLab, from: string, address: string, timeoutMs = HANG_MS): Promise<EchoResult> {
   return lab.node(from).network.ping({ address, sequence: 1, bytes: 56, timeoutMs })

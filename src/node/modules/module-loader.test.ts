@@ -49,7 +49,7 @@ describe('node/module-loader', () => {
     ['null.rate', 'ERR_MODULE_FAULT'],
     ["options.integer('rate', 1, 9)", 'ERR_BAD_CONFIG'],
   ])('an error in open names the module, the link, the file and the line: %s', async (mistake, code) => {
-    const kit = new URL('../../stack/packet/index.ts', import.meta.url).pathname
+    const kit = new URL('../../stack/packet/index.ts', import.meta.url).href
     const path = write(
       'inner.mjs',
       `import { definePacketModule } from '${kit}'`,

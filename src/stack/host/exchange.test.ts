@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { createNamespace, deleteNamespace } from './namespace.ts'
@@ -391,7 +392,7 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
       link.onmessage = () => shim.pollStart(port, 2)
       link.postMessage('open')
     `
-    const path = new URL('../../../build/putnext.node', import.meta.url).pathname
+    const path = fileURLToPath(new URL('../../../build/putnext.node', import.meta.url))
     const link = new BroadcastChannel(namespace)
     const opened = new Promise<void>(resolve => {
       link.onmessage = () => resolve()
@@ -418,7 +419,7 @@ describe.skipIf(reason !== '')(titled('host/shim exchange over two TUNs of one n
       const port = shim.attach(fd, arena, new Int32Array(64), new Float64Array(1), () => {})
       parentPort.postMessage([fd, port, shim.pollStart(port, 1)])
     `
-    const path = new URL('../../../build/putnext.node', import.meta.url).pathname
+    const path = fileURLToPath(new URL('../../../build/putnext.node', import.meta.url))
     const worker = new Worker(source, { eval: true, workerData: { path, namespace } })
     const [fd, port, started] = await new Promise<number[]>((resolve, reject) => {
       worker.once('message', resolve)

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Plain } from '../../../test/support/kernel/plain.ts'
+import { missing, skipFor } from '../host/testing/requirements.ts'
 import { destination, UdpEndpoint } from '../socket/endpoint.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { LOCAL } from '../transport/unitdata.ts'
@@ -38,7 +39,8 @@ it('whichever of the machine’s addresses a caller names, that one answers', as
   }
 })
 
-it('IPv4 alone, IPv6 alone: the other family’s port is free for others', async () => {
+it('IPv4 alone, IPv6 alone: the other family’s port is free for others', async context => {
+  skipFor(context, missing('::1'))
   const four = UdpEndpoint.open(host.runtime, { family: 4, bind: { port: 0 } })
   const { port } = four.names.local!
   const six = UdpEndpoint.open(host.runtime, { ipv6Only: true, bind: { port } })
@@ -53,14 +55,17 @@ it('IPv4 alone, IPv6 alone: the other family’s port is free for others', async
   }
 })
 
-it('the port stays ours: nobody else can bind it, or a part of it', async () => {
-  const server = UdpEndpoint.open(host.runtime, { bind: { port: 0 } })
-  const { port } = server.names.local!
-  for (const bind of [{ port }, { port, address: '127.0.0.1' }, { port, address: '::1' }])
-    expect(() => UdpEndpoint.open(host.runtime, { bind })).toThrow(
-      expect.objectContaining({ code: 'ERR_ADDR_IN_USE' }),
-    )
-})
+it.for(['', '127.0.0.1', '::1'])(
+  'the port stays ours: no other endpoint can bind it at "%s"',
+  (address, context) => {
+    if (address === '::1') skipFor(context, missing('::1'))
+    const server = UdpEndpoint.open(host.runtime, { bind: { port: 0 } })
+    const { port } = server.names.local!
+    expect(() =>
+      UdpEndpoint.open(host.runtime, { bind: address === '' ? { port } : { port, address } }),
+    ).toThrow(expect.objectContaining({ code: 'ERR_ADDR_IN_USE' }))
+  },
+)
 
 it('connected, an endpoint hears its peer alone; disconnected, it answers as before', async () => {
   const peer = await plain.datagram('udp4', '127.0.0.1')
@@ -80,7 +85,8 @@ it('connected, an endpoint hears its peer alone; disconnected, it answers as bef
   expect(called).toEqual([0x7f000001, 0x7f000001, 0x7f000001])
 })
 
-it('a link-local peer on a link that is not there: the error says so, and nothing is sent', async () => {
+it('a link-local peer on a link that is not there: the error says so, and nothing is sent', async context => {
+  skipFor(context, missing('ipv6'))
   expect(() => UdpEndpoint.open(host.runtime, { connect: { address: 'fe80::1%none', port: 9 } })).toThrow(
     /fe80::1%none: this machine has no link named none that is up/,
   )

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Plain } from '../../../test/support/kernel/plain.ts'
 import { until } from '../../../test/support/until.ts'
 import type { StackError } from '../base/errors.ts'
+import { missing, skipFor } from '../host/testing/requirements.ts'
 import { createAgent, createServer, serve } from '../socket/net/net.ts'
 import { TcpConnection } from '../socket/tcp/connection.ts'
 import { TcpListener } from '../socket/tcp/listener.ts'
@@ -71,6 +72,8 @@ async function listening(address: string): Promise<TcpListener> {
 }
 
 describe.each(['127.0.0.1', '::1'])('at %s', address => {
+  if (address === '::1') beforeEach(context => skipFor(context, missing('::1')))
+
   it('a client of ours talks to a server of node:net, and both ends are told in order', async () => {
     const port = await plain.listen(address, socket => socket.pipe(socket))
     const connection = TcpConnection.connect(host.runtime, { address, port })

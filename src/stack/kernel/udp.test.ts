@@ -3,6 +3,7 @@ import type { Socket } from 'node:dgram'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Plain } from '../../../test/support/kernel/plain.ts'
 import { until } from '../../../test/support/until.ts'
+import { missing, skipFor } from '../host/testing/requirements.ts'
 import { createSocket } from '../socket/dgram/dgram.ts'
 import { destination, readUdpError, UdpEndpoint, type UdpError } from '../socket/endpoint.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
@@ -56,6 +57,8 @@ describe.each([
   ['127.0.0.1', 'udp4', 4],
   ['::1', 'udp6', 6],
 ] as const)('at %s', (address, type, family) => {
+  if (address === '::1') beforeEach(context => skipFor(context, missing('::1')))
+
   it('an endpoint of ours answers a socket of node:dgram, with the same block turned round', async () => {
     const endpoint = UdpEndpoint.open(host.runtime, { family, bind: { address, port: 0 } })
     const { local } = endpoint.names
@@ -102,7 +105,8 @@ describe.each([
   })
 })
 
-it('an endpoint of both families shows IPv4 peers v4-mapped, and reaches them', async () => {
+it('an endpoint of both families shows IPv4 peers v4-mapped, and reaches them', async context => {
+  skipFor(context, missing('ipv6'))
   const socket = await plain.datagram('udp4', '127.0.0.1')
   const { port } = socket.address()
   const got = collect(socket)
@@ -172,7 +176,8 @@ describe('what cannot be sent comes back with its tag', () => {
   })
 })
 
-it('each of several peers in turn gets its own answer', async () => {
+it('each of several peers in turn gets its own answer', async context => {
+  skipFor(context, missing('::1'))
   const endpoint = UdpEndpoint.open(host.runtime, { bind: { address: '::' } })
   const { port } = endpoint.names.local!
   endpoint.onMessage = mp => expect(endpoint.reply(mp)).toBe(true)

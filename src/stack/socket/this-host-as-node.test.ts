@@ -1,23 +1,25 @@
 /** 0.0.0.0 and :: as destinations: on the kernel's sockets and on ours they are this host. */
 import { describe, expect, it } from 'vitest'
-import { close, event, runOnBoth, type Scenarios } from '../../../test/support/socket/compare.ts'
+import { close, event, runOnBoth } from '../../../test/support/socket/compare.ts'
 import * as net from '../../../test/support/socket/compare-net.ts'
+import { missing, skipFor } from '../host/testing/requirements.ts'
 
-const datagrams: Scenarios = {
-  'send and connect': async (module, log) => {
-    for (const [type, at, to] of [
-      ['udp4', '0.0.0.0', '0.0.0.0'],
-      ['udp4', '127.0.0.2', '0.0.0.0'],
-      ['udp6', '::', '::'],
-      ['udp6', '::1', '::'],
-      ['udp6', '::', '::ffff:0.0.0.0'],
-    ] as const) {
+describe('socket: the unspecified address as a destination', () => {
+  it.for([
+    ['udp4', '0.0.0.0', '0.0.0.0', ''],
+    ['udp4', '127.0.0.2', '0.0.0.0', ''],
+    ['udp6', '::', '::', missing('::1')],
+    ['udp6', '::1', '::', missing('::1')],
+    ['udp6', '::', '::ffff:0.0.0.0', missing('ipv6')],
+  ] as const)('dgram: %s at %s sends and connects to %s', async ([type, at, to, reason], context) => {
+    skipFor(context, reason)
+    const { theirs, ours } = await runOnBoth(async (module, log) => {
       const socket = module.createSocket(type)
       socket.bind(0, at)
       await event(socket, 'listening')
       const came = new Promise<void>(resolve =>
         socket.once('message', (data, from) => {
-          log(type, at, to, data.toString(), from.address)
+          log(data.toString(), from.address)
           resolve()
         }),
       )
@@ -28,37 +30,26 @@ const datagrams: Scenarios = {
       await event(client, 'connect')
       log(client.remoteAddress().address, client.address().address)
       await close(socket, client)
-    }
-  },
-}
-
-const streams: net.Scenarios = {
-  connect: async (module, log) => {
-    for (const [at, to] of [
-      ['0.0.0.0', '0.0.0.0'],
-      ['::', '::'],
-      ['::', '0.0.0.0'],
-      ['127.0.0.1', '0.0.0.0'],
-    ] as const) {
-      const server = module.createServer(peer => peer.end())
-      const client = module.connect(await net.listen(log, server, at), to).resume()
-      client.on('connect', () => log.add(`${at} ${to}`, client.remoteAddress, client.localAddress))
-      await net.closed(client)
-      await net.close(server)
-    }
-  },
-}
-
-describe('socket: the unspecified address as a destination', () => {
-  it.each(Object.entries(datagrams))('dgram: %s', async (_, scenario) => {
-    const { theirs, ours } = await runOnBoth(scenario)
+    })
     expect(ours).toEqual(theirs)
-    expect(theirs).toHaveLength(10)
+    expect(theirs).toHaveLength(2)
   })
 
-  it.each(Object.entries(streams))('net: %s', async (_, scenario) => {
-    const { theirs, ours } = await net.runOnBoth(scenario)
+  it.for([
+    ['0.0.0.0', '0.0.0.0', ''],
+    ['::', '::', missing('::1')],
+    ['::', '0.0.0.0', missing('ipv6')],
+    ['127.0.0.1', '0.0.0.0', ''],
+  ] as const)('net: a server at %s is reached at %s', async ([at, to, reason], context) => {
+    skipFor(context, reason)
+    const { theirs, ours } = await net.runOnBoth(async (module, log) => {
+      const server = module.createServer(peer => peer.end())
+      const client = module.connect(await net.listen(log, server, at), to).resume()
+      client.on('connect', () => log.add('client', client.remoteAddress, client.localAddress))
+      await net.closed(client)
+      await net.close(server)
+    })
     expect(ours).toEqual(theirs)
-    expect(Object.keys(theirs as object)).toHaveLength(4)
+    expect(theirs).toHaveProperty('client')
   })
 })

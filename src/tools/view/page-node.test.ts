@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { missing, skipFor, titled } from '../../stack/host/testing/requirements.ts'
 import { Timeline } from '../timeline/timeline.ts'
 import { openPage, type PagePlace } from './page-node.ts'
 import type { LabControls } from './service/shown.ts'
@@ -37,7 +37,7 @@ async function open(place: PagePlace = {}, given: Partial<LabControls> | null = 
   return { ask, happened, port, search }
 }
 
-const notRoot = process.platform === 'linux' && process.geteuid?.() === 0 ? '' : 'not root'
+const notRoot = missing('root')
 const KILL = '{"what":"kill n1"}'
 
 /** A block of pcapng with four letters in it. The server passes on only whole blocks. */
@@ -74,16 +74,20 @@ describe('the server of the page', () => {
       return promisify(execFile)(process.execPath, ['-e', code])
     }
 
-    it('answers the user who typed sudo, and no other', async () => {
-      vi.stubEnv('SUDO_UID', '61001')
-      onTestFinished(() => void vi.unstubAllEnvs())
-      const { happened, port } = await open()
-      expect((await killAs(61_002, '127.0.0.1', port)).stdout).toMatch(/403 Forbidden.*--ticket/s)
-      expect(happened).toEqual([])
-      // Java's sockets are IPv6 sockets, even for an IPv4 address.
-      for (const host of ['127.0.0.1', '::ffff:127.0.0.1']) await killAs(61_001, host, port)
-      expect(happened).toEqual(['kill n1', 'kill n1'])
-    })
+    // Java's sockets are IPv6 sockets, even for an IPv4 address.
+    it.for(['127.0.0.1', '::ffff:127.0.0.1'])(
+      'answers the user who typed sudo, and no other, at %s',
+      async (host, context) => {
+        if (host.includes(':')) skipFor(context, missing('ipv6'))
+        vi.stubEnv('SUDO_UID', '61001')
+        onTestFinished(() => void vi.unstubAllEnvs())
+        const { happened, port } = await open()
+        expect((await killAs(61_002, host, port)).stdout).toMatch(/403 Forbidden.*--ticket/s)
+        expect(happened).toEqual([])
+        await killAs(61_001, host, port)
+        expect(happened).toEqual(['kill n1'])
+      },
+    )
   })
 
   it('with a ticket, answers only its bearers', async () => {

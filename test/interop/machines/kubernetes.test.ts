@@ -42,7 +42,7 @@ describe.skipIf(reason !== '')(titled('a lab on Kubernetes', reason), { timeout:
     cluster = await TestCluster.start(0)
     await startKubernetes(cluster)
     writeFileSync(join(cluster.folder, 'short.yaml'), LAB)
-    await run(`kubectl apply --filename=${join(PACKAGE_ROOT, 'docs/examples/kubernetes/labs.yaml')}`)
+    await run(`kubectl apply --filename="${join(PACKAGE_ROOT, 'docs/examples/kubernetes/labs.yaml')}"`)
     await untilSucceeds(cluster, 'kubectl --namespace=labs get serviceaccount default')
   }, STEP_MS)
   afterAll(() => cluster?.stop())

@@ -30,7 +30,8 @@ function beside(script: string): {
     serve() { ganesha.nfsd -F -f ${directory}/ganesha.conf -L ${directory}/log -p /run/ganesha/pid & G=$!; }
     serve
     for i in $(seq 200); do rpcinfo -t 127.0.0.1 nfs 3 >/dev/null 2>&1 && break; sleep 0.1; done
-    P="node ${join(import.meta.dirname, '../../../dist/cli/main.js')} fs"; U=nfs://127.0.0.1${directory}/data; cd ${directory}
+    putnext() { node "${join(import.meta.dirname, '../../../dist/cli/main.js')}" "$@"; }
+    P="putnext fs"; U=nfs://127.0.0.1${directory}/data; cd ${directory}
     ${script}`
   // With its first process gone, the namespace ends the server and rpcbind.
   const words = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc', 'bash', '-c', start]
@@ -96,7 +97,7 @@ describe.skipIf(reason !== '')(titled('putnext fs with nfs-ganesha', reason), ()
     const program = join(import.meta.dirname, 'cached-client.mjs')
     const said = beside(`
       until_there() { until [ -e ready ]; do sleep 0.05; done; }
-      node ${program} $U ${directory}/data & C=$!
+      node "${program}" $U ${directory}/data & C=$!
       until_there; kill -9 $G; wait $G 2>/dev/null; rm ready
       until_there; serve
       wait $C; rm -r ready unsent data/a*`)

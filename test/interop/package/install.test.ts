@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { NPM_OPTIONS, UserShell } from './user-shell.ts'
@@ -56,7 +56,7 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
 
   /** What npm is to install, by the way that it comes. */
   const sources = {
-    git: () => `git+file://${ROOT.replace(/\/$/, '')}`,
+    git: () => `git+${pathToFileURL(ROOT.replace(/\/$/, ''))}`,
     tarball: () => shell.pack(),
   }
 

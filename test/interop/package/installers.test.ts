@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
@@ -15,7 +16,7 @@ import { NPM_OPTIONS, UserShell } from './user-shell.ts'
 
 const LIMIT_MS = 900_000
 const CLONE = PACKAGE_ROOT.replace(/\/$/, '')
-const GIT = `git+file://${CLONE}`
+const GIT = `git+${pathToFileURL(CLONE)}`
 /** npm 12 needs Node 22 or later, whichever Node runs this test. */
 const ON_NODE_24 = [`${PACKAGE_ROOT}scripts/on-node`, '24']
 const YARN_4 = `${PACKAGE_ROOT}node_modules/@yarnpkg/cli-dist/bin/yarn.js`
@@ -98,7 +99,7 @@ const INSTALLERS: readonly Installer[] = [
     add: () => ['node', YARN_4, 'add'],
     env: () => ({ YARN_NPM_REGISTRY_SERVER: registry, YARN_ENABLE_TELEMETRY: '0' }),
     // Yarn 4 cannot parse an address without a host. Git ignores the host of a file address.
-    gitArguments: [`putnext@git+file://127.0.0.1${CLONE}`],
+    gitArguments: [`putnext@git+file://127.0.0.1${pathToFileURL(CLONE).pathname}`],
     gitFiles: () => ({ '.yarnrc.yml': 'approvedGitRepositories: ["file://127.0.0.1/**"]' }),
     kind: 'pnp',
   },

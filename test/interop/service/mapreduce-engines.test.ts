@@ -72,7 +72,7 @@ describe.skipIf(!existsSync(MAIN))(
     it('in a pipe, beside programs that know nothing of us', () => {
       const sort = 'LC_ALL=C sort'
       const all = counted().join('').split('\n').toSorted()
-      const [map, reduce] = [`putnext mapreduce-filter map ${LINES}`, 'putnext mapreduce-filter reduce sum']
+      const [map, reduce] = [`putnext mapreduce-filter map "${LINES}"`, 'putnext mapreduce-filter reduce sum']
       const ones = `tr -cs A-Za-z '\\n' | sed 's/$/\\t1/'`
       const sums = `awk -F '\\t' '{ n[$1] += $2 } END { for (w in n) print w "\\t" n[w] }'`
       for (const pipe of [
@@ -103,7 +103,7 @@ describe.skipIf(!existsSync(MAIN))(
     })
 
     it.each([
-      ['modules', `--map ${WORDS} --reduce sum --combine`],
+      ['modules', `--map "${WORDS}" --reduce sum --combine`],
       [
         'programs',
         `--map "awk '{ gsub(/[^A-Za-z]+/, \\" \\"); for (i = 1; i <= NF; i++) print \\$i \\"\\t1\\" }'" --reduce sum`,
@@ -148,7 +148,7 @@ describe.skipIf(!existsSync(MAIN))(
 
       it('counts words; a job that fails or hangs there says why', () => {
         expect(
-          submit(`--map ${WORDS} --reduce sum --maps 2 --reduces ${REDUCES}`, 'slurm-words'),
+          submit(`--map "${WORDS}" --reduce sum --maps 2 --reduces ${REDUCES}`, 'slurm-words'),
         ).toMatchObject({ status: 0 })
         expect(outputOf('slurm-words')).toEqual(counted())
         writeFileSync(
@@ -175,7 +175,7 @@ describe.skipIf(!existsSync(MAIN))(
         ['with --combiner', `--map ${quoted(words)} --reduce ${quoted(sums)} --combiner sum`, true],
         [
           'a module and a program as combiner',
-          `--map ${LINES} --reduce sum --combiner ${quoted(sums)}`,
+          `--map "${LINES}" --reduce sum --combiner ${quoted(sums)}`,
           true,
         ],
         ['lines as they are', '--map cat', false],

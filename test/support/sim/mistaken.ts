@@ -1,7 +1,7 @@
 /** Loads a script, and all that it runs, with a mistake put into one file. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { rolldown } from 'rolldown'
 import { it } from 'vitest'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
@@ -28,7 +28,7 @@ export function itFindsEach<T extends Mistake>(
   }
 }
 
-const ROOT = new URL('../../../', import.meta.url).pathname
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
 /**
  * @param script - from the root on

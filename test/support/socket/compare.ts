@@ -9,8 +9,9 @@ import { makeTestHost } from './host.ts'
 export type Module = typeof dgram
 export type Socket = dgram.Socket
 export type Log = (...what: unknown[]) => void
+export type Scenario = (module: Module, log: Log) => Promise<void>
 /** Scenarios by name. */
-export type Scenarios = Record<string, (module: Module, log: Log) => Promise<void>>
+export type Scenarios = Record<string, Scenario>
 
 /** Some rounds of the event loop: on both loopbacks delivery takes rounds, not time. */
 export async function turn(): Promise<void> {

@@ -1,5 +1,6 @@
 /** Each lab of docs/examples/labs/fallacies: the program that believes the sentence breaks, ours does not, and the story has the figures. */
 import { readdirSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { sectionsOf } from '../../../../test/support/handouts.ts'
 import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
@@ -7,7 +8,7 @@ import { simulateLab } from '../../../lab/sim/lab.ts'
 import { FALLACIES } from './events.ts'
 import type { BeliefReport } from './lab-fallacies.ts'
 
-const FOLDER = new URL('../../../../docs/examples/labs/fallacies/', import.meta.url).pathname
+const FOLDER = fileURLToPath(new URL('../../../../docs/examples/labs/fallacies/', import.meta.url))
 const SECTIONS = sectionsOf('fallacies')
 
 async function story(name: string, seed?: number): Promise<BeliefReport & { said: string[] }> {

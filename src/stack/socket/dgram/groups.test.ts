@@ -7,6 +7,7 @@ import {
   thrown,
   turn,
 } from '../../../../test/support/socket/compare.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 import { makeTestHost } from '../../../../test/support/socket/host.ts'
 import { createSocket } from './dgram.ts'
 
@@ -55,7 +56,7 @@ const scenarios: Scenarios = {
     await close(socket)
   },
 
-  IPv6: async (module, log) => {
+  'IPv6 groups (needs ::1)': async (module, log) => {
     const socket = await bound(module, log, 'socket', 'udp6')
     const calls: (() => unknown)[] = [
       () => socket.addMembership('ff02::7:1', '::%lo'),
@@ -106,7 +107,8 @@ const scenarios: Scenarios = {
 }
 
 describe('socket/dgram as node:dgram: multicast groups', () => {
-  it.each(Object.entries(scenarios))('%s', async (_, scenario) => {
+  it.for(Object.entries(scenarios))('%s', async ([title, scenario], context) => {
+    skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     const sorted = (log: unknown[]): string[] => log.map(each => JSON.stringify(each)).sort()
     expect(sorted(ours)).toEqual(sorted(theirs))

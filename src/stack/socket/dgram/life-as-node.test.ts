@@ -6,14 +6,40 @@ import {
   close,
   event,
   runOnBoth,
+  type Scenario,
   type Scenarios,
   type Socket,
   seen,
   thrown,
   turn,
 } from '../../../../test/support/socket/compare.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 import { makeTestHost } from '../../../../test/support/socket/host.ts'
 import { dgramOn } from './dgram.ts'
+
+/** @param places - their default port is one that is in use */
+const failedBinds =
+  (type: dgram.SocketType, ...places: dgram.BindOptions[]): Scenario =>
+  async (module, log) => {
+    const first = await bound(module, log, 'first')
+    const { port } = first.address()
+    for (const at of places) {
+      const socket = module.createSocket(type)
+      let called = false
+      socket.bind({ port, ...at }, () => {
+        called = true
+      })
+      const error = (await Promise.race([event(socket, 'error'), event(socket, 'listening')])) as Error
+      const plain = `${JSON.stringify(seen(error))}`.replaceAll(String(port), 'PORT')
+      log(called, plain)
+      // A socket whose bind failed may be bound again.
+      socket.bind(0)
+      await event(socket, 'listening')
+      log(called)
+      await close(socket)
+    }
+    await close(first)
+  }
 
 const scenarios: Scenarios = {
   'bind: order of events and what address() says': async (module, log) => {
@@ -50,6 +76,9 @@ const scenarios: Scenarios = {
       log(called, { ...socket.address(), port: 0 }, socket.address().port > 0)
       await close(socket)
     }
+  },
+
+  'bind: udp6 without arguments (needs IPv6)': async (module, log) => {
     const six = module.createSocket('udp6')
     six.bind()
     await event(six, 'listening')
@@ -57,33 +86,15 @@ const scenarios: Scenarios = {
     await close(six)
   },
 
-  'bind: errors': async (module, log) => {
-    const first = await bound(module, log, 'first')
-    const { port } = first.address()
-    for (const [type, at] of [
-      ['udp4', { port, address: '127.0.0.1' }],
-      ['udp4', { port }],
-      ['udp6', { port }],
-      ['udp4', { port: 0, address: '203.0.113.77' }],
-      ['udp4', { port: 0, address: '::1' }],
-      ['udp6', { port: 0, address: '127.0.0.1' }],
-    ] as const) {
-      const socket = module.createSocket(type)
-      let called = false
-      socket.bind(at, () => {
-        called = true
-      })
-      const error = (await Promise.race([event(socket, 'error'), event(socket, 'listening')])) as Error
-      const plain = `${JSON.stringify(seen(error))}`.replaceAll(String(port), 'PORT')
-      log(called, plain)
-      // A socket whose bind failed may be bound again.
-      socket.bind(0)
-      await event(socket, 'listening')
-      log(called)
-      await close(socket)
-    }
-    await close(first)
-  },
+  'bind: errors': failedBinds(
+    'udp4',
+    { address: '127.0.0.1' },
+    {},
+    { port: 0, address: '203.0.113.77' },
+    { port: 0, address: '::1' },
+  ),
+
+  'bind: errors of udp6 (needs IPv6)': failedBinds('udp6', {}, { port: 0, address: '127.0.0.1' }),
 
   'bind: what waited for a bind that failed is forgotten': async (module, log) => {
     const first = await bound(module, log, 'first')
@@ -120,7 +131,7 @@ const scenarios: Scenarios = {
     }
   },
 
-  'bind: ipv6Only leaves IPv4 to others': async (module, log) => {
+  'bind: ipv6Only leaves IPv4 to others (needs IPv6)': async (module, log) => {
     for (const ipv6Only of [true, false]) {
       const six = module.createSocket({ type: 'udp6', ipv6Only })
       six.bind(0)
@@ -247,7 +258,8 @@ const scenarios: Scenarios = {
 }
 
 describe('socket/dgram as node:dgram: from createSocket to close', () => {
-  it.each(Object.entries(scenarios))('%s', async (_, scenario) => {
+  it.for(Object.entries(scenarios))('%s', async ([title, scenario], context) => {
+    skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     expect(ours).toEqual(theirs)
     expect(theirs.length).toBeGreaterThan(0)

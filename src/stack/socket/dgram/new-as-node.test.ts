@@ -16,7 +16,9 @@ import {
   seen,
   thrown,
 } from '../../../../test/support/socket/compare.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 import { makeTestHost } from '../../../../test/support/socket/host.ts'
+import { NEWER_NODE } from '../../host/testing/requirements.ts'
 import { type DatagramSocket, dgramOn } from './dgram.ts'
 import type { SocketOptions } from './types.ts'
 
@@ -36,6 +38,9 @@ const synchronous: Scenarios = {
     log(thrown(() => socket.bindSync()))
     await event(socket as never, 'listening')
     await close(socket as never)
+  },
+
+  'bindSync: udp6 without arguments (needs IPv6)': async (module, log) => {
     const six = create(module, { type: 'udp6' })
     log({ ...six.bindSync(), port: 0 })
     await close(six as never)
@@ -123,13 +128,15 @@ describe('socket/dgram: what newer versions of Node have', () => {
     expect(ours).toEqual(theirs)
     expect(theirs.length).toBeGreaterThan(0)
   }
-  it.runIf('bindSync' in dgram.Socket.prototype).each(Object.entries(synchronous))(
-    '%s (needs a Node with bindSync)',
-    (_, scenario) => compare(scenario),
-  )
-  it.runIf(major! >= 22).each(Object.entries(blocked))('%s (needs Node 22)', (_, scenario) =>
-    compare(scenario),
-  )
+  it.for(Object.entries(synchronous))('%s', ([title, scenario], context) => {
+    context.skip(!('bindSync' in dgram.Socket.prototype), NEWER_NODE)
+    skipWithoutIpv6(context, title)
+    return compare(scenario)
+  })
+  it.for(Object.entries(blocked))('%s', ([, scenario], context) => {
+    context.skip(major! < 22, NEWER_NODE)
+    return compare(scenario)
+  })
 
   it('bindSync and connectSync on any version', async () => {
     const host = makeTestHost()

@@ -5,11 +5,33 @@ import {
   close,
   event,
   runOnBoth,
+  type Scenario,
   type Scenarios,
   seen,
   thrown,
   turn,
 } from '../../../../test/support/socket/compare.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
+
+const closedPort =
+  (type: 'udp4' | 'udp6', address: string): Scenario =>
+  async (module, log) => {
+    const server = await bound(module, log, 'server')
+    const { port } = server.address()
+    await close(server)
+    const client = await bound(module, log, 'client', type)
+    client.connect(port, address)
+    await event(client, 'connect')
+    client.send('anybody?', (...args) => log('sent', ...args))
+    await turn()
+    client.send('really nobody?', (...args) => log('sent', ...args))
+    await turn()
+    await close(client)
+    const open = await bound(module, log, 'open')
+    open.send('anybody?', port, '127.0.0.1', (...args) => log('sent', ...args))
+    await turn()
+    await close(open)
+  }
 
 const scenarios: Scenarios = {
   'send and message: order, arguments, every overload': async (module, log) => {
@@ -220,30 +242,14 @@ const scenarios: Scenarios = {
     await close(six)
   },
 
-  'connect: nothing listens: the error comes by itself, and the socket lives on': async (module, log) => {
-    const server = await bound(module, log, 'server')
-    const { port } = server.address()
-    await close(server)
-    for (const [type, address] of [
-      ['udp4', '127.0.0.1'],
-      ['udp6', '::1'],
-    ] as const) {
-      const client = await bound(module, log, 'client', type)
-      client.connect(port, address)
-      await event(client, 'connect')
-      client.send('anybody?', (...args) => log('sent', ...args))
-      await turn()
-      client.send('really nobody?', (...args) => log('sent', ...args))
-      await turn()
-      await close(client)
-    }
-    const open = await bound(module, log, 'open')
-    open.send('anybody?', port, '127.0.0.1', (...args) => log('sent', ...args))
-    await turn()
-    await close(open)
-  },
+  'connect: nothing listens: the error comes by itself, and the socket lives on': closedPort(
+    'udp4',
+    '127.0.0.1',
+  ),
 
-  'udp6 takes IPv4, shown as v4-mapped': async (module, log) => {
+  'connect: nothing listens on IPv6 (needs ::1)': closedPort('udp6', '::1'),
+
+  'udp6 takes IPv4, shown as v4-mapped (needs ::1)': async (module, log) => {
     const six = module.createSocket('udp6')
     six.on('message', (data, { address, family, size }) => log(data.toString(), address, family, size))
     six.bind(0)
@@ -261,7 +267,8 @@ const scenarios: Scenarios = {
 }
 
 describe('socket/dgram as node:dgram: send, connect, message', () => {
-  it.each(Object.entries(scenarios))('%s', async (_, scenario) => {
+  it.for(Object.entries(scenarios))('%s', async ([title, scenario], context) => {
+    skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     expect(ours).toEqual(theirs)
     expect(theirs.length).toBeGreaterThan(0)

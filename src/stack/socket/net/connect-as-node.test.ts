@@ -13,6 +13,7 @@ import {
   turn,
   watch,
 } from '../../../../test/support/socket/compare-net.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 
 const answer =
   (...all: { address: string; family: number }[]): LookupFunction =>
@@ -52,7 +53,7 @@ const scenarios: Scenarios = {
     log.add('client', state(client))
   },
 
-  'refused on IPv6': async (module, log) => {
+  'refused on IPv6 (needs ::1)': async (module, log) => {
     const server = module.createServer()
     const port = await listen(log, server, '::1')
     await close(server)
@@ -332,7 +333,8 @@ const scenarios: Scenarios = {
 }
 
 describe('socket/net: connecting is as node:net has it', () => {
-  it.each(Object.entries(scenarios))('%s', async (_name, scenario) => {
+  it.for(Object.entries(scenarios))('%s', async ([title, scenario], context) => {
+    skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     expect(ours).toEqual(theirs)
     expect(Object.keys(theirs as object).length).toBeGreaterThan(0)

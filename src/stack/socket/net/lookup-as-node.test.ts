@@ -9,6 +9,7 @@ import {
   state,
   watch,
 } from '../../../../test/support/socket/compare-net.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 
 const answer =
   (...all: { address: string; family: number }[]): LookupFunction =>
@@ -69,7 +70,7 @@ const scenarios: Scenarios = {
       }
   },
 
-  'several addresses: the next one is tried when one is refused': async (module, log) => {
+  'several addresses: the next one is tried when one is refused (needs ::1)': async (module, log) => {
     const server = module.createServer(peer => peer.end())
     const port = await listen(log, server)
     const client = module.connect({ port, host: 'both', lookup: answer(V6, V4), ...PATIENT })
@@ -80,7 +81,7 @@ const scenarios: Scenarios = {
     await close(server)
   },
 
-  'several addresses, each once, the families in turns': async (module, log) => {
+  'several addresses, each once, the families in turns (needs ::1)': async (module, log) => {
     const server = module.createServer()
     const port = await listen(log, server)
     await close(server)
@@ -90,7 +91,7 @@ const scenarios: Scenarios = {
     log.add('client', client.autoSelectFamilyAttemptedAddresses)
   },
 
-  'several addresses that all fail: an AggregateError': async (module, log) => {
+  'several addresses that all fail: an AggregateError (needs ::1)': async (module, log) => {
     const server = module.createServer()
     const port = await listen(log, server)
     await close(server)
@@ -112,7 +113,8 @@ const scenarios: Scenarios = {
 }
 
 describe('socket/net: names are found as node:net finds them', () => {
-  it.each(Object.entries(scenarios))('%s', async (_name, scenario) => {
+  it.for(Object.entries(scenarios))('%s', async ([title, scenario], context) => {
+    skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     expect(ours).toEqual(theirs)
     expect(Object.keys(theirs as object).length).toBeGreaterThan(0)

@@ -8,6 +8,7 @@ import {
   listen,
   type Module,
   runOnBoth,
+  type Scenario,
   type Scenarios,
   type Server,
   state,
@@ -15,6 +16,7 @@ import {
   turn,
   watch,
 } from '../../../../test/support/socket/compare-net.ts'
+import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 
 const events = (log: { add(who: string, ...what: unknown[]): void }, who: string, server: Server): Server => {
   for (const name of ['listening', 'close'])
@@ -36,6 +38,38 @@ async function joined(
   return { client, peer }
 }
 
+const listenWith =
+  (...forms: unknown[][]): Scenario =>
+  async (module, log) => {
+    for (const args of forms) {
+      const server = module.createServer()
+      let called = 0
+      ;(server.listen as (...all: unknown[]) => void)(...args, () => called++)
+      await once(server, 'listening')
+      const { address, family } = server.address() as AddressInfo
+      log.add('server', called, address, family)
+      await close(server)
+    }
+  }
+
+const failedListens =
+  (formsOf: (port: number) => unknown[][]): Scenario =>
+  async (module, log) => {
+    const first = module.createServer()
+    const port = await listen(log, first)
+    for (const args of formsOf(port)) {
+      const server = events(log, 'server', module.createServer())
+      ;(server.listen as (...all: unknown[]) => void)(...args)
+      await once(server, 'error').catch(() => {})
+      log.add('server', server.listening, server.address())
+      // And it may try again.
+      server.listen(0, '127.0.0.1')
+      await once(server, 'listening')
+      await close(server)
+    }
+    await close(first)
+  }
+
 const scenarios: Scenarios = {
   'listening: order of events, and what can be asked': async (module, log) => {
     const server = events(log, 'server', module.createServer())
@@ -49,35 +83,31 @@ const scenarios: Scenarios = {
     await once(server, 'close')
   },
 
-  'listen: all its forms': async (module, log) => {
-    for (const args of [
-      [],
-      [null],
-      [undefined],
-      [0],
-      ['0'],
-      [0, '127.0.0.1'],
-      [0, '127.0.0.1', 5],
-      [0, 5],
-      [0, '::1'],
-      [{ port: 0 }],
-      [{ port: undefined }],
-      [{ port: null }],
-      [{ port: 0, host: '127.0.0.1', backlog: 5, exclusive: true }],
-      [{ port: 0, host: '::' }],
-      [{ port: 0, host: '::', ipv6Only: true }],
-      [{ port: 0, host: '0.0.0.0' }],
-      [{ port: '0', host: '' }],
-    ]) {
-      const server = module.createServer()
-      let called = 0
-      ;(server.listen as (...all: unknown[]) => void)(...args, () => called++)
-      await once(server, 'listening')
-      const { address, family } = server.address() as AddressInfo
-      log.add('server', called, address, family)
-      await close(server)
-    }
-  },
+  'listen: its forms with an IPv4 address': listenWith(
+    [0, '127.0.0.1'],
+    [0, '127.0.0.1', 5],
+    [{ port: 0, host: '127.0.0.1', backlog: 5, exclusive: true }],
+    [{ port: 0, host: '0.0.0.0' }],
+  ),
+
+  'listen: its forms without an address (needs IPv6)': listenWith(
+    [],
+    [null],
+    [undefined],
+    [0],
+    ['0'],
+    [0, 5],
+    [{ port: 0 }],
+    [{ port: undefined }],
+    [{ port: null }],
+    [{ port: '0', host: '' }],
+  ),
+
+  'listen: its forms with an IPv6 address (needs ::1)': listenWith(
+    [0, '::1'],
+    [{ port: 0, host: '::' }],
+    [{ port: 0, host: '::', ipv6Only: true }],
+  ),
 
   'listen: what is wrong': async (module, log) => {
     for (const args of [
@@ -163,28 +193,17 @@ const scenarios: Scenarios = {
     await close(server)
   },
 
-  'an address that is taken, or is not ours': async (module, log) => {
-    const first = module.createServer()
-    const port = await listen(log, first)
-    for (const args of [
-      [port, '127.0.0.1'],
-      [port],
-      [port, '0.0.0.0'],
-      [0, '203.0.113.77'],
-      [0, '2001:db8::77'],
-      [{ port, host: '127.0.0.1' }],
-    ]) {
-      const server = events(log, 'server', module.createServer())
-      ;(server.listen as (...all: unknown[]) => void)(...args)
-      await once(server, 'error').catch(() => {})
-      log.add('server', server.listening, server.address())
-      // And it may try again.
-      server.listen(0, '127.0.0.1')
-      await once(server, 'listening')
-      await close(server)
-    }
-    await close(first)
-  },
+  'an address that is taken, or is not ours': failedListens(port => [
+    [port, '127.0.0.1'],
+    [port, '0.0.0.0'],
+    [0, '203.0.113.77'],
+    [{ port, host: '127.0.0.1' }],
+  ]),
+
+  'an IPv6 address that is taken, or is not ours (needs IPv6)': failedListens(port => [
+    [port],
+    [0, '2001:db8::77'],
+  ]),
 
   'the port is free again at once': async (module, log) => {
     const first = module.createServer(peer => peer.end())
@@ -295,7 +314,7 @@ const scenarios: Scenarios = {
     await close(server)
   },
 
-  'IPv4 clients of a server of both families': async (module, log) => {
+  'IPv4 clients of a server of both families (needs ::1)': async (module, log) => {
     const server = module.createServer(peer => {
       log.add('server', state(peer))
       peer.end()
@@ -309,7 +328,7 @@ const scenarios: Scenarios = {
     await close(server)
   },
 
-  ipv6Only: async (module, log) => {
+  'ipv6Only (needs ::1)': async (module, log) => {
     const server = module.createServer(peer => peer.end())
     server.listen({ port: 0, host: '::', ipv6Only: true })
     await once(server, 'listening')
@@ -386,7 +405,8 @@ const scenarios: Scenarios = {
 }
 
 describe('socket/net: a server is as node:net has it', () => {
-  it.each(Object.entries(scenarios))('%s', async (_name, scenario) => {
+  it.for(Object.entries(scenarios))('%s', async ([title, scenario], context) => {
+    skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     expect(ours).toEqual(theirs)
     expect(Object.keys(theirs as object).length).toBeGreaterThan(0)

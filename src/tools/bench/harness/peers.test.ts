@@ -4,9 +4,8 @@ import { createReadStream } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { findProgram } from '../../../stack/host/privilege.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../../stack/host/testing/requirements.ts'
+import { shim as loaded, missing, skipFor, titled } from '../../../stack/host/testing/requirements.ts'
 import { buildPeers, outputIn, parsePing, runPeer } from './peers.ts'
 import { PeerProcess } from './processes.ts'
 
@@ -29,8 +28,7 @@ describe('bench/peers', () => {
   })
 })
 
-const noCompiler = findProgram(['cc', 'gcc', 'clang']) === null ? 'no C compiler' : ''
-const reason = missing('shim', 'namespaces') || noCompiler
+const reason = missing('shim', 'namespaces', 'compiler')
 
 interface Given {
   readonly mode?: 'window' | 'pingpong'
@@ -44,7 +42,7 @@ interface Given {
 describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
   const PORT = 17_007
   const place = { shim: loaded as Shim, namespace: '/proc/self/ns/net' }
-  const servers = ['127.0.0.1', '::1'].map(
+  const servers = ['127.0.0.1', ...(missing('::1') === '' ? ['::1'] : [])].map(
     address => new PeerProcess(null, 'udp-load', ['echo', address, String(PORT), '--seconds=3600']),
   )
   const load = ({
@@ -68,8 +66,10 @@ describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
     await Promise.all(servers.map(server => server.stop()))
   })
 
-  it('keeps a window in flight, in both families, and loses nothing over the loopback', async () => {
-    for (const address of ['127.0.0.1', '::1']) {
+  it.for(['127.0.0.1', '::1'])(
+    'keeps a window in flight, and loses nothing over %s',
+    async (address, context) => {
+      if (address === '::1') skipFor(context, missing('::1'))
       const result = await load({ address })
       expect(result['received']!).toBeGreaterThan(0)
       // The rate is printed as a whole number, and the time in milliseconds.
@@ -78,8 +78,8 @@ describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
       expect(result['wrong']!).toBe(0)
       // One that took longer than the load's patience is no loss.
       expect(result['lost']! - result['late']!).toBeLessThanOrEqual(0)
-    }
-  })
+    },
+  )
 
   it('measures trips one by one', async () => {
     const result = await load({ mode: 'pingpong', bytes: 1_000 })

@@ -1,10 +1,13 @@
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { eventText, readEvent } from '../../../../lab/file/events/events.ts'
 import { parseLab, readLab } from '../../../../lab/file/lab-file.ts'
 import { drawFaults } from './faults.ts'
 import { runCampaign } from './run.ts'
 
-const STORES = readLab(new URL('../../../../../docs/examples/labs/stores.yaml', import.meta.url).pathname)
+const STORES = readLab(
+  fileURLToPath(new URL('../../../../../docs/examples/labs/stores.yaml', import.meta.url)),
+)
 
 describe('sim/campaign', () => {
   it('a seed stands for its faults, which a lab file can say, and for its run', async () => {

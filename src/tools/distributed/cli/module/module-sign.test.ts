@@ -23,7 +23,9 @@ const write = (name: string, text: string): void => writeFileSync(at(name), text
 const run = (line: string, options = {}) =>
   runLine({ commands: COMMANDS, groups: GROUPS }, line.replaceAll('@', `${folder}/`), { env, ...options })
 const tool = (line: string, input = '') => {
-  const [program, ...words] = line.split(' ')
+  const [program, ...words] = line
+    .split(' ')
+    .flatMap(word => (word === 'putnext' ? [process.execPath, MAIN] : word))
   return spawnSync(program!, words, { cwd: folder, input, encoding: 'utf8', env: { ...process.env, ...env } })
 }
 const lacks = (program: string): string =>
@@ -135,13 +137,11 @@ describe('cli/module: keys and signatures', () => {
 describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`, () => {
   it('sign: signs no module that breaks a rule, and lists the files that a service imports', async () => {
     write('broken.mjs', moduleText('loses every message'))
-    expect(tool(`${process.execPath} ${MAIN} module sign broken.mjs`).status).toBe(3)
+    expect(tool('putnext module sign broken.mjs').status).toBe(3)
     expect(existsSync(at('broken.mjs.minisig'))).toBe(false)
     write('part.cjs', 'exports.start = () => ({})')
     write('service.mjs', "export { start } from './part.cjs'")
-    expect(tool(`${process.execPath} ${MAIN} module sign service.mjs`).stdout).toContain(
-      'with 1 more file; check: loads',
-    )
+    expect(tool('putnext module sign service.mjs').stdout).toContain('with 1 more file; check: loads')
     expect(tool('sha256sum -c service.mjs.sha256').stdout).toBe('part.cjs: OK\n')
     write('part.cjs', 'exports.start = () => ({ })')
     expect((await run('module verify @service.mjs')).stderr).toMatch(

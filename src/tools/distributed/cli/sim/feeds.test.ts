@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { FollowedFeed } from '../../../../../test/support/followed-feed.ts'
 import { runCampaign } from '../../../../distributed/plugins/store/campaign/run.ts'
@@ -8,7 +9,7 @@ import { fastSimFeed } from '../../../view/sim-feed.ts'
 import { replayWatched } from './replay-timeline.ts'
 
 const example = (name: string): Topology =>
-  readLab(new URL(`../../../../../docs/examples/labs/${name}.yaml`, import.meta.url).pathname)
+  readLab(fileURLToPath(new URL(`../../../../../docs/examples/labs/${name}.yaml`, import.meta.url)))
 
 const chain = (mode: string, events = '[]'): Topology =>
   parseLab('f', `version: 1\nname: x\nnodes: {a: , b: , c: }\nlinks: [a -- b, b -- c]\nevents: ${events}`, {

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
@@ -8,7 +9,7 @@ import { parseHistory } from '../../../../lab/sim/checkers/history.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 
-const STORES = new URL('../../../../../docs/examples/labs/stores.yaml', import.meta.url).pathname
+const STORES = fileURLToPath(new URL('../../../../../docs/examples/labs/stores.yaml', import.meta.url))
 /** Of which every seed fails. */
 const BROKEN = 'version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {loss: 100%}}]\n'
 
@@ -18,7 +19,7 @@ describe('cli/sim-lab', () => {
 
   it('sim run LAB: a line for each seed, and the history of the last', async () => {
     const history = join(folder, 'h.jsonl')
-    const line = `sim run ${STORES} --seeds 1-2 --seconds 0.5 --history ${history}`
+    const line = ['sim', 'run', STORES, '--seeds', '1-2', '--seconds', '0.5', '--history', history]
     const said = await runLine(PROGRAM, line)
     expect(said.code).toBe(0)
     expect(said.stdout).toMatch(/^seed 1: ok, \d+ faults, \d+ operations, .+\nseed 2: ok, .+\n$/)

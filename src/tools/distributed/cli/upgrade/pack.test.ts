@@ -25,12 +25,13 @@ function write(files: Record<string, string | object>): void {
   }
 }
 
-function tool(program: string, line: string) {
-  return spawnSync(program, line.split(' '), { cwd: folder, encoding: 'utf8' })
+/** @param first - arguments before those of `line`, which may contain spaces */
+function tool(program: string, line: string, ...first: string[]) {
+  return spawnSync(program, [...first, ...line.split(' ')], { cwd: folder, encoding: 'utf8' })
 }
 
 /** The check imports in a thread, which needs the built program. */
-const pack = (line: string) => tool(process.execPath, `${MAIN} upgrade pack ${line} --key a.key`)
+const pack = (line: string) => tool(process.execPath, `upgrade pack ${line} --key a.key`, MAIN)
 const lacksMinisign = tool('minisign', '-v').error ? ' (skipped: minisign is not installed)' : ''
 
 async function read(name: string) {
@@ -92,7 +93,7 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
   })
 
   it('packs a module only if it keeps the rules', async () => {
-    expect(tool(process.execPath, `${MAIN} module new hop`).status).toBe(0)
+    expect(tool(process.execPath, 'module new hop', MAIN).status).toBe(0)
     expect(pack('hop/hop.mjs --version 1').status).toBe(0)
     expect((await read('hop-1.tgz')).kind).toBe('module')
     const side = '{ put() {} }'
