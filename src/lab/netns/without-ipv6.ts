@@ -1,12 +1,16 @@
 /** Restricts a lab to IPv4 on a kernel without IPv6 (`ipv6.disable=1`, or built without it). */
 import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
+import { hasIpv6Sockets } from '../../stack/kernel/ipv6.ts'
 import { familyOf } from '../topology/addressing.ts'
 import type { Topology } from '../topology/topology.ts'
 
-/** Whether the kernel has IPv6. Ignores `disable_ipv6`, which is per namespace and which a lab clears in its own. */
+/**
+ * Whether the kernel has IPv6, and no seccomp filter withholds its sockets. Ignores `disable_ipv6`, which is per
+ * namespace and which a lab clears in its own.
+ */
 export function kernelHasIpv6(): boolean {
-  return existsSync('/proc/sys/net/ipv6/conf/all')
+  return existsSync('/proc/sys/net/ipv6/conf/all') && hasIpv6Sockets()
 }
 
 const isV4 = (address: string): boolean => familyOf(address) === 4
