@@ -208,6 +208,8 @@ function judge(from, specifier) {
   if (!specifier.startsWith('.')) return judgePackage(from, specifier)
   const target = posix.join(posix.dirname(from.path), specifier)
   if (from.isTest && target.startsWith('test/support/')) return null
+  // A test of any folder may have to be skipped on this machine.
+  if (from.isTest && target === 'src/stack/host/testing/requirements.ts') return null
   if (!target.startsWith('src/')) return `leaves src: ${target}`
   const to = placeOf(target)
   if (to.isTest) return `imports the test file ${to.path}`

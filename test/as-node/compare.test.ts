@@ -3,13 +3,14 @@
  * `PROBES=PATTERN` runs only the probes whose titles match, and prints what they observe on the kernel.
  */
 import { describe, expect, it } from 'vitest'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import {
   type Difference,
   differenceOf,
   isDocumented,
   PROBES,
   type Probe,
-  runsHere,
+  reasonToSkip,
   WAYS,
   type Way,
 } from './probe.ts'
@@ -17,7 +18,7 @@ import { type ProbeReport, runProbes } from './ways.ts'
 
 const pattern = process.env['PROBES']
 const chosen = PROBES.filter(({ title }) => new RegExp(pattern ?? '').test(title))
-const runsIn = (way: string, probe: Probe): boolean => runsHere(probe) && !differenceOf(probe, way)?.isSkipped
+const runsIn = (way: string, probe: Probe): boolean => reasonToSkip(probe, way) === ''
 const titlesOf = (way: string): string[] =>
   chosen.filter(probe => runsIn(way, probe)).map(({ title }) => title)
 const runs = new Map<string, Promise<Map<string, ProbeReport>>>()
@@ -35,7 +36,7 @@ function expected(kernel: unknown, difference: Difference | undefined): object {
 
 describe('on the kernel', () => {
   for (const probe of chosen)
-    it.skipIf(!runsHere(probe))(probe.title, async () => {
+    it.skipIf(!runsIn('kernel', probe))(titled(probe.title, reasonToSkip(probe, 'kernel')), async () => {
       const { outcome } = await reportOf('kernel', probe.title)
       if (pattern) process.stdout.write(`${probe.title}: ${JSON.stringify(outcome)}\n`)
       expect(outcome).toEqual({ value: expect.anything() })
@@ -43,17 +44,20 @@ describe('on the kernel', () => {
       if (value.with !== undefined) expect(value.with, 'the option has no effect').not.toEqual(value.without)
     })
 
-  it.skipIf(pattern)("the use of the kernel's sockets is noticed", async () => {
-    const reports = await Promise.all(titlesOf('kernel').map(title => reportOf('kernel', title)))
-    expect(reports.flatMap(report => report.kernelCalls)).toEqual(
-      expect.arrayContaining(['tcp bind', 'tcp connect', 'udp bind', 'udp connect']),
-    )
-  })
+  it.skipIf(pattern)(
+    titled("the use of the kernel's sockets is noticed", pattern ? 'only without PROBES' : ''),
+    async () => {
+      const reports = await Promise.all(titlesOf('kernel').map(title => reportOf('kernel', title)))
+      expect(reports.flatMap(report => report.kernelCalls)).toEqual(
+        expect.arrayContaining(['tcp bind', 'tcp connect', 'udp bind', 'udp connect']),
+      )
+    },
+  )
 })
 
 describe.each(WAYS)('%s', way => {
   for (const probe of chosen)
-    it.skipIf(!runsIn(way, probe))(probe.title, async () => {
+    it.skipIf(!runsIn(way, probe))(titled(probe.title, reasonToSkip(probe, way)), async () => {
       const [kernel, ours] = [await reportOf('kernel', probe.title), await reportOf(way, probe.title)]
       const difference = differenceOf(probe, way)
       expect(ours.outcome).toEqual(expected(kernel.outcome.value, difference))

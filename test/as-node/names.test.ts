@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { LINE, namesInNode, namesInTypes, typesOfLine } from './node-names.ts'
 import { isDocumented, type Names, PROBES, runsHere } from './probe.ts'
 
@@ -64,15 +65,21 @@ const running = new Set(namesInNode())
 const here = new Set([...running, ...namesInTypes()])
 const NAMES = withoutRepeats([...recorded.keys(), ...here])
 
-it.runIf(process.env['RECORD_NAMES'])('records the names of this line of Node', () => {
-  expect(typesOfLine(), `add types-node-${LINE} to scripts/peers, and install it`).toBeDefined()
-  const rows = NAMES.flatMap(name => {
-    const others = (recorded.get(name) ?? []).filter(line => line !== LINE)
-    const lines = here.has(name) ? [...others, LINE] : others
-    return lines.length > 0 ? `${name}\t${lines.sort().join(' ')}\n` : []
-  })
-  writeFileSync(RECORD, rows.join(''))
-})
+it.runIf(process.env['RECORD_NAMES'])(
+  titled(
+    'records the names of this line of Node',
+    process.env['RECORD_NAMES'] ? '' : 'only with RECORD_NAMES',
+  ),
+  () => {
+    expect(typesOfLine(), `add types-node-${LINE} to scripts/peers, and install it`).toBeDefined()
+    const rows = NAMES.flatMap(name => {
+      const others = (recorded.get(name) ?? []).filter(line => line !== LINE)
+      const lines = here.has(name) ? [...others, LINE] : others
+      return lines.length > 0 ? `${name}\t${lines.sort().join(' ')}\n` : []
+    })
+    writeFileSync(RECORD, rows.join(''))
+  },
+)
 
 it('finds exports, members, options and events in the running Node', () => {
   const samples = ['net connect', 'net.Socket setNoDelay', 'net.Server asyncDispose', 'dns.Resolver cancel']

@@ -1,5 +1,6 @@
 /** The probes, as the tests see them. They are plain JavaScript, since they use more of Node than our types have. */
 import { readFileSync } from 'node:fs'
+import { missing, NEWER_NODE } from '../../src/stack/host/testing/requirements.ts'
 
 export const WAYS = ['putnext/net', 'services.app', 'putnext run', 'simulate'] as const
 export type Way = (typeof WAYS)[number]
@@ -45,6 +46,17 @@ export function runsHere({ since = '0', before = Infinity }: Probe): boolean {
   const firsts = since.split(' ').map(release => release.split('.').map(Number))
   const isLater = firsts.every(([line]) => major > line!)
   return major < before && (isLater || firsts.some(([line, first = 0]) => major === line && minor >= first))
+}
+
+/** Matches the source of a probe that uses an IPv6 address or socket. */
+const USES_IPV6 = /'::|udp6|ipv6/i
+const noIpv6 = missing('::1')
+
+/** @returns why the probe cannot run in this way, or on the kernel, on this machine; '' if it can */
+export function reasonToSkip(probe: Probe, way: string): string {
+  if (!runsHere(probe)) return probe.before === undefined ? NEWER_NODE : 'needs another version of Node'
+  if (differenceOf(probe, way)?.isSkipped) return 'a documented difference from Node'
+  return noIpv6 !== '' && USES_IPV6.test(probe.source) ? noIpv6 : ''
 }
 
 const DIVERGENCE = readFileSync(new URL('../../docs/reference/divergence.md', import.meta.url), 'utf8')

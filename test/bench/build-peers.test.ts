@@ -10,7 +10,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 
 const PROGRAMS = ['bash', 'dirname', 'find', 'mkdir', 'mktemp', 'rm', 'uname', 'false']
-const reason = process.platform === 'linux' ? '' : 'needs Linux'
+const reason = process.platform === 'linux' ? '' : 'not Linux'
 
 /** Runs a copy of the script, with no compiler on its path. */
 async function rebuild(compiler: string): Promise<{ stderr: string; isKept: boolean }> {

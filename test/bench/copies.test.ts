@@ -12,7 +12,7 @@ import { CHECK_BYTES } from '../../src/tools/bench/end/pattern.ts'
 import { copiesText } from '../../src/tools/bench/report/copies-text.ts'
 
 const END = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
-const reason = missing('shim') || (existsSync(END) ? '' : 'dist/ is not compiled')
+const reason = missing('shim') || (existsSync(END) ? '' : 'dist is not built')
 
 const PLAN = {
   workloads: [],

@@ -14,7 +14,7 @@ import { HostDisk } from '../../src/stack/machine/host-disk.ts'
 import { answerAt, ask, isRunning, KeptProcess, MAIN, webPackage } from '../support/kept-process.ts'
 import { until } from '../support/until.ts'
 
-const why = existsSync(MAIN) && tryShim() !== null ? '' : ' (skipped: dist or the shim is not built)'
+const why = existsSync(MAIN) && tryShim() !== null ? '' : ' [skipped: no native addon]'
 const key = newSigningKey()
 
 /** Starts a node whose good image has web 1. @param trial - start code of web 2, which is on trial */
@@ -64,7 +64,7 @@ describe.skipIf(why !== '')(`a keeper's child${why}`, () => {
   ]
   for (const [at, node] of nodes.entries())
     it.skipIf(!existsSync(node))(
-      `is restarted after a kill, and ends in order with its keeper (Node ${at})`,
+      `is restarted after a kill, and ends in order with its keeper (Node ${at})${existsSync(node) ? '' : ' [skipped: no pinned Node]'}`,
       async () => {
         const { keeper, folder } = await start(null, node)
         const first = await answerAt(keeper.port)

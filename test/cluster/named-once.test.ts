@@ -10,7 +10,7 @@ import { endingTurn } from '../../src/lab/file/dependencies.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { parseNodeConfig } from '../../src/node/config/config.ts'
-import { HANG_MS } from '../support/until.ts'
+import { eventually } from '../support/eventually.ts'
 
 const servicesOf = (text: string) => parseNodeConfig(`version: 1\nname: n1\n${text}`, 'n1.yaml').services
 const lab = (text: string) => parseLab('lab.yaml', `version: 1\nname: shop\nmode: inproc\n${text}`)
@@ -77,7 +77,7 @@ links: [keeper -- a]`)
     onTestFinished(async () => void (await running.close()))
     const a = running.node('a')
     await a.announced()
-    await expect.poll(() => a.member!.view?.members.length, { timeout: HANG_MS }).toBe(1)
+    await eventually(() => a.member!.view?.members.length).toBe(1)
     expect(a.config.services.member!.cluster).toBe('shop')
     const tcp = a.plumbing().find(({ name }) => name === 'tcp')!
     expect(tcp.instances.at(-1)!.counters).toMatchObject({ 'active-opens': 1 })

@@ -22,7 +22,7 @@ describe(PAGE, () => {
   const harmless = sections.filter(({ name }) => name !== 'putnext/gateway')
 
   it.for(harmless)('$name', async ({ name, program, output }, { skip }) => {
-    skip(name === 'putnext/ipc' && tryShim() === null, 'no native shim')
+    skip(name === 'putnext/ipc' && tryShim() === null, 'no native addon')
     expect(program).toContain(`from '${name}'`)
     // In the package's folder, where its own name leads to what it exports.
     const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { cwd: ROOT })

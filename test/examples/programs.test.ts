@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -34,8 +34,11 @@ describe('docs/examples/programs', () => {
     expect(stdout).toBe('1000000 bytes echoed, 0 copied\n')
   })
 
-  it.skipIf(tryShim() === null)(
-    'grpc-service.mjs, grpc-caller.mjs: every call that succeeded in another process did run',
+  it.skipIf(missing('shim') !== '')(
+    titled(
+      'grpc-service.mjs, grpc-caller.mjs: every call that succeeded in another process did run',
+      missing('shim'),
+    ),
     async () => {
       const folder = mkdtempSync(join(tmpdir(), 'putnext-grpc-'))
       const path = join(folder, 'n1.ipc')
@@ -64,35 +67,38 @@ describe('docs/examples/programs', () => {
     },
   )
 
-  it.skipIf(tryShim() === null)('guard-file.mjs: programs that run at once add a line each', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
-    const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
-    const file = join(folder, 'store.yaml')
-    copyFileSync(join(root, 'docs/examples/nodes/store.yaml'), file)
-    const keeper = spawn(process.execPath, ['dist/cli/main.js', 'node', 'run', file], { cwd: root, env })
-    let said = ''
-    keeper.stderr.on('data', text => {
-      said += text
-    })
-    try {
-      await until(() => said.includes('ready'), 'the node')
-      const diary = join(folder, 'diary.txt')
-      const words = ['docs/examples/programs/guard-file.mjs', diary]
-      const run = () => promisify(execFile)(process.execPath, words, { cwd: root, env, timeout: HANG_MS })
-      await Promise.all([run(), run(), run(), run()])
-      const lines = readFileSync(diary, 'utf8').trimEnd().split('\n')
-      const numbers = lines.map(line => Number(/^holder (\d+): process \d+$/.exec(line)![1]))
-      expect(numbers).toHaveLength(4)
-      expect(numbers).toEqual([...numbers].sort((a, b) => a - b))
-    } finally {
-      keeper.kill('SIGTERM')
-      await once(keeper, 'close')
-      rmSync(folder, { recursive: true, force: true })
-    }
-  })
+  it.skipIf(missing('shim') !== '')(
+    titled('guard-file.mjs: programs that run at once add a line each', missing('shim')),
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
+      const env = { ...process.env, PUTNEXT_STATE_DIR: join(folder, 'state') }
+      const file = join(folder, 'store.yaml')
+      copyFileSync(join(root, 'docs/examples/nodes/store.yaml'), file)
+      const keeper = spawn(process.execPath, ['dist/cli/main.js', 'node', 'run', file], { cwd: root, env })
+      let said = ''
+      keeper.stderr.on('data', text => {
+        said += text
+      })
+      try {
+        await until(() => said.includes('ready'), 'the node')
+        const diary = join(folder, 'diary.txt')
+        const words = ['docs/examples/programs/guard-file.mjs', diary]
+        const run = () => promisify(execFile)(process.execPath, words, { cwd: root, env, timeout: HANG_MS })
+        await Promise.all([run(), run(), run(), run()])
+        const lines = readFileSync(diary, 'utf8').trimEnd().split('\n')
+        const numbers = lines.map(line => Number(/^holder (\d+): process \d+$/.exec(line)![1]))
+        expect(numbers).toHaveLength(4)
+        expect(numbers).toEqual([...numbers].sort((a, b) => a - b))
+      } finally {
+        keeper.kill('SIGTERM')
+        await once(keeper, 'close')
+        rmSync(folder, { recursive: true, force: true })
+      }
+    },
+  )
 
-  it.skipIf(tryShim() === null)(
-    'shared-store.mjs: uses a store through a node; the guide shows this program',
+  it.skipIf(missing('shim') !== '')(
+    titled('shared-store.mjs: uses a store through a node; the guide shows this program', missing('shim')),
     async () => {
       const path = 'docs/examples/programs/shared-store.mjs'
       const program = readFileSync(join(root, path), 'utf8')

@@ -7,11 +7,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import https from 'node:https'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { type ConnectFunction, type GuestNetwork, startNetwork } from '../../src/entry/gateway.ts'
 import type { Gateway } from '../../src/node/gateway/gateway.ts'
 import { OutsideNameServer } from '../support/gateway/name-server.ts'
 import { describeOutside, OTHER, RESOLVER, SERVER, SILENT } from '../support/gateway/outside.ts'
+import { until } from '../support/until.ts'
 
 const CLIENT = readFileSync(new URL('names-client.py', import.meta.url), 'utf8')
 const REFUSED = 'ECONNREFUSED'
@@ -71,7 +72,7 @@ describeOutside('gateway: destinations', ['curl', 'python3'], outside => {
     expect(network.calls).toMatchObject(
       ['api', 'shop', 'api'].map(one => ({ name: `${one}.example`, address: OTHER.v4 })),
     )
-    await vi.waitUntil(() => mock.listenerCount('secureConnection') === listeners, 30_000)
+    await until(() => mock.listenerCount('secureConnection') === listeners)
     expect(listed(network)).toEqual(['api.example:443', 'api.example:80', 'shop.example:80'])
   })
 
@@ -104,12 +105,9 @@ for name in sys.argv[1:]: socket.socket(type=socket.SOCK_DGRAM).sendto(name.enco
     ] as const) {
       network.impair(`to=${to} partition=true`)
       await network.run('python3', ['-c', send, cut, free])
-      await vi.waitUntil(
-        () => datagrams.includes(free) && network.calls.some(({ name }) => name === cut),
-        30_000,
-      )
+      await until(() => datagrams.includes(free) && network.calls.some(({ name }) => name === cut))
       await network.run('python3', ['-c', send, OTHER.v4])
-      await vi.waitUntil(() => datagrams.includes(OTHER.v4), 30_000)
+      await until(() => datagrams.includes(OTHER.v4))
       expect(datagrams.splice(0)).toEqual([free, OTHER.v4])
     }
     expect(network.calls.filter(({ name }) => name === OTHER.name)).toHaveLength(1)

@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { type GuestNetwork, startNetwork } from '../../src/entry/gateway.ts'
+import { eventually } from '../support/eventually.ts'
 import { describeOutside, OTHER, PUTNEXT, SERVER } from '../support/gateway/outside.ts'
 
 /** Evaluates each line of its input, and prints the result or the error's class. */
@@ -117,7 +118,7 @@ describeOutside('events', ['python3'], () => {
     expect(faults()).toMatchObject([{ out: { rate: '750000bit', delay: '1000ms', loss: '1%' } }])
     network.play('impair db:5432 partition=true for=10ms')
     expect(faults()).toEqual([expect.objectContaining({ out: { partition: true } })])
-    await expect.poll(faults, { timeout: 30_000 }).toEqual(before)
+    await eventually(faults).toEqual(before)
     network.play('clear db:5432')
     expect(faults()).toEqual([])
   })
@@ -169,7 +170,7 @@ describeOutside('events', ['python3'], () => {
     await ask("__import__('time').sleep(0.02)")
     expect(stream.modules).toEqual([])
     await late.run('true')
-    await expect.poll(() => stream.modules, { timeout: 30_000 }).toEqual(['impair'])
+    await eventually(() => stream.modules).toEqual(['impair'])
     await late.close()
   })
 

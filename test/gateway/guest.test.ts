@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { type Guest, type GuestOptions, openGuest } from '../../src/stack/host/guest/guest.ts'
 import { descendantsOf, statFields } from '../../src/stack/host/process/processes.ts'
+import { eventually } from '../support/eventually.ts'
 import {
   describeOutside,
   type Outside,
@@ -24,7 +25,6 @@ import {
 } from '../support/gateway/outside.ts'
 
 const EXEC = [...PUTNEXT, 'exec', '--']
-const PATIENT = { timeout: 30_000, interval: 10 }
 const python = (name: string): string[] => ['python3', fileURLToPath(new URL(name, import.meta.url))]
 const isRunning = (pid: number): boolean => (statFields(pid)?.[0] ?? 'Z') !== 'Z'
 
@@ -83,7 +83,7 @@ describeOutside('a guest', [], outside => {
     expect(() => guest.spawn('true', [], { cwd: '/nowhere' })).toThrow('change to /nowhere')
     expect(() => guest.spawn('true', ['a\0b'])).toThrow('zero byte')
     expect(() => openGuest({ mtu: 1 })).toThrow('mtu')
-    await expect.poll(() => readdirSync('/proc/self/fd').length, PATIENT).toBeLessThanOrEqual(before)
+    await eventually(() => readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before)
   })
 
   it('sees private texts in place of files, also after the host has replaced one', async () => {
@@ -92,7 +92,7 @@ describeOutside('a guest', [], outside => {
     const guest = guestWith({ files: { [file]: '100% guest' } })
     expect(await output(guest, `echo more >>${file}; cat ${file}`)).toBe('100% guest')
     renameSync(next, file)
-    await expect.poll(() => output(guest, `cat ${file}`), PATIENT).toBe('100% guest')
+    await eventually(() => output(guest, `cat ${file}`)).toBe('100% guest')
     expect(readFileSync(file, 'utf8')).toBe('host')
     expect(() => openGuest({ files: { [next]: '' } })).toThrow('ENOENT')
   })
@@ -152,7 +152,7 @@ describeOutside("an ordinary user's program", ['python3', 'bash'], outside => {
       'SIGKILL',
     )
     expect(await once(child, 'exit')).toEqual([null, 'SIGKILL'])
-    await expect.poll(() => family.filter(isRunning), PATIENT).toEqual([])
+    await eventually(() => family.filter(isRunning)).toEqual([])
   })
 })
 

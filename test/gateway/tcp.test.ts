@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { type GuestNodeOptions, startGuestNode } from '../../src/node/gateway/network/guest-node.ts'
 import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { openGuest } from '../../src/stack/host/guest/guest.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import {
   esballoc,
   freemsg,
@@ -164,10 +165,13 @@ end.send(b'part'); end.recv(1)`
     expect(relay.counters()['parked-bytes']).toBe(0)
   })
 
-  it.skipIf(FILES_MAX < 11_000)('holds 10,000 connections at once (needs as many descriptors)', async () => {
-    const holdsAll = () => expect(relay.counters()['connections']).toBe(10_000)
-    expect(await relay.play(['many', SERVER.v4, '10000'], holdsAll)).toBe(10_000)
-  })
+  it.skipIf(FILES_MAX < 11_000)(
+    titled('holds 10,000 connections at once', FILES_MAX < 11_000 ? 'too few file descriptors' : ''),
+    async () => {
+      const holdsAll = () => expect(relay.counters()['connections']).toBe(10_000)
+      expect(await relay.play(['many', SERVER.v4, '10000'], holdsAll)).toBe(10_000)
+    },
+  )
 
   it('refuses and counts while no descriptor is left', async () => {
     const limit = (files: number): string => `prlimit --pid ${process.pid} --nofile=${files}:`

@@ -11,7 +11,7 @@ import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/hos
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
@@ -80,7 +80,7 @@ describe.skipIf(reason !== '')(
     it.skipIf(noTools !== '').each([
       ['arping', ['-c', '2', '-i', 'tap2', '10.77.1.2']],
       ['ndisc6', ['fd77:1::2', 'tap2']],
-    ] as const)('%s learns the hardware address', async (tool, options) => {
+    ] as const)(titled('%s learns the hardware address', noTools), async (tool, options) => {
       await start('n1', { links: [tap(2, { mac: MAC })] })
       const { code, text } = await inside(tool, ...options)
       expect([code, text.toLowerCase()]).toEqual([0, expect.stringContaining(MAC)])
@@ -89,7 +89,7 @@ describe.skipIf(reason !== '')(
     it.skipIf(noTools !== '').each([
       ['with offload', 'auto'],
       ['without', 'off'],
-    ] as const)('TCP carries 64 MiB each way, %s', async (_how, offload) => {
+    ] as const)(titled('TCP carries 64 MiB each way, %s', noTools), async (_how, offload) => {
       const node = await start('n1', { links: [tap(2, { offload })], services: { iperf: true } })
       for (const [address, ...direction] of [['10.77.1.2'], ['fd77:1::2', '-R']] as const) {
         const { code, text } = await inside('iperf3', '-c', address, '-n', '64M', ...direction)
@@ -126,42 +126,45 @@ describe.skipIf(reason !== '')(
     it.skipIf(packet !== '').each([
       ['with offload', 'auto'],
       ['without', 'off'],
-    ] as const)('a node is a second host on an interface of the kernel, %s', async (_how, offload) => {
-      using control = new LinkControl(shim, netnsPath(netns))
-      control.createVeth('v0', { name: 'v1', up: true }, { up: true })
-      control.addAddress('v0', '10.77.1.1/24')
-      control.addAddress('v0', 'fd77:1::1/64')
-      const link = {
-        name: 'eth0',
-        driver: 'ethernet' as const,
-        device: 'v1',
-        netns,
-        offload,
-        addresses: ['10.77.1.2/24', 'fd77:1::2/64'],
-      }
-      const node = await start('n1', { links: [link], services: { iperf: true } })
-      expect(await ping(node, '10.77.1.1', 4_000)).toMatchObject({ kind: 'reply' })
-      expect(await kernelPing('fd77:1::2')).toBe(0)
-      for (const direction of [[], ['-R']]) {
-        const { code, text } = await inside('iperf3', '-c', '10.77.1.2', '-n', '64M', ...direction)
-        expect([code, text]).toEqual([0, expect.stringContaining('iperf Done')])
-      }
-      expect(deviceOf(node).counters['tx-errors']).toBe(0)
-      control.setUp('v1', false)
-      expect(await ping(node, '10.77.1.1')).not.toMatchObject({ kind: 'reply' })
-      control.setUp('v1')
-      // What was asked of the neighbour while the interface was down may fail for a moment.
-      await until(async () => (await ping(node, '10.77.1.1')).kind === 'reply')
-      control.remove('v1')
-      await ping(node, '10.77.1.1')
-      await until(() => node.status().links[0]!.state === 'device gone')
-    })
+    ] as const)(
+      titled('a node is a second host on an interface of the kernel, %s', packet),
+      async (_how, offload) => {
+        using control = new LinkControl(shim, netnsPath(netns))
+        control.createVeth('v0', { name: 'v1', up: true }, { up: true })
+        control.addAddress('v0', '10.77.1.1/24')
+        control.addAddress('v0', 'fd77:1::1/64')
+        const link = {
+          name: 'eth0',
+          driver: 'ethernet' as const,
+          device: 'v1',
+          netns,
+          offload,
+          addresses: ['10.77.1.2/24', 'fd77:1::2/64'],
+        }
+        const node = await start('n1', { links: [link], services: { iperf: true } })
+        expect(await ping(node, '10.77.1.1', 4_000)).toMatchObject({ kind: 'reply' })
+        expect(await kernelPing('fd77:1::2')).toBe(0)
+        for (const direction of [[], ['-R']]) {
+          const { code, text } = await inside('iperf3', '-c', '10.77.1.2', '-n', '64M', ...direction)
+          expect([code, text]).toEqual([0, expect.stringContaining('iperf Done')])
+        }
+        expect(deviceOf(node).counters['tx-errors']).toBe(0)
+        control.setUp('v1', false)
+        expect(await ping(node, '10.77.1.1')).not.toMatchObject({ kind: 'reply' })
+        control.setUp('v1')
+        // What was asked of the neighbour while the interface was down may fail for a moment.
+        await until(async () => (await ping(node, '10.77.1.1')).kind === 'reply')
+        control.remove('v1')
+        await ping(node, '10.77.1.1')
+        await until(() => node.status().links[0]!.state === 'device gone')
+      },
+    )
 
     it.skipIf(packet !== '').each([
       ['lo', 'ERR_BAD_CONFIG', 'lo is not an Ethernet interface'],
       ['br0', 'ERR_BAD_CONFIG', 'the interface br0 is down'],
       ['eth9', 'ERR_NOT_FOUND', 'there is no interface eth9'],
-    ])('an interface that it cannot share is refused: %s', async (device, code, text) => {
+    ])(titled('an interface that it cannot share is refused: %s', packet), async (device, code, text) => {
       using control = new LinkControl(shim, netnsPath(netns))
       control.createBridge('br0')
       await expect(
@@ -215,8 +218,8 @@ describe.skipIf(reason !== '')(
       },
     )
 
-    it.skipIf(findProgram(['dnsmasq']) === null)(
-      'RFC 2131: takes address and routes from dnsmasq',
+    it.skipIf(missingProgram('dnsmasq') !== '')(
+      titled('RFC 2131: takes address and routes from dnsmasq', missingProgram('dnsmasq')),
       async () => {
         using control = new LinkControl(shim, netnsPath(netns))
         control.createBridge('br0', { up: true })
@@ -257,37 +260,45 @@ describe.skipIf(reason !== '')(
     it.skipIf(noTools !== '').each([
       ['both with offload', 'auto', 'auto'],
       ['one without', 'auto', 'off'],
-    ] as const)('a node is the switch between two kernels: %s', async (_how, here, there) => {
-      const far = `${netns}-far`
-      createNamespace(shim, far)
-      try {
-        const port = (number: number, namespace: string, offload: 'auto' | 'off') => ({
-          name: `p${number}`,
-          driver: 'tap' as const,
-          netns: namespace,
-          offload,
-          kernel: { addresses: [`10.77.1.${number}/24`, `fd77:1::${number}/64`] },
-        })
-        const node = await start('s', { kind: 'switch', links: [port(1, netns, here), port(2, far, there)] })
-        expect(await kernelPing('10.77.1.2')).toBe(0)
-        const server = spawn('ip', ['netns', 'exec', far, 'iperf3', '-s', '--forceflush'], { stdio: 'pipe' })
-        let listening = false
-        server.stdout.on('data', () => (listening = true))
+    ] as const)(
+      titled('a node is the switch between two kernels: %s', noTools),
+      async (_how, here, there) => {
+        const far = `${netns}-far`
+        createNamespace(shim, far)
         try {
-          await until(() => listening)
-          for (const [address, ...direction] of [['10.77.1.2'], ['fd77:1::2', '-R']] as const) {
-            const { code, text } = await inside('iperf3', '-c', address, '-n', '32M', ...direction)
-            expect([code, text]).toEqual([0, expect.stringContaining('iperf Done')])
+          const port = (number: number, namespace: string, offload: 'auto' | 'off') => ({
+            name: `p${number}`,
+            driver: 'tap' as const,
+            netns: namespace,
+            offload,
+            kernel: { addresses: [`10.77.1.${number}/24`, `fd77:1::${number}/64`] },
+          })
+          const node = await start('s', {
+            kind: 'switch',
+            links: [port(1, netns, here), port(2, far, there)],
+          })
+          expect(await kernelPing('10.77.1.2')).toBe(0)
+          const server = spawn('ip', ['netns', 'exec', far, 'iperf3', '-s', '--forceflush'], {
+            stdio: 'pipe',
+          })
+          let listening = false
+          server.stdout.on('data', () => (listening = true))
+          try {
+            await until(() => listening)
+            for (const [address, ...direction] of [['10.77.1.2'], ['fd77:1::2', '-R']] as const) {
+              const { code, text } = await inside('iperf3', '-c', address, '-n', '32M', ...direction)
+              expect([code, text]).toEqual([0, expect.stringContaining('iperf Done')])
+            }
+          } finally {
+            server.kill()
           }
+          const { switch: counters } = node.network.counters()
+          expect([counters!['no-buffers'], counters!['port-mtu']]).toEqual([0, 0])
         } finally {
-          server.kill()
+          deleteNamespace(shim, far)
         }
-        const { switch: counters } = node.network.counters()
-        expect([counters!['no-buffers'], counters!['port-mtu']]).toEqual([0, 0])
-      } finally {
-        deleteNamespace(shim, far)
-      }
-    })
+      },
+    )
 
     it('RFC 5227: a node gives up an address that the kernel has, and says so', async () => {
       const node = await start('n1', { links: [tap(2, { addresses: ['10.77.1.1/24', '10.77.1.2/24'] })] })

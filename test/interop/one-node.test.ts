@@ -344,19 +344,25 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
   })
 })
 
-it.skipIf(reason !== '')('each processor checks signatures, and the audit log has a load once', async () => {
-  const site = new ProcessorsSite(shim as Shim)
-  const key = newSigningKey()
-  const trust = new TestAuthority().files(site.folder, 'n1')
-  await site.start({ trust, audit: { directory: 'audit' }, modules: { trusted: [publicKeyWord(key)] } })
-  onTestFinished(async () => void (await site.close()))
-  const file = site.write('probe.mjs', probeSource(1))
-  await expect(site.node.loadModules(file)).rejects.toMatchObject({ code: 'ERR_ACCESS' })
-  site.write('probe.mjs.minisig', makeSignature(readFileSync(file), key, 'timestamp:1\tfile:probe.mjs', true))
-  await site.client.change({ op: 'load', file })
-  await site.client.change({ op: 'push', stream: 'tun0', module: 'probe' })
-  expect(await site.modules()).toEqual(['probe'])
-  await site.node.close()
-  const log = await site.run(`audit show ${site.folder}/audit`)
-  expect(log.match(/code\.\w+/g)).toEqual(['code.verified', 'code.loaded'])
-})
+it.skipIf(reason !== '')(
+  titled('each processor checks signatures, and the audit log has a load once', reason),
+  async () => {
+    const site = new ProcessorsSite(shim as Shim)
+    const key = newSigningKey()
+    const trust = new TestAuthority().files(site.folder, 'n1')
+    await site.start({ trust, audit: { directory: 'audit' }, modules: { trusted: [publicKeyWord(key)] } })
+    onTestFinished(async () => void (await site.close()))
+    const file = site.write('probe.mjs', probeSource(1))
+    await expect(site.node.loadModules(file)).rejects.toMatchObject({ code: 'ERR_ACCESS' })
+    site.write(
+      'probe.mjs.minisig',
+      makeSignature(readFileSync(file), key, 'timestamp:1\tfile:probe.mjs', true),
+    )
+    await site.client.change({ op: 'load', file })
+    await site.client.change({ op: 'push', stream: 'tun0', module: 'probe' })
+    expect(await site.modules()).toEqual(['probe'])
+    await site.node.close()
+    const log = await site.run(`audit show ${site.folder}/audit`)
+    expect(log.match(/code\.\w+/g)).toEqual(['code.verified', 'code.loaded'])
+  },
+)

@@ -10,7 +10,7 @@ import { turnOffFeature } from '../../src/stack/host/ethtool.ts'
 import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
-import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
 import { freemsg, putnext } from '../../src/stack/streams/index.ts'
 import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { until } from '../support/until.ts'
@@ -99,8 +99,8 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
     },
   )
 
-  it.skipIf(findProgram(['ethtool']) === null)(
-    'segmentation of SCTP can be turned off, and nothing else changes',
+  it.skipIf(missingProgram('ethtool') !== '')(
+    titled('segmentation of SCTP can be turned off, and nothing else changes', missingProgram('ethtool')),
     async () => {
       const features = async (): Promise<string[]> => (await inside(a, 'ethtool -k eth0')).split('\n')
       const before = await features()

@@ -122,7 +122,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
   })
 
   describe.each(['portable', 'native'])('the %s way', way => {
-    beforeEach(({ skip }) => skip(way === 'native' && !hasNativeWay(shim), 'the shim has no cipher'))
+    beforeEach(({ skip }) => skip(way === 'native' && !hasNativeWay(shim), 'the native addon has no cipher'))
 
     it('initiates over IPv6 with a preshared key, and carries TCP in both families', async () => {
       await configure(PSK)

@@ -1,7 +1,7 @@
 /** What one client can make a node hold: whatever it sends, reads or leaves behind, the others have their share. */
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import type { IpcAgent } from '../../src/stack/ipc/node/agent.ts'
 import * as P from '../../src/stack/ipc/protocol.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -12,7 +12,7 @@ import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import { until } from '../support/until.ts'
 import { echo, exchange, FAR, frame, hello, noise, Pair, sha } from './programs.ts'
 
-const absent = tryShim() === null
+const reason = missing('shim')
 const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 
 /** Counts the frames of a kind. */
@@ -39,7 +39,7 @@ class Frames {
   }
 }
 
-describe.skipIf(absent)(`ipc: what one client can hold${absent ? ' (skipped: no native shim)' : ''}`, () => {
+describe.skipIf(reason !== '')(titled('ipc: what one client can hold', reason), () => {
   let pair: Pair
   const sockets: Socket[] = []
   const held: TcpConnection[] = []

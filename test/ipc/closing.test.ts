@@ -16,7 +16,7 @@ afterEach(() => pair.finish())
 const errorOf = async (socket: Socket): Promise<unknown> => (await once(socket, 'error'))[0].code
 
 describe.skipIf(tryShim() === null).each([false, true])(
-  titled('an attached program (mapped: %s)', tryShim() === null ? 'no native shim' : ''),
+  titled('an attached program (mapped: %s)', tryShim() === null ? 'no native addon' : ''),
   mapped => {
     const start = async (): Promise<void> => {
       pair = await Pair.start(mapped ? { mapped } : {})

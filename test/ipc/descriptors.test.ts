@@ -5,15 +5,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { attach, type IpcClient } from '../../src/stack/ipc/index.ts'
 import { until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
-const absent = tryShim() === null
+const reason = missing('shim')
 const ATTACHED_MAX = 20
 
-describe.skipIf(absent)(`ipc: no descriptor left${absent ? ' (skipped: no native shim)' : ''}`, () => {
+describe.skipIf(reason !== '')(titled('ipc: no descriptor left', reason), () => {
   const clients: IpcClient[] = []
   let directory: string
   let node: ChildProcess | null = null

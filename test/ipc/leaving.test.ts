@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import * as P from '../../src/stack/ipc/protocol.ts'
 import { createSocket } from '../../src/stack/socket/index.ts'
 import type { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -13,7 +13,7 @@ import { until } from '../support/until.ts'
 import { FAR, frame, hello, NEAR, Pair } from './programs.ts'
 
 const SIZE = 300_000
-const absent = tryShim() === null
+const reason = missing('shim')
 
 let pair: Pair
 const closers: (() => void)[] = []
@@ -79,7 +79,7 @@ const program = (mapped: boolean, port: number, leave: string): string => `
   socket.write(Buffer.alloc(${SIZE}))
   socket.end(async () => { ${leave} })`
 
-describe.skipIf(absent)(`ipc: a program leaves${absent ? ' (skipped: no native shim)' : ''}`, () => {
+describe.skipIf(reason !== '')(titled('ipc: a program leaves', reason), () => {
   it('frames of a client that closed with answers unread are taken to the last', async () => {
     pair = await Pair.start()
     const receiver = new Receiver()

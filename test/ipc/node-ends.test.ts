@@ -1,7 +1,7 @@
 /** A node that ends in order: what programs have written and ended before is delivered first, their own ones and attached ones. */
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import { FAR, Pair } from './programs.ts'
@@ -41,8 +41,8 @@ describe('a node ends', () => {
     expect(await receive(async () => pair.near)).toBe(`${SIZE} bytes, end`)
   })
 
-  it.skipIf(tryShim() === null).each([false, true])(
-    'after attached programs have ended theirs (mapped: %s)',
+  it.skipIf(missing('shim') !== '').each([false, true])(
+    titled('after attached programs have ended theirs (mapped: %s)', missing('shim')),
     async mapped => {
       pair = await Pair.start(mapped ? { mapped } : {})
       expect(await receive(() => pair.attach({ mapped }))).toBe(`${SIZE} bytes, end`)

@@ -6,6 +6,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { StackError } from '../../src/stack/base/errors.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { netOn, type Socket } from '../../src/stack/socket/net/net.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
@@ -17,13 +18,13 @@ import { messageFrom, readMessage } from '../../src/stack/streams/mblk/pullup.ts
 import { until } from '../support/until.ts'
 import { echo, echoOn, exchange, FAR, NEAR, noise, Pair, sha } from './programs.ts'
 
-const absent = tryShim() === null
+const reason = missing('shim')
 const HOWS = [
   { port: 'plain', mapped: false },
   { port: 'mapped', mapped: true },
 ]
 
-describe.skipIf(absent).each(HOWS)(`ipc, $port${absent ? ' (skipped: no native shim)' : ''}`, how => {
+describe.skipIf(reason !== '').each(HOWS)(titled('ipc, $port', reason), how => {
   let pair: Pair
   beforeEach(async () => {
     pair = await Pair.start({ mapped: how.mapped })
@@ -543,7 +544,7 @@ describe.skipIf(absent).each(HOWS)(`ipc, $port${absent ? ' (skipped: no native s
   })
 })
 
-describe.skipIf(absent)(`ipc: the socket${absent ? ' (skipped: no native shim)' : ''}`, () => {
+describe.skipIf(reason !== '')(titled('ipc: the socket', reason), () => {
   it('its file is its owner’s, is taken over from a node that died, and goes with the node', async () => {
     const pair = await Pair.start()
     expect(statSync(pair.path).mode & 0o777).toBe(0o600)

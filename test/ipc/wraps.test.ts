@@ -1,6 +1,6 @@
 /** An attached program goes on when the numbers on its port start over. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { tryShim } from '../../src/stack/host/shim.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import type { ClientPort } from '../../src/stack/ipc/client-port.ts'
 import type { IpcClient } from '../../src/stack/ipc/index.ts'
 import type { IpcAgent } from '../../src/stack/ipc/node/agent.ts'
@@ -11,9 +11,9 @@ import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { until } from '../support/until.ts'
 import { echo, exchange, FAR, NEAR, noise, Pair, sha } from './programs.ts'
 
-const absent = tryShim() === null
+const reason = missing('shim')
 
-describe.skipIf(absent)(`ipc: numbers that wrap${absent ? ' (skipped: no native shim)' : ''}`, () => {
+describe.skipIf(reason !== '')(titled('ipc: numbers that wrap', reason), () => {
   let pair: Pair
   let client: IpcClient
   let port: ClientPort

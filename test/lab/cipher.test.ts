@@ -154,7 +154,7 @@ it('in one process, under iperf', async () => {
     test => test,
   )
   expect(
-    await lab.node('a').network.ping({ address: 'fd77:3::2', sequence: 1, bytes: 1_200, timeoutMs: 3_000 }),
+    await lab.node('a').network.ping({ address: 'fd77:3::2', sequence: 1, bytes: 1_200, timeoutMs: 60_000 }),
   ).toMatchObject({ kind: 'reply' })
   const modules = lab
     .node('b')

@@ -9,7 +9,7 @@ import { missing, shim, titled } from '../../src/stack/host/testing/requirements
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const compiled = existsSync(CLI) ? '' : 'dist/ is not compiled'
+const compiled = existsSync(CLI) ? '' : 'dist is not built'
 const reason = missing('shim', 'namespaces') || compiled
 
 let state = NO_STATE

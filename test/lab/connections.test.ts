@@ -12,7 +12,7 @@ import { until } from '../support/until.ts'
 import { run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
 
 const TEXT = `version: 1
 name: pnconns

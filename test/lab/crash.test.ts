@@ -18,7 +18,7 @@ import { hostState, temporaryState } from './host-state.ts'
 
 const CHILD = fileURLToPath(new URL('crash-child.mjs', import.meta.url))
 const COMPILED = fileURLToPath(new URL('../../dist/lab/up.js', import.meta.url))
-const reason = missing('shim', 'namespaces') || (existsSync(COMPILED) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces') || (existsSync(COMPILED) ? '' : 'dist is not built')
 const stackReason = reason || missing('tun')
 
 /** More entries than any lab of this test writes. */

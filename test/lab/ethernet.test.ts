@@ -233,7 +233,7 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
     expect(existsSync(memory)).toBe(true)
     await removeLab(lab.directory, shim!)
     expect(existsSync(memory)).toBe(false)
-    skip(!hasTcpdump, 'no tcpdump(8)')
+    skip(!hasTcpdump, 'no tcpdump')
   })
 
   it('impairments hold for all frames, on links to switches and kernel hosts too, and live', async () => {

@@ -11,7 +11,7 @@ import { type HostState, hostState, NO_STATE, run, temporaryState } from './host
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const CLI = `${ROOT}dist/cli/main.js`
 const ECHO = `${ROOT}scripts/project/demo/udp-echo.mjs`
-const reason = missing('shim', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist is not built')
 const noPing = run('ping', ['-V']).code === 0 ? '' : 'no ping'
 
 const example = (name: string): string => `${ROOT}docs/examples/labs/${name}.yaml`

@@ -12,7 +12,7 @@ import { NO_STATE, temporaryState } from './host-state.ts'
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 const reason =
   missing('shim', 'namespaces') ||
-  (existsSync(CLI) ? '' : 'dist/ is not compiled') ||
+  (existsSync(CLI) ? '' : 'dist is not built') ||
   (findProgram(['iperf3']) && findProgram(['ping']) ? '' : 'iperf3 or ping is missing')
 const LAB = `version: 1
 name: pnfault

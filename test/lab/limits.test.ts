@@ -14,7 +14,7 @@ import { until } from '../support/until.ts'
 import { run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
 
 /** The links are slow and long, so that a busy machine changes little. BBR, some hosts' default, hardly reacts to loss. */
 const TEXT = `version: 1

@@ -7,7 +7,7 @@ import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const compiled = existsSync(CLI) ? '' : 'dist/ is not compiled'
+const compiled = existsSync(CLI) ? '' : 'dist is not built'
 const reason = missing('shim', 'namespaces', 'tun') || compiled
 
 let state = NO_STATE

@@ -3,7 +3,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { pingAllPairs } from '../../src/lab/inspect/all-pairs.ts'
 import { isHealthy, labStatus } from '../../src/lab/inspect/status.ts'
@@ -150,10 +150,8 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
     const fromKernel = (address: string): string =>
       run('ip', ['netns', 'exec', `${LAB}-k`, 'ping', '-c', '1', '-W', '1', address]).text
     const untilReached = async (addresses: readonly string[]): Promise<void> => {
-      const limit = { timeout: 60_000, interval: 100 }
-      await vi.waitUntil(async () => !(await client('b').reach([...addresses], 1_000)).includes(null), limit)
-      for (const address of addresses)
-        await vi.waitUntil(() => fromKernel(address).includes(' 0% packet loss'), limit)
+      await until(async () => !(await client('b').reach([...addresses], 1_000)).includes(null))
+      for (const address of addresses) await until(() => fromKernel(address).includes(' 0% packet loss'))
     }
     for (const address of old) expect(fromKernel(address)).toContain(' 0% packet loss')
 

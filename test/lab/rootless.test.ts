@@ -33,7 +33,7 @@ function toolsMissing(): string {
     name => findProgram([name]) === null,
   )
   if (absent.length > 0) return `no ${absent.join(', ')}`
-  if (!existsSync(CLI)) return 'dist/ is not compiled'
+  if (!existsSync(CLI)) return 'dist is not built'
   const tried = run('setpriv', [...asUser(), 'unshare', '-Urnm', 'true'])
   return tried.code === 0 ? '' : 'ordinary users may have no user namespace here'
 }

@@ -121,7 +121,7 @@ describe('a service that is written once', () => {
   afterEach(() => state.remove())
 
   it.skipIf(shim === null)(
-    titled("runs on the kernel's sockets", shim === null ? 'no native shim' : ''),
+    titled("runs on the kernel's sockets", shim === null ? 'no native addon' : ''),
     async () => {
       const keeper = kernelHost({})
       const directory = join(state.path, 'store')
@@ -163,7 +163,7 @@ describe('a service that is written once', () => {
   )
 
   it.skipIf(shim === null)(
-    titled('runs within one process', shim === null ? 'no native shim' : ''),
+    titled('runs within one process', shim === null ? 'no native addon' : ''),
     async () => {
       const lab = await InprocLab.start(parseLab('f', labOf(join(state.path, 'store')), { mode: 'inproc' }), {
         sockets: node => ({

@@ -20,6 +20,7 @@ import { ControlClient } from '../../src/node/control/client.ts'
 import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { eventually } from '../support/eventually.ts'
 import { hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason =
@@ -174,7 +175,7 @@ describe.skipIf(reason !== '')(titled('shares of a routed lab', reason), () => {
     await fault('cut a--b from=a')
     const [before] = await counted(labs[0]!)
     expectLost('b', 'a')
-    await expect.poll(async () => (await counted(labs[0]!))[0]!.up, { timeout: 20_000 }).toBe(before!.up + 1)
+    await eventually(async () => (await counted(labs[0]!))[0]!.up).toBe(before!.up + 1)
     const { hardwareAddress } = labs[0]!.links('a', control => control.get('eth0'))
     const mac = Buffer.from(hardwareAddress).toString('hex').match(/../g)!.join(':')
     expect(inside('b', 'ip', '-4', 'neigh', 'show', 'nud', 'permanent').text).toContain(mac)

@@ -11,7 +11,7 @@ import { parseCsv } from '../../src/tools/sweep/rows.ts'
 import { run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
 
 const TEXT = `version: 1
 name: pnsweep

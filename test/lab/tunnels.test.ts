@@ -26,6 +26,7 @@ import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { eventually } from '../support/eventually.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const reason =
@@ -33,7 +34,6 @@ const reason =
   (['ping', 'python3'].some(name => findProgram([name]) === null) ? 'no ping or python3' : '')
 const NAMES = ['ptn1', 'ptn2', 'ptn3']
 const [SOL_SOCKET, SO_RCVBUFFORCE] = [1, 33]
-const PATIENT = { timeout: 30_000, interval: 20 }
 
 /** Sends the frames of its arguments from one namespace, and prints them as they arrive in another. */
 const FRAMES = `import ctypes, os, socket, struct, sys
@@ -153,7 +153,7 @@ const setEnd = (node: string, isUp: boolean): void =>
   labOf(node).links(node, control => control.setUp('eth0', isUp))
 const hasCarrier = async (node: string): Promise<boolean> =>
   (await inside(node, 'ip', 'link', 'show', 'eth0')).includes('LOWER_UP')
-const untilCarrier = (node: string, is: boolean) => expect.poll(() => hasCarrier(node), PATIENT).toBe(is)
+const untilCarrier = (node: string, is: boolean) => eventually(() => hasCarrier(node)).toBe(is)
 
 const relayOf = (machine: number): number =>
   markedProcesses(labs[machine]!.site.mark).find(({ pid }) =>
@@ -164,7 +164,7 @@ const relayOf = (machine: number): number =>
 async function untilReported(): Promise<void> {
   const count = async (): Promise<number> =>
     (await reading(1)).datagrams.find(({ machine }) => machine === 0)!.received
-  await expect.poll(count, PATIENT).toBeGreaterThan((await count()) + 1)
+  await eventually(count).toBeGreaterThan((await count()) + 1)
 }
 
 afterEach(() => {
@@ -253,9 +253,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     const before = (await reading(1)).dropped['unknown-tunnel']!
     await applyEvent(labs[0]!, readEvent('at 0s', 'partition z y2 x,y,a,b', labs[0]!.topology))
     await ping('x', 'y', '-W0.1')
-    await expect
-      .poll(async () => (await reading(1)).dropped['unknown-tunnel'], PATIENT)
-      .toBeGreaterThan(before)
+    await eventually(async () => (await reading(1)).dropped['unknown-tunnel']).toBeGreaterThan(before)
     await fault('heal')
   })
 
@@ -266,12 +264,12 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
       before = await tunnelOf(1, 'a--b')
       return (await tunnelOf(0, 'a--b')).sent - before.received - before.lost
     }
-    await expect.poll(unreported, PATIENT).toBe(0)
+    await eventually(unreported).toBe(0)
     let lost = 0
     onWire = datagram => (datagram.length === 1_232 && ++lost ? [] : [datagram])
     await ping('a', 'b', '-s1400', '-W0.1')
-    await expect.poll(() => lost, PATIENT).toBe(1)
-    await expect.poll(async () => (await tunnelOf(1, 'a--b')).lost, PATIENT).toBe(before.lost + 1)
+    await eventually(() => lost).toBe(1)
+    await eventually(async () => (await tunnelOf(1, 'a--b')).lost).toBe(before.lost + 1)
   })
 
   // The ends lose their routes here, so the tests that ping across them come first.
@@ -282,7 +280,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
       return []
     }
     setEnd('a', false)
-    await expect.poll(() => lost, PATIENT).toBeGreaterThan(1)
+    await eventually(() => lost).toBeGreaterThan(1)
     onWire = PASS
     await untilCarrier('b', false)
     setEnd('b', false)
@@ -298,9 +296,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     process.kill(relayOf(1), 'SIGSTOP')
     await inside('big', 'python3', '-c', FLOOD)
     process.kill(relayOf(1), 'SIGCONT')
-    await expect
-      .poll(async () => (await tunnelOf(1, 'big--huge')).overflows, PATIENT)
-      .toBeGreaterThanOrEqual(500)
+    await eventually(async () => (await tunnelOf(1, 'big--huge')).overflows).toBeGreaterThanOrEqual(500)
   })
 
   it('the key is in no argument or variable, and the end of a relay is reported', async () => {

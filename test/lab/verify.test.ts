@@ -8,7 +8,7 @@ import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
 
 /** Changes the window of TCP to port 5201, and its checksum as if that were always finished. */
 const MODULE = `import { updateChecksum } from 'putnext'

@@ -7,12 +7,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { partitionOf } from '../../src/distributed/service/mapreduce/keys.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { sized } from '../support/run-size.ts'
-import { HANG_MS } from '../support/until.ts'
+import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -23,9 +23,7 @@ const GUIDE = `${ROOT}docs/distributed/mapreduce.md`
 const TEXT_BYTES = sized(16, 64) * 1_048_576
 const WORDS = 20_000
 const REDUCES = 2
-/** For what hangs. */
-const LIMIT = { timeout: HANG_MS, interval: 200 }
-const reason = missing('shim', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist/ is not compiled')
+const reason = missing('shim', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist is not built')
 
 /** @returns how often each word is in the file */
 function writeText(path: string): Map<string, number> {
@@ -86,16 +84,16 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     let told = ''
     child.stderr.on('data', text => void (told += text))
     const program = (): string => (existsSync(begun) ? readFileSync(begun, 'utf8').trim() : '')
-    await vi.waitUntil(() => program() !== '', LIMIT)
+    await until(() => program() !== '')
     child.kill('SIGINT')
     expect(await once(child, 'close'), told).toEqual([130, null])
     expect(told).toContain('the job is cancelled')
     // The master removes the last that is known of it.
     const known = (): string => putnext('kv', 'list', 'wordcount/keeper', '--keys').text
-    await vi.waitUntil(() => !/mapreduce/.test(known()), LIMIT)
-    await vi.waitUntil(() => !existsSync(`/proc/${program()}`), LIMIT)
+    await until(() => !/mapreduce/.test(known()))
+    await until(() => !existsSync(`/proc/${program()}`))
     for (const path of [input, begun]) rmSync(path)
-    await vi.waitUntil(() => readdirSync(folder).length === 0, LIMIT)
+    await until(() => readdirSync(folder).length === 0)
   })
 
   it('a job whose command was killed is listed and cancelled; one that has ended is listed, too', async () => {
@@ -108,7 +106,7 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     const child = spawn(process.execPath, command, { env, stdio: 'ignore' })
     const list = (): string => putnext('job', 'list', 'wordcount/n2').text
     const line = (job: string, how: string): RegExp => new RegExp(`^([\\da-f]{12}) +${how} .*${at(job)}`, 'm')
-    await vi.waitUntil(() => line('never', 'running').test(list()), LIMIT)
+    await until(() => line('never', 'running').test(list()))
     child.kill('SIGKILL')
     await once(child, 'close')
     const [, never = ''] = line('never', 'running').exec(list())!
@@ -120,7 +118,7 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     expect(list()).not.toContain(never)
     for (const name of ['lines', 'done']) rmSync(at(name), { recursive: true })
     // What it had begun is removed.
-    await vi.waitUntil(() => readdirSync(folder).length === 0, LIMIT)
+    await until(() => readdirSync(folder).length === 0)
   })
 
   it('a file that gzip has packed counts as what is in it', () => {
@@ -217,7 +215,7 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
       expect([code, existsSync(join(small, 'copy'))], text).toEqual([1, false])
       expect(text).toMatch(/(map|reduce) \d fails: .*no space left on device/)
       // The master removes what tasks have written.
-      await vi.waitUntil(() => readdirSync(small).length === 0, LIMIT)
+      await until(() => readdirSync(small).length === 0)
     }
     rmSync(input)
   })

@@ -16,7 +16,7 @@ import { Timeline } from '../../src/tools/timeline/timeline.ts'
 
 // The course's files import the package as it is installed, so these tests need the compiled one.
 const compiled = existsSync(join(PACKAGE_ROOT, 'dist/cli/main.js'))
-const why = compiled ? '' : ' (skipped: dist is not built)'
+const why = compiled ? '' : ' [skipped: dist is not built]'
 
 const HEADINGS = ['The claim', 'The lab', 'What to watch', 'Question', 'Exercise']
 const HOLE = /^ *\/\/ The hole begins\b.*?\/\/ The hole ends\b/gms

@@ -3,6 +3,7 @@
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { eventually } from '../support/eventually.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { ODD_NAME, recordedLab } from './map-lab.ts'
 import { focused, open, press, runningLab, spot, textOf } from './map-user.ts'
@@ -94,7 +95,7 @@ describe.skipIf(findBrowser('chrome') === null)(
 
     it('shows the moment of the selected event, and returns to the present when a link is cut', async () => {
       const lab = runningLab()
-      await expect.poll(() => lab.timeline.extent.seconds, { timeout: 120_000 }).toBeGreaterThan(0)
+      await eventually(() => lab.timeline.extent.seconds).toBeGreaterThan(0)
       await lab.controls!.happen('kill c')
       const page = await visit(browser, { ...lab, opening: { selected: 0 } })
       await page.waitForSelector(spot('node c, runs'))

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { Browser, Page } from 'puppeteer-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { eventually as polled } from '../support/eventually.ts'
 import { until } from '../support/until.ts'
 import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
 import { recordedLab } from './map-lab.ts'
@@ -16,8 +17,7 @@ const COMMANDS = readFileSync('docs/guides/slow-tcp.md', 'utf8').match(/(?<=^put
 const [VIEW, CONNECTIONS, FAULT, RECORD, VIEW_RECORDING] = COMMANDS
 const reason = findBrowser('chrome') === null ? 'no Chromium' : ''
 
-const eventually = (page: Page, expression: string) =>
-  expect.poll(() => page.evaluate(expression), { timeout: 120_000 })
+const eventually = (page: Page, expression: string) => polled(() => page.evaluate(expression))
 const CLOCK = 'parseFloat(document.querySelector(".clock").textContent)'
 const SLIDER = 'document.querySelector(".plots [role=slider]")'
 

@@ -7,6 +7,7 @@ import { BEFORE_WATCH, type Mark } from '../../src/stack/base/mark.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import type { LabControls, Shown } from '../../src/tools/view/service/shown.ts'
+import { eventually as polled } from '../support/eventually.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 
 const HOSTILE = '<img src=x onerror=document.title=1>'
@@ -69,14 +70,12 @@ const SELECTED = '.event[aria-selected="true"]'
 
 /** Waits for the texts or attributes of all elements that match. */
 const eventually = (page: Page, selector: string, attribute?: string) =>
-  expect.poll(
-    () =>
-      page.$$eval(
-        selector,
-        (all, name) => all.map(one => (name ? one.getAttribute(name) : one.textContent)),
-        attribute,
-      ),
-    { timeout: 60_000, interval: 20 },
+  polled(() =>
+    page.$$eval(
+      selector,
+      (all, name) => all.map(one => (name ? one.getAttribute(name) : one.textContent)),
+      attribute,
+    ),
   )
 
 /** Waits until an event can be seen, and returns the middle of its card. */
@@ -262,7 +261,7 @@ describe.skipIf(findBrowser('chrome') === null)(
           await page.mouse.wheel({ deltaY })
           return (await page.$(`.event[title="${text}"]`)) !== null
         }
-        await expect.poll(turnWheel, { timeout: 60_000 }).toBe(true)
+        await polled(turnWheel).toBe(true)
       }
       await press(page, '#live')
       shown.timeline.add(jobs(350, 30))

@@ -7,7 +7,8 @@ import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import type { Page } from 'puppeteer-core'
-import { expect, onTestFinished } from 'vitest'
+import { onTestFinished } from 'vitest'
+import { eventually } from '../support/eventually.ts'
 
 const CLI = resolve('dist/cli/main.js')
 
@@ -48,6 +49,4 @@ export class UserShell {
 }
 
 export const textsOf = (page: Page, selector: string) =>
-  expect.poll(() => page.$$eval(selector, all => all.map(one => one.textContent).join('\n')), {
-    timeout: 120_000,
-  })
+  eventually(() => page.$$eval(selector, all => all.map(one => one.textContent).join('\n')))

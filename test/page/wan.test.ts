@@ -8,6 +8,7 @@ import { covers } from '../../src/tools/map/geometry.ts'
 import { LabelledMap } from '../../src/tools/page/map/labelled.ts'
 import { drawLab } from '../../src/tools/view/drawing.ts'
 import { outlineOf } from '../../src/tools/view/outline.ts'
+import { eventually } from '../support/eventually.ts'
 import { expectAccessible, findBrowser, startBrowser, visit } from './browser.ts'
 import { open, press, runningLab, spot, textOf } from './map-user.ts'
 
@@ -64,7 +65,7 @@ describe.skipIf(lack !== '')(titled('labels and transfers in Chromium', lack), (
       lab.timeline
         .rows({ opened: [], nodes: ['pc'], around: 0 })
         .events.filter(one => one.transfer?.retransmissions)
-    await expect.poll(transfers, { timeout: 120_000 }).toHaveLength(2)
+    await eventually(transfers).toHaveLength(2)
     await lab.controls!.setPace(0)
     const { id } = transfers()[0]!
     const page = await visit(browser, { ...lab, opening: { selected: id } })

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import type { Lesson } from '../../src/tools/timeline/answers.ts'
 import { openPage } from '../../src/tools/view/page-node.ts'
+import { eventually as polled } from '../support/eventually.ts'
 import { expectAccessible, expectPicture, findBrowser, startBrowser, visit } from './browser.ts'
 import { recordedLab } from './map-lab.ts'
 import { runningLab } from './map-user.ts'
@@ -18,8 +19,7 @@ const LESSON: Lesson = {
   ],
 }
 
-const eventually = (page: Page, expression: string) =>
-  expect.poll(() => page.evaluate(expression), { timeout: 60_000 })
+const eventually = (page: Page, expression: string) => polled(() => page.evaluate(expression))
 const LESSON_TEXT = 'document.querySelector(".lesson .text").innerText'
 
 describe.skipIf(findBrowser('chrome') === null)(
@@ -87,7 +87,7 @@ describe.skipIf(findBrowser('chrome') === null)(
       const lab = runningLab('docs/examples/labs/leader.yaml')
       lab.controls!.setPace(4)
       // By then all three nodes vote.
-      await expect.poll(() => lab.timeline.extent.seconds, { timeout: 120_000 }).toBeGreaterThan(3.5)
+      await polled(() => lab.timeline.extent.seconds).toBeGreaterThan(3.5)
       const page = await visit(browser, lab)
       await eventually(page, 'document.querySelector(".notices [role=status]").textContent').toMatch(
         /^n1 leads/,
@@ -99,8 +99,8 @@ describe.skipIf(findBrowser('chrome') === null)(
       await reader.pressUntil('Enter', /^dialog n1--switch$/)
       await reader.pressUntil('Tab', /^button Cut$/)
       await page.keyboard.press('Enter')
-      await expect.poll(() => reader.focused(), { timeout: 60_000 }).toBe('button link n1--switch, cut')
-      await expect.poll(() => reader.announced(), { timeout: 120_000 }).not.toEqual([])
+      await polled(() => reader.focused()).toBe('button link n1--switch, cut')
+      await polled(() => reader.announced()).not.toEqual([])
       lab.controls!.setPace(0)
       await eventually(page, 'document.querySelector(".state").textContent').toBe('stopped')
       expect(await reader.announced()).toEqual([expect.stringMatching(/^n[23] leads in term/), 'stopped'])

@@ -16,7 +16,7 @@ import module from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { NEWER_NODE, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 
 const COMMAND = `import module from "node:module";
@@ -32,7 +32,7 @@ const KILLED = `import { execSync } from "node:child_process";
 if (process.env.KILL) setTimeout(() => execSync("kill -KILL " + process.pid), 1000);
 `
 const NOBODY = 65_534
-const noCache = 'flushCompileCache' in module ? '' : 'this Node has no compile cache'
+const noCache = 'flushCompileCache' in module ? '' : NEWER_NODE
 const notRoot = process.geteuid?.() === 0 ? '' : 'not root'
 
 let root = ''

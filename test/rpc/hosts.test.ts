@@ -82,7 +82,7 @@ const HOSTS: readonly (readonly [name: string, make: () => Promise<TestedHost>])
 
 /** What a host needs that is not there. */
 const reasonOf = (name: string): string =>
-  name.startsWith('a node') && tryShim() === null ? 'no native shim' : ''
+  name.startsWith('a node') && tryShim() === null ? 'no native addon' : ''
 
 const WAYS = [
   ['tcp', '127.0.0.1'],

@@ -92,7 +92,7 @@ describe.each(['tcp', 'udp'] as const)('rpc: who a client is, over %s', transpor
   it.skipIf(tryShim() === null)(
     titled(
       'programs that attach to one node are clients of their own',
-      tryShim() === null ? 'no native shim' : '',
+      tryShim() === null ? 'no native addon' : '',
     ),
     async () => {
       const pair = await Pair.start()

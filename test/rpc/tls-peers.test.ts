@@ -7,7 +7,7 @@ import type net from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import tls from 'node:tls'
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { RpcClient, RpcServer, rpcHandler, type SocketHost } from '../../src/distributed/rpc/index.ts'
 import { XdrOpaque, xdrOpaqueView, xdrString, xdrVoid } from '../../src/distributed/rpc/xdr/index.ts'
 import { NodeGate } from '../../src/distributed/trust/gate/node-gate.ts'
@@ -23,10 +23,9 @@ import { Pair } from '../ipc/programs.ts'
 import { Plain } from '../support/kernel/plain.ts'
 import { ENGINES, type Engine, RecordedEnd } from '../support/tls-pair.ts'
 import { TestAuthority } from '../support/trust.ts'
-import { HANG_MS, until } from '../support/until.ts'
+import { until } from '../support/until.ts'
 
 const LOCAL = { address: '127.0.0.1' }
-const PATIENCE = { timeout: HANG_MS, interval: 5 }
 const PLACE = { program: 0x2000_0099, version: 1, isIdempotent: false }
 const WHO = { ...PLACE, name: 'WHO', procedure: 1, argument: xdrVoid, result: xdrString() }
 const MIRROR = { ...PLACE, name: 'MIRROR', procedure: 2, argument: xdrOpaqueView(), result: xdrOpaqueView() }
@@ -119,7 +118,7 @@ function openssl(...args: string[]): { child: ChildProcess; output: () => string
 describe.each(ENGINES)('TLS with the engine %s', engine => {
   it("carries large calls over the kernel's sockets", () => mirrorsLargeCalls(onKernel(engine).host))
 
-  const noShim = tryShim() === null ? 'no native shim' : ''
+  const noShim = tryShim() === null ? 'no native addon' : ''
   it.skipIf(noShim)(titled('carries large calls of an attached program', noShim), async () => {
     const pair = await Pair.start()
     ends.push(() => pair.finish())
@@ -188,7 +187,7 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
         listener.onConnection = () =>
           resolve(new RecordedEnd(listener.accept()!, trust, { role: 'server', protocols: ['test'] }))
       })
-      await vi.waitUntil(() => listener.isOpen, PATIENCE)
+      await until(() => listener.isOpen)
       const { child, output } = openssl(
         's_client',
         '-connect',
@@ -199,17 +198,17 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
       )
       const server = await accepted
       server.send(Buffer.from('from putnext\n'))
-      await vi.waitUntil(() => output().includes('from putnext'), PATIENCE)
+      await until(() => output().includes('from putnext'))
       expect(server.seal).toMatchObject({ peer: { name: 'peer' }, protocol: 'test' })
       child.stdin!.write(`${command}\n`)
-      await vi.waitUntil(() => output().includes(reaction), PATIENCE)
+      await until(() => output().includes(reaction))
       if (command === 'R') return
       child.stdin!.write('with a new key\n')
-      await vi.waitUntil(() => String(server.received) === 'with a new key\n', PATIENCE)
+      await until(() => String(server.received) === 'with a new key\n')
       server.send(Buffer.from('answered with a new key\n'))
-      await vi.waitUntil(() => output().includes('answered with a new key'), PATIENCE)
+      await until(() => output().includes('answered with a new key'))
       child.stdin!.end()
-      await vi.waitUntil(() => server.events.includes('end'), PATIENCE)
+      await until(() => server.events.includes('end'))
     },
   )
 
@@ -218,14 +217,16 @@ describe.each(ENGINES)('TLS with the engine %s', engine => {
     async version => {
       const { host, trust } = onKernel(engine)
       const { output } = openssl('s_server', '-accept', '127.0.0.1:0', version, '-Verify', '2', '-rev')
-      const port = Number(await vi.waitUntil(() => /ACCEPT .*:(\d+)\n/.exec(output())?.[1], PATIENCE))
+      const accepting = /ACCEPT .*:(\d+)\n/
+      await until(() => accepting.test(output()), 'the port of s_server')
+      const port = Number(accepting.exec(output())![1])
       const client = new RecordedEnd(TcpConnection.connect(host.runtime, { ...LOCAL, port }), trust, {
         role: 'client',
         serverName: 'peer',
         protocols: ['test'],
       })
       client.send(Buffer.from('putnext\n'), () => client.tcp.shutdown())
-      await vi.waitUntil(() => String(client.received) === 'txentup\n', PATIENCE)
+      await until(() => String(client.received) === 'txentup\n')
       expect(client.seal).toMatchObject({ peer: { name: 'peer' }, protocol: 'test' })
     },
   )

@@ -11,6 +11,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { simulate } from '../../src/entry/simulate.ts'
 import type { Untyped } from '../../src/lab/simulate/patches.ts'
 import type { Sim } from '../../src/lab/simulate/sim.ts'
+import { NEWER_NODE, titled } from '../../src/stack/host/testing/requirements.ts'
 import { CERTIFICATE, KEY } from '../net/certificate.ts'
 import { GROUPS, namesIn, namesOfNode, referencePage } from './classes.ts'
 
@@ -131,7 +132,10 @@ test('a shared setting has the value of the latest running host, and none outlas
 })
 
 test.runIf('setDefaultCACertificates' in tls)(
-  'only the host that trusts an authority accepts its certificates',
+  titled(
+    'only the host that trusts an authority accepts its certificates',
+    'setDefaultCACertificates' in tls ? '' : NEWER_NODE,
+  ),
   () =>
     simulate(QUIET, async sim => {
       const [a, b] = await hostsOf(sim)

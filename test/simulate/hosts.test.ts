@@ -9,6 +9,7 @@ import { runInNewContext } from 'node:vm'
 import { afterAll, expect, it } from 'vitest'
 import { simulate } from '../../src/entry/simulate.ts'
 import { CERTIFICATE, KEY } from '../net/certificate.ts'
+import { eventually } from '../support/eventually.ts'
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-hosts-')))
 const options = { directory, record: false }
@@ -153,7 +154,7 @@ it("closes a host's message ports", async () => {
   const ports = () => process.getActiveResourcesInfo().filter(kind => kind === 'MessagePort').length
   const before = ports()
   await logOf({ 'port.cjs': "new MessageChannel().port1.on('message', () => {})" })
-  await expect.poll(ports).toBe(before)
+  await eventually(ports).toBe(before)
 })
 
 it("reads a file's web stream, or refuses it on Node 20, where it is native", async () => {

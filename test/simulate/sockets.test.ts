@@ -11,6 +11,7 @@ import { text } from 'node:stream/consumers'
 import tls from 'node:tls'
 import { afterAll, expect, it } from 'vitest'
 import { type Sim, type SimHost, simulate } from '../../src/entry/simulate.ts'
+import { NEWER_NODE, titled } from '../../src/stack/host/testing/requirements.ts'
 import { CERTIFICATE, KEY } from '../net/certificate.ts'
 
 const directory = mkdtempSync(join(os.tmpdir(), 'putnext-sockets-'))
@@ -207,7 +208,10 @@ it('a TLS socket that a program constructs connects on its host', () =>
   }))
 
 it.skipIf(!process.allowedNodeEnvironmentFlags.has('--use-env-proxy'))(
-  "Node's built-in proxy serves the host that asks for it, and no other (needs Node 22)",
+  titled(
+    "Node's built-in proxy serves the host that asks for it, and no other",
+    process.allowedNodeEnvironmentFlags.has('--use-env-proxy') ? '' : NEWER_NODE,
+  ),
   async () => {
     const real = (): unknown =>
       [2, 1]

@@ -12,6 +12,7 @@ import vm from 'node:vm'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { simulate } from '../../src/entry/simulate.ts'
 import type { Untyped } from '../../src/lab/simulate/patches.ts'
+import { NEWER_NODE, titled } from '../../src/stack/host/testing/requirements.ts'
 
 const IDLE = fileURLToPath(new URL('./idle-host.mjs', import.meta.url))
 const QUIET = { record: false }
@@ -184,70 +185,79 @@ test('a real value gives one warning that names the host', async () => {
   ])
 })
 
-describe.runIf(Number.parseInt(process.versions.node, 10) >= 22)('node:sqlite', () => {
-  const open = (path = ':memory:') =>
-    new (process.getBuiltinModule('node:sqlite') as Untyped).DatabaseSync(path)
-  const valueIn = (database: Untyped, expression: string): unknown =>
-    database.prepare(`select quote(${expression}) as value`).get().value
+describe.runIf(Number.parseInt(process.versions.node, 10) >= 22)(
+  titled('node:sqlite', Number.parseInt(process.versions.node, 10) >= 22 ? '' : NEWER_NODE),
+  () => {
+    const open = (path = ':memory:') =>
+      new (process.getBuiltinModule('node:sqlite') as Untyped).DatabaseSync(path)
+    const valueIn = (database: Untyped, expression: string): unknown =>
+      database.prepare(`select quote(${expression}) as value`).get().value
 
-  test('gives the results that SQLite gives for the virtual time', async () => {
-    const NOW = "'2026-01-01 01:00:00.250Z'"
-    const pairs = [
-      ...['date', 'time', 'datetime', 'julianday', 'unixepoch'].map(name => [`${name}()`, `${name}(${NOW})`]),
-      [
-        'current_timestamp || current_date || current_time',
-        `datetime(${NOW}) || date(${NOW}) || time(${NOW})`,
-      ],
-      ["strftime('%s %f')", `strftime('%s %f', ${NOW})`],
-      ["datetime('NOW', '+1 day', 'localtime')", `datetime(${NOW}, '+1 day', 'localtime')`],
-      ["unixepoch('subsec')", `unixepoch(${NOW}, 'subsec')`],
-      ["timediff('now', '2025-01-01')", `timediff(${NOW}, '2025-01-01')`],
-      ...["date(1e9, 'unixepoch')", 'date(null)', "date('x')", 'strftime()', 'julianday(5)'].map(one => [
-        one,
-        one,
-      ]),
-      ...['length(randomblob(-1))', "length(randomblob('3'))", 'typeof(random())'].map(one => [one, one]),
-    ]
-    const [results] = await onHost(async () => {
-      const database = open()
-      await sleep(HOUR + 250)
-      return pairs.map(([virtual]) => valueIn(database, virtual!))
+    test('gives the results that SQLite gives for the virtual time', async () => {
+      const NOW = "'2026-01-01 01:00:00.250Z'"
+      const pairs = [
+        ...['date', 'time', 'datetime', 'julianday', 'unixepoch'].map(name => [
+          `${name}()`,
+          `${name}(${NOW})`,
+        ]),
+        [
+          'current_timestamp || current_date || current_time',
+          `datetime(${NOW}) || date(${NOW}) || time(${NOW})`,
+        ],
+        ["strftime('%s %f')", `strftime('%s %f', ${NOW})`],
+        ["datetime('NOW', '+1 day', 'localtime')", `datetime(${NOW}, '+1 day', 'localtime')`],
+        ["unixepoch('subsec')", `unixepoch(${NOW}, 'subsec')`],
+        ["timediff('now', '2025-01-01')", `timediff(${NOW}, '2025-01-01')`],
+        ...["date(1e9, 'unixepoch')", 'date(null)', "date('x')", 'strftime()', 'julianday(5)'].map(one => [
+          one,
+          one,
+        ]),
+        ...['length(randomblob(-1))', "length(randomblob('3'))", 'typeof(random())'].map(one => [one, one]),
+      ]
+      const [results] = await onHost(async () => {
+        const database = open()
+        await sleep(HOUR + 250)
+        return pairs.map(([virtual]) => valueIn(database, virtual!))
+      })
+      expect(results).toEqual(pairs.map(([, real]) => valueIn(open(), real!)))
     })
-    expect(results).toEqual(pairs.map(([, real]) => valueIn(open(), real!)))
-  })
 
-  test('serves defaults, indexes, generated columns and constraints, and ends with its host', async () => {
-    const warnings = collectWarnings()
-    await simulate(QUIET, async sim => {
-      const host = await sim.host('a', IDLE)
-      const path = join(host.folder, 'db')
-      await sim.sleep('1h')
-      await host.run(() => {
-        const database = open(path)
-        database.exec(`create table t (
+    test('serves defaults, indexes, generated columns and constraints, and ends with its host', async () => {
+      const warnings = collectWarnings()
+      await simulate(QUIET, async sim => {
+        const host = await sim.host('a', IDLE)
+        const path = join(host.folder, 'db')
+        await sim.sleep('1h')
+        await host.run(() => {
+          const database = open(path)
+          database.exec(`create table t (
             at default current_timestamp check (date(at) > '2000'), s default (unixepoch('now')), day as (date(at)));
           create index i on t (unixepoch(at));
           insert into t default values;
           begin immediate;
           insert into t default values`)
-        expect(() => database.exec("insert into t (at) values ('1999-01-01')")).toThrow('CHECK')
+          expect(() => database.exec("insert into t (at) values ('1999-01-01')")).toThrow('CHECK')
+        })
+        await host.restart()
+        const rows = await host.run(() => open(path).prepare('delete from t returning *').all())
+        expect(rows).toEqual([{ at: '2026-01-01 01:00:00', s: (START + HOUR) / 1_000, day: '2026-01-01' }])
+        expect(warnings()).toBe('')
+        await host.run(() => {
+          const database = open(path)
+          database.function('random', () => 4)
+          database.exec("pragma trusted_schema = off; create table u (at check (date(at) < date('now')))")
+          database.exec('insert into t default values')
+          expect(valueIn(database, 'random()')).toBe('4.0')
+          expect(valueIn(database, "'pragma trusted_schema=off'")).toBe("'pragma trusted_schema=off'")
+        })
       })
-      await host.restart()
-      const rows = await host.run(() => open(path).prepare('delete from t returning *').all())
-      expect(rows).toEqual([{ at: '2026-01-01 01:00:00', s: (START + HOUR) / 1_000, day: '2026-01-01' }])
-      expect(warnings()).toBe('')
-      await host.run(() => {
-        const database = open(path)
-        database.function('random', () => 4)
-        database.exec("pragma trusted_schema = off; create table u (at check (date(at) < date('now')))")
-        database.exec('insert into t default values')
-        expect(valueIn(database, 'random()')).toBe('4.0')
-        expect(valueIn(database, "'pragma trusted_schema=off'")).toBe("'pragma trusted_schema=off'")
-      })
+      expect(warnings()).toMatch(/'now' in a CHECK.*\n.*trusted_schema/)
     })
-    expect(warnings()).toMatch(/'now' in a CHECK.*\n.*trusted_schema/)
-  })
 
-  test('takes its random numbers from the seed', () =>
-    expectSeeded(async () => ({ one: valueIn(open(), 'random()'), many: valueIn(open(), 'randomblob(9)') })))
-})
+    test('takes its random numbers from the seed', () =>
+      expectSeeded(async () => ({
+        one: valueIn(open(), 'random()'),
+        many: valueIn(open(), 'randomblob(9)'),
+      })))
+  },
+)

@@ -74,7 +74,7 @@ async function takeTurns(first: boolean, second: boolean, around: readonly strin
   expect((await open(second, around)).said).toEqual({ holders: 2, native: second })
 }
 
-const noFlock = process.platform === 'linux' && findProgram(['flock']) === null ? 'no flock(1)' : ''
+const noFlock = process.platform === 'linux' && findProgram(['flock']) === null ? 'no flock' : ''
 describe.skipIf(noFlock !== '')(titled('a store without the native part', noFlock), () => {
   it('has one holder, until that is killed', () => takeTurns(false, false))
 

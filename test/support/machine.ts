@@ -1,8 +1,7 @@
 /** Debian's kernel for virtual machines, which `scripts/install-peers --release` unpacks. */
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { findProgram } from '../../src/stack/host/privilege.ts'
-import { missing } from '../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram } from '../../src/stack/host/testing/requirements.ts'
 import { releaseOnly } from './run-size.ts'
 
 export const KERNEL_ROOT =
@@ -10,17 +9,15 @@ export const KERNEL_ROOT =
 /** Longest boot of an emulated machine, in ms. */
 export const MACHINE_MS = 900_000
 
-export const noProgram = (name: string): string => (findProgram([name]) === null ? `no ${name}` : '')
-
 /** The reason why iPXE cannot run here; '' if it can. */
 export const noIpxe = (): string =>
   missing('shim', 'namespaces', 'tun', 'ip') ||
-  noProgram('qemu-system-x86_64') ||
+  missingProgram('qemu-system-x86_64') ||
   (existsSync('/usr/lib/ipxe/qemu') ? '' : 'no ipxe-qemu')
 
 /** The reason why a whole machine cannot boot here; '' if it can. */
 export const noMachine = (): string =>
   releaseOnly() ||
   noIpxe() ||
-  noProgram('busybox') ||
+  missingProgram('busybox') ||
   (existsSync(KERNEL_ROOT) && process.arch === 'x64' ? '' : `no kernel for x64 in ${KERNEL_ROOT}`)

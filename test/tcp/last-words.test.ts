@@ -71,7 +71,7 @@ describe('last words', () => {
     t.finish()
   })
 
-  describe.skipIf(tryShim() === null)(titled('node:net', tryShim() === null ? 'no native shim' : ''), () => {
+  describe.skipIf(tryShim() === null)(titled('node:net', tryShim() === null ? 'no native addon' : ''), () => {
     it.each(['node', 'plain', 'mapped'])(
       '%s: a server ends its answer and destroys the socket with data unread',
       async how => {

@@ -39,7 +39,7 @@ async function acceptedWith(listening: Runtime, connecting: Runtime): Promise<un
 }
 
 describe.skipIf(tryShim() === null)(
-  titled('tcp: settings of a listener', tryShim() === null ? 'no native shim' : ''),
+  titled('tcp: settings of a listener', tryShim() === null ? 'no native addon' : ''),
   () => {
     it.each(['node', 'plain', 'mapped'])('%s', async how => {
       const pair = await Pair.start({ mapped: how === 'mapped' })

@@ -11,7 +11,7 @@ import type { NodeGate } from '../../src/distributed/trust/gate/node-gate.ts'
 import { checkNodeConfig, Node, type NodeOptions, Wires } from '../../src/entry/node.ts'
 import { withTransport } from '../../src/entry/transport.ts'
 import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
-import { missing } from '../../src/stack/host/testing/requirements.ts'
+import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import {
@@ -139,7 +139,7 @@ it("is refused on the kernel's sockets", () => {
   expect(() => TcpConnection.connect(kernelHost().runtime, options)).toThrow('"transport"')
 })
 
-describe.skipIf(missing('shim') !== '')('with the native part', () => {
+describe.skipIf(missing('shim') !== '')(titled('with the native part', missing('shim')), () => {
   it('serves attached programs, and refuses their unsupported settings', async () => {
     const ipc = `${tmpdir()}/putnext-transport-${process.pid}.ipc`
     const node = await start({ ipc })

@@ -12,7 +12,9 @@ import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../support/cli/run-line.ts'
+import { untilPasses } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
@@ -54,9 +56,7 @@ async function start(name: string, audit = '', services = '', store = ''): Promi
 
 /** Waits for a line of `audit show`. */
 const shown = (name: string, text: string): Promise<unknown> =>
-  vi.waitFor(async () => expect((await local(`audit show @${name}`)).stdout).toContain(text), {
-    timeout: 60_000,
-  })
+  untilPasses(async () => expect((await local(`audit show @${name}`)).stdout).toContain(text))
 
 async function expectIntact(name: string): Promise<void> {
   expect(await local(`audit verify @${name} --root @root.crt`)).toMatchObject({ code: 0 })
@@ -175,25 +175,27 @@ describe('audit log of a node', () => {
     expect((await local('kv get n1 a')).stdout.trim()).toBe('1')
   })
 
-  const lacks =
-    spawnSync('etcdctl', ['version']).error === undefined ? '' : ' (skipped: etcdctl is not installed)'
-  it.skipIf(lacks !== '')(`vouches for the certificate or the password of etcdctl${lacks}`, async () => {
-    const port = await freePort()
-    await start('etcd', '', `, etcd: {kernel: true, port: ${port}}`)
-    const { certificate, key } = authority.files(folder, 'person:carol')
-    const etcdctl = (line: string) =>
-      promisify(execFile)('etcdctl', [
-        ...`--endpoints https://127.0.0.1:${port} --dial-timeout=60s --command-timeout=60s`.split(' '),
-        ...['--cacert', files.root, '--cert', certificate, '--key', key, ...line.split(' ')],
-      ])
-    await etcdctl(`put a ${SECRET}`)
-    await shown('etcd', 'person:carol (tls)  etcd.write writes=[{"put":"a","bytes":7}]')
-    for (const name of ['root', 'carol'])
-      await local(`user add n1 ${name} --group root`, { stdin: `${SECRET}\n` })
-    await etcdctl('auth enable')
-    await etcdctl(`--user root:${SECRET} del a`)
-    await shown('etcd', 'etcd.Authenticate name="root"')
-    await shown('etcd', 'person:root (password)  etcd.write writes=[{"remove":"a"}]')
-    await expectIntact('etcd')
-  })
+  const lacks = spawnSync('etcdctl', ['version']).error === undefined ? '' : 'no etcdctl'
+  it.skipIf(lacks !== '')(
+    titled('vouches for the certificate or the password of etcdctl', lacks),
+    async () => {
+      const port = await freePort()
+      await start('etcd', '', `, etcd: {kernel: true, port: ${port}}`)
+      const { certificate, key } = authority.files(folder, 'person:carol')
+      const etcdctl = (line: string) =>
+        promisify(execFile)('etcdctl', [
+          ...`--endpoints https://127.0.0.1:${port} --dial-timeout=60s --command-timeout=60s`.split(' '),
+          ...['--cacert', files.root, '--cert', certificate, '--key', key, ...line.split(' ')],
+        ])
+      await etcdctl(`put a ${SECRET}`)
+      await shown('etcd', 'person:carol (tls)  etcd.write writes=[{"put":"a","bytes":7}]')
+      for (const name of ['root', 'carol'])
+        await local(`user add n1 ${name} --group root`, { stdin: `${SECRET}\n` })
+      await etcdctl('auth enable')
+      await etcdctl(`--user root:${SECRET} del a`)
+      await shown('etcd', 'etcd.Authenticate name="root"')
+      await shown('etcd', 'person:root (password)  etcd.write writes=[{"remove":"a"}]')
+      await expectIntact('etcd')
+    },
+  )
 })

@@ -1,7 +1,7 @@
 // refuse WHAT COMMAND...: runs a command under a seccomp filter that imitates a machine without a feature.
 //   ipv6        socket(AF_INET6) fails with EAFNOSUPPORT, as on a kernel booted with ipv6.disable=1
 //   namespaces  no namespace can be made or entered, as under Docker's default profile
-// It needs CAP_SYS_ADMIN, because it leaves no_new_privs unset: ping must keep its file capabilities.
+// It needs CAP_SYS_ADMIN or no_new_privs. It does not set the latter, because ping must keep its file capabilities.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <linux/filter.h>

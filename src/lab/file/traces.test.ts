@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { checkNodeConfig, readNodeConfig } from '../../node/config/config.ts'
+import { titled } from '../../stack/host/testing/requirements.ts'
 import { packTrace } from '../../stack/module/impair/impair-options.ts'
 import { eventText, readEvent } from './events/events.ts'
 import { parseLab } from './lab-file.ts'
@@ -30,10 +31,13 @@ it('reads the traces of links and events beside the lab file, also with BOM and 
   expect(eventText(events![0]!)).toBe('at 1000ms: impair a--b trace=x.trace delay=2ms')
 })
 
-it.skipIf(process.platform === 'win32')('refuses a pipe as a trace', () => {
-  execFileSync('mkfifo', [`${trace}.pipe`])
-  expect(() => labWith('trace: x.trace.pipe')).toThrow('is a pipe')
-})
+it.skipIf(process.platform === 'win32')(
+  titled('refuses a pipe as a trace', process.platform === 'win32' ? 'not Linux' : ''),
+  () => {
+    execFileSync('mkfifo', [`${trace}.pipe`])
+    expect(() => labWith('trace: x.trace.pipe')).toThrow('is a pipe')
+  },
+)
 
 it.each([
   ['', '1:1: the trace is empty'],

@@ -1,4 +1,4 @@
-import { execFileSync, execSync, spawn, spawnSync } from 'node:child_process'
+import { execFileSync, execSync, spawn } from 'node:child_process'
 import crypto from 'node:crypto'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -12,6 +12,8 @@ import zlib from 'node:zlib'
 import { afterAll, describe, expect, test } from 'vitest'
 import { simulate } from '../../entry/simulate.ts'
 import { Prng } from '../../stack/base/prng.ts'
+import { findProgram } from '../../stack/host/privilege.ts'
+import { missing, titled } from '../../stack/host/testing/requirements.ts'
 import { World } from '../sim/world.ts'
 import { Driver } from './driver.ts'
 import { Life } from './life.ts'
@@ -161,12 +163,18 @@ describe('guards', () => {
       napi_queue_async_work(env, work);
       return exports;
     }`
-  test.skipIf(process.platform !== 'linux' || spawnSync('cc', ['--version']).status !== 0).each([
+  test.skipIf(missing('linux', 'compiler') !== '').each([
     ['work', '', /shop uses unknown asynchronous work \(grind\).*synchronous form/],
     ['socket', 'socket(2, 2, 0)', /shop uses an add-on .*socket.node calls socket/],
-  ])("an add-on's %s fails the test (needs cc)", async (name, work, message) => {
+  ])(titled("an add-on's %s fails the test", missing('linux', 'compiler')), async (name, work, message) => {
     const source = fileOf('add-on.c', ADD_ON.replace('WORK', work))
-    execFileSync('cc', ['-shared', '-fPIC', '-o', join(folder, `${name}.node`), source])
+    execFileSync(findProgram(['cc', 'gcc', 'clang'])!, [
+      '-shared',
+      '-fPIC',
+      '-o',
+      join(folder, `${name}.node`),
+      source,
+    ])
     const program = fileOf(`${name}.cjs`, `require('./${name}.node')`)
     await expect(simulate(OPTIONS, sim => sim.host('shop', program))).rejects.toThrow(message)
   })

@@ -42,7 +42,7 @@ const until = async (holds: () => boolean): Promise<void> => {
   while (!holds()) await new Promise(resolve => setTimeout(resolve, 5))
 }
 
-describe.skipIf(!linux)(linux ? 'lab/marks' : 'lab/marks [skipped: needs /proc]', () => {
+describe.skipIf(!linux)(titled('lab/marks', missing('linux')), () => {
   it('a process is known by its number and the time it started; another with that number is left alone', () => {
     const record = recordOf(sleeper('m'))!
     expect(isAlive(record)).toBe(true)

@@ -176,7 +176,7 @@ describe.skipIf(reason !== '')(titled('host/shim memory', reason), () => {
 
   // A time namespace whose uptime is a day more, as after a day of sleep.
   const asleep = ['--time', '--boottime', '86400', '--fork']
-  const cannot = spawnSync('unshare', [...asleep, 'true']).status === 0 ? '' : 'time namespaces'
+  const cannot = spawnSync('unshare', [...asleep, 'true']).status === 0 ? '' : 'no time namespaces'
   it.skipIf(cannot !== '')(titled('the clock has gone on while the machine slept', cannot), () => {
     const file = [...shimCandidates()].find(candidate => existsSync(candidate))
     const script = `console.log(require(${JSON.stringify(file)}).now())`

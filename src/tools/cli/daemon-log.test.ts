@@ -1,5 +1,5 @@
 /** A daemon's log and SIGHUP, with the compiled command. */
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,12 +9,10 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../test/support/until.ts'
 import { ControlClient } from '../../node/control/client.ts'
-import { titled } from '../../stack/host/testing/requirements.ts'
+import { missingProgram, titled } from '../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 const unbuilt = existsSync(MAIN) ? '' : 'dist is not built'
-const lacking = (program: string): string =>
-  spawnSync(program, ['--version']).status === 0 ? '' : `${program} is not installed`
 
 /** A service that prints at its start, and again on SIGUSR2: as many KiB as the file `size` says. */
 const TALKER = `
@@ -98,7 +96,7 @@ describe.skipIf(unbuilt !== '')(titled('the log of a daemon', unbuilt), () => {
     expect(await stop()).toBe(0)
   })
 
-  const noLimit = lacking('prlimit')
+  const noLimit = missingProgram('prlimit')
   it.skipIf(noLimit !== '')(
     titled('completes a cut line when there is room, and reports the loss', noLimit),
     async () => {
@@ -138,7 +136,7 @@ describe.skipIf(unbuilt !== '')(titled('the log of a daemon', unbuilt), () => {
       expect(parsed(stderr())).toContainEqual(expect.objectContaining(line))
   })
 
-  const noScript = lacking('script')
+  const noScript = missingProgram('script')
   it.skipIf(noScript !== '')(
     titled('SIGHUP ends a node that has a terminal, gracefully', noScript),
     async () => {

@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { titled } from '../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 const compiled = existsSync(MAIN)
-const why = compiled ? '' : ' (skipped: dist is not built)'
+const why = compiled ? '' : 'dist is not built'
 
 let directory: string
 let env: NodeJS.ProcessEnv
@@ -45,7 +46,7 @@ async function startNode(): Promise<{ child: ChildProcess; ready: string; ended:
   return { child, ready, ended }
 }
 
-describe.skipIf(!compiled)(`cli as a process${why}`, () => {
+describe.skipIf(!compiled)(titled('cli as a process', why), () => {
   it.each([
     [['--version'], 0],
     [[], 2],

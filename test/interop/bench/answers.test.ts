@@ -9,7 +9,7 @@ import { serveCalls } from '../../../src/tools/bench/http/calls.ts'
 
 const CLIENT = fileURLToPath(new URL('answers-client.mjs', import.meta.url))
 const isCompiled = existsSync(new URL('../../../dist/bench/calls.js', import.meta.url))
-const reason = missing('shim', 'namespaces', 'tun') || (isCompiled ? '' : 'not compiled (scripts/setup)')
+const reason = missing('shim', 'namespaces', 'tun') || (isCompiled ? '' : 'dist is not built')
 const CALLS = 200
 /** Allowance for opening and closing, and for acknowledgments whose delay runs out on a busy machine. */
 const SPARE = 150

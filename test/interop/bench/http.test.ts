@@ -11,7 +11,7 @@ const COMPILED = fileURLToPath(new URL('../../../dist/bench/end.js', import.meta
 const lacking = [
   missing('shim', 'namespaces', 'tun'),
   findProgram(['wrk']) === null ? 'no wrk' : '',
-  existsSync(COMPILED) ? '' : 'not compiled (scripts/setup)',
+  existsSync(COMPILED) ? '' : 'dist is not built',
 ]
 const reason = lacking.filter(text => text !== '').join(', ')
 

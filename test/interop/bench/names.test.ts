@@ -11,7 +11,7 @@ const COMPILED = fileURLToPath(new URL('../../../dist/bench/names-end.js', impor
 const lacking = [
   missing('shim', 'namespaces', 'tun'),
   ...['dnsperf', 'dnsmasq'].map(name => (findProgram([name]) === null ? `no ${name}` : '')),
-  existsSync(COMPILED) ? '' : 'not compiled (scripts/setup)',
+  existsSync(COMPILED) ? '' : 'dist is not built',
 ]
 const reason = lacking.filter(text => text !== '').join(', ')
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { run } from '../../../src/tools/bench/processors/processors.ts'
 
-const reason = availableParallelism() < 2 ? 'one processor' : missing('shim', 'namespaces', 'tun')
+const reason = availableParallelism() < 2 ? 'one core' : missing('shim', 'namespaces', 'tun')
 
 describe.skipIf(reason !== '')(titled('bench processors in namespaces', reason), () => {
   it('measures one and two processors, of a node and of node:cluster', async () => {

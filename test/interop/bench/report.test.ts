@@ -75,9 +75,7 @@ const RESULTS: readonly (readonly [string, CopiesResult])[] = [
 ]
 
 const title =
-  CHROMIUM === null
-    ? 'bench report in a browser (skipped: there is no chromium here)'
-    : 'bench report in a browser'
+  CHROMIUM === null ? 'bench report in a browser [skipped: no Chromium]' : 'bench report in a browser'
 
 describe.skipIf(CHROMIUM === null)(title, () => {
   let browser: Browser

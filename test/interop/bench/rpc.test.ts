@@ -11,7 +11,7 @@ const COMPILED = fileURLToPath(new URL('../../../dist/bench/rpc-end.js', import.
 const lacking = [
   missing('shim', 'namespaces', 'tun'),
   findProgram(['cc', 'gcc', 'clang']) === null ? 'no C compiler' : '',
-  existsSync(COMPILED) ? '' : 'not compiled (scripts/setup)',
+  existsSync(COMPILED) ? '' : 'dist is not built',
 ]
 const reason = lacking.filter(text => text !== '').join(', ')
 const hasTirpc = existsSync('/usr/include/tirpc/rpc/rpc.h')

@@ -11,7 +11,7 @@ const COMPILED = fileURLToPath(new URL('../../../dist/bench/store-end.js', impor
 const lacking = [
   missing('shim', 'namespaces', 'tun'),
   findProgram(['cc', 'gcc', 'clang']) === null ? 'no C compiler' : '',
-  existsSync(COMPILED) ? '' : 'not compiled (scripts/setup)',
+  existsSync(COMPILED) ? '' : 'dist is not built',
 ]
 const reason = lacking.filter(text => text !== '').join(', ')
 const hasSqlite = existsSync('/usr/include/sqlite3.h')

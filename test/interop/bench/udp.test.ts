@@ -17,7 +17,7 @@ const lacking = [
   missing('shim', 'namespaces', 'tun'),
   findProgram(['ping']) === null ? 'no ping' : '',
   findProgram(['cc', 'gcc', 'clang']) === null ? 'no C compiler' : '',
-  existsSync(COMPILED) ? '' : 'not compiled (scripts/setup)',
+  existsSync(COMPILED) ? '' : 'dist is not built',
 ]
 const reason = lacking.filter(text => text !== '').join(', ')
 

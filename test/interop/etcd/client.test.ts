@@ -1,5 +1,6 @@
 /** Our client of a cluster of etcd, when answers get lost and members are silent. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { RpcError } from '../../../src/distributed/rpc/outcome.ts'
 import { connectEtcd, EtcdApi } from '../../../src/distributed/service/etcd-client/connect.ts'
 import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
 import {
@@ -12,8 +13,14 @@ import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { freePort } from '../../support/free-port.ts'
+import { until } from '../../support/until.ts'
 
 const reason = findProgram(['etcd']) === null ? 'no etcd' : ''
+
+function falseIfUnanswered(error: unknown): false {
+  if (error instanceof RpcError && error.outcome !== 'answered') return false
+  throw error
+}
 
 describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
   const host = kernelHost({})
@@ -80,8 +87,9 @@ describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
     const nobody = `etcd://127.0.0.1:${await freePort()}`
     await expect(connectEtcd(host, nobody, { timeoutMs: 200 })).rejects.toMatchObject({ outcome: 'refused' })
     await expect(connectEtcd(host, 'etcd://somewhere')).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
-    const client = await connectEtcd(host, etcd.url, { timeoutMs: 500 })
-    await client.put('d', '')
+    // The short limit is for the call that must fail. On a busy machine, the first call may exceed it too.
+    const { client } = new EtcdApi(host, etcd.url, 500)
+    await until(() => client.put('d', '').then(() => true, falseIfUnanswered), 'a connection to etcd')
     await etcd.pause()
     const lost = client.put('d', '').then(
       () => null,

@@ -10,7 +10,7 @@ import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openBackup } from '../../../src/distributed/plugins/store/backup/backup.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
-import { HANG_MS } from '../../support/until.ts'
+import { eventually } from '../../support/eventually.ts'
 import { programPath } from '../tcp/site.ts'
 import { Loopback } from './loopback.ts'
 
@@ -63,7 +63,7 @@ describe.skipIf(reason !== '')(titled('interop/etcd/clients', reason), () => {
     expect(await election.leader()).toBe('me')
     await campaign.resign()
     await lease.revoke()
-    await expect.poll(() => seen, { timeout: HANG_MS }).toEqual(['e/2=two', 'e/3=three', 'e/2 gone'])
+    await eventually(() => seen).toEqual(['e/2=two', 'e/3=three', 'e/2 gone'])
     await watcher.cancel()
     client.close()
   })

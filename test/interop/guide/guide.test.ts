@@ -16,7 +16,7 @@ const inUse = spawnSync('ip', ['netns', 'list'], { encoding: 'utf8' }).stdout?.i
 const reason = [
   missing('shim', 'namespaces', 'tun', 'ip'),
   existsSync(MAIN) ? '' : 'dist is not built',
-  spawnSync('ping', ['-V']).error === undefined ? '' : 'no ping(8)',
+  spawnSync('ping', ['-V']).error === undefined ? '' : 'no ping',
   inUse ? 'a lab named modules is up' : '',
 ]
   .filter(text => text !== '')

@@ -2,13 +2,14 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { testPage } from './shell.ts'
 
-const lacking = (program: string): string =>
-  spawnSync(program, ['--version']).status === 0 ? '' : `${program} is not installed`
-
-const [noCurl, noPromtool, noSystemd] = [lacking('curl'), lacking('promtool'), lacking('systemd-analyze')]
+const [noCurl, noPromtool, noSystemd] = [
+  missingProgram('curl'),
+  missingProgram('promtool'),
+  missingProgram('systemd-analyze'),
+]
 
 const example = (name: string): string =>
   fileURLToPath(new URL(`../../../docs/examples/nodes/${name}`, import.meta.url))

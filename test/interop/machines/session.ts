@@ -4,6 +4,7 @@ import { dirname } from 'node:path'
 import { expect } from 'vitest'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
+import { eventually } from '../../support/eventually.ts'
 import {
   ACCOUNTS,
   type ShellResult,
@@ -14,7 +15,7 @@ import {
 import { inventoryOf } from '../../support/machines/leftovers.ts'
 import { startSlurm, withoutSlurm } from '../../support/machines/slurm.ts'
 import { startSshd, withoutSshd } from '../../support/machines/sshd.ts'
-import { HANG_MS, until } from '../../support/until.ts'
+import { until } from '../../support/until.ts'
 import { MAIN } from '../guide/shell.ts'
 
 const ENGINES = {
@@ -28,7 +29,7 @@ export const withoutEngine = (engine: TestEngine): string =>
   ENGINES[engine].without() ||
   withoutCluster('nc', 'socat', 'tcpdump', 'nft', 'ping') ||
   missing('shim') ||
-  (existsSync(MAIN) ? '' : 'not built')
+  (existsSync(MAIN) ? '' : 'dist is not built')
 
 interface PingRow {
   readonly from: string
@@ -120,7 +121,7 @@ export class HeadSession {
 
   /** Waits until only `allowed` is left, on the machines and in Slurm's queue. */
   async untilClean(allowed: readonly string[] = []): Promise<void> {
-    await expect.poll(() => this.leftovers(), { timeout: HANG_MS, interval: 250 }).toEqual(allowed)
+    await eventually(() => this.leftovers()).toEqual(allowed)
     if (this.engine !== 'slurm') return
     await until(
       async () => (await this.sh('squeue --noheader --states=pending,running')) === '',

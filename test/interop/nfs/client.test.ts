@@ -11,7 +11,7 @@ const reason = [
   lacking('ganesha.nfsd'),
   lacking('rpcbind'),
   lacking('rpcinfo'),
-  process.getuid?.() === 0 ? '' : 'needs root',
+  process.getuid?.() === 0 ? '' : 'not root',
 ]
   .filter(Boolean)
   .join(', ')

@@ -124,7 +124,7 @@ describe.skipIf(reason !== '')(titled('nfs on other file systems', reason), () =
   it.runIf(fs.existsSync(MAIN))(
     titled(
       'without root it says what differs, and all files are its own',
-      fs.existsSync(MAIN) ? '' : 'not built',
+      fs.existsSync(MAIN) ? '' : 'dist is not built',
     ),
     async () => {
       fs.chownSync(site.directory, 1_001, 1_001)

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { analyze } from '../../../src/distributed/rpc/idl/analyze.ts'
 import { generate } from '../../../src/distributed/rpc/idl/generate.ts'
+import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import {
   FLAG_INBOUND,
   interfaceBlock,
@@ -14,7 +15,7 @@ import {
 } from '../../../src/stack/module/capture/pcapng.ts'
 
 const found = spawnSync('tshark', ['--version']).status === 0
-const why = found ? '' : ' (skipped: tshark is not installed)'
+const why = found ? '' : 'no tshark'
 
 const TEXT = `
 enum color { RED = 2, BLUE = 5 };
@@ -91,7 +92,7 @@ function capture(packets: readonly Uint8Array[]): Uint8Array {
   return bytes.slice(0, size)
 }
 
-describe(`interop/rpc: the dissector in tshark${why}`, () => {
+describe(titled('interop/rpc: the dissector in tshark', why), () => {
   let directory: string
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-dissector-'))

@@ -8,9 +8,9 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../../src/node/config/config.ts'
 import { Node } from '../../../src/node/node.ts'
-import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../../support/cli/run-line.ts'
-import { KERNEL_ROOT, MACHINE_MS, noIpxe, noMachine, noProgram } from '../../support/machine.ts'
+import { KERNEL_ROOT, MACHINE_MS, noIpxe, noMachine } from '../../support/machine.ts'
 import { until } from '../../support/until.ts'
 import { GuideShell, readerEnvironment } from '../guide/shell.ts'
 
@@ -116,7 +116,7 @@ it.skipIf(noDevices !== '')(
   },
 )
 
-const noDnsmasq = noIpxe() || noProgram('dnsmasq') || noProgram('radvd')
+const noDnsmasq = noIpxe() || missingProgram('dnsmasq') || missingProgram('radvd')
 
 for (const role of ['server', 'proxy'])
   it.skipIf(noDnsmasq !== '')(
@@ -146,7 +146,7 @@ for (const role of ['server', 'proxy'])
     },
   )
 
-const reason = noMachine() || noDnsmasq || noProgram('mkfs.ext4')
+const reason = noMachine() || noDnsmasq || missingProgram('mkfs.ext4')
 
 it.skipIf(reason !== '')(
   titled('a machine boots beside dnsmasq, and after a power cut from its disk, without any server', reason),

@@ -40,7 +40,7 @@ function counted(): string[] {
 }
 
 describe.skipIf(!existsSync(MAIN))(
-  titled('a word count on other engines', !existsSync(MAIN) ? 'not built' : ''),
+  titled('a word count on other engines', !existsSync(MAIN) ? 'dist is not built' : ''),
   () => {
     const folder = mkdtempSync(join(tmpdir(), 'putnext-engines-'))
     const env = readerEnvironment(folder)

@@ -11,7 +11,7 @@ import type { NodeConfigInput } from '../../../src/node/config/schema.ts'
 import { findTexts } from '../../../src/node/dns/queries.ts'
 import { machineSockets } from '../../../src/node/network/machine-sockets.ts'
 import { Node } from '../../../src/node/node.ts'
-import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../../support/free-port.ts'
 import { TestAuthority } from '../../support/trust.ts'
 import { until } from '../../support/until.ts'
@@ -19,8 +19,7 @@ import { until } from '../../support/until.ts'
 const absent = ['certbot', 'curl', 'openssl', 'dnsmasq'].find(
   tool => spawnSync('sh', ['-c', `command -v ${tool}`]).status !== 0,
 )
-const lacks =
-  absent !== undefined ? `${absent} is not installed` : process.geteuid?.() === 0 ? '' : 'port 53 needs root'
+const lacks = absent !== undefined ? `no ${absent}` : missing('root')
 const NAME_SERVER = '127.0.0.153'
 
 describe.skipIf(lacks !== '')(titled('services.authority', lacks), () => {

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   AcmeClient,
   type AcmeClientAccount,
@@ -15,13 +15,13 @@ import { newKey } from '../../../src/distributed/trust/certificates/keys.ts'
 import { makeRequest } from '../../../src/distributed/trust/certificates/request.ts'
 import { machineSockets } from '../../../src/node/network/machine-sockets.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { untilPasses } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { TestAuthority } from '../../support/trust.ts'
 
 const lacks = spawnSync('sh', ['-c', 'command -v pebble']).status === 0 ? '' : 'pebble is not installed'
 const SECRET = randomBytes(32)
 const NAMES = ['n1.lab.test', '10.77.1.2']
-const PATIENTLY = { timeout: 60_000, interval: 20 }
 
 describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () => {
   let directory: string
@@ -57,7 +57,7 @@ describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () =
       new URL(`https://${listenAddress}`),
       anonymousTrust(host, ca.credentials(null)),
     )
-    await vi.waitFor(() => client.get('/dir'), PATIENTLY)
+    await untilPasses(() => client.get('/dir'))
   })
 
   afterAll(async () => {
@@ -75,7 +75,7 @@ describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () =
     await expect(client.finalize(account, order, request)).rejects.toThrow(/not ready/)
 
     for (const url of order.authorizations) await account.post((await read(url)).challenges[0].url, {})
-    await vi.waitFor(async () => expect((await read(order.url)).status).toBe('ready'), PATIENTLY)
+    await untilPasses(async () => expect((await read(order.url)).status).toBe('ready'))
     const [own, issuer] = await client.finalize(account, order, request)
     expect(own!.publicKey.equals(createPublicKey(key))).toBe(true)
     expect([...own!.dnsNames, ...own!.addresses]).toEqual(NAMES)

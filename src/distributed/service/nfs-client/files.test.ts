@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Served } from '../../../../test/support/nfs/served.ts'
-import { HANG_MS } from '../../../../test/support/until.ts'
+import { until } from '../../../../test/support/until.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Files } from './index.ts'
 
@@ -203,13 +203,11 @@ describe('nfs-client/files', () => {
       readdirSync(served.directory).filter(name => /^\.putnext-[0-9a-f]{16}$/.test(name))
     expect(drafts().length).toBe(1)
     await served.serve()
-    await vi.waitUntil(
-      () =>
-        files.write('b', 'x').then(
-          () => true,
-          () => false,
-        ),
-      HANG_MS,
+    await until(() =>
+      files.write('b', 'x').then(
+        () => true,
+        () => false,
+      ),
     )
     expect(drafts()).toEqual([])
   })

@@ -11,9 +11,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type FileClient, FileSite, NOTHING_SET } from '../../../../test/support/nfs/file-site.ts'
-import { HANG_MS } from '../../../../test/support/until.ts'
+import { until } from '../../../../test/support/until.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
 import { Createmode3, type NfsFh3, Nfsstat3 as S, StableHow } from './protocol/nfs3-types.ts'
@@ -286,14 +286,14 @@ describe('nfs/server: files', () => {
 
   it('a removed export is stale', async () => {
     // The server may be writing there who has called: then the directory is not empty after all, and all of it is removed again.
-    await vi.waitUntil(() => {
+    await until(() => {
       try {
         rmSync(site.directory, { recursive: true, force: true })
         return true
       } catch {
         return false
       }
-    }, HANG_MS)
+    })
     expect((await client.nfs.getattr({ object: root })).status).toBe(S.NFS3ERR_STALE)
     expect((await client.mount.mnt('/data')).fhsStatus).not.toBe(S.NFS3_OK)
     mkdirSync(site.directory)

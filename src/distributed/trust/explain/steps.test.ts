@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import zlib from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { TestAuthority } from '../../../../test/support/trust.ts'
+import { NEWER_NODE } from '../../../stack/host/testing/requirements.ts'
 import { tlsMessages } from './records.ts'
 import { handshakeStory } from './steps.ts'
 
@@ -48,7 +49,7 @@ describe('a compressed certificate', () => {
   ]
 
   it.for(algorithms)('is read with %s', ([name, id, compress], { skip }) => {
-    if (compress === undefined) return skip(`this Node has no ${name}`)
+    if (compress === undefined) return skip(NEWER_NODE)
     const { steps, chains } = compressed(id, compress(CERTIFICATE))
     expect(chains.server.map(({ der }) => Buffer.from(der))).toEqual([raw])
     expect(steps[1]).toMatchObject({

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
+import { titled } from '../../../stack/host/testing/requirements.ts'
 import { mountPackage } from './memory-import.ts'
 
 const NODES = [
@@ -26,9 +27,9 @@ const each = (value: unknown): object => Object.fromEntries(WAYS.map(way => [way
 describe('trust/signatures: imports', () => {
   for (const [name, node] of NODES) {
     const isThere = existsSync(node) && existsSync(`${PACKAGE_ROOT}dist/trust/signatures/hooks.js`)
-    const why = isThere ? '' : ' (skipped: it is not installed, or dist is not built)'
+    const why = isThere ? '' : 'no pinned Node'
     it.skipIf(!isThere)(
-      `${name} runs the verified bytes although the files change, and no others${why}`,
+      titled(`${name} runs the verified bytes although the files change, and no others`, why),
       () => {
         const folder = mkdtempSync(join(tmpdir(), 'putnext-signed-'))
         onTestFinished(() => rmSync(folder, { recursive: true }))

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { kernelNetwork } from '../../../../test/support/iperf/kernel-network.ts'
 import { until } from '../../../../test/support/until.ts'
+import { titled } from '../../../stack/host/testing/requirements.ts'
 import { type ClientOptions, runClient } from './client.ts'
 import type { EndLine, IntervalLine, IperfLine } from './lines.ts'
 import { readParameters, type TestParameters, wireParameters } from './parameters.ts'
@@ -219,7 +220,7 @@ describe('service/iperf: peers that misbehave', () => {
 
 const hasIperf = spawnSync('iperf3', ['--version']).error === undefined
 
-describe.skipIf(!hasIperf)(`service/iperf: the real iperf3${hasIperf ? '' : ' (skipped: no iperf3)'}`, () => {
+describe.skipIf(!hasIperf)(titled('service/iperf: the real iperf3', hasIperf ? '' : 'no iperf3'), () => {
   it.each([[], ['-R'], ['--bidir', '-P', '2']])('its client with our server: %j', async (...options) => {
     const child = spawn('iperf3', [
       '-c',

@@ -50,7 +50,7 @@ describe('wireguard/carrier', () => {
   it.for(WAYS.flatMap(from => WAYS.map(to => [from, to] as const)))(
     'trains of the %s way arrive at the %s way as their datagrams',
     async ([from, to], { skip }) => {
-      skip([from, to].includes('native') && !hasNativeWay(shim), 'the shim has no cipher')
+      skip([from, to].includes('native') && !hasNativeWay(shim), 'the native addon has no cipher')
       const errors: string[] = []
       const [sender, receiver] = [listen(from, code => errors.push(code)), listen(to)]
       const far = outerEndpoint('127.0.0.1', receiver.port)
@@ -71,7 +71,7 @@ describe('wireguard/carrier', () => {
   it.skipIf(!hasNativeWay(shim))(
     titled(
       'the native way resumes a train in the middle after a full socket',
-      !hasNativeWay(shim) ? 'the shim has no cipher' : '',
+      !hasNativeWay(shim) ? 'the native addon has no cipher' : '',
     ),
     async () => {
       const real = shim!
@@ -106,7 +106,7 @@ describe('wireguard/carrier', () => {
   it.skipIf(!hasNativeWay(shim))(
     titled(
       "the shim's cipher agrees with Node's, and stays inside its memory",
-      !hasNativeWay(shim) ? 'the shim has no cipher' : '',
+      !hasNativeWay(shim) ? 'the native addon has no cipher' : '',
     ),
     () => {
       const key = BYTES.slice(0, 32)

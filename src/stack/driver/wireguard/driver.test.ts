@@ -42,7 +42,7 @@ const flipped = (datagram: OuterDatagram, at: number): OuterDatagram => ({
 describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) => {
   let net: TunnelNetwork
   beforeEach(({ skip }) => {
-    if (cipher === null) return skip('the shim has no cipher')
+    if (cipher === null) return skip('the native addon has no cipher')
     net = new TunnelNetwork(cipher)
     return () => net.time.finish()
   })

@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { sumBytes } from '../../base/checksum.ts'
 import { milliseconds } from '../../base/time.ts'
 import { makeWire } from '../../driver/wire.ts'
+import { missingProgram, titled } from '../../host/testing/requirements.ts'
 import { freemsg, type Mblk, OFFLOAD_CSUM_NEEDED, Stream } from '../../streams/index.ts'
 import { chainOf, flat } from '../../streams/testing/messages.ts'
 import { numberedPacket } from '../../streams/testing/packets.ts'
@@ -286,11 +287,10 @@ describe('driver/capture', () => {
   })
 })
 
-const tool = (name: string): boolean => spawnSync(name, ['--version']).status === 0
-const withTools = tool('tshark') && tool('capinfos')
+const reason = missingProgram('tshark', 'capinfos')
 
-describe(`driver/capture against tshark and capinfos${withTools ? '' : ' (skipped: they are not installed)'}`, () => {
-  it.skipIf(!withTools)('they read the file as what was sent, without complaint', () => {
+describe(titled('driver/capture against tshark and capinfos', reason), () => {
+  it.skipIf(reason !== '')('they read the file as what was sent, without complaint', () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-capture-'))
     try {
       const file = join(directory, 'b.pcapng')

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 // A module of a user's own imports the package as it is installed, so these tests need the compiled one.
 const MAIN = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url))
 const compiled = existsSync(MAIN)
-const why = compiled ? '' : ' (skipped: dist is not built)'
+const why = compiled ? '' : ' [skipped: dist is not built]'
 
 let directory: string
 

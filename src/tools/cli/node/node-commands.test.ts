@@ -9,6 +9,7 @@ import { tryShim } from '../../../stack/host/shim.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import './node-run.ts'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
+import { titled } from '../../../stack/host/testing/requirements.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 
@@ -63,14 +64,17 @@ describe('cli/node run', () => {
     expect(said.stderr).toContain('n1 ended: the arena is whole')
   })
 
-  const absent = tryShim() === null ? ' (skipped: no native shim)' : ''
-  it.skipIf(absent !== '')(`tells where the IPC port is, once programs may come${absent}`, async () => {
-    const path = join(directory, 'n1.ipc')
-    const node = await start(`node run ${file} --ipc ${path}`)
-    node.stop.abort()
-    const { stderr } = await node.ended
-    expect(stderr).toContain(`ready: n1, control port ${join(directory, 'n1.sock')}, IPC port ${path}`)
-  })
+  const absent = tryShim() === null ? 'no native addon' : ''
+  it.skipIf(absent !== '')(
+    titled('tells where the IPC port is, once programs may come', absent),
+    async () => {
+      const path = join(directory, 'n1.ipc')
+      const node = await start(`node run ${file} --ipc ${path}`)
+      node.stop.abort()
+      const { stderr } = await node.ended
+      expect(stderr).toContain(`ready: n1, control port ${join(directory, 'n1.sock')}, IPC port ${path}`)
+    },
+  )
 
   it('--json: events as lines on stderr, one document on stdout', async () => {
     const node = await start(`node run ${file} --json`)

@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { titled } from '../../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url))
 const compiled = existsSync(MAIN)
-const why = compiled ? '' : ' (skipped: dist is not built)'
+const why = compiled ? '' : 'dist is not built'
 
 /** What the module does as it is opened. */
 const OPEN = {
@@ -67,7 +68,7 @@ function start(...words: string[]): {
   return { told, end }
 }
 
-describe.skipIf(!compiled)(`cli: a module fails outside its procedures${why}`, () => {
+describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', why), () => {
   it.each(Object.entries(OPEN))('%s: the module is taken off, and the node goes on', async (_what, open) => {
     writeModule(open)
     const file = join(directory, 'n1.yaml')

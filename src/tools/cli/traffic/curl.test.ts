@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { ControlPort, checkNodeConfig, Node } from '../../../entry/node.ts'
-import { findProgram } from '../../../stack/host/privilege.ts'
+import { missingProgram, titled } from '../../../stack/host/testing/requirements.ts'
 import { createServer } from '../../../stack/socket/net/net.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-curl-'))
@@ -64,7 +64,7 @@ async function ours(...given: string[]): Promise<string> {
 
 describe('cli/curl', () => {
   it
-    .skipIf(findProgram(['curl']) === null)
+    .skipIf(missingProgram('curl') !== '')
     .each(
       [
         ['-d', 'a=1', '-d', `@${FORM}`, '-d', '@-', 'a.test:PORT/'],
@@ -88,7 +88,7 @@ describe('cli/curl', () => {
           'a.test:PORT/307?http://b.test:PORT/',
         ],
       ].map(words => [words]),
-    )('sends what curl sends, case %#', async given => {
+    )(titled('sends what curl sends, case %#', missingProgram('curl')), async given => {
     const theirs = promisify(execFile)('curl', ['-q', '-sS', '--noproxy', '*', ...wordsOf(given)])
     theirs.child.stdin!.on('error', () => {}).end(STDIN)
     expect(JSON.parse(await ours(...given))).toEqual(JSON.parse((await theirs).stdout))

@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { untilPasses } from '../../../../test/support/eventually.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Wires } from '../../../node/links/wires.ts'
 import { Node } from '../../../node/node.ts'
@@ -54,10 +55,7 @@ it('shows a node to its own machine alone, and watches only once asked', async (
   expect(n1.runtime.watcher).toBeNull()
   expect(await (await fetch(`${url}/lab`)).json()).toMatchObject({ outline: { nodes: [{ name: 'n1' }] } })
   await n2.network.ping({ address: '10.0.0.1', sequence: 1, bytes: 56, timeoutMs: 60_000 })
-  await vi.waitFor(
-    async () => expect(await (await fetch(`${url}/rows`)).text()).toContain('from 10.0.0.2'),
-    60_000,
-  )
+  await untilPasses(async () => expect(await (await fetch(`${url}/rows`)).text()).toContain('from 10.0.0.2'))
   await expect(statusFrom(n2, port)).rejects.toMatchObject({ code: 'ECONNREFUSED' })
   expect((await fetch(`${url}/plumb`, { method: 'POST', body: PUSH })).status).toBe(403)
 })
@@ -84,7 +82,7 @@ it('goes on when a module throws while the plumbing is open, and shows that', as
   const ping = (timeoutMs: number) =>
     n2.network.ping({ address: '10.0.0.1', sequence: 1, bytes: 56, timeoutMs })
   await ping(1)
-  await vi.waitFor(async () => expect(await textOf('rows')).toContain('a slip'), 60_000)
+  await untilPasses(async () => expect(await textOf('rows')).toContain('a slip'))
   expect((await ping(60_000)).kind).toBe('reply')
   expect(JSON.parse(await textOf('plumbing?q={"node":"n1"}')).now.streams).not.toContainEqual(
     expect.objectContaining({
@@ -129,11 +127,11 @@ it('shows the ticket of another page neither in its events nor in a capture', as
     captured += Buffer.from(chunk).toString('latin1')
     if (captured.includes('HttpOnly')) break
   }
-  const rows = await vi.waitFor(async () => {
+  const rows = await untilPasses(async () => {
     const text = await (await ask('rows', {})).text()
     expect(text).toContain('303 See Other')
     return text
-  }, 60_000)
+  })
   const ids = [...rows.matchAll(/"id":(\d+)/g)].map(([, id]) => Number(id))
   const details = await Promise.all(ids.map(async id => (await ask('why', { id })).text()))
   for (const text of [captured, rows + details.join()]) {

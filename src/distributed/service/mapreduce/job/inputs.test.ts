@@ -62,7 +62,7 @@ describe('the files of an input', () => {
   })
 })
 
-describe.skipIf(!isBuilt)(titled('jobs on threads', !isBuilt ? 'not built' : ''), () => {
+describe.skipIf(!isBuilt)(titled('jobs on threads', !isBuilt ? 'dist is not built' : ''), () => {
   it('UTF-16 in either byte order is read once, though each file is cut in two', async () => {
     const bytes = Buffer.from('\ufeffMüller\t1\r\n😀\t2\r\nMüller\t4', 'utf16le')
     const inputs = [write('le.txt', bytes), write('be.txt', Buffer.from(bytes).swap16())]

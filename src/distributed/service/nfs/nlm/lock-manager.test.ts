@@ -1,6 +1,7 @@
 import { closeSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { eventually } from '../../../../../test/support/eventually.ts'
 import { type FileClient, FileSite } from '../../../../../test/support/nfs/file-site.ts'
 import { PathCalls } from '../../../../../test/support/nfs/path-calls.ts'
 import { TestAuthority } from '../../../../../test/support/trust.ts'
@@ -181,7 +182,7 @@ describe('nlm/lock-manager', () => {
       S.GRANTED,
     ])
     server.locks.recover(0)
-    await expect.poll(() => lock(range(2)), { timeout: 100_000 }).toBe(S.DENIED)
+    await eventually(() => lock(range(2))).toBe(S.DENIED)
     expect(await lock(range(3), { reclaim: true })).toBe(S.DENIED_GRACE_PERIOD)
   })
 

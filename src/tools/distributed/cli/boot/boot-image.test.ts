@@ -65,7 +65,7 @@ it.each([
   expect([code, existsSync(join(root, 'image'))]).toEqual([1, false])
 })
 
-const reason = findProgram(['cpio']) === null ? 'there is no cpio' : ''
+const reason = findProgram(['cpio']) === null ? 'no cpio' : ''
 it.skipIf(reason !== '')(titled('GNU cpio unpacks the archive', reason), () => {
   const texts = ['', 'a', 'ab', 'abc', 'abcd']
   const files: ImageFiles = new Map(texts.map(text => [`/out/deep/ä${text}`, { text }]))

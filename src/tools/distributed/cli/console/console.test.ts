@@ -87,7 +87,7 @@ it('without trust, a console needs a list of addresses', () => {
 })
 
 describe.skipIf(tryShim()?.terminalRaw === undefined)(
-  titled('with the native shim', tryShim()?.terminalRaw === undefined ? 'no native shim' : ''),
+  titled('with the native shim', tryShim()?.terminalRaw === undefined ? 'no native addon' : ''),
   () => {
     const CRASHED = '20200101T000000.000Z-000000-shell.cast'
     const stops: (() => Promise<Said>)[] = []

@@ -14,7 +14,7 @@ import { partFile } from '../../course/parts.ts'
 
 // A student's code runs in a process of the compiled package.
 const compiled = existsSync(new URL('../../../../../dist/course/check-process.js', import.meta.url))
-const why = compiled ? '' : ' (skipped: dist is not built)'
+const why = compiled ? '' : 'dist is not built'
 
 const SOLUTION = readFileSync(partFile('copies', 'solution.mjs'), 'utf8')
 
@@ -40,7 +40,7 @@ function check(text: string | Buffer, timeout = '10m'): Promise<Said> {
 const state = async (): Promise<string> =>
   JSON.parse((await course('list --json')).stdout).result.parts[2].state
 
-describe.skipIf(!compiled)(`cli/course${why}`, () => {
+describe.skipIf(!compiled)(titled('cli/course', why), () => {
   it("follows an exercise from its start to its pass, and never overwrites the student's work", async () => {
     expect(await state()).toBe('not begun')
     expect((await course('start 3 --no-view')).stdout).toContain(

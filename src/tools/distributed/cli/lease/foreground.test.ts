@@ -122,10 +122,7 @@ describe.skipIf(reason !== '')(titled('programs in the foreground', reason), () 
   })
 
   it.skipIf(findProgram(['script']) === null)(
-    titled(
-      'the program of lease run has the terminal',
-      findProgram(['script']) === null ? 'no script(1)' : '',
-    ),
+    titled('the program of lease run has the terminal', findProgram(['script']) === null ? 'no script' : ''),
     async () => {
       const line = `'${process.execPath}' '${MAIN}' lease run n1 tty -- sh -c 'read word </dev/tty; echo "<$word>"'`
       const { child, code } = start('script', '-qec', line, '/dev/null')

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
+import { untilPasses } from '../../../../../test/support/eventually.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { titled } from '../../../../stack/host/testing/requirements.ts'
@@ -19,9 +20,12 @@ describe.skipIf(reason !== '')(titled('a store that loses its leader at once', r
     node.run(`mapreduce n1 --map cat --input ${file('input')} --output ${file(output)}`)
 
   async function jobsFor(output: string): Promise<string[]> {
-    const jobs: { id: string; output: string }[] = JSON.parse(
-      (await node.run('job list n1 --json')).stdout,
-    ).result
+    // The command gives the store only three seconds, which a busy machine may exceed.
+    const jobs: { id: string; output: string }[] = await untilPasses(async () => {
+      const { code, stdout, stderr } = await node.run('job list n1 --json')
+      expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+      return JSON.parse(stdout).result
+    })
     return jobs.filter(job => job.output === file(output)).map(({ id }) => id)
   }
 
@@ -47,7 +51,8 @@ describe.skipIf(reason !== '')(titled('a store that loses its leader at once', r
   afterAll(() => node.end())
 
   it('"job wait" outlasts it', async () => {
-    await mapreduce('waited')
+    const { code, stderr } = await mapreduce('waited')
+    expect(code, stderr).toBe(0)
     const [id] = await jobsFor('waited')
     failCalls([leaderless])
     expect(await node.run(`job wait n1 ${id}`)).toMatchObject({

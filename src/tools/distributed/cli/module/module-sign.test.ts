@@ -14,7 +14,7 @@ import { Node } from '../../../../node/node.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
-const why = existsSync(MAIN) ? '' : ' (skipped: dist is not built)'
+const why = existsSync(MAIN) ? '' : ' [skipped: dist is not built]'
 const folder = mkdtempSync(join(tmpdir(), 'putnext-signed-'))
 const env = { PUTNEXT_STATE_DIR: folder, MINISIGN_CONFIG_DIR: folder }
 const at = (name: string): string => join(folder, name)
@@ -28,8 +28,7 @@ const tool = (line: string, input = '') => {
     .flatMap(word => (word === 'putnext' ? [process.execPath, MAIN] : word))
   return spawnSync(program!, words, { cwd: folder, input, encoding: 'utf8', env: { ...process.env, ...env } })
 }
-const lacks = (program: string): string =>
-  tool(`${program} -h`).error ? ` (skipped: ${program} is not installed)` : ''
+const lacks = (program: string): string => (tool(`${program} -h`).error ? ` [skipped: no ${program}]` : '')
 const moduleText = (comment: string): string =>
   `const side = { put() {} } // ${comment}
   export const sink = { name: 'sink', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: side, write: side }`

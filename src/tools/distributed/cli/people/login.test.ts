@@ -1,6 +1,6 @@
 /** A person logs in at a real node, and uses the ticket with our commands, curl and etcdctl. */
 import { execFile } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -15,7 +15,7 @@ import { toPem } from '../../../../distributed/trust/certificates/pem.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
 import { checkNodeConfig } from '../../../../node/config/config.ts'
 import { Node } from '../../../../node/node.ts'
-import { titled } from '../../../../stack/host/testing/requirements.ts'
+import { missingProgram, titled } from '../../../../stack/host/testing/requirements.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-login-'))
 const ca = new TestAuthority()
@@ -101,8 +101,7 @@ it("a person's commands refuse a store that has only a host's certificate", asyn
   expect(said.stderr).toContain("give the store a node's certificate")
 })
 
-const noClients =
-  existsSync('/usr/bin/etcdctl') && existsSync('/usr/bin/curl') ? '' : 'needs etcdctl and curl'
+const noClients = missingProgram('etcdctl', 'curl')
 
 it.skipIf(noClients !== '')(titled('the lines of whoami work in curl and etcdctl', noClients), async () => {
   const [curl, etcdctl] = (await as('bob', 'whoami')).stdout.trimEnd().split('\n').slice(-2) as [

@@ -12,9 +12,10 @@ import { formatPublicKey } from '../../../../distributed/trust/signatures/minisi
 import { formatSecretKey, newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
+import { titled } from '../../../../stack/host/testing/requirements.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
-const why = existsSync(MAIN) ? '' : ' (skipped: dist is not built)'
+const why = existsSync(MAIN) ? '' : 'dist is not built'
 const folder = mkdtempSync(join(tmpdir(), 'putnext-pack-'))
 const key = newSigningKey()
 
@@ -32,7 +33,7 @@ function tool(program: string, line: string, ...first: string[]) {
 
 /** The check imports in a thread, which needs the built program. */
 const pack = (line: string) => tool(process.execPath, `upgrade pack ${line} --key a.key`, MAIN)
-const lacksMinisign = tool('minisign', '-v').error ? ' (skipped: minisign is not installed)' : ''
+const lacksMinisign = tool('minisign', '-v').error ? 'no minisign' : ''
 
 async function read(name: string) {
   const archive = readFileSync(join(folder, name))
@@ -76,13 +77,13 @@ const FILES = [
   'web.mjs',
 ].sort()
 
-describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
+describe.skipIf(why !== '')(titled('upgrade pack', why), () => {
   it('packs the files of a service that run, with its dependencies', async () => {
     expect(pack('web')).toMatchObject({ status: 0, stdout: expect.stringContaining('check: loads') })
     expect(await read('me-web-1.0.0.tgz')).toMatchObject({ kind: 'service', name: '@me/web', files: FILES })
   })
 
-  it.skipIf(lacksMinisign !== '')(`writes a signature that minisign accepts${lacksMinisign}`, () => {
+  it.skipIf(lacksMinisign !== '')(titled('writes a signature that minisign accepts', lacksMinisign), () => {
     expect(pack('web/web.mjs --version 3').status).toBe(0)
     expect(tool('minisign', '-V -p a.pub -m web-3.tgz').status).toBe(0)
   })
@@ -164,7 +165,7 @@ describe('the files of a folder', () => {
 })
 
 it.skipIf(lacksMinisign !== '')(
-  `an archive of npm, signed by minisign, is a package${lacksMinisign}`,
+  titled('an archive of npm, signed by minisign, is a package', lacksMinisign),
   async () => {
     const long = `${'folder/'.repeat(20)}part.js`
     write({
