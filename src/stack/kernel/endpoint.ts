@@ -35,7 +35,7 @@ import { DatagramLine } from './datagram-line.ts'
 import { DatagramOutbox } from './datagram-outbox.ts'
 import { errnoOf, indicationOf, kernelError } from './errors.ts'
 import type { HostAddress } from './host-addresses.ts'
-import { hasIpv6Sockets, lookupLiteral } from './ipv6.ts'
+import { lookupLiteral } from './ipv6.ts'
 import { LocalLines } from './local-lines.ts'
 import { reusePortOption } from './reuse-port.ts'
 import type { KernelSockets } from './sockets.ts'
@@ -69,7 +69,7 @@ export class KernelEndpoint implements DatagramEnd {
   constructor(q: AnyQueue, sockets: KernelSockets, options: EndpointOptions) {
     this.q = q
     this.sockets = sockets
-    this.family = options.family ?? (options.ipv6Only === true || hasIpv6Sockets() ? 6 : 4)
+    this.family = options.family ?? 6
     this.peers = new AddressCache(this.family)
     this.settings = readUdpSettings(options, null)
     this.options = options
@@ -239,10 +239,8 @@ export class KernelEndpoint implements DatagramEnd {
    */
   bind(address: IpAddress | null, port: number, isCalled = false): void {
     if (this.local !== null) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
-    // An endpoint that was to cover both families has only IPv4 on a kernel without IPv6.
-    const isAny = address === null || (address.family === 6 && isUnspecified(address) && !this.options.family)
-    if (!isAny) this.checkFamily('bind', address)
-    const text = isAny ? (this.family === 4 ? '0.0.0.0' : '::') : this.textOf(address)
+    if (address !== null) this.checkFamily('bind', address)
+    const text = address === null ? (this.family === 4 ? '0.0.0.0' : '::') : this.textOf(address)
     for (let left = PORT_TRIES; ; left--) {
       try {
         this.bindLine(this.main, text, port)

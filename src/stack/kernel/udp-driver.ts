@@ -11,8 +11,9 @@ import { putnext } from '../streams/putnext.ts'
 import type { Queue } from '../streams/queue.ts'
 import { fields, integer } from '../transport/arguments.ts'
 import { splitAboveUdp } from '../transport/split-unitdata.ts'
-import { type EndpointSettings, readOpen, SETTINGS } from '../transport/udp-options.ts'
+import { type EndpointOptions, type EndpointSettings, readOpen, SETTINGS } from '../transport/udp-options.ts'
 import { KernelEndpoint } from './endpoint.ts'
+import { hasIpv6Sockets } from './ipv6.ts'
 import type { KernelSockets } from './sockets.ts'
 import { kernelAddress } from './tcp-options.ts'
 
@@ -36,8 +37,17 @@ export function udpDriver(sockets: KernelSockets): DriverInfo<KernelEndpoint> {
   }
 }
 
-function openEndpoint(sockets: KernelSockets, q: AnyQueue, options: unknown): KernelEndpoint {
+/** An endpoint that names no family covers both, or only IPv4 on a kernel without IPv6. */
+function readForThisKernel(options: unknown): EndpointOptions {
   const given = readOpen(options)
+  const hasFamily = (options as EndpointOptions | undefined)?.family !== undefined
+  if (hasFamily || given.ipv6Only === true || hasIpv6Sockets()) return given
+  const isAny = given.bind?.address === '::'
+  return { ...given, family: 4, ...(isAny && { bind: { ...given.bind, address: '0.0.0.0' } }) }
+}
+
+function openEndpoint(sockets: KernelSockets, q: AnyQueue, options: unknown): KernelEndpoint {
+  const given = readForThisKernel(options)
   const endpoint = new KernelEndpoint(q, sockets, given)
   try {
     if (given.bind !== undefined) bind(endpoint, given.bind)
