@@ -49,7 +49,7 @@ export function runsHere({ since = '0', before = Infinity }: Probe): boolean {
 }
 
 /** Matches the source of a probe that uses an IPv6 address or socket. */
-const USES_IPV6 = /'::|udp6|ipv6/i
+const USES_IPV6 = /['`]::|udp6|ipv6Only/
 const noIpv6 = missing('::1')
 
 /** @returns why the probe cannot run in this way, or on the kernel, on this machine; '' if it can */

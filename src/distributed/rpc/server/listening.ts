@@ -73,7 +73,8 @@ export async function openListening(
         const port = doors[0]?.at.port ?? options.port
         const channel = openUdp(host, { ...options, port })
         channels.push(channel)
-        const address = options.address ?? '::'
+        const hasOnlyIpv4 = channel.endpoint.names.local?.address === '0.0.0.0'
+        const address = hasOnlyIpv4 ? '0.0.0.0' : (options.address ?? '::')
         doors.push({ at: { transport: 'udp', address, port: channel.port || port }, close: () => {} })
       }
       for (const channel of channels) events.channel(channel)
