@@ -1,4 +1,4 @@
-/** What tests require of the machine. A test is skipped if a requirement is not met, with the reason in its name. */
+/** Requirements of tests on the machine. A test is skipped if one is not met, with the reason in its name. */
 
 import { createSocket } from 'node:dgram'
 import { readFileSync } from 'node:fs'

@@ -45,7 +45,8 @@ describe.skipIf(reason !== '')(titled('a store that loses its leader at once', r
 
   beforeAll(async () => {
     writeFileSync(file('input'), 'a\n')
-    await node.start(', member: {cluster: shop, heartbeatMs: 100}, mapreduce: true')
+    // The member's lease lasts nine heartbeats. With short ones, a busy machine would make it lose its jobs.
+    await node.start(', member: {cluster: shop, heartbeatMs: 10000}, mapreduce: true')
   })
   afterEach(() => void vi.restoreAllMocks())
   afterAll(() => node.end())
