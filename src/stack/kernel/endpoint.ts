@@ -35,6 +35,7 @@ import { DatagramLine } from './datagram-line.ts'
 import { DatagramOutbox } from './datagram-outbox.ts'
 import { errnoOf, indicationOf, kernelError } from './errors.ts'
 import type { HostAddress } from './host-addresses.ts'
+import { lookupLiteral } from './ipv6.ts'
 import { LocalLines } from './local-lines.ts'
 import { reusePortOption } from './reuse-port.ts'
 import type { KernelSockets } from './sockets.ts'
@@ -42,15 +43,6 @@ import { readUdpSettings } from './udp-options.ts'
 
 /** Attempts to bind a port chosen by the kernel. */
 const PORT_TRIES = 3
-
-/** A synchronous lookup that returns the address unchanged, so that binding completes before the call returns. */
-function lookup(
-  address: string,
-  family: number,
-  callback: (error: null, address: string, family: number) => void,
-): void {
-  callback(null, address, family)
-}
 
 export class KernelEndpoint implements DatagramEnd {
   readonly q: AnyQueue
@@ -94,7 +86,7 @@ export class KernelEndpoint implements DatagramEnd {
         reuseAddr,
         ...reusePortOption(options.reusePort),
         ipv6Only: options.ipv6Only === true,
-        lookup: lookup as never,
+        lookup: lookupLiteral as never,
       }),
     )
     const line = new DatagramLine(sockets, socket, local, mp => this.outbox.done(mp))

@@ -73,7 +73,8 @@ export async function openListening(
         const port = doors[0]?.at.port ?? options.port
         const channel = openUdp(host, { ...options, port })
         channels.push(channel)
-        const address = options.address ?? '::'
+        const hasOnlyIpv4 = channel.endpoint.names.local?.address === '0.0.0.0'
+        const address = hasOnlyIpv4 ? '0.0.0.0' : (options.address ?? '::')
         doors.push({ at: { transport: 'udp', address, port: channel.port || port }, close: () => {} })
       }
       for (const channel of channels) events.channel(channel)
@@ -112,9 +113,7 @@ async function openTcp(
 }
 
 function openUdp(host: SocketHost, { port, address }: RpcListenOptions): DatagramChannel {
-  const family = address === undefined || address.includes(':') ? 6 : 4
-  return new DatagramChannel(host, {
-    family,
-    bind: address === undefined || address === '::' ? { port } : { address, port },
-  })
+  // Without a family, the endpoint covers all that the host has.
+  if (address === undefined || address === '::') return new DatagramChannel(host, { bind: { port } })
+  return new DatagramChannel(host, { family: address.includes(':') ? 6 : 4, bind: { address, port } })
 }

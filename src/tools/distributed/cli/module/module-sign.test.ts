@@ -14,7 +14,7 @@ import { Node } from '../../../../node/node.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
-const why = existsSync(MAIN) ? '' : ' (skipped: dist is not built)'
+const why = existsSync(MAIN) ? '' : ' [skipped: dist is not built]'
 const folder = mkdtempSync(join(tmpdir(), 'putnext-signed-'))
 const env = { PUTNEXT_STATE_DIR: folder, MINISIGN_CONFIG_DIR: folder }
 const at = (name: string): string => join(folder, name)
@@ -23,11 +23,12 @@ const write = (name: string, text: string): void => writeFileSync(at(name), text
 const run = (line: string, options = {}) =>
   runLine({ commands: COMMANDS, groups: GROUPS }, line.replaceAll('@', `${folder}/`), { env, ...options })
 const tool = (line: string, input = '') => {
-  const [program, ...words] = line.split(' ')
+  const [program, ...words] = line
+    .split(' ')
+    .flatMap(word => (word === 'putnext' ? [process.execPath, MAIN] : word))
   return spawnSync(program!, words, { cwd: folder, input, encoding: 'utf8', env: { ...process.env, ...env } })
 }
-const lacks = (program: string): string =>
-  tool(`${program} -h`).error ? ` (skipped: ${program} is not installed)` : ''
+const lacks = (program: string): string => (tool(`${program} -h`).error ? ` [skipped: no ${program}]` : '')
 const moduleText = (comment: string): string =>
   `const side = { put() {} } // ${comment}
   export const sink = { name: 'sink', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: side, write: side }`
@@ -135,13 +136,11 @@ describe('cli/module: keys and signatures', () => {
 describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`, () => {
   it('sign: signs no module that breaks a rule, and lists the files that a service imports', async () => {
     write('broken.mjs', moduleText('loses every message'))
-    expect(tool(`${process.execPath} ${MAIN} module sign broken.mjs`).status).toBe(3)
+    expect(tool('putnext module sign broken.mjs').status).toBe(3)
     expect(existsSync(at('broken.mjs.minisig'))).toBe(false)
     write('part.cjs', 'exports.start = () => ({})')
     write('service.mjs', "export { start } from './part.cjs'")
-    expect(tool(`${process.execPath} ${MAIN} module sign service.mjs`).stdout).toContain(
-      'with 1 more file; check: loads',
-    )
+    expect(tool('putnext module sign service.mjs').stdout).toContain('with 1 more file; check: loads')
     expect(tool('sha256sum -c service.mjs.sha256').stdout).toBe('part.cjs: OK\n')
     write('part.cjs', 'exports.start = () => ({ })')
     expect((await run('module verify @service.mjs')).stderr).toMatch(

@@ -12,9 +12,10 @@ import { formatPublicKey } from '../../../../distributed/trust/signatures/minisi
 import { formatSecretKey, newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
+import { titled } from '../../../../stack/host/testing/requirements.ts'
 
 const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
-const why = existsSync(MAIN) ? '' : ' (skipped: dist is not built)'
+const why = existsSync(MAIN) ? '' : 'dist is not built'
 const folder = mkdtempSync(join(tmpdir(), 'putnext-pack-'))
 const key = newSigningKey()
 
@@ -25,13 +26,14 @@ function write(files: Record<string, string | object>): void {
   }
 }
 
-function tool(program: string, line: string) {
-  return spawnSync(program, line.split(' '), { cwd: folder, encoding: 'utf8' })
+/** @param first - arguments before those of `line`, which may contain spaces */
+function tool(program: string, line: string, ...first: string[]) {
+  return spawnSync(program, [...first, ...line.split(' ')], { cwd: folder, encoding: 'utf8' })
 }
 
 /** The check imports in a thread, which needs the built program. */
-const pack = (line: string) => tool(process.execPath, `${MAIN} upgrade pack ${line} --key a.key`)
-const lacksMinisign = tool('minisign', '-v').error ? ' (skipped: minisign is not installed)' : ''
+const pack = (line: string) => tool(process.execPath, `upgrade pack ${line} --key a.key`, MAIN)
+const lacksMinisign = tool('minisign', '-v').error ? 'no minisign' : ''
 
 async function read(name: string) {
   const archive = readFileSync(join(folder, name))
@@ -75,13 +77,13 @@ const FILES = [
   'web.mjs',
 ].sort()
 
-describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
+describe.skipIf(why !== '')(titled('upgrade pack', why), () => {
   it('packs the files of a service that run, with its dependencies', async () => {
     expect(pack('web')).toMatchObject({ status: 0, stdout: expect.stringContaining('check: loads') })
     expect(await read('me-web-1.0.0.tgz')).toMatchObject({ kind: 'service', name: '@me/web', files: FILES })
   })
 
-  it.skipIf(lacksMinisign !== '')(`writes a signature that minisign accepts${lacksMinisign}`, () => {
+  it.skipIf(lacksMinisign !== '')(titled('writes a signature that minisign accepts', lacksMinisign), () => {
     expect(pack('web/web.mjs --version 3').status).toBe(0)
     expect(tool('minisign', '-V -p a.pub -m web-3.tgz').status).toBe(0)
   })
@@ -92,7 +94,7 @@ describe.skipIf(why !== '')(`upgrade pack${why}`, () => {
   })
 
   it('packs a module only if it keeps the rules', async () => {
-    expect(tool(process.execPath, `${MAIN} module new hop`).status).toBe(0)
+    expect(tool(process.execPath, 'module new hop', MAIN).status).toBe(0)
     expect(pack('hop/hop.mjs --version 1').status).toBe(0)
     expect((await read('hop-1.tgz')).kind).toBe('module')
     const side = '{ put() {} }'
@@ -163,7 +165,7 @@ describe('the files of a folder', () => {
 })
 
 it.skipIf(lacksMinisign !== '')(
-  `an archive of npm, signed by minisign, is a package${lacksMinisign}`,
+  titled('an archive of npm, signed by minisign, is a package', lacksMinisign),
   async () => {
     const long = `${'folder/'.repeat(20)}part.js`
     write({
