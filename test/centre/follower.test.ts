@@ -1,5 +1,5 @@
 /** Managed nodes under a real centre, in virtual time. */
-import { randomBytes } from 'node:crypto'
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -22,6 +22,7 @@ import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { connectTrusted } from '../../src/stack/socket/trusted.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { CentreSite, type SiteOptions } from '../support/centre.ts'
+import { seededBytes } from '../support/seed.ts'
 
 let site: CentreSite
 const open = async (options?: SiteOptions) => {
@@ -204,7 +205,7 @@ it('goes on reporting and serving during a slow download, and then restarts with
   const centre = { trusted: [publicKeyWord(key)] }
   await open({ centre, own: () => ({ centre }) })
   await site.set('n1', { 'links.eth0.modules': [{ impair: { rate: '40kbit' } }] })
-  const files = { 'main.mjs': 'export default { start() {} }', ballast: randomBytes(200_000) }
+  const files = { 'main.mjs': 'export default { start() {} }', ballast: seededBytes(200_000) }
   const signed = await makePackage({ kind: 'service', name: 'big', version: '1.0.0', files }, key)
   await sendPackage((name, request) => site.command(name, request), signed, {})
   await site.command('config.set', { target: 'n1', values: [['services.own.big', 'package:big']] })

@@ -1,5 +1,5 @@
 /** docs/examples/modules/compress.ts on real connections, with zlib at the other end. */
-import { randomBytes } from 'node:crypto'
+
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { TcpConnection, TcpListener } from 'putnext'
 import { InetStack } from 'putnext/inet'
@@ -8,6 +8,7 @@ import { makeTestRuntime, moduleCompliance } from 'putnext/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { compliance, compress } from '../../docs/examples/modules/compress.ts'
 import numbered from '../../docs/examples/modules/templates/connection.ts'
+import { seededBytes } from '../support/seed.ts'
 
 const TEXT = Buffer.from(Array.from({ length: 20_000 }, (_, i) => `line ${i} of the text\n`).join(''))
 
@@ -73,7 +74,7 @@ describe('compress', () => {
   it('stops a writer whose peer does not read, and loses nothing when that writer closes', () => {
     const { near, far, write, read } = connect()
     far.stream.push(compress)
-    const noise = randomBytes(16 << 20)
+    const noise = seededBytes(16 << 20)
     const written = write(near, noise)
     expect(written).toBeLessThan(noise.length / 2)
     near.close()

@@ -8,6 +8,7 @@ import { queueCompliance, runFlows } from 'putnext/testing'
 import { afterAll, describe, expect, it } from 'vitest'
 import dctcp from '../../docs/examples/modules/dctcp.ts'
 import red from '../../docs/examples/modules/red.ts'
+import { seededRandom } from '../support/seed.ts'
 import '../../src/entry/with-plugins.ts'
 import { readLab } from '../../src/lab/file/lab-file.ts'
 import { checkOwnOptions } from '../../src/lab/inspect/own-options.ts'
@@ -143,7 +144,7 @@ describe('the rules', () => {
     const shared = new PacketFifo()
     expect(twins({ init: () => shared })).toThrow("another link's packet")
     const enqueue: typeof dropTail.enqueue = (queue, packet) =>
-      Math.random() < 0.5 ? queue.drop(packet) : queue.state.push(packet)
+      seededRandom() < 0.5 ? queue.drop(packet) : queue.state.push(packet)
     expect(twins({ enqueue })).toThrow('two equal links differ')
   })
 })

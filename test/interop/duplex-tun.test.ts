@@ -1,6 +1,5 @@
 /** The example of tuntap2 against the kernel. In place of that package it gets another Duplex on a real TUN device. */
 import { execFileSync, spawn } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,6 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { seededBytes } from '../support/seed.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const ECHO = `process.stdin.pipe(require('node:net').connect(7, '10.9.0.2')).pipe(process.stdout)`
@@ -41,7 +41,7 @@ describe.skipIf(reason !== '')(titled('docs/examples/programs/tuntap2.mjs', reas
       })
 
     expect(String(beside(['ping', '-c', '1', '-W', '100', '10.9.0.2']))).toContain('1 received')
-    const sent = randomBytes(3_000_000)
+    const sent = seededBytes(3_000_000)
     expect(beside([process.execPath, '-e', ECHO], sent).equals(sent)).toBe(true)
   })
 })

@@ -1,6 +1,5 @@
 /** WireGuard links against wireguard-go and wg(8), which run in another namespace at the end of a veth pair. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -27,6 +26,7 @@ import {
   privateKeyOf,
   publicKeyOf,
 } from '../support/driver/wireguard.ts'
+import { seededBytes } from '../support/seed.ts'
 import { until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide/shell.ts'
 
@@ -44,7 +44,7 @@ const AS_NOBODY = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear
 
 /** An initiation of random bytes with a right first MAC: it costs member `n` a key agreement. */
 function junkFor(n: number): Uint8Array {
-  const message = randomBytes(INITIATION_BYTES)
+  const message = seededBytes(INITIATION_BYTES)
   message.writeUInt32LE(INITIATION)
   new CookieJar(parseKey(publicKeyOf(n))!).stamp(message, 0)
   return message
@@ -94,7 +94,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-wg-'))
-    writeFileSync(join(directory, 'data'), randomBytes(1_500_000))
+    writeFileSync(join(directory, 'data'), seededBytes(1_500_000))
     await sh(`ip netns add ${far}; ip link add ${veth} up type veth peer name eth0 netns ${far}
       ip address add 10.73.0.1/24 dev ${veth}; ip address add fd73::1/64 dev ${veth} nodad`)
     await there(
@@ -200,7 +200,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
     const ignore = (): void => {}
     const tunnel = new Tunnel(parseConf(confText(1, peerSection(2, `Endpoint = 10.73.0.2:${PORT}`)), 'f'), {
       ...{ sendKeepalive: ignore, resume: ignore, unanswered: ignore, connected: ignore },
-      random: bytes => randomBytes(bytes),
+      random: bytes => seededBytes(bytes),
       wallMs: Date.now,
       send: message => (initiation = message),
     })

@@ -1,5 +1,5 @@
 /** What a client may not do: it is ended for it, with a counter, and nobody else notices. */
-import { randomBytes } from 'node:crypto'
+
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
@@ -22,6 +22,7 @@ import {
 } from '../../src/stack/ipc/protocol.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { qenable } from '../../src/stack/streams/queue.ts'
+import { seededBytes } from '../support/seed.ts'
 import { until } from '../support/until.ts'
 import { echo, exchange, FAR, noise, Pair, sha } from './programs.ts'
 
@@ -44,7 +45,7 @@ describe.skipIf(reason !== '')(titled('ipc: a mapped client that writes what it 
     [
       'an entry of noise',
       (words: Int32Array, ring: number) => {
-        words.set(new Int32Array(randomBytes(2_048 * 32).buffer.slice(0)), ring + 64)
+        words.set(new Int32Array(seededBytes(2_048 * 32).buffer.slice(0)), ring + 64)
         Atomics.add(words, ring, 1)
       },
     ],
@@ -190,7 +191,7 @@ describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
         address: '0.0.0.0',
       },
     )
-    const flood = Array.from({ length: 64 }, () => frame(1, DATA, 0, randomBytes(256 * 1024)))
+    const flood = Array.from({ length: 64 }, () => frame(1, DATA, 0, seededBytes(256 * 1024)))
     raw(hello, frame(1, CONNECT, 0, { address: FAR, port: listener.local.port }), ...flood)
     await until(() => pair.near.ipc!.counters['ended-malformed'] === 1)
     listener.close()
@@ -207,7 +208,7 @@ describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
       frame(9, ENDPOINT, 0, null),
       frame(11, ENDPOINT, 0, { bind: 7 }),
       frame(13, ENDPOINT, 0, { family: 'x', nonsense: true }),
-      frame(9, DATAGRAM, 0, randomBytes(500)),
+      frame(9, DATAGRAM, 0, seededBytes(500)),
       frame(9, DATAGRAM, 0, Buffer.alloc(96)),
       frame(9, REQUEST, 1, { command: 'udp.bind', argument: { port: -1 } }),
       frame(7, SET, 0, { ttl: 'x' }),
@@ -228,7 +229,7 @@ describe.skipIf(reason !== '')(titled('ipc: hostile clients', reason), () => {
   it('noise behind a hello, a hundred times', async () => {
     const { counters } = pair.near.ipc!
     for (let i = 0; i < 100; i++) {
-      raw(hello, randomBytes(1 + i * 37)).end()
+      raw(hello, seededBytes(1 + i * 37)).end()
       await until(() => counters['ended-malformed'] + counters['ended-gone'] === i + 1)
     }
     expect(counters['ended-malformed']).toBeGreaterThan(50)

@@ -1,5 +1,5 @@
 /** A node with a port, another at the far end of a wire, and what programs do through both: in one process. */
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,6 +14,7 @@ import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
 import { readMessage } from '../../src/stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
+import { seededBytes } from '../support/seed.ts'
 
 export const NEAR = '10.77.0.1'
 export const FAR = '10.77.0.2'
@@ -165,7 +166,7 @@ export function exchange(connection: TcpConnection, bytes: Uint8Array): Promise<
   })
 }
 
-export const noise = (bytes: number): Uint8Array => randomBytes(bytes)
+export const noise = (bytes: number): Uint8Array => seededBytes(bytes)
 
 // ---- frames, byte by byte: for what no proper client sends
 

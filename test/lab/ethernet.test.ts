@@ -1,6 +1,5 @@
 /** Labs whose links join the stacks themselves: switches, routers, segments and kernel hosts. */
 import { spawn } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
@@ -21,6 +20,7 @@ import { ControlClient } from '../../src/node/control/client.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ETHERNET_LAB } from '../support/lab/ethernet-lab.ts'
+import { seededBytes } from '../support/seed.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -222,7 +222,7 @@ links: [{ endpoints: [a, r], mtu: 9000 }, { endpoints: [r, b], mtu: 9000 }]`
     if (hasTcpdump) await captureLargeFrames(lab, to)
     // They are lost and late as all others.
     await impairLink(lab, 'a--r', { loss: '2%', delay: '1ms' })
-    const sent = randomBytes(8_000_000)
+    const sent = seededBytes(8_000_000)
     const { socket } = await asking.openStream({ to, toPort: 7 })
     socket.end(sent)
     expect(sent.equals(await buffer(socket))).toBe(true)

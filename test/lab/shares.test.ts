@@ -2,7 +2,7 @@
  * Each machine's share of a lab, with real relays between the shares. All are on this host, so each share has a lab name
  * of its own, which keeps their fabrics apart.
  */
-import { randomBytes } from 'node:crypto'
+
 import { closeSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
@@ -21,6 +21,7 @@ import { listNamespaces } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
+import { seededBytes } from '../support/seed.ts'
 import { hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason =
@@ -46,7 +47,7 @@ async function up(text: string): Promise<void> {
   const whole = parseLab('f', `{version: 1, name: psh, ${text}}`, { directory: state.path })
   const sockets = SHARES.map(() => openTunnelSocket(shim!, 0))
   const peers = sockets.map(({ port }) => ({ address: '127.0.0.1', port }))
-  const key = randomBytes(32)
+  const key = seededBytes(32)
   const starts = SHARES.map((name, here) =>
     bringUp(
       { ...whole, name, machines: { names: SHARES, here } },

@@ -3,7 +3,6 @@
  * from the first machine to the second pass a socket of the test, which can lose, repeat and damage them.
  */
 import { execFile } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { afterEach, beforeAll, describe, expect, it } from 'vitest'
@@ -27,6 +26,7 @@ import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
+import { seededBytes } from '../support/seed.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const reason =
@@ -70,7 +70,7 @@ let labs: RunningLab[] = []
 let ports: number[] = []
 let endings: Promise<Error>[] = []
 let wirePort = 0
-const key = randomBytes(32)
+const key = seededBytes(32)
 const PASS = (datagram: Buffer): Buffer[] => [datagram]
 let onWire = PASS
 
@@ -208,7 +208,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
       ['0180c200000e', '88cc', 46],
       ['ffffffffffff', '8100a06488b5', 1_500],
       ['020000000009', '88a800078100006488b5', 1_000],
-    ].map(([to, type, bytes]) => `${to}020000000001${type}${randomBytes(Number(bytes)).toString('hex')}`)
+    ].map(([to, type, bytes]) => `${to}020000000001${type}${seededBytes(Number(bytes)).toString('hex')}`)
     const paths = ['a', 'b'].map(node => labOf(node).namespacePath(node))
     expect((await inside('a', 'python3', '-c', FRAMES, ...paths, ...frames)).split('\n')).toEqual(frames)
   })

@@ -12,6 +12,7 @@ import {
   Server,
   serve,
 } from '../../src/stack/socket/net/net.ts'
+import { seededRandom } from '../support/seed.ts'
 import { makeNetHost, type TestHost } from '../support/socket/host.ts'
 import { CERTIFICATE, KEY } from './certificate.ts'
 
@@ -88,7 +89,7 @@ describe('node:http on our stack', () => {
 
   it('serves many at once', async () => {
     const { server, port } = await start((request, response) => {
-      setTimeout(() => response.end(request.url), Math.random() * 5)
+      setTimeout(() => response.end(request.url), seededRandom() * 5)
     })
     const asked = Array.from({ length: 100 }, (_, i) =>
       ask({ agent, host: '127.0.0.1', port, path: `/${i}` }),

@@ -1,6 +1,5 @@
 /** TLS on each kind of host, and against peers that we did not write: Node's `tls` and the `openssl` command. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import type net from 'node:net'
@@ -21,6 +20,7 @@ import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { setGate } from '../../src/stack/transport/gate.ts'
 import { Pair } from '../ipc/programs.ts'
 import { Plain } from '../support/kernel/plain.ts'
+import { seededBytes } from '../support/seed.ts'
 import { ENGINES, type Engine, RecordedEnd } from '../support/tls-pair.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { until } from '../support/until.ts'
@@ -73,7 +73,7 @@ async function connect(host: SocketHost, port: number): Promise<RpcClient> {
 
 async function mirrorsLargeCalls(host: SocketHost): Promise<void> {
   const client = await connect(host, await serve(host))
-  const bytes = randomBytes(900_001)
+  const bytes = seededBytes(900_001)
   for (const view of await Promise.all([1, 2, 3].map(() => client.call(MIRROR, XdrOpaque.of(bytes))))) {
     expect(bytes.equals(view.toBytes())).toBe(true)
     view.free()

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { Node } from '../../src/entry/node.ts'
@@ -7,6 +6,7 @@ import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { allocb, freemsg, type Mblk } from '../../src/stack/streams/index.ts'
 import { protocolHosts } from '../../src/stack/transport/custom.ts'
+import { seededBytes } from '../support/seed.ts'
 import { B4, B6, EXAMPLE, startNetwork } from './network.ts'
 
 /** Reads all of a connection, and notes its outcome. */
@@ -69,7 +69,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
       })
       const accepted = listen(b)
       const client = connect(a, { address })
-      const bytes = randomBytes(500_000)
+      const bytes = seededBytes(500_000)
       sendAll(client.tcp, bytes)
       await world.run(100_000)
       expect([client, ...accepted].map(({ outcome }) => outcome)).toEqual(['done', 'done'])
@@ -81,7 +81,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     const { world, a, b } = await startNetwork({ loss: '5%' })
     const listener = TcpListener.open(b.runtime, { port: 80, transport })
     const client = connect(a)
-    sendAll(client.tcp, randomBytes(1_000_000))
+    sendAll(client.tcp, seededBytes(1_000_000))
     await world.run(2_000)
     const server = listener.accept()!
     await world.run(200_000)
@@ -95,7 +95,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     const { world, a, b } = await startNetwork()
     const accepted = listen(a)
     const { tcp } = connect(b, { address: '10.0.1.2' })
-    tcp.write(randomBytes(60_000))
+    tcp.write(seededBytes(60_000))
     // These two delay the exit of a process.
     expect(b['network'].unacknowledged).toBe(60_000)
     tcp.close()
@@ -111,7 +111,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
       const { world, a, b } = await startNetwork()
       const accepted = listen(a)
       const { tcp } = connect(b, { address: '10.0.1.2' })
-      tcp.write(randomBytes(size))
+      tcp.write(seededBytes(size))
       tcp.shutdown()
       await world.stop('b')
       await world.run(100)
@@ -123,7 +123,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     const { world, a, b } = await startNetwork()
     const accepted = listen(b)
     const client = connect(a)
-    const bytes = randomBytes(600_000)
+    const bytes = seededBytes(600_000)
     sendAll(client.tcp, bytes)
     for (let round = 0; round < 24; round++) {
       const { arena } = (round % 2 === 0 ? a : b).runtime
@@ -148,7 +148,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     })
     defineTransport({ ...good, connection }).install(a.runtime)
     const client = connect(a)
-    sendAll(client.tcp, randomBytes(10))
+    sendAll(client.tcp, seededBytes(10))
     await world.run(10)
     expect(client.outcome).toBe('ERR_MODULE_FAULT')
   })
@@ -192,7 +192,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     }
     defineTransport({ ...good, connection }).install(a.runtime)
     const faulty = connect(a)
-    for (const { tcp } of [faulty, healthy]) sendAll(tcp, randomBytes(400_000))
+    for (const { tcp } of [faulty, healthy]) sendAll(tcp, seededBytes(400_000))
     await world.run(10_000)
     expect([healthy, faulty, accepted[1]!].map(({ outcome }) => outcome)).toEqual([
       'done',

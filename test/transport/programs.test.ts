@@ -1,5 +1,5 @@
 /** Programs on the example transport, in real time: Node's streams do not run in virtual time. */
-import { randomBytes } from 'node:crypto'
+
 import { once } from 'node:events'
 import http from 'node:http'
 import { tmpdir } from 'node:os'
@@ -24,6 +24,7 @@ import {
   TcpListener,
 } from '../../src/stack/socket/net/net.ts'
 import { gateOf, sealedListeners } from '../../src/stack/transport/gate.ts'
+import { seededBytes } from '../support/seed.ts'
 import { TestAuthority } from '../support/trust.ts'
 import { EXAMPLE } from './network.ts'
 
@@ -63,7 +64,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     const echo = http.createServer({ keepAliveTimeout: 0 }, (request, response) => request.pipe(response))
     await once(serve(echo, createServer(far)).listen(80), 'listening')
     const agent = createAgent(near, { keepAlive: true })
-    for (const body of [randomBytes(150_000), randomBytes(10)]) {
+    for (const body of [seededBytes(150_000), seededBytes(10)]) {
       const [response] = await once(
         http.request({ host: '10.0.0.2', method: 'POST', agent }).end(body),
         'response',

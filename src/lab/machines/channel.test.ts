@@ -1,9 +1,9 @@
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { type Duplex, PassThrough } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { seededBytes } from '../../../test/support/seed.ts'
 import { AgentChannel } from './channel.ts'
 
 const SILENCE_MS = 10_000
@@ -39,7 +39,7 @@ describe('the channel between a launcher and an agent', () => {
 
   it('keeps the bytes of concurrent streams apart, and passes on the end of one direction', async () => {
     const { launcher } = connected(echo)
-    const sent = [0, 1, 300_000].map(size => randomBytes(size))
+    const sent = [0, 1, 300_000].map(size => seededBytes(size))
     const received = sent.map(bytes => {
       const stream = launcher.open('echo')
       for (let at = 0; at < bytes.length; at += 7_001) stream.write(bytes.subarray(at, at + 7_001))

@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
+import { seededBytes } from '../../../test/support/seed.ts'
 import { nonZero } from '../../stack/base/counters.ts'
 import {
   TRAIN_BYTES_MAX,
@@ -67,14 +67,14 @@ const SMALL = Buffer.from('a frame that no one may read')
 describe('the datagrams of tunnels', () => {
   it('carry frames of every size, and fit the least MTU', () => {
     const sizes = [1, PIECE_BYTES, PIECE_BYTES + 1, 9_000, 28 * PIECE_BYTES + 1, MESSAGE_BYTES_MAX]
-    const frames = sizes.map(size => randomBytes(size))
+    const frames = sizes.map(size => seededBytes(size))
     const datagrams = frames.flatMap(sender())
     expect(Math.max(...datagrams.map(({ length }) => length))).toBe(DATAGRAM_BYTES)
     expect(receive(datagrams)).toEqual({ frames: hex(...frames), dropped: {}, lost: 0 })
   })
 
   it('may be reordered, and mixed with those of another machine', () => {
-    const [first, second, other] = [randomBytes(2_000), randomBytes(2_000), randomBytes(2_000)]
+    const [first, second, other] = [seededBytes(2_000), seededBytes(2_000), seededBytes(2_000)]
     const [a1, a2, b1, b2] = [first, second].flatMap(sender())
     const [c1, c2] = sender({ from: 2 })(other)
     expect(receive([b2!, a2!, c1!, a1!, c2!, b1!])).toEqual({
@@ -86,13 +86,13 @@ describe('the datagrams of tunnels', () => {
 
   it('lose only the frames whose pieces are missing, and count the gaps', () => {
     const send = sender()
-    const damaged = Array.from({ length: 20 }, () => send(randomBytes(2_000))[1]!)
-    const whole = randomBytes(2_000)
+    const damaged = Array.from({ length: 20 }, () => send(seededBytes(2_000))[1]!)
+    const whole = seededBytes(2_000)
     expect(receive([...damaged, ...send(whole)])).toEqual({ frames: hex(whole), dropped: {}, lost: 20 })
   })
 
   it('count beyond 32 bits', () => {
-    const frame = randomBytes(5_000)
+    const frame = seededBytes(5_000)
     expect(receive(sender({ counter: 2 ** 32 - 2 })(frame)).frames).toEqual(hex(frame))
   })
 

@@ -135,7 +135,7 @@ describe('the labels of the map', () => {
           }
         },
       ),
-      { numRuns: 40, seed: 1 },
+      { numRuns: 40 },
     )
   })
 

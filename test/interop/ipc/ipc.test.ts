@@ -1,6 +1,6 @@
 /** A daemon on a TUN device, programs attached to its port, and the kernel at the other side: processes that die included. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,6 +13,7 @@ import { createNamespace, deleteNamespace } from '../../../src/stack/host/namesp
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { seededBytes } from '../../support/seed.ts'
 import { until } from '../../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -90,7 +91,7 @@ describe.skipIf(reason !== '').each(['plain', 'mapped'])(titled('ipc over a TUN 
     const { stdout } = await curl('http://10.77.1.2:8080/')
     expect(sha(stdout)).toBe(sha(Buffer.alloc(8 * 1024 * 1024, 'putnext ')))
     const file = join(directory, 'upload')
-    const bytes = randomBytes(8 * 1024 * 1024)
+    const bytes = seededBytes(8 * 1024 * 1024)
     writeFileSync(file, bytes)
     const { stdout: told } = await curl('-T', file, 'http://10.77.1.2:8080/put')
     expect(told.toString()).toBe(sha(bytes))

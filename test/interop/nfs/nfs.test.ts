@@ -1,6 +1,5 @@
 /** Debian's libnfs programs on our file server: over a TUN device, over the kernel's sockets, and while the server dies. */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import {
   existsSync,
@@ -24,6 +23,7 @@ import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { NOTHING_SET } from '../../support/nfs/file-site.ts'
+import { seededBytes } from '../../support/seed.ts'
 import { until } from '../../support/until.ts'
 import { MAIN, readerEnvironment } from '../guide/shell.ts'
 
@@ -72,7 +72,7 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
   })
 
   it('copy a file there and back, show it and list it', () => {
-    const bytes = randomBytes(5 * MIB + 17)
+    const bytes = seededBytes(5 * MIB + 17)
     writeFileSync(path('a'), bytes)
     run('nfs-cp', path('a'), `${URL_OF_DATA}/a`)
     expect(readFileSync(join(served, 'a')).equals(bytes)).toBe(true)
@@ -115,7 +115,7 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
   )
 
   it('the server is killed while a file is written: the client goes on, and the file is right', async () => {
-    const bytes = randomBytes(200 * MIB)
+    const bytes = seededBytes(200 * MIB)
     writeFileSync(path('large'), bytes)
     const copy: ChildProcess = spawn('ip', inside('nfs-cp', path('large'), `${URL_OF_DATA}/large`), {
       stdio: 'ignore',
@@ -177,7 +177,7 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
     let offset = 0
     let status: number
     do {
-      const data = XdrOpaque.of(randomBytes(MIB))
+      const data = XdrOpaque.of(seededBytes(MIB))
       const answer = await nfs.write({ file, offset, count: MIB, stable: 0, data })
       status = answer.status
       if (answer.status === 0) offset += answer.resok.count
@@ -191,7 +191,7 @@ describe.skipIf(reason !== '')(titled('nfs-cp, nfs-ls and nfs-cat', reason), () 
     const next = await nfs.lookup({ what: { dir, name: 'b' } })
     if (next.status !== 0) throw new Error(`${next.status}`)
     const args = { file: next.resok.object, offset: 0, count: MIB, stable: 0 } as const
-    expect(await nfs.write({ ...args, data: XdrOpaque.of(randomBytes(MIB)) })).toMatchObject({ status: 0 })
+    expect(await nfs.write({ ...args, data: XdrOpaque.of(seededBytes(MIB)) })).toMatchObject({ status: 0 })
     await rpc.close()
     server.kill('SIGKILL')
     await ended

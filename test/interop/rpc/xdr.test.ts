@@ -106,7 +106,7 @@ describe.skipIf(reason !== '')(titled('XDR with libtirpc', reason), () => {
   it('C decodes any value of ours, and encodes the same bytes', () => {
     // A string of C ends with its first zero.
     const withoutZeros = (text: string) => text.replaceAll('\0', '0')
-    const values = fc.sample(anything, { numRuns: 400, seed: 4506 }).map(plain => ({
+    const values = fc.sample(anything, { numRuns: 400 }).map(plain => ({
       ...plain,
       title: withoutZeros(plain.title),
       tags: plain.tags.map(withoutZeros),

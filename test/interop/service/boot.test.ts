@@ -1,6 +1,5 @@
 /** The service `boot` at 10.77.1.2, and its peers in a namespace: udhcpc, dnsmasq, tftp-hpa, curl and tshark. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,6 +10,7 @@ import { createNamespace, deleteNamespace } from '../../../src/stack/host/namesp
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { seededBytes } from '../../support/seed.ts'
 import { until } from '../../support/until.ts'
 
 const absent = ['udhcpc', 'dnsmasq', 'tftp', 'curl', 'tshark', 'tcpdump'].filter(
@@ -20,7 +20,7 @@ const reason =
   missing('shim', 'namespaces', 'tun', 'ip') || (absent.length === 0 ? '' : `no ${absent.join(', ')}`)
 const MAC = '02:00:5e:10:00:07'
 const HEAD = '10.77.1.2'
-const KERNEL = randomBytes(300_000)
+const KERNEL = seededBytes(300_000)
 
 describe.skipIf(reason !== '')(titled('the boot service and other programs', reason), () => {
   const shim = loaded as Shim

@@ -1,5 +1,5 @@
 /** The services and tools of a node with programs of the kernel's side: curl, iperf3 and nc, both ways. */
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,6 +12,7 @@ import type { Node } from '../../../src/node/node.ts'
 import { RunningServices } from '../../../src/node/running/running-services.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { type RunOptions, runLine, type Said } from '../../support/cli/run-line.ts'
+import { seededBytes } from '../../support/seed.ts'
 import type { Program } from '../tcp/program.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 
@@ -64,7 +65,7 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
 
 withPrograms('files for curl', ['curl'], () => {
   it.each([STACK4, `[${STACK6}]`])('every byte comes, from %s', async host => {
-    const bytes = randomBytes(20 * MIB)
+    const bytes = seededBytes(20 * MIB)
     writeFileSync(join(directory, 'www', 'big.bin'), bytes)
     const file = join(directory, 'got')
     await site.run('curl', ['-sSg', '-o', file, `http://${host}/big.bin`]).succeeds()
@@ -72,7 +73,7 @@ withPrograms('files for curl', ['curl'], () => {
   })
 
   it('a download that broke off is taken up again; what has not changed is not sent again', async () => {
-    const bytes = randomBytes(3 * MIB)
+    const bytes = seededBytes(3 * MIB)
     writeFileSync(join(directory, 'www', 'big.bin'), bytes)
     const file = join(directory, 'got')
     writeFileSync(file, bytes.subarray(0, 1_234_567))
@@ -97,7 +98,7 @@ withPrograms('files for curl', ['curl'], () => {
   })
 
   it('many at once on connections that are kept', async () => {
-    const bytes = randomBytes(100_000)
+    const bytes = seededBytes(100_000)
     writeFileSync(join(directory, 'www', 'some.bin'), bytes)
     const urls = Array.from({ length: 60 }, (_, i) => [
       '-o',
@@ -252,7 +253,7 @@ withPrograms('iperf3', ['iperf3'], () => {
 
 withPrograms('nc', ['nc'], () => {
   it("our client with the kernel's nc: both directions, each end by itself", async () => {
-    const file = randomBytes(MIB).toString('base64')
+    const file = seededBytes(MIB).toString('base64')
     const server = site.run('nc', ['-l', '-N', '9000'])
     server.child.stdin!.end('from the kernel')
     // nc says nothing when it listens.
@@ -267,7 +268,7 @@ withPrograms('nc', ['nc'], () => {
 
   it("the kernel's nc with our server", async () => {
     const listening = putnext('nc -l NODE 9000', { stdin: 'from the stack' })
-    const file = randomBytes(MIB).toString('base64')
+    const file = seededBytes(MIB).toString('base64')
     for (;;) {
       const client = site.run('nc', ['-N', STACK4, '9000'])
       client.child.stdin!.end(file)
@@ -281,7 +282,7 @@ withPrograms('nc', ['nc'], () => {
 
   it("echo, discard and chargen answer the kernel's nc", async () => {
     const echo = site.run('nc', ['-N', STACK4, '7'])
-    const text = randomBytes(MIB).toString('base64')
+    const text = seededBytes(MIB).toString('base64')
     echo.child.stdin!.end(text)
     expect((await echo.succeeds()).stdout === text).toBe(true)
     const discard = site.run('nc', ['-N', STACK6, '9'])
@@ -305,7 +306,7 @@ withPrograms('nc', ['nc'], () => {
 
 withPrograms('putnext curl with servers of the kernel', ['python3', 'openssl'], () => {
   it('HTTP/1.0 of Python: a file, byte for byte', async () => {
-    const bytes = randomBytes(5 * MIB)
+    const bytes = seededBytes(5 * MIB)
     writeFileSync(join(directory, 'www', 'big.bin'), bytes)
     const server = site.run('python3', [
       '-um',

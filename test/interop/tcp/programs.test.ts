@@ -1,5 +1,5 @@
 /** Programs that nobody here wrote, as clients of servers on our stack and as servers of its clients. */
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer as createHttpServer } from 'node:http'
 import type { Server, Socket } from 'node:net'
@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { createServer as createTlsServer, connect as tlsConnect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { seededBytes } from '../../support/seed.ts'
 import { KERNEL4, KERNEL6, lacking, programPath, STACK4, STACK6, TcpSite } from './site.ts'
 import { closed, connected, listening } from './traffic.ts'
 
@@ -55,7 +56,7 @@ function withPrograms(title: string, programs: string[], tests: () => void): voi
 }
 
 withPrograms('curl', ['curl'], () => {
-  const body = randomBytes(5 * MIB)
+  const body = seededBytes(5 * MIB)
 
   async function http(host: string): Promise<string> {
     const server = createHttpServer((request, response) => {
@@ -243,7 +244,7 @@ withPrograms('ssh, through a forwarder on our stack', ['ssh', 'scp', 'ssh-keygen
       string,
       string,
     ]
-    const bytes = randomBytes(8 * MIB)
+    const bytes = seededBytes(8 * MIB)
     writeFileSync(from, bytes)
     await site.run('scp', [...options, '-P', String(port), from, `root@${STACK4}:${there}`]).succeeds()
     await site.run('scp', [...options, '-P', String(port), `root@${STACK4}:${there}`, back]).succeeds()
@@ -255,7 +256,7 @@ withPrograms('nc', ['nc'], () => {
   it('is answered by an echo service, and ends when its input does', async () => {
     const port = await serve(socket => socket.pipe(socket))
     const program = site.run('nc', ['-nN', STACK4, String(port)])
-    const text = randomBytes(100_000).toString('hex')
+    const text = seededBytes(100_000).toString('hex')
     program.write(text)
     program.child.stdin!.end()
     expect((await program.succeeds()).stdout).toBe(text)

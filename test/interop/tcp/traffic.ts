@@ -1,7 +1,8 @@
 /** What our end of a connection does in a test: bulk data with its SHA-256, in both directions, and waiting for events. */
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo, Server, Socket } from 'node:net'
+import { seededBytes } from '../../support/seed.ts'
 
 const POOL_BYTES = 1024 * 1024
 const CHUNK_BYTES = 128 * 1024
@@ -15,7 +16,7 @@ export interface Flow {
 
 /** Sends so many bytes, with the backpressure that `write` tells of, and half-closes. */
 export async function pour(socket: Socket, bytes: number, chunk = CHUNK_BYTES): Promise<Flow> {
-  const pool = randomBytes(POOL_BYTES + chunk)
+  const pool = seededBytes(POOL_BYTES + chunk)
   const sha = createHash('sha256')
   for (let left = bytes, at = 0; left > 0; left -= chunk) {
     at = (at + STRIDE) % POOL_BYTES

@@ -1,6 +1,6 @@
 /** Our ACME client with Pebble, the test server of Let's Encrypt, on the loopback. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { createPublicKey, randomBytes } from 'node:crypto'
+import { createPublicKey } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -17,10 +17,11 @@ import { machineSockets } from '../../../src/node/network/machine-sockets.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { untilPasses } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
+import { seededBytes } from '../../support/seed.ts'
 import { TestAuthority } from '../../support/trust.ts'
 
 const lacks = spawnSync('sh', ['-c', 'command -v pebble']).status === 0 ? '' : 'pebble is not installed'
-const SECRET = randomBytes(32)
+const SECRET = seededBytes(32)
 const NAMES = ['n1.lab.test', '10.77.1.2']
 
 describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () => {
@@ -83,7 +84,7 @@ describe.skipIf(lacks !== '')(titled('the ACME client with Pebble', lacks), () =
   })
 
   it("reports Pebble's reason for refusing a binding with a wrong key", async () => {
-    await expect(register(randomBytes(32))).rejects.toMatchObject({
+    await expect(register(seededBytes(32))).rejects.toMatchObject({
       code: 'ERR_ACCESS',
       message: expect.stringMatching(/external account binding/i),
     })

@@ -139,7 +139,7 @@ describe(`rpc/idl: generated codecs${partly}`, () => {
         freemsg(mp)
         expect(back).toEqual(plain(value))
       }
-      fc.assert(fc.property(values.of(type), check), { numRuns: 25, seed: 5 })
+      fc.assert(fc.property(values.of(type), check), { numRuns: 25 })
     }
     arena.assertWhole()
   })

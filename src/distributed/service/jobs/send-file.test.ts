@@ -1,9 +1,9 @@
-import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { seededBytes } from '../../../../test/support/seed.ts'
 import { JobFiles } from './files.ts'
 import { type FilePiece, type FilePlace, type JobsV1Client, PIECE_BYTES } from './jobs-types.ts'
 import { PIECES_UNDER_WAY } from './limits.ts'
@@ -31,7 +31,7 @@ describe('service/jobs/send-file', () => {
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-send-'))
     path = join(directory, 'large.bin')
-    writeFileSync(path, randomBytes(SIZE))
+    writeFileSync(path, seededBytes(SIZE))
     files = await JobFiles.open(join(directory, 'node'), 10 * SIZE)
     sent = 0
   })

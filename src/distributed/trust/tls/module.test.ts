@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { seededBytes } from '../../../../test/support/seed.ts'
 import { ENGINES, TlsSite } from '../../../../test/support/tls-pair.ts'
 import { TestAuthority } from '../../../../test/support/trust.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -16,7 +16,7 @@ const [alice, n1] = [
   authority.credentials('person:alice', { groups: ['admins'] }),
   authority.credentials('n1'),
 ]
-const LARGE = randomBytes(6_000_000)
+const LARGE = seededBytes(6_000_000)
 
 describe.each(ENGINES)('the module tls with the engine %s', engine => {
   let site: TlsSite
