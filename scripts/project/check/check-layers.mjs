@@ -248,7 +248,7 @@ function judgePackage(from, specifier) {
 
 /**
  * @param {string} path of the importing file
- * @param {import('./project/check/source-text.mjs').Import} one
+ * @param {import('./source-text.mjs').Import} one
  */
 function isTypeOfHook(path, { specifier, isType }) {
   if (path !== HOOKS_FILE || !isType || !specifier.startsWith('./')) return false
