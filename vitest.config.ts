@@ -1,12 +1,8 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { PATTERNS } from './scripts/project/test/files.mjs'
+import { LEFT_TO_NODE } from './scripts/project/test/left-to-node.mjs'
 import { apartWorkers, LongestFirst } from './scripts/project/test/vitest-workers.mjs'
-
-const ROOT = import.meta.dirname.replaceAll('\\', '/').replace(/[^\w/]/g, character => `\\${character}`)
-
-/** Vitest loads these. Node loads dist/, and the programs and modules in JavaScript that tests run, as it does for users. */
-const SOURCE = `${ROOT}/(?:src/|scripts/|(?:test|docs)/(?!.*node_modules/).*\\.tsx?\\b)`
 
 export default defineConfig({
   test: {
@@ -18,7 +14,7 @@ export default defineConfig({
     // These limits only end what hangs: no test depends on time, and a busy machine may be slow.
     testTimeout: 300_000,
     hookTimeout: 300_000,
-    server: { deps: { external: [new RegExp(`^(?!${SOURCE}|.*@oxc-project)`)] } },
+    server: { deps: { external: [LEFT_TO_NODE] } },
     coverage: {
       include: ['src/**/*.{ts,tsx}'],
       reporter: ['text-summary', 'html', 'json'],

@@ -59,6 +59,23 @@ it('mocks an indirect import, reports which functions ran, and builds nothing fo
   expect(existsSync(join(root, 'dist'))).toBe(false)
 })
 
+it('a module that a test writes gets the same copy of the source as the test', () => {
+  const root = toolsCopy({
+    ...FILES,
+    'src/written.test.ts': `import { writeFileSync } from 'node:fs'
+      import { resolve } from 'node:path'
+      import { expect, it } from 'vitest'
+      import { inner } from './inner.ts'
+      it('is the same', async () => {
+        const path = resolve('written.mjs')
+        writeFileSync(path, 'export * from ' + JSON.stringify(resolve('src/inner.ts')))
+        expect((await import(path)).inner).toBe(inner)
+      })`,
+  })
+  const { status, text } = run(root, process.execPath, VITEST, 'run', 'src/written.test.ts')
+  expect(status, text).toBe(0)
+})
+
 it('scripts/test honours a mock too, and keeps it from other files', () => {
   const { status, text } = run(toolsCopy(FILES), 'scripts/test', 'src/mock.test.ts', 'src/outer.test.ts')
   expect({ status, text }).toEqual({ status: 0, text: expect.stringContaining('\n2 passed, 0 failed') })

@@ -14,6 +14,10 @@ const WAYS = [
 const TYPE_IMPORT = /^(?:import|export) type (?:\{[^}]*\}|\* as \w+) from .*/gm
 const RELATIVE_IMPORT = /\b(?:from|import)[\s(]*['"](\.[^'"]+)['"]/g
 
+/** @param {string} path of a module @param {string} text @returns {string[]} absolute paths */
+export const relativeImports = (path, text) =>
+  [...text.matchAll(RELATIVE_IMPORT)].map(([, to = '']) => resolve(dirname(path), to))
+
 /** @type {Map<string, { changed: number, isWay: boolean, imports: string[] }>} */
 const known = new Map()
 
@@ -25,8 +29,11 @@ function read(path) {
   const before = known.get(path)
   if (before?.changed === stats.ctimeMs) return before
   const text = readFileSync(path, 'utf8').replace(TYPE_IMPORT, '')
-  const imports = [...text.matchAll(RELATIVE_IMPORT)].map(([, to = '']) => resolve(dirname(path), to))
-  const file = { changed: stats.ctimeMs, isWay: WAYS.some(way => way.test(text)), imports }
+  const file = {
+    changed: stats.ctimeMs,
+    isWay: WAYS.some(way => way.test(text)),
+    imports: relativeImports(path, text),
+  }
   known.set(path, file)
   return file
 }
