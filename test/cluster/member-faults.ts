@@ -22,6 +22,7 @@ export async function runMembers(seed: number, seconds: number): Promise<MemberR
   const w = await MemberWorld.open(seed)
   const { random } = w
   w.returnMs = 300
+  w.stopsAtProblem = true
   const begin = (name: string): void => {
     w.start(name).machine.clockSpeed = SPEEDS[random.below(SPEEDS.length)]!
   }
@@ -42,6 +43,7 @@ export async function runMembers(seed: number, seconds: number): Promise<MemberR
   for (const process of w.processes.values()) mend(process)
   // Those who are leaving have left then.
   await w.run(LEAVING_MS)
+  if (w.problems.length > 0) return report()
   const [helper] = w.processes.values()
   await w.world.until(helper!.member.add('w', PIECES))
   for (const name of MEMBERS) if (!w.processes.has(name)) begin(name)

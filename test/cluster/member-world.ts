@@ -60,6 +60,8 @@ export class MemberWorld {
   onGone: () => void = () => {}
   /** Whether the test itself writes old values of pieces. */
   putsOldValues = false
+  /** Whether {@link run} returns at the first problem. A broken cluster may be very busy, and so dear to simulate. */
+  stopsAtProblem = false
   /** How long a program takes to return, at the most. */
   returnMs = 0
   /** Between an end of the store and its next start, it answers nobody. */
@@ -188,6 +190,7 @@ export class MemberWorld {
   /** Lets time pass, and looks often. */
   async run(ms: number, everyMs = 20): Promise<void> {
     for (let left = ms; left > 0; left -= everyMs) {
+      if (this.stopsAtProblem && this.problems.length > 0) return
       await this.world.run(Math.min(left, everyMs))
       this.check()
     }
