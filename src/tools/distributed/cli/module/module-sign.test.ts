@@ -32,6 +32,14 @@ const moduleText = (comment: string): string =>
   `const side = { put() {} } // ${comment}
   export const sink = { name: 'sink', hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: side, write: side }`
 
+/** `minisign -G` of version 0.11 wrote this pair, and locked it at its full cost with the password "secret". */
+const SLOW_KEY = `untrusted comment: minisign encrypted secret key
+RWRTY0Iyxp6UOH92tuKgfjxM7QNS4XIZWBOq+f8AYlMWwLW3gv4AAAACAAAAAAAAAEAAAAAA4Ljj1z8dB4tXOQeLbXK3iNGR/gWCwdx2XKOEct+IsbpqP8c4/g0HBZwVXZ/usrOGVyDEMtbcjFXXqePItLOk+FJ9Q67ySmx27niTqruJKpN+s3+/rgvpsCkxfA8uA2w4lIoh3G79c0g=
+`
+const SLOW_PUBLIC_KEY = `untrusted comment: minisign public key C0D29FFF01BF8765
+RWRlh78B/5/SwIkau588UEwqeqx9HdBAPE69O/+sL7jucU6hR9Bfi71W
+`
+
 async function signed(name: string, text: string, options = ''): Promise<void> {
   write(name, text)
   expect(await run(`module sign @${name} --no-check ${options}`)).toMatchObject({ code: 0 })
@@ -79,8 +87,9 @@ describe('cli/module: keys and signatures', () => {
       write('locked.key', formatSecretKey(key, 'secret', { operations: 65_536, memoryBytes: 2 ** 20 }))
       write('locked.pub', formatPublicKey(key))
       expect(tool('minisign -G -W -s theirs.key -p theirs.pub').status).toBe(0)
-      // Keys with the full cost of a password take seconds.
-      expect(tool('minisign -G -s slow.key -p slow.pub', 'secret\nsecret\n').status).toBe(0)
+      // Each use of a key with the full cost of a password takes seconds.
+      write('slow.key', SLOW_KEY)
+      write('slow.pub', SLOW_PUBLIC_KEY)
       expect((await run('module keygen --key @own.key', { stdin: 'secret\n' })).code).toBe(0)
       write('file.txt', 'text')
       for (const name of ['minisign', 'locked', 'theirs'])
