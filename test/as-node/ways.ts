@@ -58,9 +58,11 @@ function makeFifo(path: string): string {
   return path
 }
 
-/** Leaves out the proxies and options of the machine that runs the test. */
+/** Leaves out the proxies and options of the machine that runs the test, but keeps the run's cache of bytecode. */
 function environment(directory: string): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !/^NODE_|^PUTNEXT_|_proxy$/i.test(name))
+  const kept = Object.entries(process.env).filter(
+    ([name]) => !/^NODE_(?!COMPILE_CACHE$)|^PUTNEXT_|_proxy$/i.test(name),
+  )
   return { ...Object.fromEntries(kept), TMPDIR: directory }
 }
 

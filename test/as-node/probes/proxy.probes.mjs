@@ -118,7 +118,8 @@ export default [
       const servers = await startServers(tools, { isProxySecure: true })
       const without = await askBoth(tools, servers, { proxyEnv: servers.proxyEnv })
       const usual = tls.getCACertificates('default')
-      defer(() => tls.setDefaultCACertificates(usual))
+      // No probe needs a public CA, and a simulated host would parse all of them again for each later TLS context.
+      defer(() => tls.setDefaultCACertificates(usual.slice(0, 1)))
       tls.setDefaultCACertificates([CA])
       const trusted = tls.getCACertificates('default').length
       return { with: await askBoth(tools, servers, { proxyEnv: servers.proxyEnv }), without, trusted }
