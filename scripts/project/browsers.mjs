@@ -10,6 +10,8 @@ const CHROME_ARGUMENTS = [
   // With these, pictures are the same on all machines.
   '--disable-gpu',
   '--font-render-hinting=none',
+  // Chromium would render the menus of its address bar in a process of their own, even without a window.
+  '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,PreloadTopChromeWebUI',
 ]
 const START_TIMEOUT_MS = 120_000
 
@@ -23,10 +25,16 @@ export function findBrowser(name) {
   )
 }
 
-/** @param {BrowserName} browser @param {import('puppeteer-core').LaunchOptions} options */
+/**
+ * Pages report no requests, unless `networkEnabled` is set. A live page makes dozens each second, and each report costs
+ * CPU time in three processes.
+ * @param {BrowserName} browser @param {import('puppeteer-core').LaunchOptions} options
+ */
 export function startBrowser(browser = 'chrome', options = {}) {
   const executablePath = findBrowser(browser)
   if (executablePath === null) throw new Error(`install the package ${PROGRAMS[browser][0]}`)
-  const args = browser === 'chrome' ? CHROME_ARGUMENTS : []
-  return launch({ browser, executablePath, args, timeout: START_TIMEOUT_MS, ...options })
+  // Puppeteer removes --disable-features from the array that it gets.
+  const args = browser === 'chrome' ? [...CHROME_ARGUMENTS] : []
+  const reports = { networkEnabled: false, issuesEnabled: false }
+  return launch({ browser, executablePath, args, timeout: START_TIMEOUT_MS, ...reports, ...options })
 }

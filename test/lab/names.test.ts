@@ -12,6 +12,7 @@ import { bringUp } from '../../src/lab/netns/up.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { runInProcess } from '../support/cli/in-process.ts'
 import { until } from '../support/until.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -63,13 +64,16 @@ describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason)
   const children: ChildProcess[] = []
   const putnext = (...words: string[]): { code: number; text: string } =>
     run('env', [`PUTNEXT_STATE_DIR=${state.path}`, process.execPath, CLI, ...words])
+  const poll = (...words: string[]) => runInProcess({ PUTNEXT_STATE_DIR: state.path }, ...words)
+  const listed = (text: string): Promise<void> =>
+    until(async () => (await poll('name', 'list', 'pnnames/names')).stdout.includes(text), text)
   const inside = (node: string, ...words: string[]): string =>
     putnext('lab', 'exec', `pnnames/${node}`, '--', ...words).text.trim()
 
   beforeAll(async () => {
     state = temporaryState()
     await bringUp(parseLab('names.yaml', labOf(state.path)), { shim: shim!, state: state.path })
-    await until(() => putnext('name', 'list', 'pnnames/names').text.includes('greeter/web'), 'the service')
+    await listed('greeter/web')
   })
   afterAll(async () => {
     for (const child of children) child.kill('SIGKILL')
@@ -164,8 +168,6 @@ describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason)
       stdio: 'ignore',
     })
     children.push(child)
-    const listed = (text: string): Promise<void> =>
-      until(() => putnext('name', 'list', 'pnnames/names').text.includes(text), text)
     await listed('db/names, healthy, 10.5.0.9 port 5432/tcp')
     rmSync(well)
     await listed('db/names, unhealthy')
@@ -188,7 +190,7 @@ describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason)
     child.stderr.setEncoding('utf8').on('data', text => {
       said += text
     })
-    await until(() => putnext('name', 'find', 'pnnames/names', 'shop').code === 0, 'the shop')
+    await until(async () => (await poll('name', 'find', 'pnnames/names', 'shop')).code === 0, 'the shop')
     const ended = once(child, 'exit')
     expect(putnext('lab', 'down', 'pnnames').code).toBe(0)
     expect(await ended).toEqual([1, null])

@@ -86,7 +86,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-report-'))
 
   beforeAll(async () => {
-    browser = await startBrowser()
+    browser = await startBrowser('chrome', { networkEnabled: true })
     page = await browser.newPage()
     session = await page.createCDPSession()
     page.on('request', request => requests.push(request.url()))

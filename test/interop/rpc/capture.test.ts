@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { RpcClient } from '../../../src/distributed/rpc/client/client.ts'
 import { RpcServer } from '../../../src/distributed/rpc/server/server.ts'
 import { XdrOpaque } from '../../../src/distributed/rpc/xdr/index.ts'
@@ -49,15 +49,19 @@ const VALUE: Everything = {
 let programs: EveryTypePrograms
 let onlyRpc: readonly string[]
 let directory: string
-let file: string
-let site: TcpSite
 
 /** Calls both ways over one transport and family, and their capture. @returns calls that the capture must show */
-async function record(transport: 'tcp' | 'udp', family: 4 | 6, fragmentBytes = FRAGMENT): Promise<number> {
+async function record(
+  file: string,
+  transport: 'tcp' | 'udp',
+  family: 4 | 6,
+  fragmentBytes: number,
+): Promise<number> {
   // Without offload a capture has what is on the wire.
   // tshark does not find every record where a segment was sent again. So our clock stands, the kernel waits, and no queue overflows.
   const steady = { machine: new HeldMachine(), tcp: { delayedAckMs: 0 }, txqueuelen: 10_000 }
-  site = await TcpSite.open({ ...steady, capture: file, offload: 'off' })
+  const site = await TcpSite.open({ ...steady, capture: file, offload: 'off' })
+  onTestFinished(() => site.close())
   site.makeKernelPatient()
   const host = { runtime: site.side.node!.runtime }
   const server = new RpcServer(host, { records: { fragmentBytes } })
@@ -84,6 +88,19 @@ async function record(transport: 'tcp' | 'udp', family: 4 | 6, fragmentBytes = F
   return served + 3 + 5 + 20 + 2
 }
 
+/** Number of calls in each capture that has been made, by its file. */
+const recorded = new Map<string, number>()
+
+/** Records the calls unless another case has done so in the same way. Fragments exist only over TCP. */
+async function captureOf(transport: 'tcp' | 'udp', family: 4 | 6, fragmentBytes = FRAGMENT) {
+  const file = join(
+    directory,
+    `${transport}${family}-${transport === 'tcp' ? fragmentBytes : 'whole'}.pcapng`,
+  )
+  if (!recorded.has(file)) recorded.set(file, await record(file, transport, family, fragmentBytes))
+  return { file, calls: recorded.get(file)! }
+}
+
 /** Else tshark takes a client for another protocol when its random port is one of that protocol's. */
 const BY_CONTENT = ['udp', 'tcp'].flatMap(name => ['-o', `${name}.try_heuristic_first:TRUE`])
 
@@ -96,7 +113,7 @@ function withoutOtherGuesses(): string[] {
 }
 
 /** @returns the lines of tshark's answer */
-function tshark(...args: readonly string[]): string[] {
+function tshark(file: string, ...args: readonly string[]): string[] {
   const { stdout, stderr } = spawnSync('tshark', ['-n', '-r', file, ...BY_CONTENT, ...onlyRpc, ...args], {
     encoding: 'utf8',
     maxBuffer: 256 * 1024 * 1024,
@@ -111,8 +128,8 @@ const AS_RPC = ['-o', 'rpc.dissect_unknown_programs:TRUE', '-Y']
 const FIELDS = ['rpc.msgtyp', 'rpc.program', 'rpc.state_accept', 'rpc.state_auth'] as const
 
 /** @returns how often a field has a value: a segment may carry several messages */
-function counted(): (field: (typeof FIELDS)[number], value: string) => number {
-  const lines = tshark(...AS_RPC, 'rpc', '-T', 'fields', ...FIELDS.flatMap(field => ['-e', field]))
+function counted(file: string): (field: (typeof FIELDS)[number], value: string) => number {
+  const lines = tshark(file, ...AS_RPC, 'rpc', '-T', 'fields', ...FIELDS.flatMap(field => ['-e', field]))
   return (field, value) =>
     lines.flatMap(line => line.split('\t')[FIELDS.indexOf(field)]!.split(',')).filter(each => each === value)
       .length
@@ -127,25 +144,21 @@ const WAYS = [
 
 describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', reason), () => {
   beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), 'putnext-rpc-capture-'))
     programs = new EveryTypePrograms()
     onlyRpc = withoutOtherGuesses()
   })
-  afterAll(() => programs?.close())
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'putnext-rpc-capture-'))
-    file = join(directory, 'link.pcapng')
-  })
-  afterEach(async () => {
-    await site?.close()
+  afterAll(() => {
+    programs?.close()
     rmSync(directory, { recursive: true, force: true })
   })
 
   it.each(WAYS)(
     '%s over IPv%d: every call and reply is RPC, nothing is malformed',
     async (transport, family) => {
-      const calls = await record(transport, family)
-      expect(tshark(...AS_RPC, '_ws.malformed || _ws.expert.severity == error')).toEqual([])
-      const count = counted()
+      const { file, calls } = await captureOf(transport, family)
+      expect(tshark(file, ...AS_RPC, '_ws.malformed || _ws.expert.severity == error')).toEqual([])
+      const count = counted(file)
       expect({ calls: count('rpc.msgtyp', '0'), replies: count('rpc.msgtyp', '1') }).toEqual({
         calls,
         replies: calls,
@@ -160,8 +173,8 @@ describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', rea
   )
 
   it('records of ours in several fragments are put together', async () => {
-    await record('tcp', 4)
-    const ours = tshark(...AS_RPC, `rpc.fragment && tcp.srcport == ${OURS}`)
+    const { file } = await captureOf('tcp', 4)
+    const ours = tshark(file, ...AS_RPC, `rpc.fragment && tcp.srcport == ${OURS}`)
     // Of 1,000 bytes and more.
     expect(ours.length).toBe(5)
   })
@@ -169,9 +182,9 @@ describe.skipIf(reason !== '')(titled('RPC in a capture, as tshark sees it', rea
   it.each([...WAYS.map(way => [...way, 2 ** 21] as const), ['tcp', 4, FRAGMENT]] as const)(
     '%s over IPv%d: the dissector that rpcgen makes shows procedures and values, fragments of %d bytes',
     async (transport, family, fragmentBytes) => {
-      await record(transport, family, fragmentBytes)
+      const { file } = await captureOf(transport, family, fragmentBytes)
       const lua = join(import.meta.dirname, 'every-type.lua')
-      const shown = tshark('-X', `lua_script:${lua}`, '-V', '-O', 'putnext_every_type').map(line =>
+      const shown = tshark(file, '-X', `lua_script:${lua}`, '-V', '-O', 'putnext_every_type').map(line =>
         line.trim(),
       )
       for (const line of [

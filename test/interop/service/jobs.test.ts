@@ -15,6 +15,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
+import { runInProcess } from '../../support/cli/in-process.ts'
 import { HANG_MS, until } from '../../support/until.ts'
 import { MAIN, readerEnvironment } from '../guide/shell.ts'
 
@@ -56,8 +57,13 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
   const submit = (...words: readonly string[]): Said =>
     run('job', 'submit', 'jobfaults/n1', '--wait', ...words)
   const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
-  const nodeOf = (by: string, id: string): string | null =>
-    JSON.parse(run('job', 'show', `jobfaults/${by}`, id, '--json').stdout).result.tasks[0].node
+  /** Runs `putnext job` in this process. Each of its commands also runs as a process in this file. */
+  const job = async (...words: readonly string[]): Promise<Said> => {
+    const { code, stdout, stderr } = await runInProcess(env, 'job', ...words)
+    return { status: code, stdout, stderr }
+  }
+  const nodeOf = async (by: string, id: string): Promise<string | null> =>
+    JSON.parse((await job('show', `jobfaults/${by}`, id, '--json')).stdout).result.tasks[0].node
 
   beforeAll(() => {
     writeFileSync(join(directory, 'lab.yaml'), LAB)
@@ -69,7 +75,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     rmSync(directory, { recursive: true, force: true })
   })
 
-  it('exit codes, signals, and what cannot be run', () => {
+  it('exit codes, signals, and what cannot be run', async () => {
     writeFileSync(join(directory, 'plain.txt'), 'no program\n')
     expect(submit('--', 'sh', '-c', 'echo out >/dev/stdout; echo err >/dev/stderr && exit 7')).toMatchObject({
       status: 7,
@@ -82,8 +88,9 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     expect(missingProgram.stderr).toContain('there is no program no-such-program')
     expect(submit('--file', 'plain.txt', '--', './plain.txt')).toMatchObject({ status: 126 })
     expect(submit('--file', 'plain.txt', '--', 'plain.txt').stderr).toContain('write ./plain.txt')
-    const again = (): string => run('job', 'submit', 'jobfaults/n2', '--key', 'mine', '--', 'true').stdout
-    expect(again()).toBe(again())
+    const again = async (): Promise<string> =>
+      (await job('submit', 'jobfaults/n2', '--key', 'mine', '--', 'true')).stdout
+    expect(await again()).toBe(await again())
     // Another lab may have nodes of the same names.
     expect(submit('--on-stack', '--', 'sh', '-c', 'echo $PUTNEXT_PORT').stdout).toMatch(
       /\/jobfaults\/n[123]\.ipc\n$/,
@@ -99,46 +106,57 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     expect(run('kv', 'get', 'keeper:7379', 'far', '--node', 'jobfaults/n2').stdout).toBe('yes\n')
   })
 
-  it('a job waits for memory that no node has, and is cancelled; one that runs has time to end by itself', () => {
-    const show = (id: string): string => run('job', 'show', 'jobfaults/n3', id).stdout
-    const begin = (...words: readonly string[]): string =>
-      run('job', 'submit', 'jobfaults/n1', ...words).stdout.trim()
+  it('a job waits for memory that no node has, and is cancelled; one that runs has time to end by itself', async () => {
+    const show = async (id: string): Promise<string> => (await job('show', 'jobfaults/n3', id)).stdout
+    const begin = async (...words: readonly string[]): Promise<string> =>
+      (await job('submit', 'jobfaults/n1', ...words)).stdout.trim()
+    const untilBegun = (id: string): Promise<void> =>
+      until(async () => (await job('logs', 'jobfaults/n2', id)).stdout.includes('begun'), 'the program')
     expect(submit('--memory', '900M', '--', 'echo', 'done')).toMatchObject({ status: 0, stdout: 'done\n' })
     expect(submit('--memory', 'much', '--', 'true').stderr).toContain('is not a size such as 8GiB or 512M')
     // 1GB is less than 1GiB.
-    const large = begin('--memory', '1GiB', '--', 'true')
-    expect(show(large)).toContain('waits: it needs 1 node with 1 CPU and 1024 MiB of memory')
-    const long = begin(
+    const large = await begin('--memory', '1GiB', '--', 'true')
+    expect(run('job', 'show', 'jobfaults/n3', large).stdout).toContain(
+      'waits: it needs 1 node with 1 CPU and 1024 MiB of memory',
+    )
+    const long = await begin(
       '--',
       'sh',
       '-c',
       'trap "echo tidy; exit 4" TERM; echo begun; while :; do sleep 0.1; done',
     )
-    while (!run('job', 'logs', 'jobfaults/n2', long).stdout.includes('begun'));
+    await untilBegun(long)
     expect(run('job', 'cancel', 'jobfaults/n2', large, long)).toMatchObject({ status: 0 })
-    expect(run('job', 'wait', 'jobfaults/n1', long)).toMatchObject({ status: 4 })
-    expect(run('job', 'logs', 'jobfaults/n1', long).stdout).toBe('begun\ntidy\n')
-    const polite = begin('--', 'sh', '-c', 'trap "exit 0" TERM; echo begun; while :; do sleep 0.1; done')
-    while (!run('job', 'logs', 'jobfaults/n2', polite).stdout.includes('begun'));
-    run('job', 'cancel', 'jobfaults/n3', polite)
-    expect(run('job', 'wait', 'jobfaults/n1', polite)).toMatchObject({
+    expect(await job('wait', 'jobfaults/n1', long)).toMatchObject({ status: 4 })
+    expect((await job('logs', 'jobfaults/n1', long)).stdout).toBe('begun\ntidy\n')
+    const polite = await begin(
+      '--',
+      'sh',
+      '-c',
+      'trap "exit 0" TERM; echo begun; while :; do sleep 0.1; done',
+    )
+    await untilBegun(polite)
+    await job('cancel', 'jobfaults/n3', polite)
+    expect(await job('wait', 'jobfaults/n1', polite)).toMatchObject({
       status: 0,
       stderr: `warning: job ${polite}: it was cancelled\n`,
     })
-    expect(run('job', 'cancel', 'jobfaults/n1', polite).stderr).toBe(`job ${polite} had ended: cancelled\n`)
-    expect([show(large), show(long)]).toEqual([
+    expect((await job('cancel', 'jobfaults/n1', polite)).stderr).toBe(`job ${polite} had ended: cancelled\n`)
+    expect([await show(large), await show(long)]).toEqual([
       expect.stringContaining(`job ${large}, cancelled`),
       expect.stringContaining(`job ${long}, cancelled`),
     ])
   })
 
-  it('what a program printed before it was tried again is still there', () => {
+  it('what a program printed before it was tried again is still there', async () => {
     const program = 'echo start $PUTNEXT_NUMBER; exit 3'
-    const id = run('job', 'submit', 'jobfaults/n1', '--retries', '7', '--', 'sh', '-c', program).stdout.trim()
-    expect(run('job', 'wait', 'jobfaults/n2', id)).toMatchObject({ status: 3 })
-    const last = run('job', 'logs', 'jobfaults/n3', id).stdout
+    const id = (
+      await job('submit', 'jobfaults/n1', '--retries', '7', '--', 'sh', '-c', program)
+    ).stdout.trim()
+    expect(await job('wait', 'jobfaults/n2', id)).toMatchObject({ status: 3 })
+    const last = (await job('logs', 'jobfaults/n3', id)).stdout
     expect(last).toMatch(/^start \d+\n$/)
-    const all = run('job', 'logs', 'jobfaults/n3', id, '--all')
+    const all = await job('logs', 'jobfaults/n3', id, '--all')
     const numbers = [...all.stdout.matchAll(/^start (\d+)$/gm)].map(([, number]) => Number(number))
     expect(numbers).toEqual(numbers.toSorted((a, b) => a - b))
     expect([new Set(numbers).size, all.stdout.endsWith(last)]).toEqual([8, true])
@@ -180,13 +198,13 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     expect(counted).toMatchObject({ status: 0, stdout: '700000\n' })
   })
 
-  it('what it prints arrives whole, and of more than is kept the end', () => {
+  it('what it prints arrives whole, and of more than is kept the end', async () => {
     const { status, stdout } = submit('--', 'seq', '5000000')
     // 39 MB are too much to be shown.
     const isWhole = stdout === execFileSync('seq', ['5000000'], { encoding: 'utf8', maxBuffer: 2 ** 26 })
     expect([status, isWhole]).toEqual([0, true])
-    const id = run('job', 'submit', 'jobfaults/n2', '--', 'seq', '2000000').stdout.trim()
-    expect(run('job', 'wait', 'jobfaults/n3', id)).toMatchObject({ status: 0 })
+    const id = (await job('submit', 'jobfaults/n2', '--', 'seq', '2000000')).stdout.trim()
+    expect(await job('wait', 'jobfaults/n3', id)).toMatchObject({ status: 0 })
     const logs = run('job', 'logs', 'jobfaults/n3', id)
     expect(logs.stdout.endsWith('\n1999999\n2000000\n')).toBe(true)
     expect(logs.stdout.length).toBeLessThanOrEqual(8 * 2 ** 20)
@@ -219,7 +237,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     const file = join(directory, 'seen')
     // Each line is written as a whole, behind all others.
     const program = `while [ ! -e ${file}.stop ]; do echo $PUTNEXT_NUMBER >>${file}; sleep 0.02; done`
-    const id = run('job', 'submit', 'jobfaults/n1', '--', 'sh', '-c', program).stdout.trim()
+    const id = (await job('submit', 'jobfaults/n1', '--', 'sh', '-c', program)).stdout.trim()
     const numbers = (): number[] => readFileSync(file, 'utf8').trim().split('\n').map(Number)
     const starts = (): number => (existsSync(file) ? new Set(numbers()).size : 0)
     const begun = (count: number): Promise<void> => until(() => starts() >= count, `start ${count}`)
@@ -230,7 +248,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
       ['partition', 'heal'],
     ] as const
     for (const [index, [begin, end]] of faults.entries()) {
-      const node = NODES.map(name => nodeOf(name, id)).find(name => name !== null)!
+      const node = (await Promise.all(NODES.map(name => nodeOf(name, id)))).find(name => name !== null)!
       const fault = (action: string): Said =>
         run('lab', 'fault', action, ...(action === 'heal' ? [] : [`jobfaults/${node}`]))
       expect(fault(begin)).toMatchObject({ status: 0 })
@@ -240,7 +258,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
       await pause(3_000)
     }
     writeFileSync(`${file}.stop`, '')
-    expect(run('job', 'wait', 'jobfaults/n1', id)).toMatchObject({ status: 0 })
+    expect(await job('wait', 'jobfaults/n1', id)).toMatchObject({ status: 0 })
     const seen = numbers()
     expect(seen).toEqual(seen.toSorted((a, b) => a - b))
   })

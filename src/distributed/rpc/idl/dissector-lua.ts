@@ -220,11 +220,12 @@ end
 local function fragments(tvb, at, each)
   local start, total = at, tvb:len()
   while at + 4 <= total do
-    local size = tvb(at, 4):bitfield(1, 31)
+    -- Each new segment makes Wireshark ask for the length again, and a string costs far less than a range.
+    local a, b, c, d = tvb:raw(at, 4):byte(1, 4)
+    local size = ((a % 0x80 * 0x100 + b) * 0x100 + c) * 0x100 + d
     if each and at + 4 + size <= total then each(at + 4, size) end
-    local isLast = tvb(at, 1):uint() >= 0x80
     at = at + 4 + size
-    if isLast then return at - start end
+    if a >= 0x80 then return at - start end
   end
   return at + 4 - start
 end
