@@ -6,9 +6,9 @@ import { existsSync, lstatSync, mkdirSync, mkdtempSync, readFileSync, rmSync, sy
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 
-/** Programs of others that the tests run. As a project of their own, they stay out of a user's install from git. */
+/** Third-party programs that the tests run. As a separate project, they stay out of a user's install from git. */
 const PROGRAMS = 'test/packages'
-/** Node looks here for the imports of all files in test/. */
+/** Folder in which Node finds the imports of all files in test/. */
 const LINKS = 'test/node_modules'
 
 const OPTIONS = ['--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier']

@@ -60,7 +60,7 @@ export class MemberWorld {
   onGone: () => void = () => {}
   /** Whether the test itself writes old values of pieces. */
   putsOldValues = false
-  /** Whether {@link run} returns at the first problem. A broken cluster may be very busy, and so dear to simulate. */
+  /** Whether {@link run} returns at the first problem. A broken cluster may be very busy, and so slow to simulate. */
   stopsAtProblem = false
   /** How long a program takes to return, at the most. */
   returnMs = 0

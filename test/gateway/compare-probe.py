@@ -1,6 +1,8 @@
 """Does the action in each argument, a function's name and its words. Prints all results, or errors' names, as JSON."""
-import errno, json, os, resource, signal, stat, sys, threading
+import errno, json, os, random, resource, signal, stat, sys, threading
 from socket import *
+
+noise = random.Random(int(os.environ.get('PUTNEXT_TEST_SEED', 1))).randbytes
 
 ADDRESS_PORT, ECHO_PORT = 7001, 7002
 IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, PMTUDISC_DO = 10, 23, 2
@@ -33,7 +35,7 @@ def call6(name): return call(getaddrinfo(name, 0, AF_INET6)[0][4][0])
 
 # TCP
 def upload(host, size):
-    peer, data = connected(host, ECHO_PORT, SOCK_STREAM), os.urandom(int(size))
+    peer, data = connected(host, ECHO_PORT, SOCK_STREAM), noise(int(size))
     threading.Thread(target=lambda: (peer.sendall(data), peer.shutdown(SHUT_WR))).start()
     return read_all(peer) == data
 
@@ -63,7 +65,7 @@ def parallel(host, number):
 
 # UDP and ICMP
 def datagram(host, size, port=ECHO_PORT):
-    peer, data = connected(host, port), os.urandom(int(size))
+    peer, data = connected(host, port), noise(int(size))
     peer.send(data)
     return peer.recv(65536) == data
 

@@ -11,6 +11,7 @@ import { netOn } from '../../src/stack/socket/net/net.ts'
 import { endChild } from '../../src/tools/bench/harness/processes.ts'
 import { confText, peerSection } from '../support/driver/wireguard.ts'
 import { describeOutside, PUTNEXT, SERVER } from '../support/gateway/outside.ts'
+import { RUN_SEED } from '../support/seed.ts'
 import { until } from '../support/until.ts'
 
 const FILES = {
@@ -29,13 +30,14 @@ links: [desk -- db]
 `,
   'connect.mjs': `export const connect = ({ port }) => ([7, 8080].includes(port) ? 'pass' : port === 70 ? { redirect: 'db:7' } : 'refuse')`,
   // Each argument is PROTOCOL,HOST,PORT, and gives one word.
-  'probe.py': `import errno, os, socket, sys, threading
+  'probe.py': `import errno, os, random, socket, sys, threading
+noise = random.Random(${RUN_SEED}).randbytes
 def probe(kind, host, port):
     family, type, _, _, to = socket.getaddrinfo(host, port, socket.AF_INET6 if ':' in host else socket.AF_INET, socket.SOCK_STREAM if kind == 'tcp' else socket.SOCK_DGRAM)[0]
     with socket.socket(family, type) as s:
         s.connect(to)
-        if kind == 'udp': return all(s.send(data) == len(data) and s.recv(9000) == data for data in (os.urandom(3000), b''))
-        data = os.urandom(500000)
+        if kind == 'udp': return all(s.send(data) == len(data) and s.recv(9000) == data for data in (noise(3000), b''))
+        data = noise(500000)
         threading.Thread(target=lambda: (s.sendall(data), s.shutdown(socket.SHUT_WR))).start()
         return s.makefile('rb').read() == data
 for each in sys.argv[1:]:

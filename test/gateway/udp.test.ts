@@ -10,6 +10,7 @@ import { type ConnectAnswer, type GuestNetwork, startNetwork } from '../../src/e
 import { parsePublished } from '../../src/node/gateway/relay/published-port.ts'
 import { esballoc, freemsg, M_DATA, type ModuleInfo, putnext } from '../../src/stack/streams/index.ts'
 import { DEAD, describeOutside, OTHER, SERVER, SILENT, USER } from '../support/gateway/outside.ts'
+import { RUN_SEED } from '../support/seed.ts'
 import { until } from '../support/until.ts'
 
 const FLOWS_MAX = 100
@@ -97,7 +98,7 @@ describeOutside('datagrams through a gateway', ['python3', 'ping'], outside => {
         network.node.runtime.arena.copies.stack.bytes + network.node.runtime.arena.copies.edge.bytes
       const copied = copies()
       const sizes = [0, 1, 1400, 1920, 1921, 9000, largest]
-      const line = `s = udp('${server}', ${ECHO}); out = [len(d) for d in map(os.urandom, [${sizes}]) if ask(s, d) == d]`
+      const line = `s = udp('${server}', ${ECHO}); out = [len(d) for d in map(__import__('random').Random(${RUN_SEED}).randbytes, [${sizes}]) if ask(s, d) == d]`
       expect(await python(line)).toEqual(sizes)
       // UDP_SEGMENT, as QUIC uses it.
       expect(await python(`s.setsockopt(17, 103, 2); out = [ask(s, b'aab'), s.recv(9)]`)).toEqual(['aa', 'b'])

@@ -4,8 +4,11 @@ Has 8 connections and 8 UDP sockets echo to each address, the datagrams in fragm
 """
 import errno
 import os
+import random
 import socket
 import sys
+
+noise = random.Random(int(os.environ.get('PUTNEXT_TEST_SEED', 1))).randbytes
 
 port, *addresses = sys.argv[1:]
 
@@ -16,7 +19,7 @@ def echo(address, kind):
         sock.settimeout(20)
         sock.connect(name)
         for size in (10, 30000):
-            data = os.urandom(size)
+            data = noise(size)
             sock.sendall(data)
             back = b''
             while len(back) < size:

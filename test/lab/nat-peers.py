@@ -6,9 +6,12 @@ With "once" it sends one SYN and one datagram, and waits for nothing.
 import ctypes
 import json
 import os
+import random
 import socket
 import sys
 import threading
+
+noise = random.Random(int(os.environ.get('PUTNEXT_TEST_SEED', 1))).randbytes
 
 near, far, inside, outside, remote, *once = sys.argv[1:]
 CLOSED_PORT = 9
@@ -28,7 +31,7 @@ def pair(kind):
 
 
 def carries(sender, receiver):
-    data = os.urandom(1_000_001)
+    data = noise(1_000_001)
     threading.Thread(target=sender.sendall, args=[data], daemon=True).start()
     return receiver.makefile('rb').read(len(data)) == data
 
@@ -47,7 +50,7 @@ def tcp():
 
 def udp(size):
     client, server = pair(socket.SOCK_DGRAM)
-    data = os.urandom(size)
+    data = noise(size)
     client.sendto(data, server.getsockname())
     got, peer = server.recvfrom(size)
     server.sendto(got, peer)

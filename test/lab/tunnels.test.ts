@@ -26,7 +26,7 @@ import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
-import { seededBytes } from '../support/seed.ts'
+import { RUN_SEED, seededBytes } from '../support/seed.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const reason =
@@ -53,8 +53,8 @@ for frame in map(bytes.fromhex, sys.argv[3:]):
     print((got[:12] + struct.pack('!HH', tpid, tci) + got[12:] if status & 16 else got).hex())`
 
 /** Sends random bytes to an echo server, and prints True if they come back. */
-const ECHO = `import os, socket, sys, threading
-data, s = os.urandom(2_000_000), socket.create_connection((sys.argv[1], 7), 60)
+const ECHO = `import random, socket, sys, threading
+data, s = random.Random(${RUN_SEED}).randbytes(2_000_000), socket.create_connection((sys.argv[1], 7), 60)
 threading.Thread(target=s.sendall, args=[data]).start()
 print(s.makefile('rb').read(len(data)) == data)`
 

@@ -1,4 +1,4 @@
-/** What an entry point exports, and what a program loads that imports one: the files behind it, types left out. */
+/** The exports of each entry point, and the files that a program loads by importing it. */
 import { posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { typeEntries } from '../../scripts/project/build/types.mjs'

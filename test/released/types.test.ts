@@ -1,6 +1,6 @@
 /**
  * Today's declarations have every type, member, option and parameter that a release had, and none has narrowed.
- * If this fails, restore what is gone. If no program can have used it, give the reason in types/accepted.ts.
+ * If this fails, restore what is gone. types/accepted.ts lists the differences that earlier releases introduced.
  *
  * No existing tool fits, by their documentation. API Extractor writes a report, but does not tell an addition from a
  * loss. tsdiff is a prototype that tests assignability, which misses a removed optional field. semver-checks leaves

@@ -1,5 +1,6 @@
 // Checks that the folders under src import only what their floor allows, and only through doors, and that no files import
-// each other in a circle. Type-only imports count: they too tie files together. Usage: node scripts/project/check/check-layers.mjs [ROOT]
+// each other in a circle. Type-only imports count: they too tie files together.
+// Usage: node scripts/project/check/check-layers.mjs [ROOT]
 
 import { posix } from 'node:path'
 import { fileURLToPath } from 'node:url'

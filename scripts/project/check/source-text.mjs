@@ -1,5 +1,5 @@
 // Reads TypeScript as text for the checks: what is code, what is a comment or a string, and what is imported.
-// A check must not be fooled by a word in a comment, and TypeScript 7 has no programming interface to parse with.
+// A check must not be fooled by a word in a comment. The build imports this file, so it loads no parser.
 
 import { readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { join, posix } from 'node:path'

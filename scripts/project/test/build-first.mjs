@@ -6,8 +6,8 @@ import { relative } from 'node:path'
 import { runsPrograms } from './files.mjs'
 import { mayUseBuild } from './uses-build.mjs'
 
-/** A file that a test may run without vitest: a source of dist/ or of the native addon, an example, or a test's program. */
-const RUN_APART =
+/** Files that tests run outside vitest: sources of dist/ and of the native addon, examples, and test programs. */
+const RUN_OUTSIDE =
   /^(?:src|native-shims|docs\/examples)\/.*\.(?:tsx?|[cm]?js|[chx])(?<!\.test\.ts)$|^test\/.*\.[cm]?js$/
 
 /** @param {import('vitest/node').TestProject} project */
@@ -36,7 +36,7 @@ export default function setup(project) {
   })
   // Vitest follows imports, and does not see what a test runs from dist/.
   vitest.vite.watcher.on('all', (_, path) => {
-    if (!RUN_APART.test(relative(root, path))) return
+    if (!RUN_OUTSIDE.test(relative(root, path))) return
     for (const test of vitest.state.getPaths().filter(mayUseBuild)) vitest.watcher.onFileChange(test)
   })
 }

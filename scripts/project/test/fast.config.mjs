@@ -3,6 +3,7 @@
 // Vitest turns each use of an import into a call of a getter. With that, four seeds of test/campaigns/stores.test.ts
 // took 28 s of CPU time, against 12 s when Node loads the source. So here vitest transforms only the test files, and
 // unit tests share their workers. Coverage and watch mode cannot see the source then, and scripts/test offers neither.
+// Vitest's experimental `viteModuleRunner: false` is as fast, but cannot load our source on Node 20 and 22.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -29,7 +30,7 @@ const texts = new Map(testFilesOf('.').map(file => [file, readFileSync(file, 'ut
 /** @param {(file: string, text: string) => boolean} isWanted */
 const filesWith = isWanted => [...texts].filter(entry => isWanted(...entry)).map(([file]) => file)
 
-/** Only vitest can replace a module or load it again, so these files run as they do under `npx vitest`. */
+/** Files that replace a module or load it again. Only vitest can do that, so they run as under `npx vitest`. */
 const MOCKING = filesWith((_, text) => /\bvi(?:test)?\s*\.(?:mock|doMock|resetModules)\b/.test(text))
 
 /** The long unit tests, and those that count V8's steps or measure its heap. */
@@ -62,7 +63,7 @@ const filesOf = (project, others = []) => ({
 /** @param {keyof typeof PATTERNS} project */
 const mockingOf = project => MOCKING.filter(file => projectOf(file) === project)
 
-/** @type {import('vitest/config').TestUserConfig[]} Their names give the order: the long files come first. */
+/** @type {import('vitest/config').TestUserConfig[]} The projects. They run in the order of their names. */
 const PROJECTS = [
   { ...FAST, name: 'isolated', include: ISOLATED },
   {

@@ -16,10 +16,10 @@ function skipIfPending(task) {
   else Object.assign(TestRunner.getSuiteHooks(task), { aroundAll: [], beforeAll: [], afterAll: [] })
 }
 
-/** @param {Task} task @returns {Task[]} it, and all tasks in it */
+/** @param {Task} task @returns {Task[]} the task and its descendants */
 const tasksOf = task => [task, ...(task.type === 'suite' ? task.tasks.flatMap(tasksOf) : [])]
 
-/** @param {Task} task one that has ended */
+/** @param {Task} task a test or suite that has ended */
 function stopAfterTimeout(task) {
   if (task.result?.errors?.some(error => isTimeout([error]))) tasksOf(task.file).forEach(skipIfPending)
 }

@@ -16,7 +16,7 @@ const CACHE = fileURLToPath(new URL('build/test/compiled/', ROOT))
 /** @type {Map<string, SourceMap | null>} Read on demand: most tests never format a stack trace. */
 const maps = new Map()
 
-/** Marks the copy of this file that runs in Node's thread for hooks. Any other thread needs hooks, as the fuzzer's do. */
+/** Mark of the copy of this file in Node's thread for hooks. Every other thread needs the hooks. */
 const AS_HOOKS = '?hooks'
 
 if (!import.meta.url.endsWith(AS_HOOKS)) {

@@ -90,7 +90,7 @@ function sumUp(outcomes, report, seed) {
   for (const text of closingLines(report)) console.log(text)
 }
 
-/** @param {Request} request @param {readonly string[]} all the test files @param {number} seed @returns {Promise<Report>} */
+/** @param {Request} request @param {readonly string[]} all the test files @param {number} seed */
 async function test(request, all, seed) {
   setEnvironment(request, seed)
   console.log(`seed: PUTNEXT_TEST_SEED=${seed}`)
@@ -121,7 +121,7 @@ async function main(args) {
     )
     return 2
   }
-  // CI collects the reports of its runs. A run that a test starts is none of those.
+  // CI collects the reports of its runs. A run that a test starts must not write one.
   const reportPath = process.env['PUTNEXT_TEST_REPORT']
   delete process.env['PUTNEXT_TEST_REPORT']
   const isNew = request.size === 'release' && !process.env['PUTNEXT_TEST_SEED']

@@ -20,7 +20,7 @@ const PROGRESS_MS = 60_000
 const REASON_LINES = 8
 
 /**
- * Stages at once. Each stage of tests has a worker for each core, so a third would only slow down the tests that run in
+ * Number of stages that run together. Each has a worker for each core, so a third would only slow down the tests in
  * real time. A short run has just one such stage, and its checks run beside it.
  */
 const atOnce = () => (process.env['PUTNEXT_TEST_SIZE'] === 'short' ? 3 : 2)

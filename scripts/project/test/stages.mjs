@@ -1,5 +1,5 @@
 // The stages of scripts/test. Several run at once, and start in this order. Those that wait much come first. The unit
-// tests then end the run, since they keep the processors busy without help.
+// tests then end the run, since they keep the CPUs busy without help.
 
 import { COMPILER_ENVIRONMENT } from '../build/types.mjs'
 import { ALONE, CORE, INTERNALS, projectOf } from './files.mjs'
@@ -42,7 +42,10 @@ const VITEST = [
 /** @param {readonly string[]} files @param {(file: string) => boolean} isWanted */
 const tests = (files, isWanted) => ({ command: [node, ...VITEST], files: files.filter(isWanted) })
 
-/** A version that is not installed is a failure. @param {number} major @param {readonly string[]} files @returns {Stage} */
+/**
+ * A version that is not installed is a failure.
+ * @param {number} major @param {readonly string[]} files @returns {Stage}
+ */
 const onNode = (major, files) => ({
   name: `node-${major}`,
   title: `sockets, TLS, simulations and loaders on Node ${major}`,

@@ -6,10 +6,10 @@
  * @typedef {Omit<Counts, 'failures'> & { failures: (import('./verdict.mjs').Failure & { again: Rerun })[] }} Report
  */
 
-/** Most reasons for skipping that get a line of their own. */
+/** Maximum number of reasons for skipping that get a line of their own. */
 const REASONS_MAX = 8
 
-/** Most failures of one file that are listed. */
+/** Maximum number of failures of one file that are listed. */
 const FAILURES_MAX = 3
 
 /** @template T @param {readonly T[]} items @param {(item: T) => string} keyOf @returns {[string, T[]][]} */

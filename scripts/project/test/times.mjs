@@ -7,7 +7,7 @@ export const TIMES = 'test/times.tsv'
 /** Longest times of a file that plain scripts/test runs, in seconds. */
 const SHORT = { cpu: 2, wall: 10 }
 
-/** Shortest CPU time that is worth a comparison, in seconds. Below it, which file loads the source first decides. */
+/** Shortest CPU time that is worth a comparison, in seconds. Shorter times depend on the order of the files. */
 const COMPARED_MIN = 5
 
 /**

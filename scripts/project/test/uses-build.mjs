@@ -3,8 +3,8 @@
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
-/** Ways to run code that is not imported by a relative path, and names of what is built. */
-const WAYS = [
+/** Signs that a file runs code other than its relative imports, or names a product of the build. */
+const SIGNS = [
   /['"](?:node:)?(?:child_process|cluster|module|worker_threads)['"]/,
   /['"`]putnext(?:\/[\w/]+)?['"`]/,
   /\bimport\(\s*[^\s'"]|import\.meta\.glob/,
@@ -18,20 +18,20 @@ const RELATIVE_IMPORT = /\b(?:from|import)[\s(]*['"](\.[^'"]+)['"]/g
 export const relativeImports = (path, text) =>
   [...text.matchAll(RELATIVE_IMPORT)].map(([, to = '']) => resolve(dirname(path), to))
 
-/** @type {Map<string, { changed: number, isWay: boolean, imports: string[] }>} */
+/** @type {Map<string, { changed: number, hasSign: boolean, imports: string[] }>} */
 const known = new Map()
 
 /** @param {string} path */
 function read(path) {
   const stats = statSync(path, { throwIfNoEntry: false })
   // Programs that a test has as text import files that it writes.
-  if (!stats?.isFile()) return { isWay: false, imports: [] }
+  if (!stats?.isFile()) return { hasSign: false, imports: [] }
   const before = known.get(path)
   if (before?.changed === stats.ctimeMs) return before
   const text = readFileSync(path, 'utf8').replace(TYPE_IMPORT, '')
   const file = {
     changed: stats.ctimeMs,
-    isWay: WAYS.some(way => way.test(text)),
+    hasSign: SIGNS.some(sign => sign.test(text)),
     imports: relativeImports(path, text),
   }
   known.set(path, file)
@@ -43,8 +43,8 @@ export function mayUseBuild(test) {
   const reached = new Set([test])
   // A set also gives what is added during the loop.
   for (const path of reached) {
-    const { isWay, imports } = read(path)
-    if (isWay) return true
+    const { hasSign, imports } = read(path)
+    if (hasSign) return true
     for (const to of imports) reached.add(to)
   }
   return false

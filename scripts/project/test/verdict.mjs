@@ -17,7 +17,7 @@ import { BOOTS } from './files.mjs'
  * @property {string[]} secondTries the tests that timed out and then passed. They do not count as passed
  */
 
-/** Most files of a stage that get a second try: more have a common cause. */
+/** Maximum number of files of a stage that get a second try: more have a common cause. */
 const SECOND_TRIES_MAX = 3
 
 /** The limits of vitest, and that of `until` in test/support. An assertion that only quotes these words is no time-out. */

@@ -53,7 +53,7 @@ export const youngWorkers =
     ? { name: 'young', createPoolWorker: options => new YoungWorker(options) }
     : 'forks'
 
-// Plain scripts/test has no such file, and must not make the folders in /run that this trial makes.
+// The probe makes folders in /run. Plain scripts/test must not, and runs no file that needs a network of its own.
 const canBeApart = process.env['PUTNEXT_TEST_SIZE'] !== 'short' && spawnSync(APART, ['true']).status === 0
 
 /** @type {{ pool: Pool, fileParallelism: boolean }} Side by side where files can be kept apart, else one by one. */

@@ -1,4 +1,4 @@
-// How the workers of vitest are started. This saves processor time, and changes no result.
+// Options of Node for the workers of fast.config.mjs. They save CPU time, and change no result.
 
 import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 

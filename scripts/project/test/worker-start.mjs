@@ -1,4 +1,4 @@
-// Runs first in each worker of vitest.
+// Runs first in each worker of fast.config.mjs.
 
 import { executionAsyncResource } from 'node:async_hooks'
 

@@ -199,17 +199,19 @@ export function kernelSideMistakes({ links }: NodeConfig, judgesNextHops = false
   for (const [i, link] of links.entries()) {
     if (link.driver !== 'tun' && link.driver !== 'tap') continue
     const { device = link.name, kernel, netns } = link
-    const say = (key: string, why: string): void => void found.push(`links[${i}].${key}: ${why}`)
+    const reportError = (key: string, why: string): void => void found.push(`links[${i}].${key}: ${why}`)
     const keyOf = (prefix: Prefix): string => `${netns} ${formatPrefix(network(prefix))}`
-    if (RESERVED_NAMES.includes(device)) say('device', `the kernel keeps the name ${device} for itself`)
+    if (RESERVED_NAMES.includes(device))
+      reportError('device', `the kernel keeps the name ${device} for itself`)
     if (link.driver === 'tap' && link.mtu > TAP_MTU_MAX)
-      say('mtu', `a TAP device takes at most ${TAP_MTU_MAX}`)
-    if ('bridge' in kernel && kernel.bridge === device) say('kernel.bridge', `${device} is the device itself`)
+      reportError('mtu', `a TAP device takes at most ${TAP_MTU_MAX}`)
+    if ('bridge' in kernel && kernel.bridge === device)
+      reportError('kernel.bridge', `${device} is the device itself`)
     const near = kernel.addresses.flatMap(text => parsePrefix(text) ?? [])
     for (const prefix of near) {
       const { address, length } = prefix
       if (address.family === 6 && (isMulticast(address) || isUnspecified(address) || isLoopback(address)))
-        say('kernel.addresses', `${formatAddress(address)} cannot be an address of a device`)
+        reportError('kernel.addresses', `${formatAddress(address)} cannot be an address of a device`)
       if (address.family === 4 && length < 32 && addressFault(prefix, false, false) === null)
         taken.set(keyOf(prefix), null)
     }
@@ -221,7 +223,7 @@ export function kernelSideMistakes({ links }: NodeConfig, judgesNextHops = false
         owner !== undefined && owner !== device
           ? `the kernel has a route to ${route.to} already`
           : (destinationFault(to, link) ?? nextHopFault(route, link, judgesNextHops ? near : []))
-      if (why !== null) say(`kernel.routes[${j}]`, why)
+      if (why !== null) reportError(`kernel.routes[${j}]`, why)
       taken.set(keyOf(to), device)
       if (route.via === undefined && near.length > 0) near.push(to)
     }

@@ -2,8 +2,11 @@
 # Usage: datagrams.py echo ADDRESS PORT | answer PORT
 import hashlib
 import os
+import random
 import socket
 import sys
+
+noise = random.Random(int(os.environ.get('PUTNEXT_TEST_SEED', 1))).randbytes
 
 how = sys.argv[1]
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -18,7 +21,7 @@ else:
     s.connect((sys.argv[2], int(sys.argv[3])))
     whole = 0
     for size in [0, 1, 96, 512, 1400, 1472, 1473, 4000, 9000, 30000, 65507]:
-        sent = [os.urandom(size) for _ in range(max(1, min(8, 150_000 // (size + 1))))]
+        sent = [noise(size) for _ in range(max(1, min(8, 150_000 // (size + 1))))]
         for data in sent:
             s.send(data)
         came = [s.recv(65536) for _ in sent]

@@ -7,8 +7,11 @@ import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
 import type { TestAccount } from '../../support/machines/cluster.ts'
 import { processesOn } from '../../support/machines/leftovers.ts'
+import { RUN_SEED } from '../../support/seed.ts'
 import { until } from '../../support/until.ts'
 import { HeadSession, type TestEngine, withoutEngine } from './session.ts'
+
+const NOISE = `import random, sys; sys.stdout.buffer.write(random.Random(${RUN_SEED}).randbytes(300000))`
 
 /** Six nodes ping five others, by IPv4 and IPv6. */
 const PINGS = 60
@@ -60,7 +63,7 @@ function carriesTraffic(session: () => HeadSession): void {
 
   it('carries TCP between kernels, and from a kernel to stacks that have certificates of one CA', async () => {
     const head = session()
-    await head.sh('putnext ca issue person alice --lab machines; head -c 300000 /dev/urandom >sent')
+    await head.sh(`putnext ca issue person alice --lab machines; python3 -c "${NOISE}" >sent`)
     await head.exec('h2', `for node in n1 n2 n3; do ${ECHO_OVER_TLS}; done`)
     const server = head.exec('h3', 'nc -l 9000 </dev/null >received')
     await head.exec('h2', 'until nc -N h3 9000 <sent; do sleep 0.2; done')

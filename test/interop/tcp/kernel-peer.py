@@ -10,12 +10,15 @@ import errno
 import hashlib
 import json
 import os
+import random
 import select
 import socket
 import struct
 import sys
 import threading
 import time
+
+noise = random.Random(int(os.environ.get('PUTNEXT_TEST_SEED', 1))).randbytes
 
 CHUNK_BYTES = 256 * 1024
 POOL_BYTES = 1024 * 1024
@@ -34,7 +37,7 @@ class Pattern:
     """A stream of bytes in which every place differs."""
 
     def __init__(self):
-        self.pool = os.urandom(POOL_BYTES + CHUNK_BYTES)
+        self.pool = noise(POOL_BYTES + CHUNK_BYTES)
         self.at = 0
 
     def next(self, size):

@@ -15,7 +15,7 @@ export const MADE_BY_PUTNEXT = [
 
 export interface AcceptedLosses {
   readonly reason: string
-  /** The last release that had them. Later releases are compared without this exception. */
+  /** The last release with the old types. Later releases are compared without this exception. */
   readonly until: string
   /** The beginnings of the sentences that the test prints. */
   readonly losses: readonly string[]

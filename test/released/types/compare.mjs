@@ -48,7 +48,7 @@ export function lossesSince(released, today, madeByPutnext = []) {
       else comparison.shapes(old, now, 'output', place)
     }
   comparison.finish()
-  // The values have shown in which directions each type passes. One that no value uses is for programs to make.
+  // The values have shown in which directions each type passes. A type that no value uses counts as an input.
   const used = new Set(comparison.seen)
   for (const { old, now, place } of types) {
     const known = DIRECTIONS.filter(way => variantsOf(old).some(one => used.has(`${way} ${one}`)))

@@ -11,7 +11,8 @@ interface Coverage {
   }[]
 }
 
-// V8 counts blocks only in functions that it compiles after this. So a file that counts needs a process of its own: see scripts/project/test/fast.config.mjs.
+// V8 counts blocks only in functions that it compiles after this. So a file that counts needs a process of its own:
+// see scripts/project/test/fast.config.mjs.
 const session = new Session()
 session.connect()
 session.post('Profiler.enable')

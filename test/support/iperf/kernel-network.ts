@@ -1,5 +1,5 @@
 /** The kernel's sockets as a network for tests of the iperf engine: the same protocol without our stack below. */
-import { randomBytes } from 'node:crypto'
+
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import type {
@@ -13,6 +13,7 @@ import type {
   SenderFigures,
 } from '../../../src/node/services/iperf/bulk.ts'
 import { instant } from '../../../src/stack/base/time.ts'
+import { seededBytes } from '../seed.ts'
 
 const BLOCK = Buffer.alloc(64 * 1024, 'putnext')
 
@@ -167,6 +168,6 @@ export const kernelNetwork: BulkNetwork = {
     return listener
   },
   apply: () => {},
-  random: size => randomBytes(size),
+  random: seededBytes,
   close: () => {},
 }

@@ -10,7 +10,7 @@ import type { LeaderWay } from './leader-way.ts'
 
 /** Timeout in ms; shorter than etcdctl's. */
 const PATIENCE_MS = 4_000
-const LOOK_MS = 20
+const POLL_MS = 20
 
 /** Resolves when this member's view of the members satisfies `is`, or on timeout. */
 type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
@@ -54,7 +54,7 @@ export class GroupMembership implements EtcdMembership {
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
     timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
-    const backOff = (): Promise<void> => delay(this.time, LOOK_MS)
+    const backOff = (): Promise<void> => delay(this.time, POLL_MS)
     try {
       await this.way.ask(({ ask }) =>
         act(new Group({ call: (_, call) => ask(call), backOff, close: () => {} }, { signal: late.signal })),

@@ -129,7 +129,7 @@ export class Links implements Others {
     for (const [id, list] of byMember) {
       const member = members.all.find(one => one.id === id) ?? this.heard.get(id)
       if (this.held.answer(id, list) || member === undefined) continue
-      for (const call of callsOf(list)) void this.say(member, call)
+      for (const call of callsOf(list)) void this.sendMessages(member, call)
     }
   }
 
@@ -139,7 +139,7 @@ export class Links implements Others {
 
   /** Sends the others an empty call to announce this member's start, so that they reconnect immediately. */
   greet({ all }: Members): void {
-    for (const member of all) if (member.id !== this.options.self.id) void this.say(member, [])
+    for (const member of all) if (member.id !== this.options.self.id) void this.sendMessages(member, [])
   }
 
   /**
@@ -153,7 +153,7 @@ export class Links implements Others {
     return this.held.hold(from.id)
   }
 
-  private async say(member: Member, messages: readonly RaftMessage[]): Promise<void> {
+  private async sendMessages(member: Member, messages: readonly RaftMessage[]): Promise<void> {
     const link = this.linkTo(member)
     if (link.calls >= CALLS_MAX) return this.options.onUnreachable(member.id)
     link.calls++

@@ -121,7 +121,7 @@ export class Replication {
         outbox.load(peer.id, peer.next)
         break
       }
-      this.say(peer, shared)
+      this.sendAppend(peer, shared)
       isReported = true
     }
     return isReported
@@ -135,7 +135,7 @@ export class Replication {
     const previousIndex = previousTerm === null ? 0 : peer.next - 1
     const { latest } = this
     const isSame = latest?.append.previousIndex === previousIndex && latest.bytes === 0
-    this.say(peer, isSame ? latest : this.share(previousIndex, previousTerm ?? 0, NO_ENTRIES))
+    this.sendAppend(peer, isSame ? latest : this.share(previousIndex, previousTerm ?? 0, NO_ENTRIES))
   }
 
   private restore(peer: RaftPeer): void {
@@ -163,7 +163,7 @@ export class Replication {
     return this.latest
   }
 
-  private say(peer: RaftPeer, { append, body, bytes }: Shared): void {
+  private sendAppend(peer: RaftPeer, { append, body, bytes }: Shared): void {
     this.self.send(peer.id, body)
     peer.reportedCommit = append.commit
     if (bytes > 0) peer.sent(append.previousIndex + append.entries.length, bytes)
@@ -179,7 +179,7 @@ export class Replication {
     const last = entries.at(-1)
     // The entries may have been read before another leader replaced them.
     if (previousTerm === null || last?.term !== log.termAt(first + entries.length - 1)) return
-    this.say(peer, this.share(first - 1, previousTerm, entries))
+    this.sendAppend(peer, this.share(first - 1, previousTerm, entries))
   }
 
   /** @param index - the member's latest entry that may match ours; `term` is its term */
