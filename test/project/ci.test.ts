@@ -9,7 +9,7 @@ const failure = (node: number, file: string) => ({
   name: `${file} > case`,
   file,
   node,
-  again: { command: `scripts/on-node ${node} scripts/test`, argument: file },
+  again: { command: `scripts/on-node ${node} scripts/test`, words: [file] },
 })
 const [A, B] = ['test/a.test.ts', 'test/b.test.ts']
 

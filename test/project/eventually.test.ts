@@ -1,6 +1,6 @@
 /** A helper that waits must not let a wrong value pass. */
 import { expect, it } from 'vitest'
-import { isTimeout } from '../../scripts/project/test/verdict.mjs'
+import { hasWaitedInVain, isTimeout } from '../../scripts/project/test/verdict.mjs'
 import { eventually, untilPasses } from '../support/eventually.ts'
 
 it('reads again until the matcher holds, also a negated one', async () => {
@@ -11,8 +11,8 @@ it('reads again until the matcher holds, also a negated one', async () => {
   expect(reads).toBe(6)
 })
 
-it('ends in a time-out that the runner recognises, and that quotes the last failure', async () => {
+it('fails with the last failure, which stops the file and gets no second try', async () => {
   const error: Error = await untilPasses(() => expect('a\nb').toBe('c'), 0).catch(reason => reason)
   expect(error.message).toContain("to be 'c'")
-  expect(isTimeout([error])).toBe(true)
+  expect([hasWaitedInVain(error), isTimeout([error])]).toEqual([true, false])
 })

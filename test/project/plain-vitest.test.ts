@@ -81,7 +81,7 @@ it('scripts/test honours a mock too, and keeps it from other files', () => {
   expect({ status, text }).toEqual({ status: 0, text: expect.stringContaining('\n2 passed, 0 failed') })
 })
 
-it('watch mode fails after a throw in an indirect import, and in the source of a command', async () => {
+it('watch mode fails after a throw in an indirect import or in the source of a command, and after a failed build', async () => {
   const root = toolsCopy(FILES)
   const args = [VITEST, '--watch', 'src/outer.test.ts', 'src/command.test.ts']
   const watcher = spawn(process.execPath, args, { cwd: root, env: SHELL_ENVIRONMENT })
@@ -98,6 +98,9 @@ it('watch mode fails after a throw in an indirect import, and in the source of a
     await until(() => text.includes('Watching for file changes'), `a failure after the change of ${file}`)
     await until(() => text.includes(`Error: broken ${file}`), `the error of ${file}`)
   }
+
+  writeFiles(root, { 'scripts/setup': '#!/bin/sh\nexit 1', 'dist/command.js': '', 'src/command.js': '' })
+  await until(() => text.includes('Error: scripts/setup failed'), 'a failure after the failed build')
 })
 
 it.each([

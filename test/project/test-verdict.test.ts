@@ -4,12 +4,19 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { type Report, skippedLines } from '../../scripts/project/test/summary.mjs'
-import { AFTER_TIMEOUT, secondTriesOf, sumOf, withSecondTry } from '../../scripts/project/test/verdict.mjs'
+import {
+  AFTER_TIMEOUT,
+  SET_UP_FAILED,
+  secondTriesOf,
+  sumOf,
+  withSecondTry,
+} from '../../scripts/project/test/verdict.mjs'
 import { SHELL_ENVIRONMENT, toolsCopy } from './tools-copy.ts'
 
 const IMPORTS = `import { existsSync, writeFileSync } from 'node:fs'
   import { spawnSync } from 'node:child_process'
   import { beforeAll, describe, expect, it } from 'vitest'
+  import { eventually } from './support/eventually.ts'
   import { until } from './support/until.ts'\n`
 
 /** @param tests - the text of each test file, by its name */
@@ -39,12 +46,14 @@ it('passes only what was right at once, stops a file at its first time-out, and 
         it('next', () => {})`,
       hook: `describe('hook', () => { beforeAll(() => { throw new Error('no lab') }); it('never', () => {}) })`,
       only: `it.only('only', () => {}); it('other', () => expect(662).toBe(0))`,
-      lacks: `it('lacks', ({ skip }) => skip('not root')); describe.skip('a [skipped: not root]', () => it('b', () => {}))`,
+      lacks: `it('lacks', ({ skip }) => skip('not root'))
+        describe.skip('a [skipped: not root]', () => it('b', () => {}))`,
+      unawaited: `it('unawaited', () => { eventually(() => 1).toBe(2) })`,
       held: `it.skip('held [skipped: only with --release]', () => {})`,
     },
     { PUTNEXT_TEST_SEED: '77' },
   )
-  const failed = ['hangs', 'held', 'hook', 'only', 'quoted', 'retried', 'waits', 'wrong']
+  const failed = ['hangs', 'held', 'hook', 'only', 'quoted', 'retried', 'unawaited', 'waits', 'wrong']
   expect(report.failures.map(shortName).sort()).toEqual(failed)
   expect(
     report.failures
@@ -60,7 +69,7 @@ it('passes only what was right at once, stops a file at its first time-out, and 
   ).toEqual(['test/hangs.test.ts > later > never', 'test/hangs.test.ts > next', 'test/waits.test.ts > next'])
   expect(summary).toContain('skipped 2 tests in test/lacks.test.ts: not root\n')
   expect(summary).toMatch(/test\/wrong.test.ts > wrong\n {2}expected 662 to be \+0/)
-  expect(summary).toMatch(/\nsecond tries: none\n1 passed, 8 failed, \d+ skipped\n$/)
+  expect(summary).toMatch(/\nsecond tries: none\n1 passed, 9 failed, \d+ skipped\n$/)
   const [, rerun = ''] = /^ {2}PUTNEXT_TEST_SEED=77 .*scripts\/test (.*)/m.exec(summary) ?? []
   expect(
     rerun
@@ -84,6 +93,16 @@ it('runs a file again after a time-out, to its end, and counts that test apart',
   expect(status).toBe(0)
 })
 
+it('names the file whose worker has died, and reruns only that', () => {
+  const { status, summary } = runTests({
+    dies: `it('dies', () => void process.kill(process.pid, 'SIGKILL'))`,
+    right: `it('right', () => {})`,
+  })
+  expect(summary).toContain('FAILED: test/dies.test.ts did not run\n')
+  expect(summary).toMatch(/scripts\/test test\/dies.test.ts\n/)
+  expect(status).toBe(1)
+})
+
 const timeoutIn = (file: string) => ({ name: `${file} > slow`, file, isTimeout: true })
 
 it('tries nothing again beside a wrong value, or if many files timed out', () => {
@@ -94,7 +113,8 @@ it('tries nothing again beside a wrong value, or if many files timed out', () =>
 })
 
 it('a second try has not passed if it skipped the case, ran nothing, or failed in a later case', () => {
-  const first = { ...sumOf([]), failures: [timeoutIn('a')] }
+  const inSuite = { name: 'a > suite > case', file: 'a', reason: SET_UP_FAILED }
+  const first = { ...sumOf([]), failures: [timeoutIn('a')], skipped: [inSuite] }
   const files = [{ name: 'a', node: 24, passed: 1, cpu: 1, wall: 1 }]
   const failuresAfter = (second: object) =>
     withSecondTry(first, 'a', { ...sumOf([]), files, ...second }).failures.map(({ name }) => name)
@@ -102,6 +122,7 @@ it('a second try has not passed if it skipped the case, ran nothing, or failed i
   expect(failuresAfter({ skipped: [{ name: 'a > slow', file: 'a', reason: 'port taken' }] })).toEqual([
     'a > slow',
   ])
+  expect(failuresAfter({ skipped: [{ ...inSuite, reason: 'port taken' }] })).toEqual(['a > slow'])
   expect(failuresAfter({ files: [] })).toEqual(['a > slow'])
   expect(failuresAfter({ failures: [timeoutIn('a')] })).toEqual(['a > slow'])
   expect(failuresAfter({ failures: [{ name: 'a > last', file: 'a' }] })).toEqual(['a > slow', 'a > last'])

@@ -6,7 +6,14 @@ import { onTestFinished } from 'vitest'
 import { ROOT } from './tree.ts'
 
 const COPIED = [
-  ...['.ci', 'package.json', 'vitest.config.ts', 'test/support/until.ts', 'scripts/test'],
+  ...[
+    '.ci',
+    'package.json',
+    'vitest.config.ts',
+    'test/support/until.ts',
+    'test/support/eventually.ts',
+    'scripts/test',
+  ],
   ...['test', 'check', 'build'].map(folder => `scripts/project/${folder}`),
   'scripts/peers/package.json',
 ]

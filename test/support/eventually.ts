@@ -1,8 +1,8 @@
 /**
  * Assertions that are repeated until they hold. Use them in place of `vi.waitFor` and `expect.poll`: those give up
- * after a second by default, and the runner does not recognise their failures as time-outs.
+ * after a second by default. A value that never becomes right ends its file like a time-out, but gets no second try.
  */
-import { expect } from 'vitest'
+import { expect, onTestFinished, TestRunner } from 'vitest'
 import { HANG_MS, until } from './until.ts'
 
 /** Repeats `check` until it does not throw. A time-out quotes the last failure. @returns the result of `check` */
@@ -18,9 +18,17 @@ export async function untilPasses<T>(check: () => T | Promise<T>, limitMs = HANG
       return false
     }
   }
-  await until(passes, 'the check', limitMs).catch((timeout: Error) => {
-    throw new Error(`${String(failure).replace(/\s+/g, ' ')}; ${timeout.message}`, { cause: failure })
-  })
+  let isWaiting = true
+  if (TestRunner.getCurrentTest() !== undefined)
+    onTestFinished(() => expect(isWaiting, 'the test ended during a check: is an await missing?').toBe(false))
+  try {
+    await until(passes, 'the check', limitMs)
+  } catch (timeout) {
+    const message = `${String(failure).replace(/\s+/g, ' ')}; ${(timeout as Error).message}`
+    throw Object.assign(new Error(message, { cause: failure }), { name: 'AssertionError' })
+  } finally {
+    isWaiting = false
+  }
   return result
 }
 

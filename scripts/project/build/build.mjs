@@ -32,6 +32,7 @@ async function cacheCode() {
 function hashSources() {
   const paths = [
     ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
+    'scripts/project/check/source-text.mjs',
     ...filesUnder(root, 'scripts/project/build', /./),
     ...filesUnder(root, 'docs/examples/modules', /\.ts$/),
     ...filesUnder(root, 'src', /(?<!\.test\.ts)$/),

@@ -15,25 +15,23 @@ export default function setup(project) {
   const { vitest } = project
   const { root } = vitest.config
 
-  /** @param {readonly string[]} tests their absolute paths */
+  /** @param {readonly string[]} tests their absolute paths @returns {boolean} false if the build failed */
   function buildFor(tests) {
-    if (!tests.some(mayUseBuild)) return
+    if (!tests.some(mayUseBuild)) return true
     const options = tests.some(path => runsPrograms(relative(root, path))) ? ['--tests'] : []
-    if (spawnSync('scripts/setup', options, { cwd: root, stdio: ['ignore', 2, 2] }).status !== 0)
-      throw new Error('scripts/setup failed, so dist/ is not current; its output is above')
+    return spawnSync('scripts/setup', options, { cwd: root, stdio: ['ignore', 2, 2] }).status === 0
   }
 
-  buildFor(vitest.state.getPaths())
+  /** After a failed build, file-runner.mjs fails the tests that need it. @param {readonly string[]} tests */
+  function prepare(tests) {
+    const unbuilt = buildFor(tests) ? [] : tests.filter(mayUseBuild)
+    project.provide(/** @type {never} */ ('unbuilt'), /** @type {never} */ (unbuilt))
+  }
+
+  prepare(vitest.state.getPaths())
   if (!vitest.config.watch) return
 
-  project.onTestsRerun(specifications => {
-    try {
-      buildFor(specifications.map(({ moduleId }) => moduleId))
-    } catch (error) {
-      // Watching goes on. A failed build leaves no dist/, so its tests cannot pass.
-      vitest.logger.error(String(error))
-    }
-  })
+  project.onTestsRerun(specifications => prepare(specifications.map(({ moduleId }) => moduleId)))
   // Vitest follows imports, and does not see what a test runs from dist/.
   vitest.vite.watcher.on('all', (_, path) => {
     if (!RUN_OUTSIDE.test(relative(root, path))) return

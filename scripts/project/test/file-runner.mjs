@@ -3,7 +3,7 @@
 
 import { TestRunner } from 'vitest'
 import { cpuSeconds } from './cpu-time.mjs'
-import { AFTER_TIMEOUT, isTimeout } from './verdict.mjs'
+import { AFTER_TIMEOUT, hasWaitedInVain } from './verdict.mjs'
 
 /** @typedef {import('vitest').RunnerTask} Task */
 
@@ -21,7 +21,7 @@ const tasksOf = task => [task, ...(task.type === 'suite' ? task.tasks.flatMap(ta
 
 /** @param {Task} task a test or suite that has ended */
 function stopAfterTimeout(task) {
-  if (task.result?.errors?.some(error => isTimeout([error]))) tasksOf(task.file).forEach(skipIfPending)
+  if (task.result?.errors?.some(hasWaitedInVain)) tasksOf(task.file).forEach(skipIfPending)
 }
 
 export default class FileRunner extends TestRunner {
@@ -29,6 +29,9 @@ export default class FileRunner extends TestRunner {
 
   /** @override @param {string} path @param {'collect' | 'setup'} source */
   importFile(path, source) {
+    // See build-first.mjs.
+    const unbuilt = /** @type {string[] | undefined} */ (this.injectValue('unbuilt'))
+    if (unbuilt?.includes(path)) throw new Error('scripts/setup failed, so this file would test an old build')
     if (source === 'collect') this.#cpuAtStart = cpuSeconds()
     return super.importFile(path, source)
   }

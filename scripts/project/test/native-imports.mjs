@@ -13,6 +13,11 @@ const ROOT = new URL('../../../', import.meta.url).href
 /** Compiled modules and their source maps, named by the hash of their source. */
 const CACHE = fileURLToPath(new URL('build/test/compiled/', ROOT))
 
+/** Hash of the compiler's version and options, on which the cache depends too. */
+const COMPILER = ['package.json', 'scripts/project/test/compile-module.mjs']
+  .map(path => hash('sha1', readFileSync(new URL(path, ROOT))))
+  .join()
+
 /** @type {Map<string, SourceMap | null>} Read on demand: most tests never format a stack trace. */
 const maps = new Map()
 
@@ -98,7 +103,7 @@ function isTypeScript(url) {
 
 /** @param {string} url @returns {string} path of the module's files in the cache, without their endings */
 function cached(url) {
-  return CACHE + hash('sha1', url + readFileSync(new URL(url), 'utf8'))
+  return CACHE + hash('sha1', COMPILER + url + readFileSync(new URL(url), 'utf8'))
 }
 
 /** @param {string} position @param {string} url @param {string} line @param {string} column */

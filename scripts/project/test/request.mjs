@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path'
 import { projectOf } from './files.mjs'
-import { SETUP, SIZES, stagesAt } from './stages.mjs'
+import { ADDONS, SETUP, SIZES, stagesAt } from './stages.mjs'
 import { isShort, TIMES } from './times.mjs'
 
 /**
@@ -72,7 +72,7 @@ export function readRequest(args, all, fromRoot = posix.normalize) {
   for (const word of args.filter(arg => !sizeOptions.includes(arg) && arg !== '--keep-times')) {
     if (word === '--coverage') return 'for coverage, run "npm run coverage"'
     if (word.startsWith('-')) return `no option is called ${word}; vitest's options work with "npx vitest"`
-    const stage = [SETUP, ...STAGES].find(({ name }) => name === word)
+    const stage = [SETUP, ADDONS, ...STAGES].find(({ name }) => name === word)
     const path = fromRoot(word).replace(/\/$/, '')
     const found = stage ? [] : all.filter(file => file === path || file.startsWith(`${path}/`))
     if (stage) stages.push(stage)
@@ -82,6 +82,8 @@ export function readRequest(args, all, fromRoot = posix.normalize) {
   const isPlain =
     stages.every(({ from }) => from === 'short') && [...files].every(file => projectOf(file) === 'unit')
   const [size = isPlain ? 'short' : 'all'] = sizes
+  const longer = size === 'short' && stages.find(({ from }) => from !== 'short')
+  if (longer) return `${sizeOptions[0]} has no stage ${longer.name}`
   const flags = { isRest: args.includes('--rest'), keepsTimes: args.includes('--keep-times') }
   return { size, stages: stages.map(({ name }) => name), files: [...files], ...flags }
 }

@@ -57,11 +57,12 @@ function reportOf(outcomes, { size, isRest }, seed) {
   }
   const failures = outcomes.flatMap(({ stage, counts }) =>
     counts.failures.map(failure => {
-      const { file, node = THIS_NODE } = failure
+      const { file, suspects, node = THIS_NODE } = failure
+      const files = file === undefined ? suspects : [file]
       const again =
-        file === undefined
-          ? { command: commandOn(THIS_NODE, false), argument: stage.name }
-          : { command: commandOn(node, true), argument: file }
+        files === undefined
+          ? { command: commandOn(THIS_NODE, false), words: [stage.name] }
+          : { command: commandOn(node, true), words: files }
       return { ...failure, again }
     }),
   )

@@ -16,6 +16,9 @@ export const FOLDER = 'build/test'
 /** Time between two lines of progress from a stage that writes to its log, in ms. */
 const PROGRESS_MS = 60_000
 
+/** Maximum number of files that are named in place of their stage. */
+const NAMED_FILES_MAX = 20
+
 /** Lines of a failed stage's output that the summary repeats. */
 const REASON_LINES = 8
 
@@ -88,25 +91,30 @@ function printProgress(stage) {
   console.log(`${stage.name}: ${files.length} of ${stage.files?.length} files${first}`)
 }
 
+/** @param {Stage} stage @returns {string} the lines of its log from the first sign of a failure on */
+function reasonIn(stage) {
+  const lines = readIfThere(logOf(stage)).split('\n')
+  const first = lines.findIndex(line => /fail|error|×/i.test(line))
+  return lines.slice(Math.max(0, first)).slice(0, REASON_LINES).join('\n').trim()
+}
+
 /** @param {Stage} stage @param {string} wrong how its process ended, if not well @returns {Counts} */
 function judge(stage, wrong) {
   const counts = readCounts(stage)
   const leftOut = findLeftOut(stage.files ?? [], counts)
-  // A stage that fails without a failed test, or breaks off, is one failure.
-  if (wrong !== '' && (counts.failures.length === 0 || counts.files.length < (stage.files?.length ?? 0))) {
-    const lines = readIfThere(logOf(stage)).split('\n')
-    const from = Math.max(
-      0,
-      lines.findIndex(line => /fail|error/i.test(line)),
-    )
-    const why = lines
-      .slice(from, from + REASON_LINES)
-      .join('\n')
-      .trim()
-    counts.failures.push({ name: `${stage.name}: ${wrong}`, why })
-  } else
-    counts.failures.push(...leftOut.map(failure => ({ ...failure, ...(stage.node && { node: stage.node }) })))
-  return counts
+  const isBrokenOff = leftOut.length > NAMED_FILES_MAX
+  if (isBrokenOff || (wrong !== '' && counts.failures.length === 0))
+    counts.failures.push({ name: `${stage.name}: ${wrong || 'files are left out'}`, why: reasonIn(stage) })
+  if (isBrokenOff) return counts
+  // A failure without a file, such as the crash of a worker, comes from the files that did not end.
+  const suspects = leftOut.length > 0 ? leftOut.flatMap(({ file }) => file ?? []) : (stage.files ?? [])
+  const isNarrow = suspects.length > 0 && suspects.length <= NAMED_FILES_MAX
+  const failures = [...counts.failures, ...leftOut].map(failure => ({
+    ...failure,
+    ...(stage.node && { node: stage.node }),
+    ...(failure.file === undefined && isNarrow && { suspects }),
+  }))
+  return { ...counts, failures }
 }
 
 /** @param {Stage} stage @param {boolean} isLive it writes as it goes, not into its log @returns {Promise<Outcome>} */

@@ -2,7 +2,7 @@
 
 /**
  * @typedef {import('./verdict.mjs').Counts} Counts
- * @typedef {{ command: string, argument?: string }} Rerun a command that repeats a failure, and its last word
+ * @typedef {{ command: string, words?: readonly string[] }} Rerun a command that repeats a failure, and its last words
  * @typedef {Omit<Counts, 'failures'> & { failures: (import('./verdict.mjs').Failure & { again: Rerun })[] }} Report
  */
 
@@ -42,7 +42,7 @@ export function skippedLines(skipped) {
 export function rerunCommand(reruns) {
   return groups(reruns, ({ command }) => command)
     .map(([command, same]) =>
-      [command, ...new Set(same.flatMap(({ argument }) => argument ?? []).map(quoted))].join(' '),
+      [command, ...new Set(same.flatMap(({ words }) => words ?? []).map(quoted))].join(' '),
     )
     .join(' && ')
 }
@@ -55,7 +55,7 @@ function failureLines(failures) {
       return `FAILED${node === undefined ? '' : ` on Node ${node}`}: ${name}${reason}`
     }),
     ...(same.length > FAILURES_MAX
-      ? [`  and ${same.length - FAILURES_MAX} more in ${same[0]?.again.argument}`]
+      ? [`  and ${same.length - FAILURES_MAX} more in ${same[0]?.again.words?.join(' ')}`]
       : []),
   ])
 }

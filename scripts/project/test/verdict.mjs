@@ -7,6 +7,7 @@ import { BOOTS } from './files.mjs'
  * @property {string} name
  * @property {string} [why]
  * @property {string} [file] the test file, if the failure belongs to one
+ * @property {readonly string[]} [suspects] otherwise, the few files from which it may come
  * @property {number} [node] the major version of Node that ran the file
  * @property {boolean} [isTimeout]
  *
@@ -25,6 +26,12 @@ const TIMEOUT = /^(?:(?:Test|Hook) timed out in \d+ms\b|[^\n]* did not come true
 
 /** The reason to skip the rest of a file. */
 export const AFTER_TIMEOUT = 'an earlier test of the file timed out'
+
+/** The reason of a test that did not run because a hook failed. */
+export const SET_UP_FAILED = 'its set-up failed'
+
+/** @param {{ message: string }} error @returns {boolean} whether a wait ended at its limit, also one for a right value */
+export const hasWaitedInVain = ({ message }) => TIMEOUT.test(message)
 
 /** @param {readonly { name?: string | undefined, message: string }[]} errors those of one failed test */
 export const isTimeout = errors =>
@@ -57,12 +64,12 @@ export function secondTriesOf({ failures }) {
 export function withSecondTry(first, file, second) {
   const timedOut = first.failures.filter(failure => failure.file === file).map(({ name }) => name)
   const passed = second.files[0]?.passed ?? 0
+  const owed = [
+    ...timedOut,
+    ...first.skipped.filter(({ reason }) => reason === SET_UP_FAILED).map(({ name }) => name),
+  ]
   // A case that is skipped at its second try has not passed.
-  if (
-    second.failures.length > 0 ||
-    passed === 0 ||
-    second.skipped.some(({ name }) => timedOut.includes(name))
-  )
+  if (second.failures.length > 0 || passed === 0 || second.skipped.some(({ name }) => owed.includes(name)))
     return {
       ...first,
       failures: [...first.failures, ...second.failures.filter(one => !timedOut.includes(one.name))],

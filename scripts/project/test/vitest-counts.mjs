@@ -5,7 +5,7 @@
 import { appendFileSync } from 'node:fs'
 import { relative } from 'node:path'
 import { THIS_NODE } from './pinned-nodes.mjs'
-import { isTimeout, sumOf } from './verdict.mjs'
+import { isTimeout, SET_UP_FAILED, sumOf } from './verdict.mjs'
 
 /** @typedef {import('./verdict.mjs').Counts} Counts */
 
@@ -23,7 +23,7 @@ const judge = errors => ({
 function reasonOf(test, note) {
   if (test.options.mode === 'todo') return 'to do'
   const reason = note ?? /\[skipped: (.+?)\](?= > |$)/.exec(test.fullName)?.[1]
-  return reason ?? (test.module.state() === 'failed' ? 'its set-up failed' : 'no reason given')
+  return reason ?? (test.module.state() === 'failed' ? SET_UP_FAILED : 'no reason given')
 }
 
 /** @param {import('vitest/node').TestModule} module @returns {Counts} */
