@@ -52,3 +52,19 @@ it('without a block left a refusal comes all the same', async () => {
   for (const bp of taken) freemsg(bp)
   await expect(asked).rejects.toBeInstanceOf(StackError)
 })
+
+it('ioctlNow returns an immediate answer, and throws a refusal', () => {
+  expect(open((q, mp) => ackIoctl(q, mp, 7)).ioctlNow('x')).toBe(7)
+  const refusing = open((q, mp) => nakIoctl(q, mp, new StackError('ERR_BUSY', 'not now')))
+  expect(() => refusing.ioctlNow('x')).toThrow('not now')
+})
+
+it('ioctlNow gives a later answer to its callback, and throws without one', () => {
+  const waiting: [Queue<null>, Mblk][] = []
+  const stream = open((q, mp) => void waiting.push([q, mp]))
+  const answers: unknown[] = []
+  expect(stream.ioctlNow('x', undefined, answer => answers.push(answer))).toBeUndefined()
+  expect(() => stream.ioctlNow('y')).toThrow(expect.objectContaining({ code: 'ERR_WOULD_BLOCK' }))
+  for (const [index, [q, mp]] of waiting.entries()) ackIoctl(q, mp, index)
+  expect(answers).toEqual([{ value: 0 }])
+})

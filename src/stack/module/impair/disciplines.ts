@@ -102,6 +102,13 @@ export function locatedReason({ init }: AnyDiscipline, error: unknown): string {
   return place === undefined ? reason : `${reason} (at ${place})`
 }
 
+/** @param result - of a hook. A Promise that rejects later must not end the process. */
+export function refusePromise(result: unknown): void {
+  if (!(result instanceof Promise)) return
+  result.catch(() => {})
+  throw new TypeError('it returned a Promise, and the link cannot wait')
+}
+
 /**
  * Tries the queues of both directions, so that wrong ones are refused before anything changes.
  * @returns `options`
@@ -112,7 +119,7 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
     if (isBuiltinQueue(settings.queue)) continue
     const chosen = chooseQueue(settings, own)
     try {
-      chosen.discipline.init(chosen.options)
+      refusePromise(chosen.discipline.init(chosen.options))
     } catch (cause) {
       const text = `impair: the queue ${settings.queue} does not start: ${locatedReason(chosen.discipline, cause)}`
       throw new StackError('ERR_BAD_CONFIG', text, { cause })

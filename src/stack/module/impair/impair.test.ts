@@ -82,6 +82,14 @@ describe('driver/impair: time', () => {
     expect([link.impair.out.counters.delayed, numbers(link)]).toEqual([0, upTo(10)])
   })
 
+  it('a new seed gives the losses of a link that began with it', () => {
+    const [changed, fresh, other] = [3, 4, 3].map(seed => bad({ loss: '50%', seed })) as [Bad, Bad, Bad]
+    impairModule.configure!(changed.near.find('impair'), { seed: 4 })
+    for (const link of [changed, fresh, other]) send(link, 100)
+    expect(numbers(changed)).toEqual(numbers(fresh))
+    expect(numbers(changed)).not.toEqual(numbers(other))
+  })
+
   it('delays each packet, in order, and only in the directions it is told', () => {
     const link = bad({ delay: '10ms', direction: 'out' })
     send(link, 3)

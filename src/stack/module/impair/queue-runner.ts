@@ -8,7 +8,7 @@ import type { Random } from '../../base/prng.ts'
 import { ECN_CE } from '../../base/wire.ts'
 import { freemsg, type Holder, type Mblk, messageBytes } from '../../streams/index.ts'
 import type { AnyDiscipline, LinkQueue, QueuedPacket, QueueOptions } from './discipline.ts'
-import { type ChosenQueue, locatedReason } from './disciplines.ts'
+import { type ChosenQueue, locatedReason, refusePromise } from './disciplines.ts'
 import { flowHash, isEcnCapable, markCongestion, trafficClassOf } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
 
@@ -248,10 +248,4 @@ export class QueueRunner implements LinkQueue, Holder {
     this.link.counters[marked === null ? 'dropped-no-buffers' : 'marked']++
     return marked
   }
-}
-
-function refusePromise(result: unknown): void {
-  if (!(result instanceof Promise)) return
-  result.catch(() => {})
-  throw new TypeError('it returned a Promise, and the link cannot wait')
 }

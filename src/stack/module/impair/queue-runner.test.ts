@@ -1,0 +1,89 @@
+/** What a user's queue learns from its link, and how its mistakes are reported. */
+import { afterEach, expect, it } from 'vitest'
+import { ipv4Packet } from '../../../../test/support/inet/packets.ts'
+import { seconds } from '../../base/time.ts'
+import { makeWire } from '../../driver/wire.ts'
+import { freemsg, Stream } from '../../streams/index.ts'
+import { chainOf } from '../../streams/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../streams/testing/runtime.ts'
+import { type AnyDiscipline, dropTail } from './discipline.ts'
+import { checkedQueue, registerQueue } from './disciplines.ts'
+import { type Impair, impairModule } from './impair.ts'
+import { packTrace } from './rate-trace.ts'
+
+let test: TestRuntime | undefined
+afterEach(() => test?.finish())
+
+/** Sends one packet of each traffic class through a link whose queue is drop-tail with these hooks. */
+function run(hooks: Partial<typeof dropTail>, classes: readonly number[], link: object = { rate: '8mbit' }) {
+  test = makeTestRuntime()
+  registerQueue(test.runtime, { ...dropTail, name: 'mine', ...hooks } as AnyDiscipline)
+  const { runtime } = test
+  const [stream, far] = makeWire().map(end => Stream.open(runtime, end)) as [Stream, Stream]
+  stream.push(impairModule, { ...link, queue: 'mine', direction: 'out' })
+  for (const typeOfService of classes)
+    stream.putmsg(chainOf(test.arena, ipv4Packet(new Uint8Array(80), { typeOfService })))
+  test.advance(seconds(1))
+  const { counters } = (stream.find('impair').state as Impair).out
+  const errors = test.events.filter(({ level }) => level === 'error').map(({ text }) => text)
+  let arrived = 0
+  for (let mp = far.getmsg(); mp !== null; mp = far.getmsg(), arrived++) freemsg(mp)
+  return { arrived, counters, errors }
+}
+
+it("shows a packet's traffic class, with CE once the queue has marked it", () => {
+  const seen: number[][] = []
+  const enqueue: typeof dropTail.enqueue = (queue, packet) => {
+    const before = packet.trafficClass
+    queue.mark(packet)
+    seen.push([before, packet.trafficClass])
+    queue.state.push(packet)
+  }
+  // RFC 3168 §5: only a packet with ECT(0) or ECT(1) can be marked.
+  expect(run({ enqueue }, [0xb8, 0xba]).arrived).toBe(2)
+  expect(seen).toEqual([
+    [0xb8, 0xb8],
+    [0xba, 0xbb],
+  ])
+})
+
+it.each([
+  ['a rate', { rate: '8mbit' }, 8e6],
+  // 1,500 bytes every 2 ms.
+  ['a trace', { trace: 't', traceData: packTrace([2]) }, 6e6],
+])('shows the rate of a link with %s', (_, link, bitsPerSecond) => {
+  const rates: number[] = []
+  const enqueue: typeof dropTail.enqueue = (queue, packet) => {
+    rates.push(queue.bitsPerSecond)
+    queue.state.push(packet)
+  }
+  run({ enqueue }, [0], link)
+  expect(rates.map(rate => rate / bitsPerSecond)).toEqual([expect.closeTo(1, 1)])
+})
+
+it.each<[string, object]>([
+  ['enqueue: it returned a Promise', { enqueue: async () => {} }],
+  ['dequeue: it returned a Promise', { dequeue: async () => null }],
+  ['dequeue: it gave 7 in place of a packet', { dequeue: () => 7 }],
+])('a queue that fails in %s stops its link, and the drops are counted', (reason, hooks) => {
+  const { arrived, counters, errors } = run(hooks, [0, 0, 0])
+  expect(errors).toEqual([expect.stringContaining(`the queue mine failed in ${reason}`)])
+  expect([arrived, counters['dropped-queue-fault']]).toEqual([0, 3])
+})
+
+it('refuses a link whose queue has an async init, and survives its rejection', () => {
+  const init = (() => Promise.reject(new Error('late'))) as never
+  expect(() => run({ init }, [])).toThrow('the queue mine does not start: it returned a Promise')
+})
+
+it.each<[string, object]>([
+  ['needs a name of 1 to 32', { name: 'Mine' }],
+  ['is built in', { name: dropTail.name }],
+  ['has an unknown key "enque"', { enque: () => {} }],
+  ['needs a function for shed', { shed: 1 }],
+  ['as the default of the option k', { options: { k: [] } }],
+  ['needs init, enqueue and dequeue', { dequeue: undefined }],
+])('refuses a definition: %s', (message, keys) => {
+  test = undefined
+  expect(() => checkedQueue({ ...dropTail, name: 'mine', ...keys } as AnyDiscipline)).toThrow(message)
+})
