@@ -1,7 +1,7 @@
 /** Runs before each test file. */
 import { relative } from 'node:path'
 import fc from 'fast-check'
-import { beforeEach, expect } from 'vitest'
+import { afterAll, beforeEach, expect } from 'vitest'
 import { RUN_SEED, restartRandom } from './seed.ts'
 
 const file = relative('', expect.getState().testPath ?? '')
@@ -15,3 +15,7 @@ if (!file.startsWith('src/stack/')) {
 fc.configureGlobal({ seed: RUN_SEED })
 restartRandom(file)
 beforeEach(({ task }) => restartRandom(task.fullName))
+
+// A node that runs an app makes it the process's main module. The next file may share this process.
+const argv = [...process.argv]
+afterAll(() => void process.argv.splice(0, Number.POSITIVE_INFINITY, ...argv))
