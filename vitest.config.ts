@@ -16,8 +16,8 @@ export default defineConfig({
     hookTimeout: 300_000,
     server: { deps: { external: [LEFT_TO_NODE] } },
     coverage: {
-      include: ['src/**/*.{ts,tsx}'],
-      reporter: ['text-summary', 'html', 'json'],
+      exclude: ['dist/**', 'docs/**', 'scripts/**', 'test/**'],
+      reporter: ['text', 'html', 'json'],
       reportsDirectory: 'build/coverage',
       reportOnFailure: true,
     },

@@ -52,6 +52,7 @@ function linkPrograms() {
   for (const name of Object.keys(readJson(PROGRAMS, 'package.json').devDependencies)) {
     const link = join(LINKS, name)
     if (existsSync(link)) continue
+    rmSync(link, { force: true })
     mkdirSync(dirname(link), { recursive: true })
     symlinkSync(relative(dirname(link), join(PROGRAMS, 'node_modules', name)), link)
   }

@@ -56,7 +56,7 @@ it('named files and folders run once, whatever their size, beside named stages',
 })
 
 it.each([
-  [['src/la'], 'src/la is no stage, no test file and no folder with tests'],
+  [['src/la'], 'src/la is not a stage, a test file or a folder with tests'],
   [['--quick', 'interop'], '--quick has no stage interop'],
   [['--coverage'], 'npm run coverage'],
   [['-t', 'x'], 'npx vitest'],

@@ -76,7 +76,7 @@ export function readRequest(args, all, fromRoot = posix.normalize) {
     const path = fromRoot(word).replace(/\/$/, '')
     const found = stage ? [] : all.filter(file => file === path || file.startsWith(`${path}/`))
     if (stage) stages.push(stage)
-    else if (found.length === 0) return `${word} is no stage, no test file and no folder with tests`
+    else if (found.length === 0) return `${word} is not a stage, a test file or a folder with tests`
     for (const file of found) files.add(file)
   }
   const isPlain =

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { countDetachedPrograms } from './cpu-time.mjs'
-import { testFilesOf } from './files.mjs'
+import { runsPrograms, testFilesOf } from './files.mjs'
 import { PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 import { chooseStages, HELP, readRequest } from './request.mjs'
 import { DEFAULT_SEED, readSeed } from './seed.mjs'
@@ -95,12 +95,16 @@ function sumUp(outcomes, report, seed) {
 async function test(request, all, seed) {
   setEnvironment(request, seed)
   console.log(`seed: PUTNEXT_TEST_SEED=${seed}`)
-  const setup = await runStage(SETUP, true)
+  const stages = chooseStages(request, { all, times: keptTimes(), seed })
+  const needsPrograms =
+    request.stages.includes(SETUP.name) || stages.some(({ files }) => files?.some(runsPrograms))
+  const options = needsPrograms ? ['--tests'] : []
+  const setup = await runStage({ ...SETUP, command: [...SETUP.command, ...options] }, true)
   const outcomes = [setup]
   // After a failed setup every other stage would fail too, and hide why.
   if (setup.counts.failures.length === 0) {
     if (request.size !== 'short') outcomes.push(await runStage(ADDONS, true))
-    outcomes.push(...(await runStages(chooseStages(request, { all, times: keptTimes(), seed }))))
+    outcomes.push(...(await runStages(stages)))
   }
   const report = reportOf(outcomes, request, seed)
   sumUp(outcomes, report, seed)

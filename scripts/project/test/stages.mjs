@@ -67,7 +67,7 @@ const check = (name, title) => ({
 export const SETUP = {
   name: 'setup',
   title: 'npm packages, native addon, build',
-  command: ['scripts/setup', '--tests'],
+  command: ['scripts/setup'],
   from: 'short',
   usesRegistry: true,
 }

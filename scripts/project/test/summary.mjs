@@ -68,7 +68,9 @@ export function closingLines({ failures, skipped, files, secondTries }) {
     ...secondTries.map(name => `timed out, and passed at its second try: ${name}`),
     ...failureLines(failures),
     ...(failures.length > 0
-      ? [`to rerun what failed:\n  ${rerunCommand(failures.map(({ again }) => again))}`]
+      ? [
+          `to rerun what failed, in the root of the clone:\n  ${rerunCommand(failures.map(({ again }) => again))}`,
+        ]
       : []),
     `second tries: ${secondTries.length || 'none'}`,
     `${passed} passed, ${failures.length} failed, ${skipped.length} skipped`,

@@ -78,7 +78,7 @@ describe('bench/report/copies-page', () => {
       ...arm,
       figures: { gbitPerSecond: arm.figures.gbitPerSecond! },
     }))
-    const missing = [{ id: 'a' as const, title: 'a daemon', reason: 'not root' }]
+    const missing = [{ id: 'a' as const, title: 'a daemon', reason: 'needs root' }]
     const series = SAMPLE.series.filter(({ id }) => id === 'modules')
     const small = { ...SAMPLE, mode: 'wire' as const, arms, missing, series, crossover: null, operations: [] }
     const told = copiesPage(small)
