@@ -39,6 +39,14 @@ describe('streams: depth guard', () => {
     test.finish()
   })
 
+  it('closing frees the messages that were deferred for the driver', () => {
+    const { test, stream } = makeRig(makeTestRuntime())
+    const ofDriver = stream.instances()[0]!.queue.other.next!
+    for (const number of [1, 2]) test.runtime.scheduler.defer(ofDriver, numberedPacket(test.arena, number))
+    stream.close()
+    test.arena.assertWhole()
+  })
+
   it('messages that were deferred stay in order, and before those that come later', () => {
     const { test, top, bottom, stream } = makeRig(makeTestRuntime())
     for (let i = 0; i < 20; i++) stream.insert(pass, undefined, stream.instances().at(-1)!.queue)
