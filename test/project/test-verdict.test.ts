@@ -47,7 +47,7 @@ it('passes only what was right at once, stops a file at its first time-out, and 
       hook: `describe('hook', () => { beforeAll(() => { throw new Error('no lab') }); it('never', () => {}) })`,
       only: `it.only('only', () => {}); it('other', () => expect(662).toBe(0))`,
       lacks: `it('lacks', ({ skip }) => skip('not root'))
-        describe.skip('a [skipped: not root]', () => it('b', () => {}))`,
+        describe.skip('a [skipped: not root]', () => describe.skip('b', () => it('c', () => {})))`,
       unawaited: `it('unawaited', () => { eventually(() => 1).toBe(2) })`,
       held: `it.skip('held [skipped: only with --release]', () => {})`,
     },

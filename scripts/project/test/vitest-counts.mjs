@@ -26,6 +26,13 @@ function reasonOf(test, note) {
   return reason ?? (test.module.state() === 'failed' ? SET_UP_FAILED : 'no reason given')
 }
 
+/**
+ * Vitest leaves a test pending if its skipped suite lies in another one.
+ * @param {import('vitest/node').TestCase | import('vitest/node').TestSuite} task @returns {boolean}
+ */
+const isInSkippedSuite = ({ parent }) =>
+  parent.type === 'suite' && (parent.options.mode === 'skip' || isInSkippedSuite(parent))
+
 /** @param {import('vitest/node').TestModule} module @returns {Counts} */
 function countFile(module) {
   const file = module.relativeModuleId
@@ -36,8 +43,12 @@ function countFile(module) {
     const result = test.result()
     // A case that vitest had to try again has given a wrong value.
     if (result.state === 'passed' && !test.diagnostic()?.retryCount) passed++
-    else if (result.state === 'skipped')
-      counts.skipped.push({ name, file, reason: reasonOf(test, result.note) })
+    else if (result.state === 'skipped' || (result.state === 'pending' && isInSkippedSuite(test)))
+      counts.skipped.push({
+        name,
+        file,
+        reason: reasonOf(test, result.state === 'skipped' ? result.note : undefined),
+      })
     else counts.failures.push({ name, file, ...judge(result.errors ?? []) })
   }
   // A file that fails to load, or whose hooks fail, has failed even if no test of it ran.
