@@ -55,7 +55,7 @@ it('mocks an indirect import, reports which functions ran, and builds nothing fo
   expect(status, text).toBe(0)
   const coverage = JSON.parse(readFileSync(join(root, 'build/coverage/coverage-final.json'), 'utf8'))
   expect(coverage[join(root, 'src/outer.ts')].f).toEqual({ 0: 1, 1: 0 })
-  expect(coverage[join(root, 'src/inner.ts')].f).toEqual({ 0: 0 })
+  expect(Object.keys(coverage)).toEqual([join(root, 'src/outer.ts')])
   expect(existsSync(join(root, 'dist'))).toBe(false)
 })
 
