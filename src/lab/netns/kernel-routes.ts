@@ -132,7 +132,7 @@ export function setEnd(lab: RunningLab, { node, interface: device }: LinkEnd, is
       const found = before.filter(route => route.device === device && !hops.includes(route))
       const statics = found.filter(({ origin, isMain }) => origin === 'static' && isMain)
       // The routing process may be at work, so its routes are not compared with the plan.
-      const plan = lab.topology.routing?.mode === 'shortest' ? statics : planned()
+      const plan: readonly KernelRoute[] = lab.topology.routing?.mode === 'shortest' ? statics : planned()
       const added = [...found.filter(route => !statics.includes(route)), ...without(statics, plan)]
       // A gateway may depend on a route without one.
       added.sort((a, b) => Number('via' in a) - Number('via' in b))

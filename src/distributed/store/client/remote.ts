@@ -72,7 +72,7 @@ export async function wayToStore(
   need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
   const places = [address, ...others].map(one => ({ address: one, port }))
   const link = await LeaderLink.connect(host, places, only === undefined ? {} : { cluster: only })
-  const changes = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
+  const changes: SentChanges = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
   const { cluster, name } = await firstStatus(host, link, changes, only === undefined)
   changes.isInEtcd = name === ETCD_STORE
   const sure = <T>(act: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
@@ -128,7 +128,7 @@ export async function wayToStore(
   }
   const place = { cluster, name, ...link.place }
   link.onReplaced.add(() => Object.assign(place, { cluster: link.cluster, ...link.place }))
-  const client = new StoreClient(calls, place)
+  const client: StoreClient = new StoreClient(calls, place)
   return { client, ask: sure, abandon: () => link.close() }
 }
 

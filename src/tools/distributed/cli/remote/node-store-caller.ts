@@ -82,9 +82,8 @@ export class NodeStoreCaller implements RpcCaller {
       'addresses' in place
         ? place.addresses.map(one => ({
             ...STORE,
-            port: place.port,
             hint: place.hint,
-            ...(typeof one === 'string' ? { address: one } : one),
+            ...(typeof one === 'string' ? { address: one, port: place.port } : one),
           }))
         : [{ ...STORE, ...place }]
     this.home = this.places[0]!
