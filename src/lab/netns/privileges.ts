@@ -2,7 +2,7 @@
  * The privileges that a lab in namespaces needs, and how to get them without being root: a user namespace, in which an
  * ordinary user has all capabilities over the namespaces that are made there.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { explainTunNode, findProgram, type Privileges, readPrivileges } from '../../stack/host/privilege.ts'
@@ -70,6 +70,16 @@ export function accessForMachine(): Exclude<Access, { way: 'none' }> {
   throw new StackError('ERR_PERMISSION', access.missing, { hint: access.remedy })
 }
 
+const UNSHARE_OPTIONS = ['-U', '-r', '-n', '-m', '--']
+
+/** Makes a user namespace on trial. No setting shows that a seccomp filter refuses it, as in a container. */
+export function tryUserNamespace(): Access {
+  const { status, stderr, error } = spawnSync('unshare', [...UNSHARE_OPTIONS, 'true'], { encoding: 'utf8' })
+  if (status === 0) return { way: 'user-namespace' }
+  const missing = error?.message ?? stderr.trim()
+  return { way: 'none', missing, remedy: 'run as root (sudo), or allow user namespaces' }
+}
+
 /** @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy */
 export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> {
   const privileges = readPrivileges()
@@ -77,7 +87,8 @@ export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> 
     topology
   const needsTun =
     topology.nodes.some(node => node.kind !== 'linux') || (uplink !== undefined && uplinkVia === 'gateway')
-  const access = judgeAccess(privileges, installedPrograms(), needsTun)
+  const judged = judgeAccess(privileges, installedPrograms(), needsTun)
+  const access = judged.way === 'user-namespace' ? tryUserNamespace() : judged
   if (access.way !== 'none') return access
   throw new StackError('ERR_PERMISSION', `a lab in namespaces is not possible: ${access.missing}`, {
     hint: `${access.remedy}; or use --mode inproc, which needs no privileges`,
@@ -112,7 +123,7 @@ function runAgain(before: readonly string[], signal: AbortSignal): Promise<numbe
 
 /** Runs this command in a new user namespace, in which its user is root. @returns its exit code */
 export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
-  return runAgain(['unshare', '-U', '-r', '-n', '-m', '--'], signal)
+  return runAgain(['unshare', ...UNSHARE_OPTIONS], signal)
 }
 
 /**

@@ -1,18 +1,27 @@
 import { expect, it } from 'vitest'
-import { makeWire } from '../driver/wire.ts'
 import { freemsg } from './mblk/alloc.ts'
+import { putnext, qreply } from './putnext.ts'
 import { Stream } from './stream.ts'
 import { numberedPacket, packetNumber } from './testing/packets.ts'
 import { makeTestRuntime } from './testing/runtime.ts'
 
 it('a message that is put back is read again, before those that wait', () => {
   const test = makeTestRuntime()
-  const [near, far] = makeWire().map(end => Stream.open(test.runtime, end)) as [Stream, Stream]
-  for (const number of [1, 2]) near.putmsg(numberedPacket(test.arena, number))
+  const stream = Stream.open(test.runtime, {
+    name: 'echo',
+    driver: true,
+    hiwat: 1_000,
+    lowat: 100,
+    open: () => null,
+    close: () => {},
+    read: { put: putnext },
+    write: { put: qreply },
+  })
+  for (const number of [1, 2]) stream.putmsg(numberedPacket(test.arena, number))
   test.settle()
-  far.ungetmsg(far.getmsg()!)
+  stream.ungetmsg(stream.getmsg()!)
   const read: number[] = []
-  for (let mp = far.getmsg(); mp !== null; mp = far.getmsg()) {
+  for (let mp = stream.getmsg(); mp !== null; mp = stream.getmsg()) {
     read.push(packetNumber(mp))
     freemsg(mp)
   }
