@@ -98,7 +98,8 @@ describe.skipIf(reason !== '')(titled('copies between the device and a program',
 
   it.each(links)('both ways at once: $title', async ({ title: _, bytes, ...options }) => {
     const split = countSplitCopies()
-    site = await TcpSite.open(options)
+    // Once half of the memory is in use, TCP copies small segments. Buffers of the default size can grow that far.
+    site = await TcpSite.open({ ...options, tcp: { receiveBytesMax: MIB, sendBytesMax: MIB } })
     const { runtime } = site.side.node!
     const listener = TcpListener.open(runtime, { port: 0 })
     const peer = new KernelPeer(site, [
