@@ -20,8 +20,11 @@ import { NPM_OPTIONS, UserShell } from './user-shell.ts'
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const INSTALL_LIMIT_MS = 600_000
 const OLD_NODE = join(ROOT, 'build/peers/node_modules/node-18/bin/node')
-const TEST_PACKAGES = Object.keys(
-  JSON.parse(readFileSync(join(ROOT, 'test/packages/package.json'), 'utf8')).devDependencies,
+const readJson = (path: string) => JSON.parse(readFileSync(join(ROOT, path), 'utf8'))
+const LOCKED = Object.keys(readJson('package-lock.json').packages)
+/** A tool of the root may itself depend on one of these programs, as Puppeteer does on basic-ftp. */
+const TEST_PACKAGES = Object.keys(readJson('test/packages/package.json').devDependencies).filter(
+  name => !LOCKED.some(path => path.endsWith(`node_modules/${name}`)),
 )
 const PING = `npx putnext lab up node_modules/putnext/docs/examples/labs/inetd.yaml
   trap 'node_modules/.bin/putnext lab down inetd' EXIT
