@@ -15,7 +15,7 @@ import { apartWorkers, youngWorkers } from './vitest-workers.mjs'
 import { THRIFTY_OPTIONS, WORKER_ENVIRONMENT, WORKER_OPTIONS } from './worker-options.mjs'
 
 /** CPU time from which a file gains by a process of its own, in which V8 optimizes for it alone, in seconds. */
-const OWN_PROCESS_SECONDS = 20
+const OWN_PROCESS_SECONDS = 10
 
 // For worker-start.mjs. It lasts one run, since many of the programs lie in temporary folders.
 // Vitest loads this file once for each project.
