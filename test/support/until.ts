@@ -3,22 +3,27 @@
 /** Limit for what hangs, far above what a busy machine needs. Below that of a test, so that it can say what is missing. */
 export const HANG_MS = 120_000
 
-/** Shortest and longest pause between two polls, in ms. */
+/** Shortest and longest pause after a quick poll, in ms. */
 const [PAUSE_MIN_MS, PAUSE_MAX_MS] = [2, 20]
+/** Longest pause after a slow poll, such as one that starts a command, in ms. */
+const SLOW_PAUSE_MAX_MS = 1_000
 
-/**
- * Polls until `condition` holds; throws after {@link HANG_MS} by default. The pauses grow to a tenth of the time that
- * has passed, so that a long wait leaves the processor to what is waited for.
- */
+/** The pauses grow with the time that has passed, so that a long wait leaves the processor to what is waited for. */
+function pauseMs(waitedMs: number, pollMs: number): number {
+  const afterQuick = Math.min(Math.max(waitedMs / 10, PAUSE_MIN_MS), PAUSE_MAX_MS)
+  return Math.max(afterQuick, Math.min(waitedMs / 2, 3 * pollMs, SLOW_PAUSE_MAX_MS))
+}
+
+/** Polls until `condition` holds; throws after {@link HANG_MS} by default. */
 export async function until(
   condition: () => boolean | Promise<boolean>,
   what = 'the condition',
   limitMs = HANG_MS,
 ): Promise<void> {
-  for (const began = performance.now(); !(await condition()); ) {
-    const waitedMs = performance.now() - began
-    if (waitedMs > limitMs) throw new Error(`${what} did not come true in ${limitMs} ms`)
-    const pauseMs = Math.min(Math.max(waitedMs / 10, PAUSE_MIN_MS), PAUSE_MAX_MS)
-    await new Promise(resolve => setTimeout(resolve, pauseMs))
+  const began = performance.now()
+  for (let polledAt = began; !(await condition()); polledAt = performance.now()) {
+    const now = performance.now()
+    if (now - began > limitMs) throw new Error(`${what} did not come true in ${limitMs} ms`)
+    await new Promise(resolve => setTimeout(resolve, pauseMs(now - began, now - polledAt)))
   }
 }
