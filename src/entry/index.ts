@@ -84,4 +84,7 @@ export {
   type UdpError,
   usageError,
 } from '../stack/socket/index.ts'
-export { Arena, type DriverInfo, type ModuleInfo, Runtime, Stream } from '../stack/streams/index.ts'
+export { Arena } from '../stack/streams/mblk/arena.ts'
+export type { DriverInfo, ModuleInfo } from '../stack/streams/module.ts'
+export { Runtime } from '../stack/streams/runtime.ts'
+export { Stream } from '../stack/streams/stream.ts'

@@ -3,7 +3,7 @@
 import type { Node } from '../../src/node/node.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
-import { allocb, freemsg } from '../../src/stack/streams/index.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import {
   FarmWorld as Ethernet,
   serverAddress,

@@ -13,15 +13,12 @@ import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { ManualClock } from '../../src/stack/base/time.ts'
-import {
-  Arena,
-  freemsg,
-  type Mblk,
-  messageBytes,
-  messageFrom,
-  Runtime,
-  readMessage,
-} from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
+import { messageFrom, readMessage } from '../../src/stack/streams/mblk/pullup.ts'
+import { Runtime } from '../../src/stack/streams/runtime.ts'
 import { TestAuthority } from '../support/trust.ts'
 import type { FuzzTarget } from './target.ts'
 

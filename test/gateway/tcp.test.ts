@@ -10,14 +10,11 @@ import { type GuestNodeOptions, startGuestNode } from '../../src/node/gateway/ne
 import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { openGuest } from '../../src/stack/host/guest/guest.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
-import {
-  esballoc,
-  freemsg,
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
-  putnext,
-} from '../../src/stack/streams/index.ts'
+import { esballoc, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { DEAD, describeOutside, OTHER, PUTNEXT, SERVER, SILENT } from '../support/gateway/outside.ts'
 import { until } from '../support/until.ts'
 

@@ -5,17 +5,13 @@
 import { i32, putI32, putU16, u16 } from '../../src/stack/base/bytes.ts'
 import { fold, sumBytes, swapSum } from '../../src/stack/base/checksum.ts'
 import { type PacketAddress, packetAddress } from '../../src/stack/packet/address.ts'
-import {
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
-  msgdsize,
-  OFFLOAD_CSUM_NEEDED,
-  pullupmsg,
-  putnext,
-  type Queue,
-  unshare,
-} from '../../src/stack/streams/index.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../src/stack/streams/mblk/mblk.ts'
+import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
+import { pullupmsg, unshare } from '../../src/stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import type { Queue } from '../../src/stack/streams/queue.ts'
 
 interface State {
   readonly inside: PacketAddress

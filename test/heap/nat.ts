@@ -8,17 +8,13 @@ import {
   type PacketSpec,
   SYN,
 } from '../../src/stack/packet/index.ts'
-import {
-  dupmsg,
-  freemsg,
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
-  putnext,
-  type Queue,
-  Stream,
-  WR,
-} from '../../src/stack/streams/index.ts'
+import { dupmsg, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import { type Queue, WR } from '../../src/stack/streams/queue.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { type Allocation, measureAllocation } from './allocation.ts'

@@ -9,7 +9,11 @@ import type { Shim } from '../../src/stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import { freemsg, M_DATA, type ModuleInfo, messageBytes, putnext } from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
@@ -275,7 +279,7 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
 
 describe('nodes of one process, joined by a wire', () => {
   it('reach each other, and both give all memory back', async () => {
-    const { Arena } = await import('../../src/stack/streams/index.ts')
+    const { Arena } = await import('../../src/stack/streams/mblk/arena.ts')
     const { Wires } = await import('../../src/node/links/wires.ts')
     const [arena, wires] = [new Arena({ sizeBytes: 8 * 1024 * 1024 }), new Wires()]
     const make = (n: number): Promise<Node> =>

@@ -20,7 +20,8 @@ import {
   setTcpOption,
   splitPacket,
 } from '../../src/stack/packet/index.ts'
-import { Arena, dupmsg, freemsg } from '../../src/stack/streams/index.ts'
+import { dupmsg, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { drawEdits, drawIp, drawPacket, familyOf, pick } from '../support/inet/drawn-edits.ts'
 import { pcap } from '../support/pcap.ts'

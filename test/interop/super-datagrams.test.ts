@@ -8,14 +8,12 @@ import { Tun } from '../../src/stack/driver/tun.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
-import {
-  freemsg,
-  M_DATA,
-  type ModuleInfo,
-  msgdsize,
-  putnext,
-  type Stream,
-} from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import type { Stream } from '../../src/stack/streams/stream.ts'
 import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')

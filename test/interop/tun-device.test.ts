@@ -13,7 +13,10 @@ import {
 import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../src/stack/host/testing/requirements.ts'
-import { freemsg, type Mblk, messageBytes, Stream } from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')

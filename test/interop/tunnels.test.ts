@@ -11,7 +11,8 @@ import { createNamespace, deleteNamespace, netnsPath } from '../../src/stack/hos
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
 import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
-import { freemsg, putnext } from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { until } from '../support/until.ts'
 

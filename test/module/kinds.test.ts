@@ -8,7 +8,8 @@ import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { definePacketModule } from '../../src/stack/packet/index.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import { type AnyModule, putnext } from '../../src/stack/streams/index.ts'
+import type { AnyModule } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 const packets: AnyModule = definePacketModule({ name: 'mine' })

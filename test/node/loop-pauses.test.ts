@@ -5,8 +5,11 @@ import { IPPROTO_TCP, IPV4_PROTOCOL } from '../../src/stack/base/wire.ts'
 import { VIRTIO_HEADER_SIZE } from '../../src/stack/driver/virtio.ts'
 import { POLL_READABLE, type Shim } from '../../src/stack/host/shim.ts'
 import { HostMachine } from '../../src/stack/machine/host.ts'
-import { allocb, freemsg, type ModuleInfo, putnext, qreply, Stream } from '../../src/stack/streams/index.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext, qreply } from '../../src/stack/streams/putnext.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import { FakeTun } from '../support/driver/fake-tun.ts'
 
 /** A segment of TCP. A datagram of this size would count as many packets against the bound of a read. */

@@ -13,14 +13,11 @@ import { milliseconds } from '../../src/stack/base/time.ts'
 import { impairModule } from '../../src/stack/driver/index.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import {
-  copymsg,
-  freemsg,
-  type ModuleInfo,
-  messageFrom,
-  putnext,
-  Stream,
-} from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { copymsg, messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import {
   allocUnitdata,
   FAMILY,

@@ -3,7 +3,11 @@
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
-import { type AnyQueue, allocb, M_PROTO, type Mblk, type Runtime } from '../../src/stack/streams/index.ts'
+import { allocb } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { M_PROTO } from '../../src/stack/streams/mblk/types.ts'
+import type { AnyQueue } from '../../src/stack/streams/module.ts'
+import type { Runtime } from '../../src/stack/streams/runtime.ts'
 import { box, path, picture, text } from './svg.mjs'
 
 const DATA_BYTES = 1_000

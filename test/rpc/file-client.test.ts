@@ -5,7 +5,10 @@ import { RpcServer } from '../../src/distributed/rpc/server/server.ts'
 import { rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
 import { Files } from '../../src/distributed/service/nfs-client/index.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import { freemsg, M_DATA, type ModuleInfo, putnext } from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { World } from './world.ts'
 
 const PORT = 2_049

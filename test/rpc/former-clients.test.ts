@@ -10,7 +10,10 @@ import { rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import { storedClientsXdr } from '../../src/distributed/service/nfs/clients-types.ts'
 import { FormerClients } from '../../src/distributed/service/nfs/former-clients.ts'
-import { freemsg, M_DATA, type ModuleInfo, putnext } from '../../src/stack/streams/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import { World } from './world.ts'
 
 const [PORT, CLIENT_PORT] = [2_049, 1_000]

@@ -2,7 +2,7 @@
 
 import { type StackSide, Stacks } from '../../src/lab/sim/stacks.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
-import { Timer } from '../../src/stack/streams/index.ts'
+import { Timer } from '../../src/stack/base/timers.ts'
 
 export interface WorldOptions {
   readonly seed: number

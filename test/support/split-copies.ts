@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest'
 import type { Instant } from '../../src/stack/base/time.ts'
 import { ImpairSide } from '../../src/stack/module/impair/impair-side.ts'
-import type { Mblk } from '../../src/stack/streams/index.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 
 /**
  * Counts the bytes that `impair` copies during this test when packets arrive: the headers of the super-packets that it

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { defineProtocol, type ProtocolClaim, type ProtocolPort } from '../../src/entry/transport.ts'
 import { trySuccessors } from '../../src/node/modules/reload.ts'
-import { msgdsize } from '../../src/stack/streams/index.ts'
+import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
 import { B4, B6, EXAMPLE, startNetwork } from './network.ts'
 

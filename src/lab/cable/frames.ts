@@ -10,21 +10,13 @@ import {
   IPV6_HEADER_SIZE,
   IPV6_NEXT_HEADER,
 } from '../../stack/base/wire.ts'
-import {
-  type BorrowedMblk,
-  freemsg,
-  LINK_CSUM,
-  LINK_TSO4,
-  LINK_TSO6,
-  LINK_USO,
-  type Mblk,
-  messageBytes,
-  OFFLOAD_GSO,
-  prepend,
-  pullupmsg,
-} from '../../stack/streams/index.ts'
+import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../stack/streams/link-info.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { byteAt } from '../../stack/streams/mblk/byte-at.ts'
 import { completeChecksum } from '../../stack/streams/mblk/complete-checksum.ts'
+import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../stack/streams/mblk/mblk.ts'
+import { messageBytes, prepend } from '../../stack/streams/mblk/message.ts'
+import { pullupmsg } from '../../stack/streams/mblk/pullup.ts'
 import { segment } from '../../stack/streams/mblk/segmentation.ts'
 import { FORGOTTEN, type MacPairs, SENT } from './mac-pairs.ts'
 import type { CableStage, FrameSink } from './stage.ts'

@@ -1,26 +1,23 @@
 /** A stream of modules in the cable. Both of its ends lead to other streams. */
 import { driverControl } from '../../stack/driver/index.ts'
 import { pushable } from '../../stack/module/outbound.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
 import {
-  type AnyQueue,
   CTL_LINK_INFO,
-  canputnext,
   controlCode,
-  type DriverInfo,
-  freemsg,
-  getq,
   type LinkInfo,
-  M_DATA,
-  type Mblk,
   makeLinkQuery,
-  putnext,
-  putq,
-  qenable,
-  type Runtime,
   readLinkInfo,
-  Stream,
-} from '../../stack/streams/index.ts'
+} from '../../stack/streams/link-info.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../stack/streams/mblk/types.ts'
+import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
+import { putnext } from '../../stack/streams/putnext.ts'
+import { canputnext, getq, putq, qenable } from '../../stack/streams/queue.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { Stream } from '../../stack/streams/stream.ts'
 
 /** Consumes a frame. */
 export type FrameSink = (mp: Mblk) => void
@@ -52,9 +49,10 @@ export class CableStage {
         ? Stream.open(runtime, 'tap', { name, options: bottom.tap })
         : Stream.open(runtime, this.driver(bottom), { name })
     try {
-      for (const { module, options } of modules.toReversed()) this.stream.push(pushable(module), options)
+      for (const { module, options, onFault } of modules.toReversed())
+        this.stream.push(pushable(module), options, onFault)
       const read = { put: (q: AnyQueue, mp: Mblk): void => this.atTop(q, mp) }
-      this.stream.push({ ...MARKS, name: 'splice', open: () => null, read, write: { put: putnext } })
+      this.stream.push(builtIn({ ...MARKS, name: 'splice', open: () => null, read, write: { put: putnext } }))
     } catch (error) {
       this.stream.close()
       throw error
@@ -97,13 +95,13 @@ export class CableStage {
     const service = (q: AnyQueue): void => {
       while (q.first !== null && !this.isBlocked) this.below(getq(q)!)
     }
-    return {
+    return builtIn({
       ...MARKS,
       name: 'cable',
       driver: true,
       open: () => null,
       read: { put: putnext },
       write: { put, service },
-    }
+    })
   }
 }

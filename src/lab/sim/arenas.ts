@@ -2,7 +2,7 @@
  * Arenas of ended nodes, reused by later nodes in any world: allocating an arena costs more than a whole short run. Old
  * content is never seen, since a node reads only what it wrote.
  */
-import { Arena } from '../../stack/streams/index.ts'
+import { Arena } from '../../stack/streams/mblk/arena.ts'
 
 /** Maximum arenas kept: enough for the nodes of two large labs. */
 const KEPT_MAX = 32

@@ -2,7 +2,8 @@
 import { assert } from '../../stack/base/assert.ts'
 import { type Instant, instant } from '../../stack/base/time.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
-import { type AnyQueue, qenable } from '../../stack/streams/index.ts'
+import type { AnyQueue } from '../../stack/streams/module.ts'
+import { qenable } from '../../stack/streams/queue.ts'
 
 /** Runs work items one at a time, in order of submission. */
 export class VirtualProcessor {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { destination, UdpEndpoint } from '../../stack/socket/endpoint.ts'
-import { freemsg } from '../../stack/streams/index.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { numberedPacket } from '../../stack/streams/testing/packets.ts'
 import { startLab } from './start-lab.ts'
 

@@ -2,16 +2,15 @@
  * A hash over all events and their times, to check that two runs are the same; module "trace" adds every packet that
  * passes.
  */
-import {
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
-  messageBytes,
-  putnext,
-  type Queue,
-  type Runtime,
-  readMessage,
-} from '../../stack/streams/index.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../stack/streams/mblk/message.ts'
+import { readMessage } from '../../stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../stack/streams/module.ts'
+import { putnext } from '../../stack/streams/putnext.ts'
+import type { Queue } from '../../stack/streams/queue.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 
 /** Bytes of each block that are hashed by default: headers, and enough data to distinguish two streams. */
 const HASHED_BYTES = 96
@@ -78,7 +77,7 @@ export function makeTraceModule(trace: Trace): ModuleInfo<null> {
     if (mp.type === M_DATA) trace.packet(mp, q.stream.runtime, q.isRead)
     putnext(q, mp)
   }
-  return {
+  return builtIn({
     name: 'trace',
     hiwat: 65_536,
     lowat: 16_384,
@@ -86,5 +85,5 @@ export function makeTraceModule(trace: Trace): ModuleInfo<null> {
     close: () => {},
     read: { put },
     write: { put },
-  }
+  })
 }

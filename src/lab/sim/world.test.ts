@@ -3,7 +3,7 @@ import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../stack/socket/tcp/listener.ts'
-import { allocb, freemsg } from '../../stack/streams/index.ts'
+import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { World } from './world.ts'
 
 /** One end of the wire `w`. */

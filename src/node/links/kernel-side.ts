@@ -24,7 +24,7 @@ import { LinkControl } from '../../stack/host/netlink/links.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { TAP_MTU_MAX } from '../../stack/host/tun.ts'
 import { addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
-import type { Stream } from '../../stack/streams/index.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, NodeConfig } from '../config/config.ts'
 import { prefixOf } from '../config/network.ts'
 

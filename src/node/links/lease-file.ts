@@ -6,8 +6,8 @@ import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { Ether } from '../../stack/inet/ether/ether.ts'
 import type { AddressGiver } from '../../stack/inet/ether/link-configurer.ts'
 import type { DhcpReply } from '../../stack/inet/wire/dhcp.ts'
-import type { Stream } from '../../stack/streams/index.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 
 const integer = (min: number, max: number) =>
   v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { pushable } from '../../stack/module/outbound.ts'
+import { undoInsert } from '../../stack/streams/fallen.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig } from '../config/config.ts'
@@ -39,7 +40,7 @@ export function changeModules(stream: Stream, before: Pushes, after: Pushes): vo
     change(stream.top, old.above, wanted.above)
     if (stream.modules.includes(ETHER)) change(stream.find(ETHER), old.below, wanted.below)
   } catch (error) {
-    for (const queue of added) stream.remove(queue)
+    for (const queue of added) undoInsert(queue)
     throw error
   }
   for (const queue of stale) stream.remove(queue)

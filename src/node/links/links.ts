@@ -11,7 +11,8 @@ import { shimHint } from '../../stack/host/shim.ts'
 import { stableMac } from '../../stack/host/stable-mac.ts'
 import type { EtherOptions } from '../../stack/inet/ether/options.ts'
 import { pushable } from '../../stack/module/outbound.ts'
-import { type DriverInfo, Stream } from '../../stack/streams/index.ts'
+import type { DriverInfo } from '../../stack/streams/module.ts'
+import { Stream } from '../../stack/streams/stream.ts'
 import type {
   DeviceLinkConfig,
   EthernetLinkConfig,

@@ -1,16 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { after, milliseconds } from '../../stack/base/time.ts'
-import {
-  allocb,
-  type DriverInfo,
-  freemsg,
-  getq,
-  putnext,
-  putq,
-  Stream,
-  Timer,
-} from '../../stack/streams/index.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { DriverInfo } from '../../stack/streams/module.ts'
+import { putnext } from '../../stack/streams/putnext.ts'
+import { getq, putq } from '../../stack/streams/queue.ts'
 import { RUN_BUDGET } from '../../stack/streams/scheduler.ts'
+import { Stream } from '../../stack/streams/stream.ts'
 import { NodeLoop } from './loop.ts'
 
 /** A driver whose service procedure counts what it frees. */

@@ -20,6 +20,7 @@
  *     immediate of ours, and until that has run, events queue up behind it.
  *   - Timers and other sockets never starve: after HOLD_US, work continues only from the event loop.
  */
+
 import { availableParallelism } from 'node:os'
 import type { Random } from '../../stack/base/prng.ts'
 import { bypassModule } from '../../stack/driver/bypass.ts'
@@ -31,6 +32,7 @@ import { Deadline } from '../../stack/machine/deadline.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import type { Incarnation, Machine } from '../../stack/machine/machine.ts'
 import { ProgramHold } from '../../stack/socket/program-hold.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import { qenable, WR } from '../../stack/streams/queue.ts'
@@ -147,7 +149,7 @@ export class NodeLoop {
   private tunDriver(shim: Shim, kind: DeviceKind): ReturnType<typeof tunDriver> {
     const info = tunDriver({ shim, arenaId: this.arenaId, onReady: q => this.deviceReady(q) }, kind)
     const { devices } = this.busyPoll
-    return {
+    return builtIn({
       ...info,
       open: (q, options) => {
         const tun = info.open(q, options)
@@ -159,7 +161,7 @@ export class NodeLoop {
         if (devices.includes(q)) devices.splice(devices.indexOf(q), 1)
         info.close(q)
       },
-    }
+    })
   }
 
   /** When the event loop last called {@link run}, in µs. Negative while work is left over from that turn. */

@@ -7,6 +7,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { checkedQueue, isQueue } from '../../stack/module/impair/disciplines.ts'
+import { moduleFiles } from '../../stack/streams/built-in.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import { errorLocators } from '../../stack/streams/open-error.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
@@ -80,6 +81,7 @@ export async function importFile(
       .filter(init => typeof init === 'function')
     for (const code of [...modulesOf(exported), ...inits])
       errorLocators.set(code, error => placeOf(error, path, real))
+    for (const info of modulesOf(exported)) moduleFiles.set(info, real)
     return {
       path,
       names: [url, real],

@@ -5,6 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
+import { fallenOn } from '../../stack/streams/fallen.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
@@ -13,9 +14,17 @@ import { registerCongestionControl } from '../../stack/transport/congestion/defi
 import { isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import { type CodeGate, type CodeSource, signatures } from '../base/code-source.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { keepsData, whenDrained } from './drain-wait.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
-import { type Reloaded, reloadedControl, reloadedQueue, replaceInstances, trySuccessors } from './reload.ts'
+import {
+  outdatedInstances,
+  type Reloaded,
+  reloadedControl,
+  reloadedQueue,
+  replaceInstances,
+  trySuccessors,
+} from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
@@ -27,9 +36,10 @@ export interface ReadModules {
   readonly version: string
   /** @returns the names of the modules */
   load(): string[]
-  reload(): Reloaded[]
+  /** First waits for instances that keep data of a connection outside their queues. */
+  reload(): Promise<Reloaded[]>
   /** Throws if {@link reload} would, and replaces nothing. */
-  tryReload(): void
+  tryReload(): Promise<void>
 }
 
 export class OwnModules {
@@ -90,7 +100,7 @@ export class OwnModules {
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)
       answersFor(runtime, names, modules)
     }
-    const reload = (): Reloaded[] => {
+    const replace = (): Reloaded[] => {
       admit()
       const reloaded = [
         ...replaceInstances(runtime, modules),
@@ -98,17 +108,24 @@ export class OwnModules {
         ...queues.map(reloadedQueue),
       ]
       this.register(modules, controls, queues)
+      // A failure on a link lasts until its instance is back. Connections that failed are gone.
+      const links = [...runtime.streams].flatMap(stream => (fallenOn(stream).length > 0 ? stream.name : []))
+      runtime.failures.forget(
+        ({ module, stream }) => !links.includes(stream) && reloaded.some(one => one.module === module),
+      )
       this.note({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
       })
       return reloaded
     }
-    const tryReload = (): void => {
+    const tryReplace = (): void => {
       admit()
       trySuccessors(runtime, modules)
     }
-    return { version: names[0]!, load, reload, tryReload }
+    const drained = <Result>(act: () => Result): Promise<Result> =>
+      whenDrained(runtime, () => outdatedInstances(runtime, modules), keepsData, act, 'refuse')
+    return { version: names[0]!, load, reload: () => drained(replace), tryReload: () => drained(tryReplace) }
   }
 
   /**

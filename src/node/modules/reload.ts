@@ -1,7 +1,7 @@
 /** Replaces the running instances of an edited module: all instances on a node, or none. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { fallenOn } from '../../stack/streams/fallen.ts'
+import { fallenOn, isStopper } from '../../stack/streams/fallen.ts'
 import { dismiss } from '../../stack/streams/instance.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -47,7 +47,7 @@ function openSuccessors(
   const changes: Change[] = []
   const current: AnyQueue[] = []
   const olds = [...runtime.streams].flatMap(stream => [
-    ...stream.instances().map(({ queue }) => queue),
+    ...stream.instances().flatMap(({ queue }) => (isStopper(queue) ? [] : queue)),
     // Each faulted module returns below its former upper neighbour, so restore them in reverse order of removal.
     ...fallenOn(stream).toReversed(),
   ])
@@ -62,6 +62,13 @@ function openSuccessors(
     throw error
   }
   return { changes, current }
+}
+
+/** The running instances that a reload of these modules would replace. */
+export function outdatedInstances(runtime: Runtime, modules: readonly AnyModule[]): AnyQueue[] {
+  return [...runtime.streams]
+    .flatMap(stream => stream.instances().map(({ queue }) => queue))
+    .filter(({ info }) => modules.some(one => one.name === info.name && one !== info))
 }
 
 /** Throws as {@link replaceInstances} would, and replaces nothing. */

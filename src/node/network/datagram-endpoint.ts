@@ -3,14 +3,11 @@
 import { formatAddress } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { destination, remoteOf, UdpEndpoint } from '../../stack/socket/endpoint.ts'
-import {
-  freemsg,
-  type Mblk,
-  messageBytes,
-  messageFrom,
-  type Runtime,
-  readMessage,
-} from '../../stack/streams/index.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../stack/streams/mblk/message.ts'
+import { messageFrom, readMessage } from '../../stack/streams/mblk/pullup.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import { REMOTE_PORT } from '../../stack/transport/unitdata.ts'
 import type { Datagram, DatagramEndpoint, DatagramOptions } from './network.ts'
 

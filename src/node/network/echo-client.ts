@@ -4,14 +4,12 @@ import { destinationOf, formatAddress, fromWords, parseAddress } from '../../sta
 import { StackError } from '../../stack/base/errors.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
-import {
-  freemsg,
-  type Mblk,
-  messageBytes,
-  messageFrom,
-  type Runtime,
-  Stream,
-} from '../../stack/streams/index.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../stack/streams/mblk/message.ts'
+import { messageFrom } from '../../stack/streams/mblk/pullup.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { Stream } from '../../stack/streams/stream.ts'
 import { errorMeaning } from '../../stack/transport/path-errors.ts'
 import {
   allocUnitdata,

@@ -3,7 +3,8 @@
 import { captureModule } from '../../stack/module/capture/capture-file.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
-import type { AnyQueue, Stream } from '../../stack/streams/index.ts'
+import type { AnyQueue } from '../../stack/streams/module.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import { describeStream, hasFramesBelow, instanceBelow } from './plumbing.ts'
 import type { CaptureRequest } from './requests.ts'
 

@@ -1,6 +1,9 @@
 /** Injects packets from outside into a stream, as if a neighbouring module had sent them. */
 import { StackError } from '../../stack/base/errors.ts'
-import { canput, messageFrom, put, type Runtime } from '../../stack/streams/index.ts'
+import { messageFrom } from '../../stack/streams/mblk/pullup.ts'
+import { put } from '../../stack/streams/putnext.ts'
+import { canput } from '../../stack/streams/queue.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import { findStream, instanceBelow } from './plumbing.ts'
 import type { InjectRequest } from './requests.ts'
 

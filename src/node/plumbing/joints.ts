@@ -2,7 +2,7 @@
 
 import { IMPAIRED_ROLE } from '../../stack/base/mark.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
-import type { Runtime } from '../../stack/streams/index.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { type CapturePoint, captureAt } from './capture-point.ts'

@@ -6,24 +6,20 @@
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean, nearest } from '../../stack/base/text/did-you-mean.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
-import {
-  type AnyQueue,
-  freemsg,
-  isDriver,
-  M_IOCACK,
-  M_IOCNAK,
-  type ModuleInfo,
-  makeIoctl,
-  put,
-  putnext,
-  type Queue,
-  type Runtime,
-  readIoctl,
-  type Stream,
-  Timer,
-  WR,
-} from '../../stack/streams/index.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
+import { resetConnection, watchLoss } from '../../stack/streams/drain.ts'
+import { isStopper } from '../../stack/streams/fallen.ts'
 import { noteOptions } from '../../stack/streams/instance.ts'
+import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
+import { asModule } from '../../stack/streams/keeper.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import { M_IOCACK, M_IOCNAK } from '../../stack/streams/mblk/types.ts'
+import { type AnyQueue, isDriver, type ModuleInfo } from '../../stack/streams/module.ts'
+import { put, putnext } from '../../stack/streams/putnext.ts'
+import { type Queue, WR } from '../../stack/streams/queue.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
 
 /** The queue of one direction of an instance. */
@@ -180,7 +176,7 @@ function guarded<T>(what: string, act: () => T): T {
 /** Puts a module at the top of a stream, next to its head or to the multiplexor above. */
 export function pushModule(runtime: Runtime, stream: string, module: string, options?: unknown): void {
   const target = findStream(runtime, stream)
-  const before = target.modules.length
+  const before = workingModules(target)
   mustBePushable(runtime, module)
   guarded(`cannot push ${module}`, () => target.push(module, options))
   mustHaveStayed(target, module, before)
@@ -196,7 +192,7 @@ export function insertModule(
 ): void {
   const target = findStream(runtime, stream)
   const above = instanceBelow(target, below)
-  const before = target.modules.length
+  const before = workingModules(target)
   mustBePushable(runtime, module)
   guarded(`cannot insert ${module}`, () => target.insert(module, options, above))
   mustHaveStayed(target, module, before)
@@ -209,9 +205,12 @@ function mustBePushable(runtime: Runtime, module: string): void {
   throw new StackError('ERR_NOT_FOUND', `no module named "${module}"`, { hint: didYouMean(module, names) })
 }
 
+const workingModules = (stream: Stream): number =>
+  stream.instances().filter(({ queue }) => !isStopper(queue)).length
+
 /** Throws if a module that was just pushed is already gone, because it threw on its first message and was removed. */
 function mustHaveStayed(target: Stream, module: string, before: number): void {
-  if (target.modules.length > before) return
+  if (workingModules(target) > before) return
   throw new StackError('ERR_MODULE_FAULT', `${module} threw on its first message, and was removed`, {
     hint: '"putnext node status NODE --events" says where; "putnext module check FILE" runs it by itself',
   })
@@ -254,7 +253,12 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
     throw new StackError('ERR_NOT_SUPPORTED', `${label} has no settings that can be changed`, {
       hint: 'remove it and push it again with other options',
     })
-  guarded(`cannot set ${label}`, () => configure.call(q.info, q, options))
+  const hasLost = watchLoss(q, 'set')
+  try {
+    guarded(`cannot set ${label}`, () => asModule(q, 'configure', () => configure.call(q.info, q, options)))
+  } finally {
+    if (hasLost()) resetConnection(target, `the module ${label} freed data when its settings changed`)
+  }
   noteOptions(q, options)
 }
 
@@ -270,7 +274,7 @@ interface Asker {
  * send from, and the multiplexor above does not expect the reply.
  */
 function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
-  return {
+  return builtIn({
     name: 'asker',
     hiwat: 1,
     lowat: 0,
@@ -288,7 +292,7 @@ function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
       },
     },
     write: { put: putnext },
-  }
+  })
 }
 
 function refusal(argument: unknown): StackError {

@@ -1,7 +1,11 @@
 /** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
-import type { AnyQueue, Runtime, Stream } from '../../stack/streams/index.ts'
+import { undoInsert } from '../../stack/streams/fallen.ts'
 import { openedWith, restoreOptions } from '../../stack/streams/instance.ts'
+import type { AnyQueue } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import { loadLazyModule } from '../modules/builtin-modules.ts'
+import { holdsData, whenDrained } from '../modules/drain-wait.ts'
 import {
   configureModule,
   describeStream,
@@ -30,19 +34,28 @@ export const IMPAIR = 'impair'
 export async function prepareStreamChange(
   runtime: Runtime,
   change: StreamChange,
-): Promise<PreparedChange<StreamView>> {
+): Promise<PreparedChange<StreamView | Promise<StreamView>>> {
   if (change.op === 'push' || change.op === 'insert') await loadLazyModule(runtime.registry, change.module)
   const stream = findStream(runtime, change.stream)
-  const { finish, undo } = begin(stream, change)
-  const commit = (): StreamView => {
-    finish?.()
-    return describeStream(stream)
-  }
+  const set = change.op === 'configure' ? stream.find(change.module) : null
+  const { finish, undo } =
+    set !== null && holdsData(set)
+      ? await whenDrained(
+          runtime,
+          () => [set],
+          holdsData,
+          () => begin(stream, change),
+          'go on',
+        )
+      : begin(stream, change)
+  const commit = (): StreamView | Promise<StreamView> =>
+    finish?.()?.then(() => describeStream(stream)) ?? describeStream(stream)
   return undo === undefined ? { commit } : { commit, undo }
 }
 
 interface ChangeSteps {
-  readonly finish?: () => void
+  /** @returns a Promise if it has to wait */
+  readonly finish?: () => Promise<void> | undefined
   readonly undo?: () => void
 }
 
@@ -57,7 +70,7 @@ function begin(stream: Stream, change: StreamChange): ChangeSteps {
       return removing(stream, stream.find(change.module))
     case 'pop': {
       const [topmost] = stream.instances()
-      return topmost === undefined ? { finish: () => stream.pop() } : removing(stream, topmost.queue)
+      return topmost === undefined ? { finish: () => void stream.pop() } : removing(stream, topmost.queue)
     }
     case 'configure':
       return configuring(stream, change.module, change.options)
@@ -75,10 +88,21 @@ function adding(stream: Stream, add: () => void): ChangeSteps {
   const before = stream.instances().map(({ queue }) => queue)
   add()
   const added = stream.instances().find(({ queue }) => !before.includes(queue))!
-  return { undo: () => stream.remove(added.queue) }
+  return { undo: () => undoInsert(added.queue) }
 }
 
-const removing = (stream: Stream, q: AnyQueue): ChangeSteps => ({ finish: () => stream.remove(q) })
+const removing = (stream: Stream, q: AnyQueue): ChangeSteps => ({
+  finish: () =>
+    holdsData(q)
+      ? whenDrained(
+          stream.runtime,
+          () => [q],
+          holdsData,
+          () => stream.remove(q),
+          'refuse',
+        )
+      : void stream.remove(q),
+})
 
 /** Only a module knows its settings, so the way back is a new instance with the former options, as in a reload. */
 function configuring(stream: Stream, label: string, options: unknown): ChangeSteps {

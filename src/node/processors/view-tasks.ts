@@ -2,8 +2,8 @@
 
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
-import { noteFallen } from '../../stack/streams/fallen.ts'
-import type { AnyQueue, Stream } from '../../stack/streams/index.ts'
+import type { SiblingStacks } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { captureAt } from '../plumbing/capture-point.ts'
 import { findFilter } from '../plumbing/find-filter.ts'
@@ -37,6 +37,8 @@ interface FallenInstance {
   readonly module: string
   readonly label: string
   readonly among: number
+  readonly reason: string
+  readonly place: string | null
 }
 
 interface ConfigChange {
@@ -96,7 +98,7 @@ function plumbingChanges(share: NodeShare, changes: JointChanges, captures: Join
     changeStream: changes.define('plumbing', async (change: StreamChange) => {
       if (streamNamed(share, change.stream) === undefined) return null
       const prepared = await prepareStreamChange(runtime, change)
-      return { ...prepared, commit: () => asJson(prepared.commit()) }
+      return { ...prepared, commit: async () => asJson(await prepared.commit()) }
     }),
     ioctl: changes.define(
       'ioctl',
@@ -114,7 +116,7 @@ function plumbingChanges(share: NodeShare, changes: JointChanges, captures: Join
     reload: changes.define('reload', async (request: ModuleFileRequest) => {
       const { version, reload, tryReload } = await read(request)
       // Packets pass between the two steps, so only the second can hand over the state of an instance.
-      tryReload()
+      await tryReload()
       return { version, commit: reload }
     }),
     capture: changes.define(
@@ -155,19 +157,21 @@ function filterChanges({ node, processors }: NodeShare, changes: JointChanges) {
 }
 
 /** A module that throws on one processor is taken off on all, as it would be on a node with one. */
-function followFaults(share: NodeShare, changes: JointChanges): (read: AnyQueue) => void {
+function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['onFault'] {
   const { node, processors } = share
-  const takeOff = changes.define('fault', ({ stream: name, module, label, among }: FallenInstance) => ({
-    commit: (): boolean => {
-      const stream = streamNamed(share, name)
-      const same = stream === undefined ? [] : instancesOf(stream, module)
-      const queue = same.length === among ? same.find(one => one.label === label)?.queue : undefined
-      if (queue === undefined) return false
-      stream!.remove(queue)
-      noteFallen(queue)
-      return true
-    },
-  }))
+  const takeOff = changes.define(
+    'fault',
+    ({ stream: name, module, label, among, reason, place }: FallenInstance) => ({
+      commit: (): boolean => {
+        const stream = streamNamed(share, name)
+        const same = stream === undefined ? [] : instancesOf(stream, module)
+        const queue = same.length === among ? same.find(one => one.label === label)?.queue : undefined
+        if (queue === undefined) return false
+        stream!.takeOff(queue, reason, place)
+        return true
+      },
+    }),
+  )
   const follow = async (fallen: FallenInstance): Promise<void> => {
     const { index, label, stream } = fallen
     if ((await takeOff(fallen)).some(({ result }) => result))
@@ -178,7 +182,7 @@ function followFaults(share: NodeShare, changes: JointChanges): (read: AnyQueue)
       )
   }
   processors.handle(FALLEN, follow)
-  return read => {
+  return (read, reason = 'it threw on another thread', place = null) => {
     const { stream, info } = read
     if (!isCommon(stream)) return
     const same = instancesOf(stream, info.name)
@@ -189,6 +193,8 @@ function followFaults(share: NodeShare, changes: JointChanges): (read: AnyQueue)
       module: info.name,
       label,
       among: same.length,
+      reason,
+      place,
     }
     // It fails only if a processor has ended or hangs, which has its own event.
     ;(processors.index === 0 ? follow(fallen) : processors.call(0, FALLEN, fallen)).catch(() => {})

@@ -2,6 +2,7 @@
  * Services with `kernel: true`. The kernel's sockets become drivers in the node's own runtime, and these services'
  * ports are opened on them. So a service runs the same code either way, and sees its clients' real addresses.
  */
+
 import { StackError } from '../../stack/base/errors.ts'
 import { KernelListening } from '../../stack/kernel/listening.ts'
 import type { SocketLoop } from '../../stack/kernel/loop.ts'
@@ -11,6 +12,7 @@ import { udpDriver } from '../../stack/kernel/udp-driver.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import { type Machine, turnOf } from '../../stack/machine/machine.ts'
 import { setListenDriver } from '../../stack/socket/listen-driver.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
 import type { AnyDriver } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
@@ -51,8 +53,8 @@ export class KernelServices {
     this.services = configured(services).filter(({ options }) => kernelAddressOf(options) !== null)
     this.sockets = new KernelSockets(loopOf(runtime))
     this.drivers = {
-      tcp: { ...tcpDriver(this.sockets), name: 'kernel-tcp' },
-      udp: { ...udpDriver(this.sockets), name: 'kernel-udp' },
+      tcp: builtIn({ ...tcpDriver(this.sockets), name: 'kernel-tcp' }),
+      udp: builtIn({ ...udpDriver(this.sockets), name: 'kernel-udp' }),
     }
     for (const service of this.services) if (service.info.listenAgain === undefined) this.lead(service)
   }

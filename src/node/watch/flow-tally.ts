@@ -2,7 +2,8 @@
 import type { Instant } from '../../stack/base/time.ts'
 import { tcpPortsOf } from '../../stack/module/impair/flow-fields.ts'
 import type { ImpairSide, QueueObserver } from '../../stack/module/impair/impair-side.ts'
-import { type BorrowedMblk, messageBytes } from '../../stack/streams/index.ts'
+import type { BorrowedMblk } from '../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import { OTHER_TRAFFIC } from './entries.ts'
 
 /** Most flows that are counted at one queue. Further ones count as other traffic. */

@@ -1,5 +1,7 @@
 /** Describes the streams of one stack for the page, in a time that does not depend on their number. */
-import type { AnyQueue, DriverInfo, Runtime, Stream } from '../../stack/streams/index.ts'
+import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import { describeStreams } from '../plumbing/plumbing.ts'
 import type { PlumbingEntry, PlumbingStream } from './entries.ts'
 import type { QueueMeter } from './queue-meter.ts'

@@ -1,13 +1,10 @@
 /** The hooks of one stack, which all its watches share. A node has one stack for each processor. */
 import { StackError } from '../../stack/base/errors.ts'
 import { earlierMark, type Mark } from '../../stack/base/mark.ts'
-import {
-  type Mblk,
-  messageBytes,
-  type Runtime,
-  type StackWatcher,
-  type Stream,
-} from '../../stack/streams/index.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../stack/streams/mblk/message.ts'
+import type { Runtime, StackWatcher } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import type { ConnectionEntry, EventEntry } from './entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'

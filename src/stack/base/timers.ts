@@ -60,6 +60,8 @@ export class Timers {
 
   /** Sets or moves a timer. @see qtimeout(9F) */
   arm(timer: Timer, at: Instant): void {
+    // A deadline that is no number would break the order of all timers.
+    if (typeof at !== 'number' || Number.isNaN(at) || !(timer.index >= -1)) throw wrongTimer(at)
     const earlier = timer.index >= 0 && at < timer.at
     timer.at = at
     timer.sequence = ++this.armed
@@ -135,3 +137,10 @@ function isEarlier(a: Timer, b: Timer): boolean {
 
 /** Placeholder for unused heap slots, so that the array keeps a single element kind. */
 const IDLE = new Timer(() => {})
+
+function wrongTimer(at: unknown): TypeError {
+  const example = 'arm(timer, after(runtime.clock.now(), milliseconds(50)))'
+  return new TypeError(
+    `arm needs the result of runtime.timer and a time, as in ${example}; the time was ${String(at)}`,
+  )
+}

@@ -1,15 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { milliseconds } from '../base/time.ts'
-import {
-  freemsg,
-  type Mblk,
-  messageBytes,
-  messageFrom,
-  OFFLOAD_CSUM_NEEDED,
-  OFFLOAD_GSO_TCP4,
-  Stream,
-} from '../streams/index.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4 } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { messageFrom } from '../streams/mblk/pullup.ts'
 import { enableok, noenable, qenable } from '../streams/queue.ts'
+import { Stream } from '../streams/stream.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { bypassModule } from './bypass.ts'
 import { SLOTS } from './slots.ts'

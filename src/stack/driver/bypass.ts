@@ -15,6 +15,7 @@ import type { Timer } from '../base/timers.ts'
 import { ETHERNET_HEADER_SIZE } from '../base/wire.ts'
 import type { CaptureWatch } from '../host/capture-watch.ts'
 import type { SharedFiles } from '../host/shared-memory.ts'
+import { builtIn } from '../streams/built-in.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
@@ -148,7 +149,7 @@ function checkOptions(options: unknown): BypassOptions {
 /** Creates one module for all streams of a runtime, so that they can forward frames to each other. */
 export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null): ModuleInfo<Bypass> {
   const folders = new Map<string, Memories>()
-  return {
+  return builtIn({
     name: 'bypass',
     packets: 'none',
     // Room for a full burst from another bypass link, in case this node forwards that burst.
@@ -170,7 +171,7 @@ export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null):
     read: { put: readPut, service: readService },
     write: { put: writePut, service: writeService },
     counters: ({ counters }) => counters,
-  }
+  })
 }
 
 // ---- out

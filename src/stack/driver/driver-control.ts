@@ -1,21 +1,13 @@
 /** Handling of messages other than packets, shared by all drivers in this folder. */
 import { StackError } from '../base/errors.ts'
-import {
-  type AnyQueue,
-  CTL_LINK_QUERY,
-  controlCode,
-  driverFlush,
-  freemsg,
-  type LinkInfo,
-  M_CTL,
-  M_FLUSH,
-  M_IOCTL,
-  type Mblk,
-  makeLinkInfo,
-  nakIoctl,
-  qreply,
-  readIoctl,
-} from '../streams/index.ts'
+import { driverFlush } from '../streams/flush.ts'
+import { nakIoctl, readIoctl } from '../streams/ioctl.ts'
+import { CTL_LINK_QUERY, controlCode, type LinkInfo, makeLinkInfo } from '../streams/link-info.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { M_CTL, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
+import type { AnyQueue } from '../streams/module.ts'
+import { qreply } from '../streams/putnext.ts'
 
 /**
  * Handles a downstream message that is not a packet: performs and reflects M_FLUSH, answers a link query, refuses an

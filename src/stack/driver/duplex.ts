@@ -8,27 +8,17 @@ import { putU16 } from '../base/bytes.ts'
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, MTU_MAX, MTU_MIN } from '../base/wire.ts'
-import {
-  type AnyDriver,
-  canputnext,
-  type DriverInfo,
-  freemsg,
-  getq,
-  isHighPriority,
-  type LinkInfo,
-  M_DATA,
-  type Mblk,
-  makeError,
-  makeHangup,
-  messageBytes,
-  messageFrom,
-  putbq,
-  putnext,
-  putq,
-  type Queue,
-  qenable,
-  readMessage,
-} from '../streams/index.ts'
+import { builtIn } from '../streams/built-in.ts'
+import { makeError, makeHangup } from '../streams/condition.ts'
+import type { LinkInfo } from '../streams/link-info.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
+import { isHighPriority, M_DATA } from '../streams/mblk/types.ts'
+import type { AnyDriver, DriverInfo } from '../streams/module.ts'
+import { putnext } from '../streams/putnext.ts'
+import { canputnext, getq, putbq, putq, type Queue, qenable } from '../streams/queue.ts'
 import { driverControl } from './driver-control.ts'
 
 export interface DuplexOptions {
@@ -79,7 +69,7 @@ export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): A
   if (!Number.isInteger(mtu) || mtu < MTU_MIN || mtu > MTU_MAX)
     throw new StackError('ERR_BAD_CONFIG', `duplex: mtu must be ${MTU_MIN} to ${MTU_MAX}, not ${mtu}`)
   let opened = false
-  const driver: DriverInfo<DuplexLink> = {
+  const driver: DriverInfo<DuplexLink> = builtIn({
     driver: true,
     name: 'duplex',
     hiwat: 256 * 1024,
@@ -107,7 +97,7 @@ export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): A
       protocolHeader: headerBytes > 0,
       waiting,
     }),
-  }
+  })
   return driver
 }
 

@@ -1,24 +1,18 @@
 /** A minimal module and driver, used as placeholders and to measure the cost of the plumbing itself. */
 import { type Counters, makeCounters } from '../base/counters.ts'
-import {
-  type DriverInfo,
-  freemsg,
-  LINK_CSUM,
-  LINK_TRUSTED,
-  LINK_TSO4,
-  LINK_TSO6,
-  LINK_USO,
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
-  messageBytes,
-  putnext,
-  type Queue,
-} from '../streams/index.ts'
+import { builtIn } from '../streams/built-in.ts'
+import { LINK_CSUM, LINK_TRUSTED, LINK_TSO4, LINK_TSO6, LINK_USO } from '../streams/link-info.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { M_DATA } from '../streams/mblk/types.ts'
+import type { DriverInfo, ModuleInfo } from '../streams/module.ts'
+import { putnext } from '../streams/putnext.ts'
+import type { Queue } from '../streams/queue.ts'
 import { driverControl } from './driver-control.ts'
 
 /** Module "null": passes everything on. Its cost is the price of a module (`putnext bench modules`). */
-export const nullModule: ModuleInfo<null> = {
+export const nullModule: ModuleInfo<null> = builtIn({
   name: 'null',
   hiwat: 65_536,
   lowat: 16_384,
@@ -26,7 +20,7 @@ export const nullModule: ModuleInfo<null> = {
   close: () => {},
   read: { put: putnext },
   write: { put: putnext },
-}
+})
 
 const COUNTERS = ['messages', 'bytes'] as const
 
@@ -42,7 +36,7 @@ const DISCARD_LINK = {
 }
 
 /** Driver "discard": counts and frees every packet, and never sends one. */
-export const discardDriver: DriverInfo<Discard> = {
+export const discardDriver: DriverInfo<Discard> = builtIn({
   driver: true,
   name: 'discard',
   hiwat: 65_536,
@@ -52,7 +46,7 @@ export const discardDriver: DriverInfo<Discard> = {
   read: { put: putnext },
   write: { put: discardPut },
   counters: ({ counters }) => counters,
-}
+})
 
 function discardPut(q: Queue<Discard>, mp: Mblk): void {
   if (mp.type !== M_DATA) return driverControl(q, mp, DISCARD_LINK)

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { FakeTun } from '../../../test/support/driver/fake-tun.ts'
 import { milliseconds } from '../base/time.ts'
+import { Timer } from '../base/timers.ts'
 import { ERRNO } from '../host/host-error.ts'
 import {
   DESC_RX_BASE,
@@ -16,23 +17,20 @@ import {
   SPLIT_READ_ONLY,
 } from '../host/shim.ts'
 import {
-  allocb,
   CTL_LINK_INFO,
   controlCode,
-  freemsg,
   LINK_CSUM,
+  LINK_SPLITS,
   LINK_TSO4,
   type LinkInfo,
-  type Mblk,
-  messageBytes,
   readLinkInfo,
-  Stream,
-  Timer,
-} from '../streams/index.ts'
-import { LINK_SPLITS } from '../streams/link-info.ts'
-import { dupb, esballoc } from '../streams/mblk/alloc.ts'
+} from '../streams/link-info.ts'
+import { allocb, dupb, esballoc, freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
 import { dupToSend, keepToSend, turnUp } from '../streams/mblk/only-sent.ts'
+import { Stream } from '../streams/stream.ts'
 import { numberedPacket } from '../streams/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { type Tun, tunDriver } from './tun.ts'

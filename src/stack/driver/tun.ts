@@ -16,6 +16,7 @@ import { ERRNO, errnoName } from '../host/host-error.ts'
 import { openPacketSocket } from '../host/packet.ts'
 import { NO_PACKET, POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim.ts'
 import { openTun, type TunDevice } from '../host/tun.ts'
+import { builtIn } from '../streams/built-in.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
@@ -225,7 +226,7 @@ const nameOf = ({ device, kind }: Tun): string =>
  * @param kind - also the driver's name; "tap" and "ethernet" carry frames and need the "ether" module
  */
 export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<Tun> {
-  return {
+  return builtIn({
     name: kind,
     driver: true,
     // Room for one burst to the device. A 64 KiB super-packet counts in full.
@@ -249,7 +250,7 @@ export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<T
       capabilities: tun.capabilities,
       gone: tun.gone,
     }),
-  }
+  })
 }
 
 /** Watches the Ethernet interface below a stream for captures. @returns null for any other driver */

@@ -1,20 +1,17 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import {
-  allocb,
   CTL_LINK_INFO,
   controlCode,
-  freemsg,
   type LinkInfo,
-  M_PCPROTO,
-  type Mblk,
   makeLinkQuery,
-  messageBytes,
-  messageFrom,
-  OFFLOAD_CSUM_NEEDED,
-  OFFLOAD_GSO_UDP,
   readLinkInfo,
-  Stream,
-} from '../streams/index.ts'
+} from '../streams/link-info.ts'
+import { allocb, freemsg } from '../streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { messageFrom } from '../streams/mblk/pullup.ts'
+import { M_PCPROTO } from '../streams/mblk/types.ts'
+import { Stream } from '../streams/stream.ts'
 import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { makeWire, WIRE_CAPABILITIES, type WireEnd, type WireOptions } from './wire.ts'
 

@@ -8,18 +8,9 @@ import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { tagBytes } from '../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
+import { builtIn } from '../streams/built-in.ts'
+import { makeHangup } from '../streams/condition.ts'
 import {
-  type AnyDriver,
-  type AnyQueue,
-  type Arena,
-  bandOf,
-  bcanput,
-  bcanputnext,
-  copymsg,
-  type DriverInfo,
-  freemsg,
-  getq,
-  isHighPriority,
   LINK_CSUM,
   LINK_FRAMES,
   LINK_TRUSTED,
@@ -27,22 +18,28 @@ import {
   LINK_TSO6,
   LINK_USO,
   type LinkInfo,
-  M_DATA,
-  M_FLUSH,
-  M_PCPROTO,
-  M_PROTO,
-  type Mblk,
-  makeHangup,
   makeLinkInfo,
-  messageBytes,
+} from '../streams/link-info.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Arena } from '../streams/mblk/arena.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { turnUp } from '../streams/mblk/only-sent.ts'
+import { copymsg } from '../streams/mblk/pullup.ts'
+import { isHighPriority, M_DATA, M_FLUSH, M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
+import type { AnyDriver, AnyQueue, DriverInfo } from '../streams/module.ts'
+import { putnext } from '../streams/putnext.ts'
+import {
+  bandOf,
+  bcanput,
+  bcanputnext,
+  getq,
   putbq,
-  putnext,
   putq,
   QUEUE_MESSAGES_MAX,
   type Queue,
   qenable,
-} from '../streams/index.ts'
-import { turnUp } from '../streams/mblk/only-sent.ts'
+} from '../streams/queue.ts'
 import { fitsRead, holdsRead, readCost } from '../streams/read-bound.ts'
 import { driverControl } from './driver-control.ts'
 
@@ -131,7 +128,7 @@ export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDri
 }
 
 function endDriver(end: WireEnd): DriverInfo<WireEnd> {
-  return {
+  return builtIn({
     driver: true,
     name: 'wire',
     hiwat: HIWAT,
@@ -142,7 +139,7 @@ function endDriver(end: WireEnd): DriverInfo<WireEnd> {
     write: { put: writePut, service: writeService },
     counters: ({ counters }) => counters,
     describe: state => linkInfo(state),
-  }
+  })
 }
 
 const linkInfo = (end: WireEnd): LinkInfo => ({

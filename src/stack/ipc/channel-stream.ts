@@ -1,6 +1,8 @@
 /** A channel's stream, which gives it a place on the run queue and shows it in `putnext plumb --all`. */
+
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { nakIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -21,7 +23,7 @@ interface Seat {
   served: Served | null
 }
 
-const driver: DriverInfo<Seat> = {
+const driver: DriverInfo<Seat> = builtIn({
   name: 'ipc',
   driver: true,
   hiwat: 1,
@@ -39,7 +41,7 @@ const driver: DriverInfo<Seat> = {
   },
   counters: ({ served }) => served?.counters ?? {},
   describe: ({ served }) => served?.describe() ?? null,
-}
+})
 
 /** @returns the stream, and the queue to be enabled when there is work */
 export function openChannelStream(runtime: Runtime, name: string): { stream: Stream; q: AnyQueue } {

@@ -2,6 +2,7 @@
 
 import { formatAddress, parseAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
+import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { nakIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -29,7 +30,7 @@ type PortOpenOptions =
   | { readonly accept: ListeningEnd }
 
 export function portDriver(port: ClientPort): DriverInfo<PortStream> {
-  return {
+  return builtIn({
     name: 'tcp',
     driver: true,
     // Data without credit from the node waits here; the queue is full from its first byte on.
@@ -49,11 +50,11 @@ export function portDriver(port: ClientPort): DriverInfo<PortStream> {
       state instanceof RemoteConnection
         ? `tcp:${nameText(state.local)}-${nameText(state.remote)}`
         : `tcp:${nameText(state.local)}`,
-  }
+  })
 }
 
 export function datagramDriver(port: ClientPort): DriverInfo<RemoteEndpoint> {
-  return {
+  return builtIn({
     name: 'udp',
     driver: true,
     splitDatagrams: splitAboveUdp,
@@ -66,7 +67,7 @@ export function datagramDriver(port: ClientPort): DriverInfo<RemoteEndpoint> {
     write: { put: datagramPut, service: q => q.state.serveWrite() },
     counters: state => state.counters,
     describe: ({ names, id }) => ({ ...names, id }),
-  }
+  })
 }
 
 function openEndpoint(port: ClientPort, q: AnyQueue, options: unknown): RemoteEndpoint {

@@ -1,6 +1,7 @@
 /** The driver `udp` of a kernel host: its streams are endpoints of the kernel's UDP, by `node:dgram`. */
 
 import { StackError } from '../base/errors.ts'
+import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -22,7 +23,7 @@ const SEND_HIWAT = 256 * 1024
 const SEND_LOWAT = 64 * 1024
 
 export function udpDriver(sockets: KernelSockets): DriverInfo<KernelEndpoint> {
-  return {
+  return builtIn({
     name: 'udp',
     driver: true,
     splitDatagrams: splitAboveUdp,
@@ -34,7 +35,7 @@ export function udpDriver(sockets: KernelSockets): DriverInfo<KernelEndpoint> {
     write: { put: writePut, service: q => q.state.serveWrite() },
     counters: () => sockets.counters,
     describe: state => state.describe(),
-  }
+  })
 }
 
 /** An endpoint that names no family covers both, or only IPv4 on a kernel without IPv6. */

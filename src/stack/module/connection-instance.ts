@@ -6,28 +6,16 @@
  * is room, so a peer cannot flood it with data that expands.
  */
 import { StackError } from '../base/errors.ts'
-import {
-  canputnext,
-  esballoc,
-  flushAsAsked,
-  freemsg,
-  getq,
-  holdq,
-  isHighPriority,
-  M_DATA,
-  M_FLUSH,
-  M_IOCTL,
-  type Mblk,
-  makeError,
-  messageBytes,
-  messageFrom,
-  putnext,
-  putq,
-  qenable,
-  readMessage,
-  releaseq,
-} from '../streams/index.ts'
+import { makeError } from '../streams/condition.ts'
+import { flushAsAsked } from '../streams/flush.ts'
+import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
+import { isHighPriority, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
 import type { AnyQueue } from '../streams/module.ts'
+import { putnext } from '../streams/putnext.ts'
+import { canputnext, getq, holdq, putq, qenable, releaseq } from '../streams/queue.ts'
 import type { ConnectionEnd } from '../transport/ends.ts'
 import type { SocketName } from '../transport/names.ts'
 import { ORDREL_IND, ORDREL_REQ, primitiveOf } from '../transport/primitives.ts'

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { definePacketModule } from '../packet/index.ts'
-import type { AnyModule } from '../streams/index.ts'
+import type { AnyModule } from '../streams/module.ts'
 import { insertBetween, makeRig } from '../streams/testing/probe.ts'
 import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import { defineConnectionModule } from './connection.ts'

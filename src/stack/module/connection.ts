@@ -4,7 +4,9 @@ import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { PacketModuleOptions } from '../packet/options.ts'
 import { unusedHookWarner } from '../packet/unused-hooks.ts'
-import { type ModuleInfo, qenable } from '../streams/index.ts'
+import { builtIn } from '../streams/built-in.ts'
+import type { ModuleInfo } from '../streams/module.ts'
+import { qenable } from '../streams/queue.ts'
 import type { ConnectionModuleDefinition } from './connection-definition.ts'
 import { ConnectionInstance } from './connection-instance.ts'
 
@@ -25,7 +27,7 @@ export function defineConnectionModule<S>(
   definition: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> {
   const warnOfHooks = unusedHookWarner(definition, 'open, greet, isReady, up, down, upEnd and downEnd')
-  const info: ModuleInfo<ConnectionInstance<S>> = {
+  const info: ModuleInfo<ConnectionInstance<S>> = builtIn({
     name: definition.name,
     hiwat: 65_536,
     lowat: 16_384,
@@ -54,7 +56,7 @@ export function defineConnectionModule<S>(
       ...counters,
       ...(state as { counters?: Counters } | null)?.counters,
     }),
-  }
+  })
   // Sockets and the compliance suite recognize a connection module by these members.
   return Object.assign(info, { kind: 'connection', definition })
 }

@@ -11,18 +11,18 @@ import {
   IPV6_DESTINATION,
   IPV6_SOURCE,
 } from '../base/wire.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import { byteAt } from '../streams/mblk/byte-at.ts'
+import { completeChecksum } from '../streams/mblk/complete-checksum.ts'
 import {
   type BorrowedMblk,
-  copymsg,
-  freemsg,
   type Mblk,
-  messageBytes,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO,
-} from '../streams/index.ts'
-import { byteAt } from '../streams/mblk/byte-at.ts'
-import { completeChecksum } from '../streams/mblk/complete-checksum.ts'
+} from '../streams/mblk/mblk.ts'
+import { messageBytes } from '../streams/mblk/message.ts'
+import { copymsg } from '../streams/mblk/pullup.ts'
 import { segmentHeaderBytes } from '../streams/mblk/segmentation.ts'
 
 const FRAME_SOURCE = 6

@@ -1,11 +1,17 @@
 /** The module "(outbound)" stands above and below other modules, and leads incoming packets past them. */
-import { type AnyQueue, M_DATA, type Mblk, type ModuleInfo, putnext, type Queue } from '../streams/index.ts'
+
+import { builtIn } from '../streams/built-in.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { M_DATA } from '../streams/mblk/types.ts'
+import type { AnyQueue, ModuleInfo } from '../streams/module.ts'
+import { putnext } from '../streams/putnext.ts'
+import type { Queue } from '../streams/queue.ts'
 
 /** No registry has this module: only labs use it, and only in pairs. */
 export const OUTBOUND = '(outbound)'
 
 /** Its option, and its state, is true for the lower one of a pair. */
-export const outboundModule: ModuleInfo<boolean> = {
+export const outboundModule: ModuleInfo<boolean> = builtIn({
   name: OUTBOUND,
   // Packets leave the upper one without having entered it, so it cannot be judged.
   packets: 'none',
@@ -15,7 +21,7 @@ export const outboundModule: ModuleInfo<boolean> = {
   close: () => {},
   read: { put: leadPast },
   write: { put: putnext },
-}
+})
 
 function leadPast(q: Queue<boolean>, mp: Mblk): void {
   let upper: AnyQueue | null = q.state && mp.type === M_DATA ? q.next : null

@@ -1,6 +1,8 @@
 /** test/interop/packet-setters.test.ts has tshark read the builder's packets. */
 import { expect, it } from 'vitest'
-import { Arena, blockCount, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../streams/index.ts'
+import { Arena } from '../streams/mblk/arena.ts'
+import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
+import { blockCount } from '../streams/mblk/message.ts'
 import { buildFragments, buildMessage, buildPacket } from './build.ts'
 import type { PacketSpec } from './build-spec.ts'
 

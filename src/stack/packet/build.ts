@@ -8,6 +8,7 @@ import * as wire from '../base/wire.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import {
+  byProgram,
   type Mblk,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_GSO_TCP4,
@@ -254,6 +255,7 @@ export function buildMessage(
   }
   const mp = parts[0]!
   for (const part of parts.slice(1)) linkb(mp, part)
+  byProgram(mp)
   if (packet instanceof Uint8Array || checksumOf(packet) !== 'unfinished') return mp
   const ofTcp = isIpv6(packet) ? OFFLOAD_GSO_TCP6 : OFFLOAD_GSO_TCP4
   mp.offload = OFFLOAD_CSUM_NEEDED

@@ -1,12 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
-import {
-  type AnyModule,
-  CTL_LINK_QUERY,
-  controlCode,
-  LINK_FRAMES,
-  makeLinkInfo,
-  readLinkInfo,
-} from '../streams/index.ts'
+import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, makeLinkInfo, readLinkInfo } from '../streams/link-info.ts'
+import type { AnyModule } from '../streams/module.ts'
 import { insertBetween, makeRig } from '../streams/testing/probe.ts'
 import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import { buildMessage, definePacketModule } from './index.ts'

@@ -25,7 +25,7 @@ import { Packet } from './packet.ts'
 import { unusedHookWarner } from './unused-hooks.ts'
 
 /** The argument of {@link definePacketModule}. `S` is the state of each instance of the module. */
-export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'packets' | 'superDatagrams'> {
+export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'onFault' | 'packets' | 'superDatagrams'> {
   /**
    * Reads the options and returns the module's state. It runs again after `putnext plumb set` and after a reload, and
    * then receives the previous state as `former`.

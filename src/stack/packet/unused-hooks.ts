@@ -1,5 +1,5 @@
 /** Finds the hooks that the author of a module has guessed, and that Putnext never calls. */
-import type { Runtime } from '../streams/index.ts'
+import type { Runtime } from '../streams/runtime.ts'
 
 /** Other functions may be the author's helpers, so they get no warning. */
 const HOOK_NAME =

@@ -1,30 +1,130 @@
-/** Remembers modules that threw and were removed from their streams, so that a fixed version can take their place. */
-import type { AnyQueue } from './module.ts'
+/** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
+import { builtIn } from './built-in.ts'
+import type { ModuleFailure } from './failures.ts'
+import { givenPolicy, notePolicy, policyOf } from './instance.ts'
+import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from './link-info.ts'
+import { freemsg } from './mblk/alloc.ts'
+import type { Mblk } from './mblk/mblk.ts'
+import { M_DATA, M_PCPROTO, M_PROTO } from './mblk/types.ts'
+import type { AnyModule, AnyQueue } from './module.ts'
+import { placeOfError } from './open-error.ts'
+import { putnext } from './putnext.ts'
 
 type Stream = AnyQueue['stream']
 
-/** Most failed modules remembered for one stream; the oldest are forgotten first. */
+/** Most failed modules remembered for one stream, beside those that stop it. The oldest are forgotten first. */
 const FALLEN_MAX = 24
 const NONE: readonly AnyQueue[] = []
 const fallen = new WeakMap<Stream, readonly AnyQueue[]>()
+/** The failures that new instances have replaced, for {@link undoInsert}. */
+const replaced = new WeakMap<AnyQueue, ModuleFailure>()
+const standIns = new WeakMap<AnyQueue, AnyQueue>()
+const stoppers = new WeakSet<AnyModule>()
+
+const OUTCOMES = {
+  remove:
+    'threw and was removed, so the data that it held is lost (if it was on a TCP connection, that is reset)',
+  stop: 'threw and was removed, and no data passes its position until it is replaced',
+}
+
+/** Counts and logs an exception from a queue's procedure. @param isModule - false for a driver or a head */
+export function reportFault(
+  q: AnyQueue,
+  error: unknown,
+  isModule: boolean,
+): Pick<ModuleFailure, 'reason' | 'place'> {
+  const { runtime } = q.stream
+  const reason = error instanceof Error ? error.message : String(error)
+  const outcome = isModule ? ` ${OUTCOMES[policyOf(q.isRead ? q : q.other)]}` : ''
+  const text = (error instanceof Error ? error.stack : null) ?? `module ${q.info.name} failed: ${reason}`
+  runtime.counters['module-faults']++
+  runtime.event('error', 'stream.module-fault', `${q.holderName}${outcome}: ${text}`)
+  return { reason, place: placeOfError(q.info, error) }
+}
 
 /** @returns the read queues of the stream's failed modules, in the order in which they threw */
 export function fallenOn(stream: Stream): readonly AnyQueue[] {
   return fallen.get(stream) ?? NONE
 }
 
+export const isStopper = ({ info }: AnyQueue): boolean => stoppers.has(info)
+
+/** The read queue of the stopper that stands in a failed module's place; null if there is none. */
+export const stopperOf = (read: AnyQueue): AnyQueue | null => standIns.get(read) ?? null
+
 /** @param read - read queue of the instance that was just removed */
-export function noteFallen(read: AnyQueue): void {
-  fallen.set(read.stream, [...fallenOn(read.stream), read].slice(-FALLEN_MAX))
+export function noteFallen(
+  read: AnyQueue,
+  stopper: AnyQueue | null,
+  cause: Pick<ModuleFailure, 'reason' | 'place'>,
+): void {
+  const { stream, info } = read
+  const { isNamed } = stream
+  if (stopper !== null) standIns.set(read, stopper)
+  const all = [...fallenOn(stream), read]
+  fallen.set(
+    stream,
+    all.filter((one, at) => at >= all.length - FALLEN_MAX || stopperOf(one) !== null),
+  )
+  const name = isNamed ? stream.name : stream.driver.name
+  stream.runtime.failures.note({
+    module: info.name,
+    stream: name,
+    ...cause,
+    isStopped: stopper !== null && isNamed,
+  })
 }
 
-/** Forgets failed modules that have a successor, or were pushed again. */
+/** Forgets failed modules that were replaced or dismissed. Data passes their positions again. */
 export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean): void {
-  if (fallen.has(stream))
-    fallen.set(
-      stream,
-      fallenOn(stream).filter(read => !isGone(read)),
+  const gone = fallenOn(stream).filter(isGone)
+  if (gone.length === 0) return
+  const left = fallenOn(stream).filter(read => !gone.includes(read))
+  fallen.set(stream, left)
+  for (const stopper of gone.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
+  const has = (queues: readonly AnyQueue[], name: string): boolean => queues.some(q => q.info.name === name)
+  if (stream.isNamed)
+    stream.runtime.failures.forget(
+      ({ module, stream: name }) => name === stream.name && has(gone, module) && !has(left, module),
     )
+}
+
+/** Lets a new instance replace the failed ones of the same name. It keeps the `onFault` of their entry in a file. */
+export function replaceFallen(read: AnyQueue): void {
+  const { stream, info } = read
+  const failed = fallenOn(stream).filter(one => one.info.name === info.name)
+  if (failed.length === 0) return
+  notePolicy(read, givenPolicy(read) ?? givenPolicy(failed.at(-1)!))
+  const failure = stream.runtime.failures
+    .list()
+    .find(one => one.module === info.name && one.stream === stream.name)
+  if (failure !== undefined) replaced.set(read, failure)
+  forgetFallen(stream, one => failed.includes(one))
+}
+
+/** Removes an instance that was just inserted. A link that its predecessor had stopped stays stopped. */
+export function undoInsert(read: AnyQueue): void {
+  const failure = replaced.get(read)
+  if (failure === undefined || read.removed) return read.stream.remove(read)
+  if (failure.isStopped) notePolicy(read, 'stop')
+  read.stream.takeOff(read, failure.reason, failure.place)
+}
+
+/**
+ * Forgets failures, and opens the links that they had stopped. A later reload no longer puts those modules back.
+ * @returns the failures that were dismissed
+ */
+export function dismissFailures(
+  runtime: Stream['runtime'],
+  isChosen: (failure: ModuleFailure) => boolean,
+): ModuleFailure[] {
+  const chosen = runtime.failures.list().filter(isChosen)
+  for (const stream of [...runtime.streams].filter(({ isNamed }) => isNamed))
+    forgetFallen(stream, ({ info }) =>
+      chosen.some(one => one.module === info.name && one.stream === stream.name),
+    )
+  runtime.failures.forget(one => chosen.includes(one))
+  return chosen
 }
 
 /**
@@ -35,4 +135,34 @@ export function standingAbove(read: AnyQueue): AnyQueue {
   let above = read.next!
   while (above.removed) above = above.next!
   return above
+}
+
+/** A module that drops all data, and reports its link as down. It has the name of the module that it stands in for. */
+export function makeStopper(name: string, reason: string): AnyModule {
+  const counters = { 'dropped-module-fault': 0 }
+  const put = (q: AnyQueue, mp: Mblk): void => {
+    const link = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
+    const isData = mp.type === M_DATA || mp.type === M_PROTO || mp.type === M_PCPROTO
+    if (link === null && !isData) return putnext(q, mp)
+    freemsg(mp)
+    if (isData) counters['dropped-module-fault']++
+    const down = link === null ? null : makeLinkInfo(q.stream.runtime.arena, { ...link, up: false })
+    if (down !== null) putnext(q, down)
+  }
+  const info = builtIn<AnyModule>({
+    name,
+    hiwat: 1,
+    lowat: 0,
+    packets: 'none',
+    superDatagrams: true,
+    onFault: 'stop',
+    open: () => null,
+    close() {},
+    read: { put },
+    write: { put },
+    counters: () => counters,
+    describe: () => ({ failed: reason }),
+  })
+  stoppers.add(info)
+  return info
 }

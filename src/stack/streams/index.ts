@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/streams`. Its calls check their arguments, and that the caller holds the messages that it uses. Built-in
+ * modules import the unchecked calls from their own files.
+ */
+
 export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
 export {
   after,
@@ -10,22 +15,84 @@ export {
   seconds,
 } from '../base/time.ts'
 export { Timer, Timers } from '../base/timers.ts'
-export { carryError, makeError, makeHangup, readError } from './condition.ts'
-export { driverFlush, flushAsAsked, headFlush, makeFlush } from './flush.ts'
-export { retire } from './instance.ts'
 export {
   ackIoctl,
   answerIoctl,
-  IOC_ARGUMENT_BYTES_MAX,
-  type Ioctl,
+  carryError,
+  controlCode,
+  driverFlush,
+  flushAsAsked,
+  headFlush,
+  makeError,
+  makeFlush,
+  makeHangup,
   makeIoctl,
+  makeLinkInfo,
+  makeLinkQuery,
+  maskLinkCapabilities,
   nakIoctl,
+  narrowLink,
   readIoctl,
-} from './ioctl.ts'
+  readLinkInfo,
+} from './checked/control.ts'
+export {
+  adjmsg,
+  allocb,
+  allocHeader,
+  blockCount,
+  bytes,
+  copyBytes,
+  copyb,
+  copyHead,
+  copymsg,
+  dropEmptyHead,
+  dupb,
+  dupmsg,
+  esballoc,
+  freeb,
+  freemsg,
+  hasHeadroom,
+  isUnique,
+  linkb,
+  messageBytes,
+  messageFrom,
+  msgdsize,
+  msgpullup,
+  prepend,
+  pullupmsg,
+  readMessage,
+  rmvb,
+  sumMessage,
+  unlinkb,
+  unprepend,
+  unshare,
+} from './checked/messages.ts'
+export {
+  bcanput,
+  bcanputnext,
+  canput,
+  canputnext,
+  enableok,
+  flushq,
+  getq,
+  holdq,
+  noenable,
+  put,
+  putbq,
+  putnext,
+  putq,
+  qenable,
+  qreply,
+  releaseq,
+  rmvq,
+} from './checked/queues.ts'
+export { readError } from './condition.ts'
+export type { ModuleFailure } from './failures.ts'
+export { retire } from './instance.ts'
+export { IOC_ARGUMENT_BYTES_MAX, type Ioctl } from './ioctl.ts'
 export {
   CTL_LINK_INFO,
   CTL_LINK_QUERY,
-  controlCode,
   LINK_CSUM,
   LINK_FRAMES,
   LINK_SPLITS,
@@ -34,13 +101,7 @@ export {
   LINK_TSO6,
   LINK_USO,
   type LinkInfo,
-  makeLinkInfo,
-  makeLinkQuery,
-  maskLinkCapabilities,
-  narrowLink,
-  readLinkInfo,
 } from './link-info.ts'
-export { allocb, allocHeader, copyHead, dupb, dupmsg, esballoc, freeb, freemsg } from './mblk/alloc.ts'
 export {
   Arena,
   type ArenaOptions,
@@ -56,7 +117,6 @@ export {
   type CopyCount,
   type CopyCounts,
   type CopyPlace,
-  copyBytes,
   type LinkCopyPlace,
   type Memory,
   makeCopyCounts,
@@ -67,11 +127,9 @@ export {
 } from './mblk/copy.ts'
 export {
   type BorrowedMblk,
-  bytes,
   Dblk,
   type FreeRoutine,
   type Holder,
-  isUnique,
   Mblk,
   MSG_MARK,
   NEXT_HOP_ALL,
@@ -83,20 +141,6 @@ export {
   OFFLOAD_GSO_UDP,
   type UniqueMblk,
 } from './mblk/mblk.ts'
-export {
-  adjmsg,
-  blockCount,
-  dropEmptyHead,
-  hasHeadroom,
-  linkb,
-  messageBytes,
-  msgdsize,
-  prepend,
-  rmvb,
-  unlinkb,
-} from './mblk/message.ts'
-export { copyb, copymsg, messageFrom, msgpullup, pullupmsg, readMessage, unshare } from './mblk/pullup.ts'
-export { sumMessage } from './mblk/sum.ts'
 export {
   FLUSHBAND,
   FLUSHR,
@@ -122,6 +166,7 @@ export {
   type AnyModule,
   type AnyQueue,
   type DriverInfo,
+  type FaultPolicy,
   isDriver,
   type LowerInfo,
   type ModuleInfo,
@@ -129,32 +174,18 @@ export {
   type ServiceProcedure,
   type Side,
 } from './module.ts'
-export { DEPTH_MAX, deliver, fault, put, putnext, qreply } from './putnext.ts'
+export { DEPTH_MAX, deliver, fault } from './putnext.ts'
 export {
   BAND_MAX,
   type Band,
   bandOf,
-  bcanput,
-  bcanputnext,
-  canput,
-  canputnext,
   dropDeferred,
-  enableok,
   FLUSHALL,
   FLUSHDATA,
-  flushq,
-  getq,
-  holdq,
   makePair,
-  noenable,
-  putbq,
-  putq,
   QUEUE_MESSAGES_MAX,
   Queue,
-  qenable,
   RD,
-  releaseq,
-  rmvq,
   WR,
 } from './queue.ts'
 export { type PushSpec, Registry } from './registry.ts'

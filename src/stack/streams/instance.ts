@@ -1,6 +1,7 @@
 /** A module instance's open options, and its closing. */
-import type { AnyQueue } from './module.ts'
-import { dropDeferred, FLUSHALL, flushq } from './queue.ts'
+import type { StackError } from '../base/errors.ts'
+import type { AnyQueue, FaultPolicy } from './module.ts'
+import { dropDeferred, FLUSHALL, flushq, getq } from './queue.ts'
 
 /** Open options by instance, kept so that a new version can be opened with them. Few instances have any. */
 const optionsOf = new WeakMap<AnyQueue, unknown>()
@@ -25,6 +26,17 @@ export function restoreOptions(read: AnyQueue, options: unknown): void {
   optionsOf.set(read, options)
 }
 
+/** The `onFault` with which an instance was pushed, if any. */
+const policies = new WeakMap<AnyQueue, FaultPolicy>()
+
+export const givenPolicy = (read: AnyQueue): FaultPolicy | undefined => policies.get(read)
+
+export function notePolicy(read: AnyQueue, policy: FaultPolicy | undefined): void {
+  if (policy !== undefined) policies.set(read, policy)
+}
+
+export const policyOf = (read: AnyQueue): FaultPolicy => policies.get(read) ?? read.info.onFault ?? 'remove'
+
 const places = new WeakMap<AnyQueue, number>()
 
 /**
@@ -45,8 +57,11 @@ export function instanceName(read: AnyQueue): string {
 /** Closes a module; an exception from its `close` is only logged. */
 export function closeModule(read: AnyQueue): void {
   try {
-    read.info.close(read)
+    if (read.keeper === null) read.info.close(read)
+    else read.keeper.run('close', read.info.close, read.info, read)
   } catch (error) {
+    // The message that a module failed on is already free, which its `close` cannot know.
+    if (read.keeper?.hasFailed && (error as StackError | null)?.code === 'ERR_MODULE_FAULT') return
     read.stream.runtime.event('error', 'stream.close-fault', `${read.holderName}: ${String(error)}`)
   }
 }
@@ -65,6 +80,12 @@ export function retire(read: AnyQueue): void {
 
 function retireQueue(q: AnyQueue): void {
   q.removed = true
-  if (q.first !== null) flushq(q, FLUSHALL)
+  if (q.first !== null) dropQueued(q)
   if (q.deferredFirst !== null) dropDeferred(q)
+}
+
+/** Frees all queued messages. A user's module may have broken their chains. */
+export function dropQueued(q: AnyQueue): void {
+  if (q.keeper === null) return flushq(q, FLUSHALL)
+  for (let mp = getq(q); mp !== null; mp = getq(q)) mp.dblk.arena.salvage(mp)
 }

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest'
 import { seconds } from '../base/time.ts'
-import { type DriverInfo, type ModuleInfo, putnext } from './index.ts'
+import { builtIn } from './built-in.ts'
 import { allocb, freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
+import type { DriverInfo, ModuleInfo } from './module.ts'
+import { putnext } from './putnext.ts'
 import { Stream } from './stream.ts'
 import { makeTestRuntime } from './testing/runtime.ts'
 
@@ -19,7 +21,7 @@ const sink: DriverInfo<object> = {
 
 it('memory that stays full is told once a minute, with the module that holds it', () => {
   const kept: Mblk[] = []
-  const leaky: ModuleInfo<object> = {
+  const leaky: ModuleInfo<object> = builtIn({
     name: 'leaky',
     hiwat: 65_536,
     lowat: 1_024,
@@ -27,7 +29,7 @@ it('memory that stays full is told once a minute, with the module that holds it'
     close: () => {},
     read: { put: putnext },
     write: { put: (_q, mp) => void kept.push(mp) },
-  }
+  })
   const t = makeTestRuntime()
   const told = (): string[] => t.events.filter(({ name }) => name === 'memory.full').map(({ text }) => text)
   const wait = (count: number): void => {

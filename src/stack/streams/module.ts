@@ -11,6 +11,9 @@ export type PutProcedure<S> = (q: Queue<S>, mp: Mblk) => void
 /** Processes queued messages until the queue is empty or the next one is full. @see srv(9E) */
 export type ServiceProcedure<S> = (q: Queue<S>) => void
 
+/** See {@link ModuleInfo.onFault}. */
+export type FaultPolicy = 'remove' | 'stop'
+
 /** The procedures of one direction. */
 export interface Side<S> {
   readonly put: PutProcedure<S>
@@ -35,6 +38,11 @@ export interface ModuleInfo<S = unknown> {
    * - `none`: no packets, as on a connection.
    */
   readonly packets?: 'ip' | 'spoils' | 'none'
+  /**
+   * What happens to the stream if the module fails. By default it is `remove`: messages then pass without the module.
+   * With `stop`, no data passes until the module is replaced or removed. Use that for a filter or a cipher.
+   */
+  readonly onFault?: FaultPolicy
   /** True if the module handles or creates UDP GSO packets. Other modules get the datagrams one by one. */
   readonly superDatagrams?: boolean
   /**

@@ -14,3 +14,15 @@ export function locateOpenError(info: AnyModule, stream: string, cause: unknown)
   if (!(cause instanceof StackError)) return new Error(text, { cause })
   return new StackError(cause.code, text, { cause, ...(cause.hint !== undefined && { hint: cause.hint }) })
 }
+
+/** @returns the file and line at which a module threw; null if the error does not say */
+export function placeOfError(info: object, error: unknown): string | null {
+  const located = errorLocators.get(info)?.(error)
+  if (located !== undefined || !(error instanceof Error)) return located ?? null
+  return (
+    /^ +at (?:.*?\()?(?:file:\/\/)?(\/.*?)(?:\?\S*)?(:\d+):\d+\)?$/m
+      .exec(error.stack ?? '')
+      ?.slice(1)
+      .join('') ?? null
+  )
+}

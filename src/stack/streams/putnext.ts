@@ -64,7 +64,8 @@ export function deliver(q: AnyQueue, mp: Mblk): void {
   const { depth } = nesting
   nesting.depth = depth + 1
   try {
-    q.put(q, mp)
+    if (q.keeper === null) q.put(q, mp)
+    else q.keeper.runPut(q, mp)
   } catch (error) {
     nesting.depth = depth
     fault(q, mp, error)
@@ -87,6 +88,6 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
  * @param mp - the message passed to the put procedure; null if the service procedure threw
  */
 export function fault(q: AnyQueue, mp: Mblk | null, error: unknown): void {
-  if (mp?.live && mp.at === q && !mp.queued) freemsg(mp)
+  if (mp?.live && mp.at === q && !mp.queued) mp.dblk.arena.salvage(mp)
   q.stream.moduleFault(q, error)
 }

@@ -4,9 +4,11 @@
  * highest down, then band 0; each band has its own count and water marks.
  */
 import { assert } from '../base/assert.ts'
+import { keeperFor, type ModuleKeeper } from './keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Holder, Mblk } from './mblk/mblk.ts'
 import { messageBytes } from './mblk/message.ts'
+import { INSPECT } from './mblk/print.ts'
 import { isHighPriority, M_DATA, M_PCPROTO, M_PROTO, QPCTL } from './mblk/types.ts'
 import type { AnyModule, AnyQueue, PutProcedure, ServiceProcedure } from './module.ts'
 import type { RunLevel, Scheduler } from './scheduler.ts'
@@ -80,6 +82,8 @@ export class Queue<S = unknown> implements Holder, Band {
   forward: AnyQueue
   /** The nearest queue before this one that has a service procedure, to be back-enabled; null if none. */
   back: AnyQueue | null = null
+  /** The record of what the instance holds, if it belongs to a user's module. Both queues of the pair share it. */
+  keeper: ModuleKeeper | null = null
 
   constructor(stream: Stream, info: AnyModule, isRead: boolean, state: S) {
     this.stream = stream
@@ -99,6 +103,11 @@ export class Queue<S = unknown> implements Holder, Band {
 
   get holderName(): string {
     return `${this.stream.name}/${this.info.name}.${this.isRead ? 'read' : 'write'}`
+  }
+
+  [INSPECT](): string {
+    const state = this.removed ? ', removed' : this.full ? ', full' : ''
+    return `Queue ${this.holderName} { ${this.messages} messages, ${this.bytes} of ${this.hiwat} bytes${state} }`
   }
 
   /** The record of band 0. */
@@ -124,6 +133,7 @@ export function makePair<S>(stream: Stream, info: AnyModule, state: S): Queue<S>
   const write = new Queue<S>(stream, info, false, state)
   read.other = write
   write.other = read
+  read.keeper = write.keeper = keeperFor(read, info)
   return read
 }
 

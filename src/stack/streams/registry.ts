@@ -3,7 +3,7 @@
  * autopush(8).
  */
 import { StackError } from '../base/errors.ts'
-import type { AnyModule } from './module.ts'
+import type { AnyModule, FaultPolicy } from './module.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
 const REGISTRY_MAX = 1_024
@@ -12,6 +12,8 @@ const REGISTRY_MAX = 1_024
 export interface PushSpec {
   readonly module: string
   readonly options?: unknown
+  /** Overrides the module's own `onFault`. */
+  readonly onFault?: FaultPolicy | undefined
 }
 
 const NO_PUSHES: readonly PushSpec[] = []

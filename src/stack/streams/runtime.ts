@@ -10,9 +10,12 @@ import type { Random } from '../base/prng.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
+import { ModuleFailures } from './failures.ts'
+import { findLeaks, LEAK_CHECK_EVERY_US } from './leak-watch.ts'
 import { LinkedSet } from './linked-set.ts'
 import type { Arena } from './mblk/arena.ts'
-import type { Mblk } from './mblk/mblk.ts'
+import type { Holder, Mblk } from './mblk/mblk.ts'
+import { INSPECT } from './mblk/print.ts'
 import { MemoryWatch } from './memory-watch.ts'
 import type { AnyQueue } from './module.ts'
 import { fault } from './putnext.ts'
@@ -55,7 +58,7 @@ export interface SiblingStacks {
   /** Returns zeroed memory that the other processors get too when they ask for it. A second call gives new memory. */
   memory(name: string, bytes: number): SharedArrayBuffer
   /** Called before a module that threw is taken off. @param read - its read queue */
-  onFault(read: AnyQueue): void
+  onFault(read: AnyQueue, reason?: string, place?: string | null): void
 }
 
 /** Sees the packets and marks of a stack, for the timeline of `putnext view`. */
@@ -145,6 +148,11 @@ export class Runtime {
   readonly streams: LinkedSet<Stream> = new LinkedSet(stream => stream.runtime.streams === this.streams)
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
+  /** The modules that have failed, and were neither replaced nor dismissed. */
+  readonly failures = new ModuleFailures()
+  /** True if a user's module may hold messages, which the next check for leaks will then look for. */
+  mayLeak = false
+  private leakCheckAt = 0
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
    * timers no longer fire.
@@ -162,7 +170,7 @@ export class Runtime {
   /** The mark that gave the node its present role, by part. A watcher begins with these. */
   readonly roles = new Map<string, Mark>()
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
-  private readonly failed: AnyQueue[] = []
+  private readonly failed: Holder[] = []
   private readonly memory: MemoryWatch
   private readonly wake: () => void
   private readonly onEvent: (event: StackEvent) => void
@@ -208,6 +216,10 @@ export class Runtime {
     return !this.scheduler.idle
   }
 
+  [INSPECT](): string {
+    return `Runtime { ${this.clock.now()} µs, ${this.arena.blocksInUse} blocks in use }`
+  }
+
   /** Updates {@link recent} to the current time. */
   refresh(): void {
     this.recent[0] = this.clock.now()
@@ -215,9 +227,14 @@ export class Runtime {
 
   /** Creates a timer for a queue. An exception from its callback counts as a fault of that queue's module only. */
   timer(q: AnyQueue, callback: (now: Instant) => void): Timer {
+    if (typeof callback !== 'function' || q?.stream === undefined)
+      throw new TypeError(
+        'runtime.timer needs a queue and a function, as in runtime.timer(q, () => qenable(q))',
+      )
     return new Timer(now => {
       try {
-        callback(now)
+        if (q.keeper === null) callback(now)
+        else if (!q.keeper.hasFailed) q.keeper.run('timer', callback, undefined, now)
       } catch (error) {
         fault(q, null, error)
       }
@@ -227,12 +244,16 @@ export class Runtime {
   /** Schedules freeing the messages of a failed module's queues, once its callers have returned. */
   reclaimLater(q: AnyQueue): void {
     this.failed.push(q, q.other)
+    if (q.keeper !== null) this.failed.push(q.keeper)
     this.wake()
   }
 
   private lookAtMemory(): void {
     const text = this.memory.look(this.recent[0]!)
     if (text !== null) this.event('warn', 'memory.full', text)
+    if (!this.mayLeak || this.recent[0]! < this.leakCheckAt) return
+    this.leakCheckAt = this.recent[0]! + LEAK_CHECK_EVERY_US
+    this.mayLeak = findLeaks(this)
   }
 
   private reclaim(): void {

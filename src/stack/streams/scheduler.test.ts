@@ -10,7 +10,13 @@ const wake = (): void => {
   if (!scheduler.gathersAnswers) asked = true
 }
 const queue = (): AnyQueue =>
-  ({ level: scheduler.modules, runNext: null, deferredFirst: null, service: null }) as unknown as AnyQueue
+  ({
+    level: scheduler.modules,
+    runNext: null,
+    deferredFirst: null,
+    keeper: null,
+    service: null,
+  }) as unknown as AnyQueue
 
 beforeEach(() => {
   asked = false

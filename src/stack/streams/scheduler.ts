@@ -215,7 +215,8 @@ export class Scheduler {
     if (q.deferredFirst !== null) handOver(q)
     if (q.service === null || q.removed) return
     try {
-      q.service(q)
+      if (q.keeper === null) q.service(q)
+      else q.keeper.run('service', q.service, q, q)
     } catch (error) {
       fault(q, null, error)
     }

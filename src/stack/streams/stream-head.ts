@@ -3,11 +3,12 @@
  * here; {@link Stream} offers the calls.
  */
 import { StackError } from '../base/errors.ts'
+import { builtIn } from './built-in.ts'
 import { readError } from './condition.ts'
 import { headFlush } from './flush.ts'
 import { readIoctl } from './ioctl.ts'
 import { freemsg } from './mblk/alloc.ts'
-import type { Mblk } from './mblk/mblk.ts'
+import { type Mblk, toProgram } from './mblk/mblk.ts'
 import {
   isHighPriority,
   M_CTL,
@@ -99,7 +100,7 @@ export const HEAD_HIWAT = 256 * 1024
 export const HEAD_LOWAT = 64 * 1024
 
 /** The module declaration of the stream head, where a program reads and writes. */
-export const headInfo: ModuleInfo<Head> = {
+export const headInfo: ModuleInfo<Head> = builtIn({
   name: 'head',
   hiwat: HEAD_HIWAT,
   lowat: HEAD_LOWAT,
@@ -107,7 +108,7 @@ export const headInfo: ModuleInfo<Head> = {
   close: () => {},
   read: { put: readPut, service: readService },
   write: { put: (_q, mp) => freemsg(mp), service: writeService },
-}
+})
 
 function readPut(q: Queue<Head>, mp: Mblk): void {
   const head = q.state
@@ -200,7 +201,7 @@ function notifyProgram(program: Program, what: number): void {
 
 function deliverControl(program: Program, mp: Mblk): void {
   try {
-    program.control(mp)
+    program.control(toProgram(mp))
   } catch (error) {
     program.uncaught(error)
   }

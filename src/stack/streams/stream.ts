@@ -8,11 +8,33 @@
  */
 import { StackError } from '../base/errors.ts'
 import { makeError } from './condition.ts'
-import { fallenOn, forgetFallen, noteFallen, standingAbove } from './fallen.ts'
-import { closeModule, dismiss, noteOptions, openedWith, retire } from './instance.ts'
+import { drain, moveQueued, resetConnection, watchLoss } from './drain.ts'
+import {
+  fallenOn,
+  forgetFallen,
+  makeStopper,
+  noteFallen,
+  replaceFallen,
+  reportFault,
+  standingAbove,
+  stopperOf,
+} from './fallen.ts'
+import {
+  closeModule,
+  dismiss,
+  dropQueued,
+  givenPolicy,
+  noteOptions,
+  notePolicy,
+  openedWith,
+  policyOf,
+  retire,
+} from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
+import { asModule, keeperFor } from './keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
-import type { Mblk } from './mblk/mblk.ts'
+import { type Mblk, toProgram } from './mblk/mblk.ts'
+import { INSPECT } from './mblk/print.ts'
 import { messageFrom } from './mblk/pullup.ts'
 import { isHighPriority } from './mblk/types.ts'
 import {
@@ -20,31 +42,19 @@ import {
   type AnyModule,
   type AnyQueue,
   type DriverInfo,
+  type FaultPolicy,
   isDriver,
   type LowerInfo,
 } from './module.ts'
 import { locateOpenError } from './open-error.ts'
 import { put, putnext } from './putnext.ts'
-import {
-  bcanputnext,
-  canputnext,
-  FLUSHALL,
-  flushq,
-  getq,
-  makePair,
-  putbq,
-  putq,
-  type Queue,
-  qenable,
-} from './queue.ts'
+import { bcanputnext, canputnext, getq, makePair, putbq, type Queue, qenable } from './queue.ts'
 import type { Runtime } from './runtime.ts'
 import { Callbacks, failIoctls, Head, headInfo, IOCTLS_MAX, NOBODY, type Program } from './stream-head.ts'
 
 /** Maximum modules per stream. */
 export const MODULES_MAX = 24
 const NAME_SEPARATOR = '#'
-const TAKEN_OFF =
-  'threw and was removed, so the data that it held is lost (if it was on a TCP connection, that is reset)'
 
 const NO_LINKS: ReadonlyMap<number, Stream> = new Map()
 
@@ -124,7 +134,7 @@ export class Stream {
     this.makeQueues()
     const bottom = this.bottomNow
     try {
-      setState(bottom, driver.open(bottom, options))
+      openInstance(bottom, options)
     } catch (error) {
       this.closed = true
       retire(this.bottom)
@@ -145,7 +155,8 @@ export class Stream {
     const stream = new Stream(runtime, info, options.name ?? null, options.options)
     runtime.streams.add(stream)
     try {
-      for (const spec of runtime.registry.autopush(info.name)) stream.push(spec.module, spec.options)
+      for (const spec of runtime.registry.autopush(info.name))
+        stream.push(spec.module, spec.options, spec.onFault)
     } catch (error) {
       stream.close()
       throw error
@@ -165,6 +176,10 @@ export class Stream {
   /** Whether the stream was given a name when opened. Links and services are; short-lived connections are not. */
   get isNamed(): boolean {
     return this.givenName !== null
+  }
+
+  [INSPECT](): string {
+    return `Stream ${this.name} [ ${['head', ...this.modules, this.driver.name].join(', ')} ]`
   }
 
   // The program's calls
@@ -230,7 +245,7 @@ export class Stream {
     // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
     if (this.topNow.first === null) this.topNow.wantsReader = true
     if (mp === null && this.head.error !== null) throw this.head.error
-    return mp
+    return mp === null ? null : toProgram(mp)
   }
 
   /** Puts back a message that `getmsg` returned, in front. @param mp - consumed */
@@ -250,6 +265,7 @@ export class Stream {
       throw this.downError()
     }
     if (!isHighPriority(mp) && !bcanputnext(this.topNow.other, mp.band)) return false
+    if (mp.keeper !== null) mp.keeper = 'passed'
     putnext(this.topNow.other, mp)
     return true
   }
@@ -361,18 +377,15 @@ export class Stream {
     this.keepQueues()
     if (this.links !== null) for (const id of [...this.links.keys()]) this.unlink(id)
     if (this.top.other.next !== this.bottom.other)
-      for (const { queue } of this.instances()) this.remove(queue)
+      for (const { queue } of this.instances()) this.takeOut(queue, true)
     this.release()
     this.closed = true
-    try {
-      this.bottom.info.close(this.bottom)
-    } catch (error) {
-      this.runtime.event('error', 'stream.close-fault', `${this.bottom.holderName}: ${String(error)}`)
-    }
+    closeModule(this.bottom)
     retire(this.bottom)
     retire(this.top)
     if (this.head.pending !== null)
       failIoctls(this.head, new StackError('ERR_STREAM_CLOSED', `stream ${this.name} was closed`))
+    if (this.isNamed) this.runtime.failures.forget(({ stream }) => stream === this.name)
     this.runtime.streams.delete(this)
   }
 
@@ -410,15 +423,17 @@ export class Stream {
   }
 
   /** Puts a module right below the head. @see I_PUSH of streamio(7I) */
-  push(module: string | AnyModule, options?: unknown): void {
-    this.insert(module, options, this.top)
+  push(module: string | AnyModule, options?: unknown, onFault?: FaultPolicy): void {
+    this.insert(module, options, this.top, onFault)
   }
 
   /**
-   * Inserts a module directly below `above`, a read queue of this stream, while messages keep flowing.
+   * Inserts a module directly below `above`, a read queue of this stream, while messages keep flowing. It replaces
+   * a failed module of the same name.
+   * @param onFault - overrides the module's own `onFault`
    * @throws StackError if the module's `open` throws; the stream is unchanged then
    */
-  insert(module: string | AnyModule, options: unknown, above: AnyQueue): void {
+  insert(module: string | AnyModule, options: unknown, above: AnyQueue, onFault?: FaultPolicy): void {
     this.mustBeOpen()
     const info = typeof module === 'string' ? this.runtime.registry.find(module) : module
     if (isDriver(info))
@@ -436,15 +451,18 @@ export class Stream {
     read.next = above
     read.other.next = above.other.next
     try {
+      mustBePolicy(info.onFault, info.name)
+      mustBePolicy(onFault, info.name)
       info.checkDriver?.(this.driver.name)
-      setState(read, info.open(read, options))
+      openInstance(read, options)
     } catch (error) {
       retire(read)
       throw locateOpenError(info, this.name, error)
     }
     noteOptions(read, options)
-    forgetFallen(this, one => one.info.name === info.name)
+    notePolicy(read, onFault)
     this.place(read, above.other.next!.other, above)
+    replaceFallen(read)
     this.plumbingChanged()
   }
 
@@ -464,16 +482,18 @@ export class Stream {
    * @throws StackError if `open` throws
    */
   openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
-    this.drain(old)
-    this.drain(old.other)
+    drain(old, false)
     const read = makePair<unknown>(this, info, undefined)
     read.next = standingAbove(old)
     read.other.next = old.removed ? read.next.other.next : old.other.next
     try {
+      mustBePolicy(info.onFault, info.name)
       info.checkDriver?.(this.driver.name)
       const options = openedWith(old)
-      setState(read, info.open(read, options, old.removed ? undefined : old.info.handOver?.(old)))
+      const former = old.removed ? undefined : asModule(old, 'handOver', () => old.info.handOver?.(old))
+      openInstance(read, options, former)
       noteOptions(read, options)
+      notePolicy(read, givenPolicy(old))
       return read
     } catch (error) {
       retire(read)
@@ -494,15 +514,16 @@ export class Stream {
       [old.other, read.other],
     ] as const) {
       from.removed = true
-      for (let mp = getq(from); mp !== null; mp = getq(from)) {
-        if (to.service === null) put(to, mp)
-        else putq(to, mp)
-      }
+      moveQueued(from, to)
       // Messages still on their way to the old instance are forwarded.
       from.next = to
     }
     if (hasFallen) forgetFallen(this, one => one === old)
-    else closeModule(old)
+    else {
+      const hasLost = watchLoss(old, 'pop')
+      closeModule(old)
+      if (hasLost()) resetConnection(this, `the module ${old.info.name} was replaced while it held data`)
+    }
     this.plumbingChanged()
   }
 
@@ -516,26 +537,28 @@ export class Stream {
 
   /**
    * Removes a module from any position. Its service procedures first pass on what they can; messages still queued are
-   * then freed and counted. Does nothing if the module was already removed.
+   * then freed and counted. A connection that loses data in this way is reset. Does nothing if the module was already
+   * removed.
    */
   remove(q: AnyQueue): void {
     const read = q.isRead ? q : q.other
     if (read === this.top || read === this.bottom)
       throw new StackError('ERR_PLUMBING', `${q.info.name} is an end of the stream: it cannot be popped`)
-    this.drain(read)
-    this.drain(read.other)
-    if (read.removed) return
-    this.detach(read)
-    this.plumbingChanged()
+    this.takeOut(read, false)
+    forgetFallen(this, one => stopperOf(one) === read)
   }
 
-  private drain(q: AnyQueue): void {
-    if (q.service === null || q.first === null || q.removed) return
-    try {
-      q.service(q)
-    } catch (error) {
-      this.runtime.event('error', 'stream.module-fault', `${q.holderName} while popped: ${String(error)}`)
+  private takeOut(read: AnyQueue, isClosing: boolean): void {
+    drain(read, true)
+    if (read.removed) return
+    const hasLost = watchLoss(read, isClosing ? 'close' : 'pop')
+    this.detach(read)
+    if (hasLost()) {
+      const text = `the module ${read.info.name} was removed while it held data`
+      resetConnection(this, text, isClosing)
     }
+    this.flushRemoved(read)
+    this.plumbingChanged()
   }
 
   private detach(read: AnyQueue): void {
@@ -543,9 +566,12 @@ export class Stream {
     this.join(below, read.next!)
     for (const q of [read, read.other]) q.removed = true
     closeModule(read)
+  }
+
+  private flushRemoved(read: AnyQueue): void {
     for (const q of [read, read.other]) {
       for (let mp = q.first; mp !== null; mp = mp.next) this.runtime.counters['messages-flushed-by-pop']++
-      flushq(q, FLUSHALL)
+      dropQueued(q)
       // Wake a queue that was waiting for the removed one.
       if (q.back !== null) qenable(q.back)
     }
@@ -570,26 +596,46 @@ export class Stream {
    */
   moduleFault(q: AnyQueue, error: unknown): void {
     const read = q.isRead ? q : q.other
-    const isTakenOff = read !== this.top && read !== this.bottom
-    const text = `module ${q.info.name} failed: ${error instanceof Error ? error.message : String(error)}`
-    this.runtime.counters['module-faults']++
-    this.runtime.event(
-      'error',
-      'stream.module-fault',
-      `${q.holderName}${isTakenOff ? ` ${TAKEN_OFF}` : ''}: ${error instanceof Error ? (error.stack ?? text) : text}`,
-    )
+    // Calls that were in progress when the module failed may fail too.
+    if (q.removed && q.keeper?.hasFailed) return
+    const isModule = read !== this.top && read !== this.bottom
+    const { reason, place } = reportFault(q, error, isModule)
     // Do not notify the queue that just failed: it would fail again.
     if (q.removed || this.closed || read === this.top) return
     const above = read.next!
-    if (isTakenOff) {
-      this.runtime.siblings?.onFault(read)
-      this.detach(read)
-      noteFallen(read)
-      this.runtime.reclaimLater(read)
-      this.plumbingChanged()
+    if (isModule) {
+      this.runtime.siblings?.onFault(read, reason, place)
+      this.takeOff(read, reason, place)
     }
-    const mp = makeError(this.runtime.arena, 'ERR_MODULE_FAULT', text)
+    const mp = makeError(this.runtime.arena, 'ERR_MODULE_FAULT', `module ${q.info.name} failed: ${reason}`)
     if (mp !== null) put(above, mp)
+    // A module above may have swallowed the error, and a connection that is not accepted yet has no program.
+    if (isModule) resetConnection(this, null)
+  }
+
+  /**
+   * Removes a module that has failed, and remembers it until it is replaced or dismissed. If it asked for that, a
+   * stopper takes its place.
+   * @param place - the file and line of the failure, if they are known
+   */
+  takeOff(read: AnyQueue, reason: string, place: string | null = null): void {
+    const isStopped = policyOf(read) === 'stop'
+    const stopper = isStopped ? makePair<unknown>(this, makeStopper(read.info.name, reason), null) : null
+    if (read.keeper !== null) read.keeper.hasFailed = true
+    if (stopper !== null) {
+      stopper.next = read.next
+      stopper.other.next = read.other.next
+      this.place(stopper, read.other.next!.other, read.next!)
+      // The output of calls that are still in progress ends there too.
+      read.next = stopper
+      read.other.next = stopper.other
+      read.removed = read.other.removed = true
+      closeModule(read)
+    } else this.detach(read)
+    this.flushRemoved(read)
+    noteFallen(read, stopper, { reason, place })
+    this.runtime.reclaimLater(read)
+    this.plumbingChanged()
   }
 
   /**
@@ -612,8 +658,12 @@ export class Stream {
       throw new StackError('ERR_BUSY', `stream ${lower.name} is linked below a multiplexor already`)
     const q = lower.top as AnyQueue
     lower.become(info)
+    q.keeper = q.other.keeper = keeperFor(q, this.driver)
     try {
-      setState(q, info.link(this.bottom, q, options))
+      setState(
+        q,
+        asModule(q, 'link', () => info.link(this.bottom, q, options)),
+      )
     } catch (error) {
       lower.become(null)
       throw error
@@ -639,7 +689,7 @@ export class Stream {
     this.links!.delete(id)
     const info = link.lower.lowerInfo
     try {
-      info?.unlink(link.queue)
+      asModule(link.queue, 'unlink', () => info?.unlink(link.queue))
     } finally {
       link.lower.become(null)
     }
@@ -655,8 +705,9 @@ export class Stream {
   private become(info: LowerInfo<unknown> | null): void {
     const q = this.top as AnyQueue
     if (info === null) {
-      flushq(q, FLUSHALL)
-      flushq(q.other, FLUSHALL)
+      dropQueued(q)
+      dropQueued(q.other)
+      q.keeper = q.other.keeper = null
     }
     this.lowerInfo = info
     const side = info ?? headInfo
@@ -811,6 +862,23 @@ function shortCutsFrom(start: AnyQueue): void {
     if (q.next !== null) first = q.next
     if (q.service !== null) back = q
   }
+}
+
+function mustBePolicy(policy: unknown, module: string): void {
+  if (policy === undefined || policy === 'remove' || policy === 'stop') return
+  throw new StackError(
+    'ERR_BAD_CONFIG',
+    `${module}: onFault must be "remove" or "stop", not ${String(policy)}`,
+  )
+}
+
+function openInstance(read: AnyQueue, options: unknown, former?: unknown): void {
+  const { info, keeper } = read
+  if (keeper === null) return setState(read, info.open(read, options, former))
+  setState(
+    read,
+    asModule(read, 'open', () => info.open(read, options, former)),
+  )
 }
 
 function setState(read: AnyQueue, state: unknown): void {

@@ -1,6 +1,8 @@
 /** A driver of connections and listeners, around the kernel's TCP or a user's transport. */
+
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { builtIn } from '../streams/built-in.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -29,7 +31,7 @@ type OpenOptions =
   | { readonly accept: ListeningEnd }
 
 export function socketDriver(name: string, sockets: SocketOpener): DriverInfo<DriverEnd> {
-  return {
+  return builtIn({
     name,
     driver: true,
     // Data that the connection has no room for waits here; the queue is full from its first byte on.
@@ -47,7 +49,7 @@ export function socketDriver(name: string, sockets: SocketOpener): DriverInfo<Dr
     counters: () => sockets.counters,
     describe: state => ({ ...names(state), ...state.describe() }),
     streamName: state => `${name}:${Object.values(names(state)).join('-')}`,
-  }
+  })
 }
 
 function names(state: DriverEnd): { local: string; remote?: string } {

@@ -10,7 +10,7 @@ import { Wires } from '../../../src/node/links/wires.ts'
 import { Node } from '../../../src/node/node.ts'
 import { createSocket } from '../../../src/stack/socket/dgram/dgram.ts'
 import { netOn } from '../../../src/stack/socket/net/net.ts'
-import { Arena } from '../../../src/stack/streams/index.ts'
+import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import { until } from '../../support/until.ts'
 
 it('rinfo, remoteAddress and localAddress name the link, and an answer finds it', async () => {

@@ -4,19 +4,15 @@ import { IPPROTO_TCP, IPPROTO_UDP, IPV4_DF, NH_FRAGMENT } from '../../../src/sta
 import { makeCaptureModule } from '../../../src/stack/module/capture/capture.ts'
 import { FLAG_OUTBOUND } from '../../../src/stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../../src/stack/module/capture/pcapng-reader.ts'
-import {
-  copymsg,
-  freemsg,
-  getq,
-  M_DATA,
-  type Mblk,
-  putnext,
-  putq,
-  type Queue,
-  type Runtime,
-  type Stream,
-} from '../../../src/stack/streams/index.ts'
+import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { cutDatagrams } from '../../../src/stack/streams/mblk/datagrams.ts'
+import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
+import { copymsg } from '../../../src/stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../../src/stack/streams/mblk/types.ts'
+import { putnext } from '../../../src/stack/streams/putnext.ts'
+import { getq, putq, type Queue } from '../../../src/stack/streams/queue.ts'
+import type { Runtime } from '../../../src/stack/streams/runtime.ts'
+import type { Stream } from '../../../src/stack/streams/stream.ts'
 import { flat } from '../../../src/stack/streams/testing/messages.ts'
 import { TCP_HOST, UDP_HOST } from './pair.ts'
 

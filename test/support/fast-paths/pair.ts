@@ -14,8 +14,8 @@ import { POLL_READABLE, type ReadyCallback, type Shim } from '../../../src/stack
 import { setSysctl } from '../../../src/stack/host/sysctl.ts'
 import { InetStack } from '../../../src/stack/inet/stack.ts'
 import { HostMachine } from '../../../src/stack/machine/host.ts'
-import { Stream } from '../../../src/stack/streams/index.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
+import { Stream } from '../../../src/stack/streams/stream.ts'
 import type { TcpSettings } from '../../../src/stack/transport/settings.ts'
 import { HANG_MS } from '../until.ts'
 

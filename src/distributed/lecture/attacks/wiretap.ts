@@ -3,14 +3,13 @@ import { delay } from '../../../stack/base/delay.ts'
 import { IPPROTO_TCP } from '../../../stack/base/wire.ts'
 import { PacketReader } from '../../../stack/packet/reader.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
-import {
-  freemsg,
-  M_DATA,
-  type ModuleInfo,
-  messageBytes,
-  putnext,
-  readMessage,
-} from '../../../stack/streams/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
 import { PORT, type SceneNode } from '../fallacies/scene.ts'
 import { type Attack, type AttackScene, payTheBaker, withBank } from './bank.ts'
 
@@ -18,7 +17,7 @@ import { type Attack, type AttackScene, payTheBaker, withBank } from './bank.ts'
 const PAUSE_MS = 50
 
 /** A module that keeps a copy of each packet that comes in. Its option is the list for them. */
-const wiretap: ModuleInfo<Buffer[]> = {
+const wiretap: ModuleInfo<Buffer[]> = builtIn({
   name: 'wiretap',
   hiwat: 65_536,
   lowat: 16_384,
@@ -35,7 +34,7 @@ const wiretap: ModuleInfo<Buffer[]> = {
     },
   },
   write: { put: putnext },
-}
+})
 
 /** The data of a TCP segment to the bank's port; empty for any other packet. */
 function dataForBank(packet: Buffer): Buffer {

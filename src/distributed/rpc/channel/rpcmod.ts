@@ -7,6 +7,7 @@
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import { makeError } from '../../../stack/streams/condition.ts'
 import { flushAsAsked } from '../../../stack/streams/flush.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -93,7 +94,7 @@ interface Rpcmod {
   broken: boolean
 }
 
-export const rpcmod: ModuleInfo<Rpcmod> = {
+export const rpcmod: ModuleInfo<Rpcmod> = builtIn({
   name: 'rpcmod',
   hiwat: HIWAT,
   lowat: LOWAT,
@@ -120,7 +121,7 @@ export const rpcmod: ModuleInfo<Rpcmod> = {
   write: { put: writePut, service: writeService },
   counters: state => state.counters,
   describe: ({ splitter, fragmentBytes }) => ({ ...splitter.limits, fragmentBytes }),
-}
+})
 
 function sharedBy(arena: Arena): Unfinished {
   let shared = unfinished.get(arena)

@@ -11,32 +11,28 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
-  type AnyDriver,
-  adjmsg,
   CTL_LINK_INFO,
   controlCode,
-  copyBytes,
-  dropEmptyHead,
-  freemsg,
   LINK_CSUM,
   LINK_TRUSTED,
   LINK_TSO4,
   LINK_TSO6,
   LINK_USO,
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
   maskLinkCapabilities,
-  messageBytes,
   narrowLink,
-  prepend,
-  putnext,
-  type Queue,
-  type Runtime,
-  readMessage,
-  unshare,
-} from '../../../stack/streams/index.ts'
+} from '../../../stack/streams/link-info.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { adjmsg, dropEmptyHead, messageBytes, prepend } from '../../../stack/streams/mblk/message.ts'
+import { readMessage, unshare } from '../../../stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { AnyDriver, ModuleInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import type { Queue } from '../../../stack/streams/queue.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { ReplayGuard } from './replay-guard.ts'
 
 /** For experiments (RFC 3692). */
@@ -189,8 +185,9 @@ function secretOf(options: unknown): string {
   )
 }
 
-export const integrityModule: ModuleInfo<Integrity> = {
+export const integrityModule: ModuleInfo<Integrity> = builtIn({
   name: 'integrity',
+  onFault: 'stop',
   hiwat: 65_536,
   lowat: 16_384,
   open({ stream }, options) {
@@ -205,7 +202,7 @@ export const integrityModule: ModuleInfo<Integrity> = {
   write: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.protect(mp) : mp) },
   read: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.verify(mp) : narrowed(mp)) },
   counters: ({ counters }) => counters,
-}
+})
 
 function forward(q: Queue<Integrity>, mp: Mblk | null): void {
   if (mp !== null) putnext(q, mp)

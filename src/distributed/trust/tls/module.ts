@@ -5,6 +5,7 @@
  * Both sides work in their service procedures. So messages of one turn share records and blocks, and the program's
  * callbacks come from the run queue.
  */
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { isHighPriority, M_FLUSH, M_IOCTL } from '../../../stack/streams/mblk/types.ts'
@@ -19,7 +20,7 @@ const HIWAT = 128 * 1024
 const LOWAT = 64 * 1024
 
 /** Pushed only by `Trust.seal`, which provides its options. */
-export const tlsModule: ModuleInfo<TlsSession> = {
+export const tlsModule: ModuleInfo<TlsSession> = builtIn({
   name: 'tls',
   hiwat: HIWAT,
   lowat: LOWAT,
@@ -37,7 +38,7 @@ export const tlsModule: ModuleInfo<TlsSession> = {
     peer,
     error: failure?.message ?? null,
   }),
-}
+})
 
 function put(q: Queue<TlsSession>, mp: Mblk): void {
   // A flush below would cut a record, and no later one could be decrypted.

@@ -10,7 +10,7 @@ import { packetDrops } from '../../../stack/host/netlink/socket-diag.ts'
 import { PACKET_IGNORE_OUTGOING, widenReceiveBuffer } from '../../../stack/host/packet.ts'
 import { DESC_WORDS, POLL_READABLE, type PortId } from '../../../stack/host/shim.ts'
 import { parseCaptureFilter } from '../../../stack/module/capture/capture-filter.ts'
-import type { BorrowedMblk } from '../../../stack/streams/index.ts'
+import type { BorrowedMblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { RunningLab } from '../running-lab.ts'
 
 const SOL_PACKET = 263

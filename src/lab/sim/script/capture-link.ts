@@ -4,31 +4,25 @@
  */
 import type { Clock } from '../../../stack/base/time.ts'
 import { driverControl } from '../../../stack/driver/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
-  allocb,
-  type DriverInfo,
-  freemsg,
-  getq,
   LINK_CSUM,
   LINK_TSO4,
   LINK_TSO6,
   type LinkInfo,
-  M_DATA,
-  type Mblk,
   makeLinkInfo,
-  messageBytes,
-  messageFrom,
-  OFFLOAD_GSO_TCP4,
-  OFFLOAD_GSO_TCP6,
-  putnext,
-  putq,
-  type Queue,
-  qenable,
-  type Runtime,
-  readMessage,
-  Stream,
-} from '../../../stack/streams/index.ts'
+} from '../../../stack/streams/link-info.ts'
+import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { completeChecksum } from '../../../stack/streams/mblk/complete-checksum.ts'
+import { type Mblk, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { messageFrom, readMessage } from '../../../stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { DriverInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import { getq, putq, type Queue, qenable } from '../../../stack/streams/queue.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
 
 /** The capabilities of a link with offload. */
 const OFFLOAD_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6
@@ -104,7 +98,7 @@ export class CaptureLink {
   }
 
   private driver(): DriverInfo<CaptureLink> {
-    return {
+    return builtIn({
       name: 'capture-link',
       driver: true,
       hiwat: 256 * 1024,
@@ -114,7 +108,7 @@ export class CaptureLink {
       read: { put: putnext },
       write: { put: (q, mp) => this.writePut(q, mp), service: q => this.writeService(q) },
       describe: () => ({ ...this.info, blocked: this.isBlocked, sent: this.sent.length }),
-    }
+    })
   }
 
   private writePut(q: Queue<CaptureLink>, mp: Mblk): void {

@@ -6,7 +6,7 @@
 import { patternBytes } from '../../../stack/packet/build.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
-import type { Runtime } from '../../../stack/streams/index.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { CloseReason } from '../../../stack/transport/close-reason.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../../../stack/transport/settings.ts'
 import type { TcpInfo } from '../../../stack/transport/tcp-info.ts'

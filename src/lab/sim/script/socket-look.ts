@@ -5,7 +5,9 @@
 import type { Listening } from '../../../stack/inet/tcp/stream/listening.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import type { TcpListener } from '../../../stack/socket/tcp/listener.ts'
-import { M_DATA, type Mblk, messageBytes } from '../../../stack/streams/index.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 
 export const POLL_EVENTS = ['POLLIN', 'POLLOUT', 'POLLRDHUP', 'POLLERR', 'POLLHUP', 'POLLPRI'] as const
 export type PollEvent = (typeof POLL_EVENTS)[number]

@@ -6,9 +6,10 @@
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { patternByte } from '../../../stack/packet/build.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
-import { type Runtime, Timer } from '../../../stack/streams/index.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { SenderPlan } from './scenario.ts'
 
 /** The stages of one end of a connection. It stays in the last stage that it reaches. */

@@ -1,8 +1,10 @@
 /** Runs a scenario: two stacks with programs, a wire with an impairment at each end, and a virtual clock. */
 import { Prng } from '../../../stack/base/prng.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
-import { LINK_CSUM, LINK_TSO4, LINK_TSO6, type Runtime, Timer } from '../../../stack/streams/index.ts'
+import { LINK_CSUM, LINK_TSO4, LINK_TSO6 } from '../../../stack/streams/link-info.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { START_US, Stacks } from '../stacks.ts'
 import { makeTraceModule, type PacketListener, Trace } from '../trace.ts'
 import { Party } from './party.ts'

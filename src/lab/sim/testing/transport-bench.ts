@@ -9,8 +9,14 @@ import { InetStack } from '../../../stack/inet/stack.ts'
 import { impairModule } from '../../../stack/module/impair/impair.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
-import { Arena, freemsg, M_DATA, type ModuleInfo, putnext, Stream } from '../../../stack/streams/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import { Lockstep } from '../../../stack/streams/lockstep.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
 
 const PORT = 7_000
 /** Longest wait for one step of a rule, in virtual seconds. TCP gives a silent peer up after about 15 minutes. */
@@ -185,7 +191,7 @@ export class TransportBench {
   }
 }
 
-const counting: ModuleInfo<TransportBench> = {
+const counting: ModuleInfo<TransportBench> = builtIn({
   name: 'counting',
   hiwat: 2,
   lowat: 1,
@@ -195,4 +201,4 @@ const counting: ModuleInfo<TransportBench> = {
   write: {
     put: (q, mp) => (mp.type === M_DATA && q.state.loses(++q.state.packets) ? freemsg(mp) : putnext(q, mp)),
   },
-}
+})

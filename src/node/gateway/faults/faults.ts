@@ -6,7 +6,12 @@ import { IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import { Impair, impairModule, mustBeLink } from '../../../stack/module/impair/impair.ts'
 import { IMPAIR_DEFAULTS, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { PacketReader } from '../../../stack/packet/reader.ts'
-import { M_DATA, type Mblk, type ModuleInfo, type Queue, type Stream } from '../../../stack/streams/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import type { Queue } from '../../../stack/streams/queue.ts'
+import type { Stream } from '../../../stack/streams/stream.ts'
 import type { FlowDecider } from '../decide.ts'
 import type { LinkLoopback } from '../loopback/loopback.ts'
 import { ownDestinations } from '../loopback/loopback-ports.ts'
@@ -177,7 +182,7 @@ export class LinkFaults implements GatewayPart {
       onChange: () => queueMicrotask(() => this.divert()),
       onEnd: fault => this.reportUnmatched([fault]),
     }
-    const info: ModuleInfo<Impair> = {
+    const info: ModuleInfo<Impair> = builtIn({
       ...impairModule,
       open: (q, options) => new DestinationImpair(q, context, options),
       close: q => {
@@ -192,7 +197,7 @@ export class LinkFaults implements GatewayPart {
         to: (state as DestinationImpair).to,
         ...(impairModule.describe!(state) as object),
       }),
-    }
+    })
     link.runtime.registry.unregister(info.name)
     link.runtime.registry.register(info)
   }

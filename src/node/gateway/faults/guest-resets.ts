@@ -10,16 +10,14 @@ import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import { ACK, IPPROTO_TCP, RST, SYN } from '../../../stack/base/wire.ts'
 import { PacketReader } from '../../../stack/packet/reader.ts'
-import {
-  type AnyQueue,
-  freemsg,
-  M_DATA,
-  type Mblk,
-  type ModuleInfo,
-  putnext,
-  type Stream,
-} from '../../../stack/streams/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { AnyQueue, ModuleInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import type { Stream } from '../../../stack/streams/stream.ts'
 import { tcpPacket } from '../../guard/packets.ts'
 
 export interface SocketEnd {
@@ -136,7 +134,7 @@ export function resetSockets(link: Stream, sockets: readonly GuestSocket[], onDo
   const earlier = link.instances().find(({ queue }) => queue.state instanceof SocketResets)?.queue
   const left = [...sockets, ...((earlier?.state as SocketResets | undefined)?.left.values() ?? [])]
   if (earlier !== undefined) link.remove(earlier)
-  const info: ModuleInfo<SocketResets> = {
+  const info: ModuleInfo<SocketResets> = builtIn({
     name: 'reset-connections',
     hiwat: 256 * 1024,
     lowat: 64 * 1024,
@@ -145,7 +143,7 @@ export function resetSockets(link: Stream, sockets: readonly GuestSocket[], onDo
     close: ({ state }) => link.runtime.timers.cancel(state.timer),
     read: { put: (q, mp) => q.state.receive(mp) },
     write: { put: putnext },
-  }
+  })
   link.insert(info, undefined, link.bottom.next!)
   ;(link.bottom.next!.state as SocketResets).probe()
 }

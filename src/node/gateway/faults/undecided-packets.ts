@@ -4,9 +4,12 @@
  */
 
 import { formatAddress } from '../../../stack/base/address/address.ts'
+import type { Timer } from '../../../stack/base/timers.ts'
 import { IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { PacketReader } from '../../../stack/packet/reader.ts'
-import { freemsg, type Mblk, type Queue, type Timer } from '../../../stack/streams/index.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import type { Queue } from '../../../stack/streams/queue.ts'
 import type { CalledAddress } from '../names/destinations.ts'
 import type { GatewayFlow } from '../types.ts'
 

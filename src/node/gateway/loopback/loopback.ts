@@ -10,17 +10,17 @@ import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
 import { type PacketAddress, packetAddress } from '../../../stack/packet/address.ts'
 import { Packet } from '../../../stack/packet/packet.ts'
 import { PacketReader } from '../../../stack/packet/reader.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
-  type AnyQueue,
-  M_DATA,
   type Mblk,
-  type ModuleInfo,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_GSO_TCP4,
   OFFLOAD_GSO_TCP6,
-  putnext,
-  type Stream,
-} from '../../../stack/streams/index.ts'
+} from '../../../stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { AnyQueue, ModuleInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import type { Stream } from '../../../stack/streams/stream.ts'
 import type { DestinationRule } from '../rules/rules.ts'
 import { portsOf } from './loopback-ports.ts'
 
@@ -126,7 +126,7 @@ export class LinkLoopback {
   private plumb(): void {
     const { link } = this
     this.own = this.kernel.prefixes.map(prefix => packetAddress(prefix.split('/')[0]!))
-    const info: ModuleInfo<null> = {
+    const info: ModuleInfo<null> = builtIn({
       name: 'loopback',
       hiwat: 256 * 1024,
       lowat: 64 * 1024,
@@ -139,7 +139,7 @@ export class LinkLoopback {
       read: { put: (q, mp) => (this.isOwn(mp) ? this.receive(q, mp) : putnext(q, mp)) },
       write: { put: (q, mp) => (mp.type === M_DATA ? this.send(q, mp) : putnext(q, mp)) },
       counters: () => this.counters,
-    }
+    })
     link.insert(info, undefined, link.bottom.next!)
     // A client's packets turn in front of IP. A module could not do that: later ones are pushed above it.
     const top: AnyQueue = link.top

@@ -6,7 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { http } from '../../../stack/host/node-http.ts'
 import { acceptSocket } from '../../../stack/socket/net/socket.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
-import { M_DATA } from '../../../stack/streams/index.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { GatewayContext, NamedFlow } from '../types.ts'
 
 /** Node's servers keep their options as fields. */

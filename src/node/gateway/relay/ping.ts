@@ -1,12 +1,16 @@
 /** Echo requests with one identifier to one address. Its messages begin with their ICMP header. */
 
 import { fold } from '../../../stack/base/checksum.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { ICMP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM } from '../../../stack/host/socket-calls.ts'
 import * as icmp from '../../../stack/inet/wire/icmp.ts'
 import { ipv4HeaderBytes } from '../../../stack/inet/wire/ipv4.ts'
-import { freemsg, type Mblk, messageBytes, StackError, sumMessage } from '../../../stack/streams/index.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { sumMessage } from '../../../stack/streams/mblk/sum.ts'
 import { ERROR_PROHIBITED } from '../../../stack/transport/path-errors.ts'
 import { FAMILY } from '../../../stack/transport/unitdata.ts'
 import { OutwardFlow } from './udp-outward.ts'

@@ -1,7 +1,10 @@
 /** Flows of UDP and ping that leave through another node. */
 import { ICMP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
-import { freemsg, type Mblk, messageBytes, messageFrom, readMessage } from '../../../stack/streams/index.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { messageFrom, readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import * as path from '../../../stack/transport/path-errors.ts'
 import { PingFlow } from './ping.ts'
 import type { DatagramContext } from './udp-flow.ts'

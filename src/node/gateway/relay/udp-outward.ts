@@ -3,7 +3,13 @@ import { formatV4Word, parseAddress } from '../../../stack/base/address/address.
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM } from '../../../stack/host/socket-calls.ts'
 import { errorOfIcmp4, errorOfIcmp6, icmpOfError } from '../../../stack/inet/foreign.ts'
-import { canputnext, freemsg, M_DATA, type Mblk, putnext, Stream } from '../../../stack/streams/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import { canputnext } from '../../../stack/streams/queue.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
 import * as path from '../../../stack/transport/path-errors.ts'
 import { FAMILY, LOCAL, LOCAL_PORT, REMOTE_PORT } from '../../../stack/transport/unitdata.ts'
 import type { FlowModule, FlowVerdict, GatewayFlow } from '../types.ts'
@@ -79,7 +85,7 @@ export class OutwardFlow extends RelayedFlow {
   private plumb(modules: readonly FlowModule[]): void {
     const { gateway } = this.shared
     const put = (_: unknown, mp: Mblk): void => (mp.type === M_DATA ? this.toGuest(mp, 0, 0) : freemsg(mp))
-    const driver = {
+    const driver = builtIn({
       name: 'udp-flow',
       driver: true,
       hiwat: 256 * 1024,
@@ -88,7 +94,7 @@ export class OutwardFlow extends RelayedFlow {
       close: () => {},
       read: { put: putnext },
       write: { put },
-    } as const
+    } as const)
     const stream = Stream.open(gateway.node.runtime, driver)
     const fail = (error: unknown): void => {
       gateway.report(error, this.flow)

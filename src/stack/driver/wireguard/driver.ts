@@ -6,6 +6,7 @@
 import { parseAddress } from '../../base/address/address.ts'
 import { instant } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6 } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -190,7 +191,7 @@ function writePut(q: Queue<WireguardLink>, mp: Mblk): void {
 
 /** Creates the driver of one link. The keys are no options of its stream, since `plumb` shows those. */
 export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverInfo<WireguardLink> {
-  return {
+  return builtIn({
     name: 'wireguard',
     driver: true,
     hiwat: 4 * 1024 * 1024,
@@ -207,5 +208,5 @@ export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverIn
       mtu,
       way: host.kind,
     }),
-  }
+  })
 }

@@ -1,6 +1,8 @@
 /** Checks a user's definition, and makes it a value that the loader of modules finds and installs. */
+
 import { StackError } from '../../base/errors.ts'
 import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { Registry } from '../../streams/registry.ts'
@@ -68,7 +70,7 @@ function installable<Kind, D extends Definition>(
     throw new StackError('ERR_PLUMBING', `${name} is a ${kind}: it runs once it is loaded`)
   }
   const procedures = { open, close: () => {}, read: { put: putnext }, write: { put: putnext } }
-  const driver: DriverInfo = { name, driver: true, hiwat: 1, lowat: 1, ...procedures }
+  const driver: DriverInfo = builtIn({ name, driver: true, hiwat: 1, lowat: 1, ...procedures })
   // A registry checks the name.
   new Registry().register(driver)
   return { ...driver, kind, definition, install: runtime => install(runtime, definition, claim) }

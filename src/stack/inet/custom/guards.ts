@@ -2,12 +2,21 @@
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
+import { placeOfError } from '../../streams/open-error.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ProtocolTimer } from './types.ts'
 
 /** Reports an exception from a user's code. @returns the error for its program */
 export function protocolFault(runtime: Runtime, name: string, cause: unknown): StackError {
   runtime.counters['module-faults']++
+  const reason = cause instanceof Error ? cause.message : String(cause)
+  runtime.failures.note({
+    module: name,
+    stream: 'ip',
+    reason,
+    place: placeOfError({}, cause),
+    isStopped: false,
+  })
   runtime.event('error', 'stream.module-fault', `${name} threw: ${(cause as Error)?.stack ?? String(cause)}`)
   return new StackError('ERR_MODULE_FAULT', `${name} failed: ${String(cause)}`, { cause })
 }

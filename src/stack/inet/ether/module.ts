@@ -2,8 +2,10 @@
  * The "ether" module converts between Ethernet frames below and IP packets above. It resolves neighbours' MAC addresses
  * and answers for the link's own. Push it right above the driver.
  */
+
 import { formatAddress, fromWords, isMapped } from '../../base/address/address.ts'
 import { formatMac, localMac } from '../../base/address/mac.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import {
   CTL_LINK_INFO,
   CTL_LINK_QUERY,
@@ -29,7 +31,7 @@ import { Slaac } from './slaac.ts'
 
 /** Creates the module for one stack's links. Register it with the stack's runtime. */
 export function makeEtherModule(ip: Ip): ModuleInfo<Ether> {
-  return {
+  return builtIn({
     name: 'ether',
     superDatagrams: true,
     hiwat: 64 * 1024,
@@ -40,7 +42,7 @@ export function makeEtherModule(ip: Ip): ModuleInfo<Ether> {
     write: { put: writePut },
     counters: ether => ether.counters,
     describe,
-  }
+  })
 }
 
 function open(ip: Ip, q: Queue<Ether>, options: unknown): Ether {

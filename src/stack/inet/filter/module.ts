@@ -2,9 +2,11 @@
  * The module "filter": a filter of its own on one link, of packets or of Ethernet frames. Packets that go up pass the
  * hooks prerouting and input; those that go down, output and postrouting. Frames that carry no IP pass.
  */
+
 import { StackError } from '../../base/errors.ts'
 import { isTagType, TAG_BYTES } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { instanceName } from '../../streams/instance.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -57,8 +59,9 @@ function readOptions(options: unknown, keys: readonly string[]): { rules?: strin
   })
 }
 
-export const filterModule: ModuleInfo<LinkFilter> = {
+export const filterModule: ModuleInfo<LinkFilter> = builtIn({
   name: 'filter',
+  onFault: 'stop',
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => {
@@ -76,7 +79,7 @@ export const filterModule: ModuleInfo<LinkFilter> = {
     if (rules !== undefined) q.state.filter.change(rules, 'rules', true)
   },
   counters: ({ filter }) => filter.counters,
-}
+})
 
 function readPut(q: Queue<LinkFilter>, mp: Mblk): void {
   if (mp.type === M_DATA) return judge(q, mp, PATH_INPUT)

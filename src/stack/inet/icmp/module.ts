@@ -8,9 +8,11 @@
  * always the identifier.
  * Echo requests to this stack never come here: IP answers them.
  */
+
 import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { ICMP_HEADER_SIZE, IPPROTO_ICMP, IPPROTO_ICMPV6 } from '../../base/wire.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -81,7 +83,7 @@ interface Endpoint {
 /** The driver of one stack's echo endpoints. Register it with the stack's runtime. */
 export function makeIcmpDriver(runtime: Runtime): DriverInfo<Endpoint> {
   const icmp = new IcmpState(runtime)
-  return {
+  return builtIn({
     name: 'icmp',
     driver: true,
     hiwat: 64 * 1024,
@@ -95,7 +97,7 @@ export function makeIcmpDriver(runtime: Runtime): DriverInfo<Endpoint> {
     lower: makeLower(icmp),
     counters: () => icmp.counters,
     describe: state => ({ identifier: state.identifier, identifiers: [...icmp.endpoints.keys()] }),
-  }
+  })
 }
 
 function open(icmp: IcmpState, q: Queue<Endpoint>, options: unknown): Endpoint {

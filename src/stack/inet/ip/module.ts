@@ -4,6 +4,7 @@
  */
 
 import { StackError } from '../../base/errors.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { readError } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
@@ -40,7 +41,7 @@ interface Upper {
 
 /** The driver of one stack's IP. Register it with the stack's runtime. */
 export function makeIpDriver(ip: Ip): DriverInfo<Upper> {
-  return {
+  return builtIn({
     name: 'ip',
     driver: true,
     splitDatagrams: splitAboveIp,
@@ -53,7 +54,7 @@ export function makeIpDriver(ip: Ip): DriverInfo<Upper> {
     lower: makeLower(ip),
     counters: () => ip.counters,
     describe: () => describeIp(ip),
-  }
+  })
 }
 
 function open(ip: Ip, q: Queue<Upper>, options: unknown): Upper {

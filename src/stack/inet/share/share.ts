@@ -15,6 +15,7 @@ import {
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
 } from '../../base/wire.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -187,7 +188,7 @@ export class StackShare implements Sharing {
   // ---- what comes
 
   private driver(): DriverInfo<null> {
-    return {
+    return builtIn({
       name: 'share',
       driver: true,
       hiwat: 1,
@@ -200,7 +201,7 @@ export class StackShare implements Sharing {
       read: { put: putnext },
       write: { put: (_, mp) => freemsg(mp), service: q => this.serve(q) },
       counters: () => this.counters,
-    }
+    })
   }
 
   private readonly wake = (): void => {

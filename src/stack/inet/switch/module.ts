@@ -8,6 +8,7 @@ import { type Counters, makeCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { vlanOf } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -107,7 +108,7 @@ export class Switch {
 /** The driver of one switch. Register it with its runtime, open a stream, and link the ports below that. */
 export function switchDriver(runtime: Runtime): DriverInfo<Switch> {
   const state = new Switch(runtime)
-  return {
+  return builtIn({
     name: 'switch',
     driver: true,
     hiwat: 64 * 1024,
@@ -119,7 +120,7 @@ export function switchDriver(runtime: Runtime): DriverInfo<Switch> {
     lower: lowerOf(state),
     counters: () => state.counters,
     describe: () => state.describe(),
-  }
+  })
 }
 
 function upperPut(q: Queue<Switch>, mp: Mblk): void {

@@ -5,6 +5,7 @@
  */
 
 import { StackError } from '../../base/errors.ts'
+import { builtIn } from '../../streams/built-in.ts'
 import { makeHangup } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
@@ -66,7 +67,7 @@ export function udpDriver(): DriverInfo<UdpStream> {
     if (udp.runtime !== runtime) throw new StackError('ERR_PLUMBING', 'this udp belongs to another stack')
     return udp
   }
-  return {
+  return builtIn({
     name: 'udp',
     driver: true,
     splitDatagrams: splitAboveUdp,
@@ -113,7 +114,7 @@ export function udpDriver(): DriverInfo<UdpStream> {
       state instanceof UdpState
         ? state.describe()
         : { linked: udp!.lower !== null, ports: udp!.ports, endpoints: describeAll(udp!) },
-  }
+  })
 }
 
 function describeAll(udp: Udp): object[] {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { Arena, freemsg } from '../../streams/index.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import { Arena } from '../../streams/mblk/arena.ts'
 import { chainOf } from '../../streams/testing/messages.ts'
 import { parseCaptureFilter } from './capture-filter.ts'
 

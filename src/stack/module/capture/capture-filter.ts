@@ -4,7 +4,7 @@
  */
 import { StackError } from '../../base/errors.ts'
 import { PacketReader } from '../../packet/reader.ts'
-import type { BorrowedMblk } from '../../streams/index.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import {
   all,
   any,

@@ -2,17 +2,13 @@
 
 import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
-import {
-  type BorrowedMblk,
-  messageBytes,
-  OFFLOAD_CSUM_NEEDED,
-  OFFLOAD_GSO,
-  type Runtime,
-  readMessage,
-  sumMessage,
-  type Timer,
-} from '../../streams/index.ts'
+import type { Timer } from '../../base/timers.ts'
 import { byteAt } from '../../streams/mblk/byte-at.ts'
+import { type BorrowedMblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
+import { readMessage } from '../../streams/mblk/pullup.ts'
+import { sumMessage } from '../../streams/mblk/sum.ts'
+import type { Runtime } from '../../streams/runtime.ts'
 import type { CaptureOptions, CaptureSink } from './capture-options.ts'
 import { CaptureRing } from './capture-ring.ts'
 import { FramedPacket } from './framed-packet.ts'

@@ -2,7 +2,8 @@
 import { type IpPrefix, prefixBytes } from '../../base/address/address-bytes.ts'
 import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../../base/wire.ts'
 import type { PacketReader } from '../../packet/reader.ts'
-import { type BorrowedMblk, messageBytes } from '../../streams/index.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
 import { hasPrefix } from '../impair-packet.ts'
 
 export type Test = (mp: BorrowedMblk, fields: PacketReader) => boolean

@@ -5,18 +5,14 @@
  */
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
-import {
-  answerIoctl,
-  M_DATA,
-  M_IOCTL,
-  type Mblk,
-  type ModuleInfo,
-  putnext,
-  type Queue,
-  RD,
-  readIoctl,
-  type Stream,
-} from '../../streams/index.ts'
+import { builtIn } from '../../streams/built-in.ts'
+import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { M_DATA, M_IOCTL } from '../../streams/mblk/types.ts'
+import type { ModuleInfo } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { type Queue, RD } from '../../streams/queue.ts'
+import type { Stream } from '../../streams/stream.ts'
 import { type CaptureOptions, type CaptureSink, parseCaptureOptions } from './capture-options.ts'
 import { CaptureRecording, type CaptureTotals } from './capture-recording.ts'
 
@@ -40,7 +36,7 @@ export type OpenCaptureFile = (path: string, stream: Stream) => CaptureSink
  */
 export function makeCaptureModule(openFile: OpenCaptureFile | null = null): ModuleInfo<Capture> {
   const start = (q: Queue<Capture>, options: CaptureOptions): void => begin(q, options, openFile)
-  return {
+  return builtIn({
     name: 'capture',
     hiwat: 65_536,
     lowat: 16_384,
@@ -64,7 +60,7 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
         : { ...recording.options, sink: undefined, filter: recording.options.filterText }),
       ...totals,
     }),
-  }
+  })
 }
 
 const noTotals = (): CaptureTotals => ({ seen: 0, recorded: 0, bytes: 0, notRecorded: 0 })

@@ -1,7 +1,7 @@
 /** A view of the IP packet in an Ethernet frame, for filters. */
 
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
-import type { BorrowedMblk } from '../../streams/index.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 
 /** The fields of a message that filters read. */
 type View = { -readonly [Key in 'bytes' | 'rptr' | 'wptr' | 'cont']: BorrowedMblk[Key] }

@@ -1,5 +1,5 @@
 /** The interface of a queue in front of a link's rate (docs/reference/queues.md). Times are in µs. */
-import type { BorrowedMblk } from '../../streams/index.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 
 /**
  * A packet in a link's queue. The object is valid from `enqueue` until the packet is dropped or dequeued. The link then

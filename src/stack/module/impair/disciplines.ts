@@ -1,7 +1,7 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
-import type { Runtime } from '../../streams/index.ts'
 import { errorLocators } from '../../streams/open-error.ts'
+import type { Runtime } from '../../streams/runtime.ts'
 import { type AnyDiscipline, dropTail, type QueueOptions } from './discipline.ts'
 import { fqCodel } from './fq-codel.ts'
 import { type ImpairOptions, type ImpairSettings, isBuiltinQueue } from './impair-options.ts'

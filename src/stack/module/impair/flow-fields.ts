@@ -10,7 +10,8 @@ import {
   NH_FRAGMENT,
 } from '../../base/wire.ts'
 import { PacketReader } from '../../packet/reader.ts'
-import { type BorrowedMblk, type Mblk, pullupmsg, unshare } from '../../streams/index.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
 
 /** Ethernet pads shorter payloads to this many bytes. */
 const PAYLOAD_BYTES_MIN = 46

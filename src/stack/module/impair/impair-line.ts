@@ -1,7 +1,8 @@
 /** The delay queue of one direction, ordered by due time. Its entries are pooled. */
 import { assert } from '../../base/assert.ts'
 import type { Instant } from '../../base/time.ts'
-import { type Holder, type Mblk, messageBytes } from '../../streams/index.ts'
+import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
 
 interface Entry {
   mp: Mblk | null

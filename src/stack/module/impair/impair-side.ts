@@ -13,21 +13,14 @@ import { type Counters, makeCounters } from '../../base/counters.ts'
 import { Prng, type Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { earlier, type Instant, instant } from '../../base/time.ts'
-import {
-  type AnyQueue,
-  type BorrowedMblk,
-  bcanput,
-  bcanputnext,
-  dupmsg,
-  freemsg,
-  type Mblk,
-  messageBytes,
-  OFFLOAD_GSO,
-  putnext,
-  putq,
-} from '../../streams/index.ts'
+import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
+import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
 import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { bcanput, bcanputnext, putq } from '../../streams/queue.ts'
 import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
 import { dropTail } from './discipline.ts'
 import { chooseQueue, ownQueuesOf } from './disciplines.ts'

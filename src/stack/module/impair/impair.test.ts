@@ -7,17 +7,19 @@ import { makeWire, WIRE_CAPABILITIES } from '../../driver/wire.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
-  freemsg,
   LINK_CSUM,
   LINK_TRUSTED,
-  type Mblk,
   makeLinkQuery,
+  readLinkInfo,
+} from '../../streams/link-info.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import {
+  type Mblk,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO_UDP,
-  readLinkInfo,
-  Stream,
-} from '../../streams/index.ts'
+} from '../../streams/mblk/mblk.ts'
+import { Stream } from '../../streams/stream.ts'
 import { chainOf, flat } from '../../streams/testing/messages.ts'
 import { numberedPacket, packetNumber } from '../../streams/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../../streams/testing/runtime.ts'

@@ -17,41 +17,39 @@ import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { towardsMedian } from '../../base/running-median.ts'
 import type { Instant } from '../../base/time.ts'
+import type { Timer } from '../../base/timers.ts'
+import { builtIn } from '../../streams/built-in.ts'
+import { flushAsAsked } from '../../streams/flush.ts'
+import { instanceName } from '../../streams/instance.ts'
+import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
-  type AnyDriver,
-  answerIoctl,
-  bcanputnext,
   CTL_LINK_INFO,
   controlCode,
-  FLUSHBAND,
-  FLUSHR,
-  FLUSHW,
-  flushAsAsked,
-  getq,
-  isHighPriority,
   LINK_CSUM,
   LINK_TRUSTED,
   LINK_TSO4,
   LINK_TSO6,
   LINK_USO,
   type LinkInfo,
+  makeLinkInfo,
+  maskLinkCapabilities,
+  readLinkInfo,
+} from '../../streams/link-info.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { unshare } from '../../streams/mblk/pullup.ts'
+import {
+  FLUSHBAND,
+  FLUSHR,
+  FLUSHW,
+  isHighPriority,
   M_DATA,
   M_FLUSH,
   M_IOCTL,
-  type Mblk,
-  type ModuleInfo,
-  makeLinkInfo,
-  maskLinkCapabilities,
-  putbq,
-  putnext,
-  type Queue,
-  type Runtime,
-  readIoctl,
-  readLinkInfo,
-  type Timer,
-  unshare,
-} from '../../streams/index.ts'
-import { instanceName } from '../../streams/instance.ts'
+} from '../../streams/mblk/types.ts'
+import type { AnyDriver, ModuleInfo } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { bcanputnext, getq, putbq, type Queue } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
 import { isFrom, remoteMatches } from '../impair-packet.ts'
 import { checkQueues, ownQueuesOf } from './disciplines.ts'
 import {
@@ -196,7 +194,7 @@ export class Impair {
  * The `impair` module, which emulates a bad link as netem does. It adds delay, jitter, loss, duplication, reordering,
  * corruption, a rate limit or a partition. Its random decisions depend on a seed, so they can be reproduced.
  */
-export const impairModule: ModuleInfo<Impair> = {
+export const impairModule: ModuleInfo<Impair> = builtIn({
   name: 'impair',
   packets: 'spoils',
   hiwat: 256 * 1024,
@@ -217,7 +215,7 @@ export const impairModule: ModuleInfo<Impair> = {
   counters,
   configure,
   describe,
-}
+})
 
 /**
  * Refuses to be pushed above a multiplexor. There M_DATA is a program's byte stream, in which dropped bytes would go

@@ -3,9 +3,10 @@
  * receiver's arena anyway, the rest can wait on the heap. The link's `limitBytes` bounds that memory.
  */
 
-import { type AnyQueue, freemsg, type Mblk } from '../../streams/index.ts'
-import { copyHead, esballoc } from '../../streams/mblk/alloc.ts'
+import { copyHead, esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { AnyQueue } from '../../streams/module.ts'
 
 /** Use of the arena from which packets leave it, in per cent. It is below the use at which UDP drops its input. */
 const SPILL_PERCENT = 60

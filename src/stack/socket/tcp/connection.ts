@@ -9,7 +9,7 @@ import { StackError } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
-import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
+import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../../streams/mblk/pullup.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
@@ -43,8 +43,6 @@ import { openTcp } from './open.ts'
 
 /** Bytes that {@link TcpConnection.write} copies into one message. */
 const WRITE_BYTES = 64 * 1024
-/** The holder recorded for blocks that {@link TcpConnection.getmsg} handed out, for finding leaks. */
-const PROGRAM: Holder = { holderName: 'a program that took it with getmsg' }
 
 /**
  * A zero-copy TCP connection, one level below `net.Socket`. Get one from {@link TcpConnection.connect} or from
@@ -162,8 +160,7 @@ export class TcpConnection implements Program {
     // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
     if (top.first === null) top.wantsReader = true
     this.bytesRead += messageBytes(mp)
-    for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.at = PROGRAM
-    return mp
+    return toProgram(mp)
   }
 
   /**

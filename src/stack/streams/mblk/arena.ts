@@ -5,7 +5,16 @@
  */
 import { AssertionError, assert } from '../../base/assert.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
-import { Dblk, type FreeRoutine, type Holder, Mblk, type UniqueMblk } from './mblk.ts'
+import {
+  type BlockKeeper,
+  Dblk,
+  type FreeRoutine,
+  type Holder,
+  isKeeper,
+  Mblk,
+  type UniqueMblk,
+} from './mblk.ts'
+import { INSPECT } from './print.ts'
 import { M_DATA } from './types.ts'
 
 /** Block size for headers, with headroom so that more headers can be prepended in place. */
@@ -25,6 +34,9 @@ const SHARE = [2, 5, 9] as const
 
 /** Use of a size, in per cent, below which no part of the stack saves memory. */
 const ROOMY_PERCENT = 40
+
+/** Number of frees for which an `Mblk` that a user's module has seen stays unused. A power of two. */
+export const RETIRED_MAX = 256
 
 /** The blocks of one size. */
 export class SizeClass {
@@ -105,6 +117,11 @@ export class Arena {
   viewsInUse = 0
   private viewsMade = 0
   foreignInUse = 0
+  /** The user's module whose own code is running; it holds the blocks that are allocated meanwhile. */
+  running: BlockKeeper | null = null
+  /** A ring of the last freed `Mblk`s that users' modules have seen. */
+  private readonly retired: Mblk[] = []
+  private retiredAt = 0
 
   constructor(options: ArenaOptions = {}) {
     const sizeBytes = options.memory?.length ?? options.sizeBytes ?? DEFAULT_ARENA_BYTES
@@ -261,6 +278,7 @@ export class Arena {
     mp.next = null
     mp.cont = null
     mp.at = null
+    mp.keeper = this.running
     mp.queued = false
     mp.live = true
     return mp
@@ -273,6 +291,7 @@ export class Arena {
     if (mp.queued) throw new AssertionError('freeb: the message is still on a queue')
     mp.live = false
     mp.cont = null
+    if (mp.keeper !== null) mp = this.retire(mp)
     if (mp !== dblk.own) {
       this.viewsInUse--
       mp.next = this.freeView
@@ -285,6 +304,32 @@ export class Arena {
     sizeClass.inUse--
     dblk.link = sizeClass.free
     sizeClass.free = dblk
+  }
+
+  /**
+   * Keeps a freed `Mblk` out of use for a while. Free lists are last-in-first-out, so a module's stale reference would
+   * otherwise be the very next message, and no check could tell the two apart.
+   * @returns the `Mblk` that takes its place
+   */
+  private retire(mp: Mblk): Mblk {
+    const { dblk } = mp
+    if (this.retiredAt === this.retired.length) {
+      this.retired.push(new Mblk(dblk, dblk.bytes))
+      this.views.push(this.retired[this.retiredAt]!)
+    }
+    const successor = this.retired[this.retiredAt]!
+    this.retired[this.retiredAt] = mp
+    this.retiredAt = (this.retiredAt + 1) & (RETIRED_MAX - 1)
+    successor.dblk = dblk
+    successor.bytes = dblk.bytes
+    successor.giver = null
+    successor.heldChecks = 0
+    if (dblk.own === mp) dblk.own = successor
+    return successor
+  }
+
+  [INSPECT](): string {
+    return `Arena { ${this.bytes.length} bytes, ${this.blocksInUse} blocks in use }`
   }
 
   get blocksInUse(): number {
@@ -305,7 +350,14 @@ export class Arena {
 
   /** A freed message still refers to its last holder, which would keep that holder's whole node alive. */
   forgetHolders(): void {
-    for (const mp of this.views) if (!mp.live) mp.at = null
+    for (const mp of this.views) if (!mp.live) mp.at = mp.keeper = mp.giver = null
+  }
+
+  /** The first blocks of the messages that a user's module holds, queued or not. Scans all views. */
+  keptMessages(): Mblk[] {
+    const blocks = this.views.filter(mp => mp.live && isKeeper(mp.keeper) && mp.at !== null)
+    const later = new Set(blocks.map(({ cont }) => cont))
+    return blocks.filter(mp => !later.has(mp))
   }
 
   /** Number of messages that these holders have, queued or not. Scans all views. */
@@ -361,18 +413,25 @@ export class Arena {
    * @returns the number of messages freed
    */
   reclaim(holder: Holder): number {
-    for (const mp of this.views) if (mp.live && mp.cont !== null && mp.cont.at === holder) mp.cont.at = null
+    for (const mp of this.views) if (mp.live && mp.cont !== mp && mp.cont?.at === holder) mp.cont.at = null
     let count = 0
     for (const mp of this.views) {
       if (!mp.live || mp.at !== holder || mp.queued) continue
       count++
-      for (let bp: Mblk | null = mp; bp !== null; ) {
-        const next: Mblk | null = bp.cont
-        this.giveBack(bp)
-        bp = next
-      }
+      this.salvage(mp)
     }
     return count
+  }
+
+  /** Frees a message of a module that failed. Its chain may lead to a block that is free, or no longer the module's. */
+  salvage(mp: Mblk): void {
+    const { keeper } = mp
+    for (let bp: Mblk | null = mp; bp?.live === true && !bp.queued; ) {
+      if (isKeeper(keeper) && bp.keeper !== keeper) return
+      const next: Mblk | null = bp.cont
+      bp.dblk.arena.giveBack(bp)
+      bp = next
+    }
   }
 
   private begin(dblk: Dblk): UniqueMblk {
@@ -394,6 +453,7 @@ export class Arena {
     mp.gsoSize = 0
     mp.nextHop = 0
     mp.at = null
+    mp.keeper = this.running
     mp.queued = false
     mp.live = true
     return mp as UniqueMblk
@@ -412,14 +472,24 @@ export class Arena {
   }
 
   private releaseForeign(dblk: Dblk): void {
-    const { bytes, freeRoutine, cookie } = dblk
+    const { bytes, freeRoutine, cookie, lender } = dblk
     dblk.freeRoutine = null
     dblk.bytes = this.bytes
     dblk.own.bytes = this.bytes
     dblk.link = this.freeForeign
     this.freeForeign = dblk
     this.foreignInUse--
-    freeRoutine!(bytes, cookie)
+    if (lender === null) return freeRoutine!(bytes, cookie)
+    // The caller may be in the middle of anything, so the module fails only when it is next called.
+    const { running } = this
+    dblk.lender = null
+    this.running = lender
+    try {
+      freeRoutine!(bytes, cookie)
+    } catch (error) {
+      lender.violation ??= error as Error
+    }
+    this.running = running
   }
 
   private checkPoison(dblk: Dblk): void {

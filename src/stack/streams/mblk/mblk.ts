@@ -6,6 +6,7 @@
 import { AssertionError } from '../../base/assert.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import type { Arena, SizeClass } from './arena.ts'
+import { blocksText, INSPECT } from './print.ts'
 
 declare const unique: unique symbol
 
@@ -32,7 +33,23 @@ export type UniqueMblk = Mblk & { readonly [unique]: true }
 /** The holder of a message: a queue. Only its identity matters here. */
 export interface Holder {
   readonly holderName: string
+  /** True for a program, which may give its messages to any module. */
+  readonly isProgram?: true
 }
+
+const READER: Holder = { holderName: 'a program that took it with getmsg', isProgram: true }
+const MAKER: Holder = { holderName: 'the program that made it', isProgram: true }
+
+/** The instance of a user's module, as the holder of blocks. See `keeper.ts`. */
+export interface BlockKeeper extends Holder {
+  /** The module's file; empty for the modules of a program. Modules of one party may share the messages they hold. */
+  readonly party: string
+  /** The first misuse of a call. It fails the module even if the module catches the error. */
+  violation: Error | null
+}
+
+export const isKeeper = (keeper: Mblk['keeper']): keeper is BlockKeeper =>
+  typeof keeper === 'object' && keeper !== null
 
 /**
  * A message block: a view of the bytes from `rptr` to `wptr`. A message is one block, or several that `cont` links. The
@@ -78,11 +95,39 @@ export class Mblk implements BorrowedMblk {
   queuedBytes = 0
   /** False while the block is in the free pool. */
   live = false
+  /**
+   * The user's module that holds the block. It is `passed` after such a module has handed the block on, and `taken` if
+   * a program has received it since. It is null until a user's module sees the block. Built-in code ignores it.
+   */
+  keeper: BlockKeeper | 'passed' | 'taken' | null = null
+  /** The user's module that last handed the block on. */
+  giver: BlockKeeper | null = null
+  /** Number of checks for leaks at which the same module has held the message. */
+  heldChecks = 0
 
   constructor(dblk: Dblk, bytes: ReadonlyBytes) {
     this.dblk = dblk
     this.bytes = bytes
   }
+
+  [INSPECT](): string {
+    return blocksText(this)
+  }
+}
+
+/** Notes that a program has got a message, so that it may free the message or give it to a module. @returns `mp` */
+export function toProgram<Message extends Mblk>(mp: Message): Message {
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+    bp.at = READER
+    if (bp.keeper !== null) bp.keeper = 'taken'
+  }
+  return mp
+}
+
+/** Notes that the new blocks of a message were made outside any module, so that any module may use them. @returns `mp` */
+export function byProgram<Message extends Mblk>(mp: Message): Message {
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) if (bp.keeper === null) bp.at = MAKER
+  return mp
 }
 
 /**
@@ -97,7 +142,7 @@ export class Dblk {
   /** The block's size class; null for memory outside the arena. */
   readonly sizeClass: SizeClass | null
   /** The view created with this block (like `db_mblk` in illumos), so that both are allocated in one step. */
-  readonly own: Mblk
+  own: Mblk
   bytes: Uint8Array
   base: number
   lim: number
@@ -105,6 +150,8 @@ export class Dblk {
   /** True while no program can read the block, however many views it has. See `only-sent.ts`. */
   onlySent = false
   freeRoutine: FreeRoutine | null = null
+  /** The user's module whose `freeRoutine` it is. */
+  lender: BlockKeeper | null = null
   /** A number for use by the provider of the memory. */
   cookie = 0
   link: Dblk | null = null
@@ -116,6 +163,10 @@ export class Dblk {
     this.base = base
     this.lim = lim
     this.own = new Mblk(this, bytes)
+  }
+
+  [INSPECT](): string {
+    return `Dblk { ${this.lim - this.base} bytes, ref: ${this.ref} }`
   }
 }
 

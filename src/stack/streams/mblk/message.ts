@@ -3,7 +3,7 @@
  */
 import { allocb, copyHead, freeb, freemsg } from './alloc.ts'
 import { HEADROOM_BYTES } from './arena.ts'
-import type { BorrowedMblk, Mblk, UniqueMblk } from './mblk.ts'
+import { type BorrowedMblk, type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, type UniqueMblk } from './mblk.ts'
 import { M_DATA } from './types.ts'
 
 /**
@@ -128,7 +128,7 @@ export function dropEmptyHead(mp: Mblk): Mblk {
  * Makes room for a header of `size` bytes in front. Uses the first block if it is an unshared arena block with enough
  * headroom; otherwise allocates a new one. `csumStart` is adjusted.
  * @param mp - consumed
- * @param size - bytes, at most `HEADROOM_BYTES`
+ * @param size - bytes, at most `SUPER_BLOCK_BYTES`
  * @returns the message whose first `size` bytes are to be written, or null when no block is left (`mp` is freed)
  */
 export function prepend(mp: Mblk, size: number): UniqueMblk | null {
@@ -138,13 +138,29 @@ export function prepend(mp: Mblk, size: number): UniqueMblk | null {
   return mp as UniqueMblk
 }
 
+/**
+ * The inverse of {@link prepend}: removes a header of `size` bytes from the front, and adjusts `csumStart`. If the
+ * partial checksum starts within that header, the message no longer has one, and is no GSO packet.
+ * @param mp - consumed; it has at least `size` bytes
+ * @returns the rest of the message, which may begin with another block
+ */
+export function unprepend(mp: Mblk, size: number): Mblk {
+  trimHead(mp, size)
+  if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0 && mp.csumStart < size) {
+    mp.offload &= ~(OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO)
+    mp.gsoSize = 0
+  }
+  mp.csumStart = Math.max(0, mp.csumStart - size)
+  return dropEmptyHead(mp)
+}
+
 /** Returns true if {@link prepend} would use the first block. */
 export function hasHeadroom({ dblk, rptr }: BorrowedMblk, size: number): boolean {
   return dblk.ref === 1 && rptr - dblk.base >= size && dblk.sizeClass !== null
 }
 
 function prependBlock(mp: Mblk, size: number): UniqueMblk | null {
-  const head = allocb(mp.dblk.arena, 0, HEADROOM_BYTES)
+  const head = allocb(mp.dblk.arena, 0, Math.max(size, HEADROOM_BYTES))
   if (head === null) {
     freemsg(mp)
     return null

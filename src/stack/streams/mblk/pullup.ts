@@ -5,7 +5,7 @@
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { StackError } from '../../base/errors.ts'
 import { allocb, copyHead, dupmsg, freeb, freemsg } from './alloc.ts'
-import { type Arena, HEADROOM_BYTES } from './arena.ts'
+import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from './arena.ts'
 import { type CopyPlace, copyBytes, type PortCopyPlace } from './copy.ts'
 import type { BorrowedMblk, Mblk, UniqueMblk } from './mblk.ts'
 import { adjmsg, messageBytes } from './message.ts'
@@ -54,13 +54,21 @@ function msgpullupHead(mp: Mblk, size: number): UniqueMblk | null {
     freemsg(mp)
     throw new StackError('ERR_MSG_SHORT', `pullupmsg: the message is shorter than ${size} bytes`)
   }
-  const joined = allocb(mp.dblk.arena, size, HEADROOM_BYTES)
+  const joined = allocContiguous(mp.dblk.arena, size)
   if (joined === null) return null
   copyHead(joined, mp)
   readMessage(mp, 0, joined.dblk.bytes, joined.wptr, size, 'stack')
   joined.wptr += size
   return joined
 }
+
+/** An empty block for `size` bytes. If no block of the arena is as large, it has memory of its own. */
+function allocContiguous(arena: Arena, size: number): UniqueMblk | null {
+  if (size <= SUPER_BLOCK_BYTES - HEADROOM_BYTES) return allocb(arena, size, HEADROOM_BYTES)
+  return arena.wrap(new Uint8Array(size), leaveToCollector)
+}
+
+function leaveToCollector(): void {}
 
 /**
  * A new message whose first `size` bytes are contiguous; the rest is shared with the old one.

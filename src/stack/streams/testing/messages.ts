@@ -1,7 +1,7 @@
 /** Messages for tests: flat bytes as a chain of any shape, and back. */
 import { allocb } from '../mblk/alloc.ts'
 import type { Arena } from '../mblk/arena.ts'
-import type { BorrowedMblk, UniqueMblk } from '../mblk/mblk.ts'
+import { type BorrowedMblk, byProgram, type UniqueMblk } from '../mblk/mblk.ts'
 import { messageBytes } from '../mblk/message.ts'
 
 /**
@@ -28,7 +28,7 @@ export function chainOf(
     tail = bp
     start = end
   }
-  return head!
+  return byProgram(head!)
 }
 
 /** Copies the bytes of all blocks of a message into one array. */

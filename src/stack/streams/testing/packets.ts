@@ -4,7 +4,7 @@ import { IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../base/wire.ts'
 import { allocb } from '../mblk/alloc.ts'
 import type { Arena } from '../mblk/arena.ts'
 import { HEADROOM_BYTES } from '../mblk/arena.ts'
-import type { BorrowedMblk, UniqueMblk } from '../mblk/mblk.ts'
+import { type BorrowedMblk, byProgram, type UniqueMblk } from '../mblk/mblk.ts'
 import { flat } from './messages.ts'
 
 /**
@@ -16,6 +16,7 @@ export function numberedPacket(arena: Arena, index: number, payloadBytes = 64): 
   const size = IPV4_HEADER_SIZE + UDP_HEADER_SIZE + payloadBytes
   const mp = allocb(arena, size, HEADROOM_BYTES)
   if (mp === null) throw new Error('the test ran out of blocks')
+  byProgram(mp)
   const packet = new Uint8Array(size)
   const view = new DataView(packet.buffer)
   packet.set([

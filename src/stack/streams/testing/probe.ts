@@ -1,7 +1,9 @@
 /** The two ends between which a module is tested: each records what reaches it, can be blocked, and can send. */
+
 import { assert } from '../../base/assert.ts'
+import { builtIn } from '../built-in.ts'
 import { freemsg } from '../mblk/alloc.ts'
-import type { Mblk } from '../mblk/mblk.ts'
+import { type Mblk, toProgram } from '../mblk/mblk.ts'
 import { isHighPriority } from '../mblk/types.ts'
 import type { AnyModule, DriverInfo, ModuleInfo } from '../module.ts'
 import { putnext } from '../putnext.ts'
@@ -76,6 +78,7 @@ function arriveLater(q: Queue<Probe>): void {
 }
 
 function record(probe: Probe, mp: Mblk): void {
+  toProgram(mp)
   if (probe.answer === null) probe.got.push(mp)
   else probe.answer(mp)
 }
@@ -99,7 +102,15 @@ function topModule(probe: Probe): ModuleInfo<Probe> {
     probe.sending = q.other
     return probe
   }
-  return { name: 'probe', superDatagrams: true, ...limits, open, close, read: arriving, write: sending }
+  return builtIn({
+    name: 'probe',
+    superDatagrams: true,
+    ...limits,
+    open,
+    close,
+    read: arriving,
+    write: sending,
+  })
 }
 
 function bottomDriver(probe: Probe): DriverInfo<Probe> {
@@ -108,7 +119,7 @@ function bottomDriver(probe: Probe): DriverInfo<Probe> {
     probe.sending = q
     return probe
   }
-  return { driver: true, name: 'probe-end', ...limits, open, close, read: sending, write: arriving }
+  return builtIn({ driver: true, name: 'probe-end', ...limits, open, close, read: sending, write: arriving })
 }
 
 /** A module between two probes, on a stream of its own. */

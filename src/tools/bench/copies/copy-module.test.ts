@@ -2,22 +2,19 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { discardDriver } from '../../../stack/driver/null.ts'
 import { makeWire } from '../../../stack/driver/wire.ts'
 import {
-  allocb,
   CTL_LINK_INFO,
   controlCode,
-  freemsg,
   LINK_CSUM,
   LINK_TSO4,
-  linkb,
-  M_PROTO,
-  type Mblk,
   makeLinkQuery,
-  messageBytes,
-  messageFrom,
-  OFFLOAD_CSUM_NEEDED,
   readLinkInfo,
-  Stream,
-} from '../../../stack/streams/index.ts'
+} from '../../../stack/streams/link-info.ts'
+import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../stack/streams/mblk/mblk.ts'
+import { linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
+import { M_PROTO } from '../../../stack/streams/mblk/types.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
 import { flat } from '../../../stack/streams/testing/messages.ts'
 import { makeTestRuntime, type TestRuntime } from '../../../stack/streams/testing/runtime.ts'
 import { copyModule } from './copy-module.ts'

@@ -3,24 +3,17 @@
  * it contiguous, so all arms can use the same modules. On a link it can also hide the device's offloads.
  */
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
-import {
-  allocb,
-  CTL_LINK_INFO,
-  controlCode,
-  copyHead,
-  freemsg,
-  HEADROOM_BYTES,
-  M_DATA,
-  M_PROTO,
-  type Mblk,
-  type ModuleInfo,
-  maskLinkCapabilities,
-  messageBytes,
-  putnext,
-  type Queue,
-  readMessage,
-  SUPER_BLOCK_BYTES,
-} from '../../../stack/streams/index.ts'
+import { builtIn } from '../../../stack/streams/built-in.ts'
+import { CTL_LINK_INFO, controlCode, maskLinkCapabilities } from '../../../stack/streams/link-info.ts'
+import { allocb, copyHead, freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import { HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
+import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
+import { M_DATA, M_PROTO } from '../../../stack/streams/mblk/types.ts'
+import type { ModuleInfo } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import type { Queue } from '../../../stack/streams/queue.ts'
 
 /**
  * `pass` leaves the data alone. `copy` copies it into new blocks, like a layer with its own buffers. `linearise` copies
@@ -44,7 +37,7 @@ interface CopyState {
   readonly counters: Counters<(typeof COUNTERS)[number]>
 }
 
-export const copyModule: ModuleInfo<CopyState> = {
+export const copyModule: ModuleInfo<CopyState> = builtIn({
   name: 'copy',
   hiwat: 65_536,
   lowat: 16_384,
@@ -57,7 +50,7 @@ export const copyModule: ModuleInfo<CopyState> = {
   write: { put },
   counters: ({ counters }) => counters,
   describe: ({ how, hide }) => ({ how, hide }),
-}
+})
 
 function put(q: Queue<CopyState>, mp: Mblk): void {
   const { state } = q

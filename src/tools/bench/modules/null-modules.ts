@@ -2,6 +2,7 @@
  * Sixteen no-op modules, each with its own code, so that each needs an indirect call as real modules do.
  * V8 would inline shared code.
  */
+import { builtIn } from '../../../stack/streams/built-in.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { AnyModule, PutProcedure } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
@@ -30,12 +31,14 @@ const PUTS: readonly PutProcedure<null>[] = [
 ]
 
 /** `null-1` to `null-16`. */
-export const NULL_MODULES: readonly AnyModule[] = PUTS.map((put, i) => ({
-  name: `null-${i + 1}`,
-  hiwat: 65_536,
-  lowat: 16_384,
-  open: () => null,
-  close: () => {},
-  read: { put },
-  write: { put },
-}))
+export const NULL_MODULES: readonly AnyModule[] = PUTS.map((put, i) =>
+  builtIn({
+    name: `null-${i + 1}`,
+    hiwat: 65_536,
+    lowat: 16_384,
+    open: () => null,
+    close: () => {},
+    read: { put },
+    write: { put },
+  }),
+)

@@ -9,7 +9,8 @@ import { checkNodeConfig } from '../../../node/config/config.ts'
 import { ControlPort } from '../../../node/control/control.ts'
 import { Node } from '../../../node/node.ts'
 import { findStream } from '../../../node/plumbing/plumbing.ts'
-import { allocb, put } from '../../../stack/streams/index.ts'
+import { allocb } from '../../../stack/streams/mblk/alloc.ts'
+import { put } from '../../../stack/streams/putnext.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import './plumb.ts'
 

@@ -12,7 +12,7 @@ import { ControlPort } from '../../../node/control/control.ts'
 import { Wires } from '../../../node/links/wires.ts'
 import { Node } from '../../../node/node.ts'
 import { createServer, type Server, type Socket } from '../../../stack/socket/net/net.ts'
-import { Arena } from '../../../stack/streams/index.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { runCli } from '../program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }

@@ -7,7 +7,10 @@ import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Wires } from '../../../node/links/wires.ts'
 import { Node } from '../../../node/node.ts'
 import { connect } from '../../../stack/socket/net/net.ts'
-import { type AnyQueue, M_DATA, type Mblk, putnext } from '../../../stack/streams/index.ts'
+import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { AnyQueue } from '../../../stack/streams/module.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
 
 const TICKET = 'sixteen-letters-or-more'
 

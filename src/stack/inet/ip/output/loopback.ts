@@ -5,6 +5,7 @@
 
 import { StackError } from '../../../base/errors.ts'
 import { MTU_MAX } from '../../../base/wire.ts'
+import { builtIn } from '../../../streams/built-in.ts'
 import { driverFlush } from '../../../streams/flush.ts'
 import { nakIoctl } from '../../../streams/ioctl.ts'
 import {
@@ -29,7 +30,7 @@ import { fitsRead, holdsRead, readCost } from '../../../streams/read-bound.ts'
 /** The loopback needs no checksums, segmentation or reassembly. */
 const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
 
-export const loopbackDriver: DriverInfo<null> = {
+export const loopbackDriver: DriverInfo<null> = builtIn({
   name: 'loop',
   driver: true,
   hiwat: 4 * 1024 * 1024,
@@ -38,7 +39,7 @@ export const loopbackDriver: DriverInfo<null> = {
   close: () => {},
   read: { put: putnext, service: readService },
   write: { put: writePut, service: writeService },
-}
+})
 
 function writePut(q: Queue<null>, mp: Mblk): void {
   if (mp.type === M_DATA) return putq(q, mp)

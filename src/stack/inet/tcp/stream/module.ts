@@ -5,6 +5,7 @@
  */
 
 import { StackError } from '../../../base/errors.ts'
+import { builtIn } from '../../../streams/built-in.ts'
 import { makeHangup } from '../../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../../streams/ioctl.ts'
@@ -62,7 +63,7 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
       throw new StackError('ERR_PLUMBING', 'this tcp belongs to another stack')
     return transport
   }
-  return {
+  return builtIn({
     name: 'tcp',
     driver: true,
     hiwat: WRITE_HIWAT,
@@ -121,7 +122,7 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
       else q.state.change((options ?? {}) as Partial<ConnectionSettings>)
     },
     streamName: state => (state instanceof TcpControl ? 'tcp' : streamName(state)),
-  }
+  })
 }
 
 function openStream(

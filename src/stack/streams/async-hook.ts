@@ -1,0 +1,29 @@
+/** Warns of a user's function that returns a Promise, since the stack never waits for one. */
+
+interface EventSink {
+  event(level: 'warn', name: string, text: string): void
+}
+
+/** The hooks that were reported on each stack, by module. */
+const warned = new WeakMap<EventSink, Map<string, Set<string>>>()
+
+export const isPromise = (value: unknown): value is PromiseLike<unknown> =>
+  typeof value === 'object' && typeof (value as PromiseLike<unknown> | null)?.then === 'function'
+
+/**
+ * Logs `module.async-hook` if `result` is a Promise, once for each hook of a module on a stack.
+ * @param advice - what the author can do in place of waiting
+ */
+export function warnOfPromise(
+  runtime: EventSink,
+  module: string,
+  hook: string,
+  result: unknown,
+  advice: string,
+): void {
+  if (!isPromise(result) || warned.get(runtime)?.get(module)?.has(hook)) return
+  const modules = warned.get(runtime) ?? new Map<string, Set<string>>()
+  warned.set(runtime, modules.set(module, (modules.get(module) ?? new Set<string>()).add(hook)))
+  const text = `${module}: "${hook}" returned a Promise, but Putnext does not wait for it; ${advice}`
+  runtime.event('warn', 'module.async-hook', text)
+}

@@ -1,0 +1,17 @@
+/** Tells Putnext's own modules from those of users, whose calls are checked. */
+
+/** A module may come from another copy of Putnext than the node's. */
+const BUILT_IN = Symbol.for('putnext.builtIn')
+
+/**
+ * Declares a module or driver as built in. It must then use the unchecked calls, and not those of `checked/`. A
+ * copy of the declaration is not built in, so a user's module that is derived from one of ours is still checked.
+ */
+export function builtIn<Info extends object>(info: Info): Info {
+  return Object.defineProperty(info, BUILT_IN, { value: true })
+}
+
+export const isBuiltIn = (info: object): boolean => Object.hasOwn(info, BUILT_IN)
+
+/** The files from which users' modules were loaded. */
+export const moduleFiles = new WeakMap<object, string>()

@@ -1,0 +1,141 @@
+/**
+ * Checks that the caller holds the message that it uses. In a procedure or timer of a user's module the caller is
+ * known, and must be the block's keeper. Elsewhere the caller may be a program, so only certain mistakes are refused.
+ */
+import { StackError } from '../../base/errors.ts'
+import type { ModuleKeeper } from '../keeper.ts'
+import { freeb } from '../mblk/alloc.ts'
+import { type BlockKeeper, type BorrowedMblk, byProgram, isKeeper, type Mblk } from '../mblk/mblk.ts'
+import { type Call, misuse, shown } from './misuse.ts'
+
+/** A longer chain must be a circle: no arena has as many blocks. */
+const BLOCKS_MAX = 1 << 21
+
+const ONCE = 'A message is passed on, queued or freed exactly once'
+const FREED = `has been freed. ${ONCE}: add the missing "return", or use the result of a call such as pullupmsg`
+const PASSED = `has been passed on. ${ONCE}: add the missing "return", or keep a dupmsg(mp) for later`
+const QUEUED = `is on a queue. ${ONCE}: add the missing "return" after putq, or take it off with getq`
+const FOREIGN = `belongs to another part of the stack. ${ONCE}: drop old references to it, or keep a dupmsg(mp)`
+
+/** Whether a module may use a block whose keeper is not the module itself. */
+function isShared({ keeper, giver, at }: Mblk, caller: BlockKeeper): boolean {
+  if (isKeeper(keeper)) return keeper.party === caller.party && giver !== caller
+  return at?.isProgram === true && keeper !== 'passed' && giver !== caller
+}
+
+function violation(call: Call, mp: Mblk, bp: Mblk, problem: string): Error {
+  const what = bp === mp ? 'the message' : 'a block of the message'
+  return misuse(call, mp.dblk.arena, `${what} ${problem}`, 'ERR_MODULE_FAULT')
+}
+
+function notLive(call: Call, mp: Mblk, bp: Mblk): Error {
+  if (bp?.live === false) return violation(call, mp, bp, bp.keeper === 'passed' ? PASSED : FREED)
+  if (bp !== mp) return violation(call, mp, mp, `has ${shown(bp)} as "cont", which must be a block or null`)
+  const hint =
+    mp === null ? '; a call returns null if it has no message or no memory, so check its result' : ''
+  return misuse(call, null, `a message is needed, not ${shown(mp)}${hint}`)
+}
+
+function outOfRange(call: Call, mp: Mblk, bp: Mblk): Error {
+  const { rptr, wptr, dblk } = bp
+  const range = `has rptr ${rptr - dblk.base} and wptr ${wptr - dblk.base} in memory of ${dblk.lim - dblk.base} bytes`
+  return violation(
+    call,
+    mp,
+    bp,
+    `${range}. Keep both within the block: use prepend, adjmsg or a larger allocb`,
+  )
+}
+
+function sizeOfBlock(call: Call, mp: Mblk, bp: Mblk): number {
+  const { rptr, wptr, dblk } = bp
+  if (rptr >= dblk.base && rptr <= wptr && wptr <= dblk.lim && (rptr | 0) === rptr && (wptr | 0) === wptr)
+    return wptr - rptr
+  throw outOfRange(call, mp, bp)
+}
+
+const circle = (call: Call, mp: Mblk): Error =>
+  violation(call, mp, mp, 'is a circle of blocks. A block can be in a chain only once: link a dupb of it')
+
+/** Checks a message that is only read. Any holder may have lent it. @returns its size in bytes */
+export function checkBorrowed(call: Call, borrowed: BorrowedMblk): number {
+  const mp = borrowed as Mblk
+  let size = 0
+  let bp: Mblk | null = mp
+  let blocks = 0
+  do {
+    if (bp?.live !== true) throw notLive(call, mp, bp)
+    if (++blocks > BLOCKS_MAX) throw circle(call, mp)
+    size += sizeOfBlock(call, mp, bp)
+    bp = bp.cont
+  } while (bp !== null)
+  return size
+}
+
+/** Checks one block of a message that the caller changes or gives up. */
+export function checkBlock(call: Call, mp: Mblk, bp: Mblk, mayBeQueued: boolean): void {
+  if (bp?.live !== true) throw notLive(call, mp, bp)
+  const caller = bp.dblk.arena.running
+  if (caller === null ? bp.keeper === 'passed' : bp.keeper !== caller && !isShared(bp, caller))
+    throw violation(call, mp, bp, caller === null || bp.giver === caller ? PASSED : FOREIGN)
+  if (bp.queued && !mayBeQueued) throw violation(call, mp, bp, QUEUED)
+}
+
+/**
+ * Checks a message that the caller changes or gives up.
+ * @param mayBeQueued - the call works on a message that stays on the caller's queue
+ * @returns its size in bytes
+ */
+export function checkHeld(call: Call, mp: Mblk, mayBeQueued = false): number {
+  let size = 0
+  let bp: Mblk | null = mp
+  let blocks = 0
+  do {
+    checkBlock(call, mp, bp, mayBeQueued && blocks === 0)
+    if (++blocks > BLOCKS_MAX) throw circle(call, mp)
+    size += sizeOfBlock(call, mp, bp)
+    bp = bp.cont
+  } while (bp !== null)
+  return size
+}
+
+/** Notes that a checked message leaves its holder. @param giver - null for a program */
+export function handOn(mp: Mblk, giver: BlockKeeper | null): void {
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+    bp.giver = giver
+    bp.keeper = 'passed'
+    bp.at = null
+  }
+}
+
+/** Makes the caller the holder of a message that a call returns. @returns `mp` */
+export function acquired<Message extends Mblk | null>(mp: Message): Message {
+  if (mp === null) return mp
+  const caller = mp.dblk.arena.running as ModuleKeeper | null
+  if (caller === null) return byProgram(mp)
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = caller
+  if (mp.at === null || mp.at.isProgram) mp.at = caller
+  mp.heldChecks = 0
+  caller.queue.stream.runtime.mayLeak = true
+  return mp
+}
+
+/** Stands for the memory of a freed block, so that a later access is found at its line. */
+const FREED_BYTES = new Proxy<Uint8Array>(new Uint8Array(0), { get: touchFreed, set: touchFreed })
+
+function touchFreed(_: unknown, key: string | symbol): never {
+  // Test runners and debuggers look at every object that they meet.
+  if (typeof key === 'symbol' || !/^(\d|NaN|-|subarray|set|fill|copyWithin|slice|buffer)/.test(key))
+    return undefined as never
+  const text = 'mp.bytes: the message has been freed. Read and write its bytes before freemsg'
+  const error = new StackError('ERR_MODULE_FAULT', text)
+  Error.captureStackTrace(error, touchFreed)
+  throw error
+}
+
+/** Frees a checked block. */
+export function release(bp: Mblk): void {
+  const isRetired = bp.keeper !== null
+  freeb(bp)
+  if (isRetired) bp.bytes = FREED_BYTES
+}

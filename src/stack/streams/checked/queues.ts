@@ -1,0 +1,223 @@
+/** The calls on queues as users get them: each checks its arguments, and then calls the built-in one. */
+import { resetConnection } from '../drain.ts'
+import type { ModuleKeeper } from '../keeper.ts'
+import { freemsg } from '../mblk/alloc.ts'
+import { isKeeper, type Mblk, OFFLOAD_GSO, toProgram } from '../mblk/mblk.ts'
+import { M_PROTO } from '../mblk/types.ts'
+import type { AnyQueue } from '../module.ts'
+import * as passing from '../putnext.ts'
+import * as queue from '../queue.ts'
+import { type Call, misuse, mustBeQueue, mustBeWhole } from './misuse.ts'
+import { acquired, checkBlock, checkHeld, handOn } from './ownership.ts'
+
+const BYTE_FIELDS = ['type', 'band'] as const
+const OFFSET_FIELDS = ['offload', 'csumStart', 'csumOffset', 'gsoSize'] as const
+
+function wrongField(call: Call, mp: Mblk): Error {
+  const field =
+    BYTE_FIELDS.find(name => mp[name] !== (mp[name] & 0xff)) ??
+    OFFSET_FIELDS.find(name => mp[name] !== (mp[name] & 0x3fff_ffff)) ??
+    'gsoSize'
+  const text = `mp.${field} cannot be ${String(mp[field])}${field === 'gsoSize' ? ' with this mp.offload' : ''}`
+  return misuse(call, mp.dblk.arena, text, 'ERR_MODULE_FAULT')
+}
+
+/** Checks a message that leaves the caller's hands. @returns its size in bytes */
+function checkOutgoing(call: Call, q: AnyQueue, mp: Mblk): number {
+  mustBeQueue(call, q)
+  const size = checkHeld(call, mp)
+  const { type, band, offload, csumStart, csumOffset, gsoSize } = mp
+  const isSound =
+    type === (type & 0xff) &&
+    band === (band & 0xff) &&
+    (offload === 0 ||
+      (offload === (offload & 0x3fff_ffff) &&
+        csumStart === (csumStart & 0x3fff_ffff) &&
+        csumOffset === (csumOffset & 0x3fff_ffff) &&
+        (gsoSize > 0 || (offload & OFFLOAD_GSO) === 0))) &&
+    gsoSize === (gsoSize & 0x3fff_ffff)
+  if (!isSound) throw wrongField(call, mp)
+  return size
+}
+
+/**
+ * Takes a message from the caller. The code that follows is not the caller's, so it no longer counts as running.
+ * @param q - the queue in whose direction the message travels
+ * @returns the module that was running, which must be restored as `arena.running`
+ */
+export function suspend(call: Call, q: AnyQueue, mp: Mblk): ModuleKeeper | null {
+  const size = checkOutgoing(call, q, mp)
+  const { arena } = mp.dblk
+  const caller = arena.running as ModuleKeeper | null
+  const giver = caller ?? (isKeeper(mp.keeper) ? (mp.keeper as ModuleKeeper) : q.keeper)
+  giver?.owe(q, mp, -size)
+  handOn(mp, giver)
+  arena.running = null
+  return caller
+}
+
+function send(call: Call, q: AnyQueue, to: AnyQueue | null, mp: Mblk): void {
+  const caller = suspend(call, q, mp)
+  const { arena } = mp.dblk
+  if (to === null) freemsg(mp)
+  else passing.put(to, mp)
+  arena.running = caller
+}
+
+/** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
+export function putnext(q: AnyQueue, mp: Mblk): void {
+  send(putnext, q, q?.next, mp)
+}
+
+/** Sends a message back the way it came. @param mp - consumed @see qreply(9F) */
+export function qreply(q: AnyQueue, mp: Mblk): void {
+  mustBeQueue(qreply, q)
+  send(qreply, q.other, q.other.next, mp)
+}
+
+/** Hands a message to a queue's put procedure. @param mp - consumed @see put(9F) */
+export function put(q: AnyQueue, mp: Mblk): void {
+  send(put, q, q, mp)
+}
+
+function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueue, mp: Mblk): void {
+  const size = checkOutgoing(call, q, mp)
+  const caller = mp.dblk.arena.running as ModuleKeeper | null
+  if (q.removed) {
+    // No service procedure would ever take it.
+    const isData = mp.type <= M_PROTO
+    freemsg(mp)
+    q.stream.runtime.counters['messages-flushed-by-pop']++
+    if (isData) resetConnection(q.stream, `the module ${q.info.name} queued data after it was removed`)
+    return
+  }
+  if (q.keeper === null || q.keeper !== mp.keeper || (caller !== null && caller !== q.keeper)) {
+    const giver = caller ?? (isKeeper(mp.keeper) ? (mp.keeper as ModuleKeeper) : null)
+    giver?.owe(q, mp, -size)
+    handOn(mp, giver === q.keeper ? null : giver)
+    q.keeper?.receive(q, mp)
+  }
+  if (q.service === null) q.stream.runtime.mayLeak = true
+  insert(q, mp)
+}
+
+/** Queues a message after those of its priority, and schedules `service`. @param mp - consumed @see putq(9F) */
+export function putq(q: AnyQueue, mp: Mblk): void {
+  enqueue(putq, queue.putq, q, mp)
+}
+
+/** Puts a message back before those of its priority. @param mp - consumed @see putbq(9F) */
+export function putbq(q: AnyQueue, mp: Mblk): void {
+  enqueue(putbq, queue.putbq, q, mp)
+}
+
+/** Makes the caller the holder of a message from a queue. Its own messages keep their marks, which may be evidence. */
+function dequeued(q: AnyQueue, mp: Mblk): Mblk {
+  const caller = mp.dblk.arena.running
+  if (q.keeper === null) return caller === null ? toProgram(mp) : acquired(mp)
+  if (caller === null || caller === q.keeper) return mp
+  for (let bp: Mblk | null = mp; bp?.keeper === q.keeper; bp = bp.cont) bp.keeper = caller
+  return mp
+}
+
+/**
+ * Takes the first message off. When there is none, the next `putq` schedules `service`.
+ * @returns an owned message, or null
+ * @see getq(9F)
+ */
+export function getq(q: AnyQueue): Mblk | null {
+  mustBeQueue(getq, q)
+  const mp = queue.getq(q)
+  return mp === null ? null : dequeued(q, mp)
+}
+
+/** Takes a given message off the queue. @see rmvq(9F) */
+export function rmvq(q: AnyQueue, mp: Mblk): void {
+  mustBeQueue(rmvq, q)
+  if (mp?.live !== true) checkBlock(rmvq, mp, mp, true)
+  if (!mp.queued || mp.at !== q)
+    throw misuse(rmvq, mp.dblk.arena, 'the message is not on this queue', 'ERR_MODULE_FAULT')
+  queue.rmvq(q, mp)
+  dequeued(q, mp)
+}
+
+/** Checks that the caller has not broken the messages on its queue, before they are freed. */
+export function checkQueued(call: Call, q: AnyQueue): void {
+  mustBeQueue(call, q)
+  if (q.keeper === null || q.keeper !== q.stream.runtime.arena.running) return
+  for (let mp = q.first; mp !== null; mp = mp.next) checkHeld(call, mp, true)
+}
+
+/**
+ * Frees a queue's data messages (`FLUSHDATA`), or all its messages (`FLUSHALL`).
+ * @param band - only this band, -1 for all bands
+ * @see flushq(9F), flushband(9F)
+ */
+export function flushq(q: AnyQueue, flag: number, band = -1): void {
+  checkQueued(flushq, q)
+  mustBeWhole(
+    flushq,
+    'the flag, FLUSHDATA or FLUSHALL,',
+    flag ?? queue.FLUSHDATA,
+    queue.FLUSHDATA,
+    queue.FLUSHALL,
+  )
+  mustBeWhole(flushq, 'the band', band, -1, queue.BAND_MAX)
+  queue.flushq(q, flag, band)
+}
+
+/** Returns true if the stream beyond `q` has room. After false, `service` runs when it has. @see canputnext(9F) */
+export function canputnext(q: AnyQueue): boolean {
+  mustBeQueue(canputnext, q)
+  return queue.canputnext(q)
+}
+
+/** Like {@link canputnext}, but the check starts at `q` itself. @see canput(9F) */
+export function canput(q: AnyQueue): boolean {
+  mustBeQueue(canput, q)
+  return queue.canput(q)
+}
+
+/** As {@link canputnext}, for one band. @see bcanputnext(9F) */
+export function bcanputnext(q: AnyQueue, band: number): boolean {
+  mustBeQueue(bcanputnext, q)
+  mustBeWhole(bcanputnext, 'the band', band, 0, queue.BAND_MAX)
+  return queue.bcanputnext(q, band)
+}
+
+/** As {@link canput}, for one band. @see bcanput(9F) */
+export function bcanput(q: AnyQueue, band: number): boolean {
+  mustBeQueue(bcanput, q)
+  mustBeWhole(bcanput, 'the band', band, 0, queue.BAND_MAX)
+  return queue.bcanput(q, band)
+}
+
+/** Schedules the queue's service procedure, if it has one. @see qenable(9F) */
+export function qenable(q: AnyQueue): void {
+  mustBeQueue(qenable, q)
+  queue.qenable(q)
+}
+
+/** From now on only high-priority messages schedule the service procedure. @see noenable(9F) */
+export function noenable(q: AnyQueue): void {
+  mustBeQueue(noenable, q)
+  queue.noenable(q)
+}
+
+/** Undoes {@link noenable}. @see enableok(9F) */
+export function enableok(q: AnyQueue): void {
+  mustBeQueue(enableok, q)
+  queue.enableok(q)
+}
+
+/** Marks the queue as full until {@link releaseq}, whatever is on it. For a module that buffers messages elsewhere. */
+export function holdq(q: AnyQueue): void {
+  mustBeQueue(holdq, q)
+  queue.holdq(q)
+}
+
+/** Ends {@link holdq}: the queue's fullness follows its content again. */
+export function releaseq(q: AnyQueue): void {
+  mustBeQueue(releaseq, q)
+  queue.releaseq(q)
+}

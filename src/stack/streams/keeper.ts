@@ -1,0 +1,121 @@
+/**
+ * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
+ * `checked/` compare these marks with the instance that is running. See docs/internals/stack.md.
+ */
+import { warnOfPromise } from './async-hook.ts'
+import { isBuiltIn, moduleFiles } from './built-in.ts'
+import type { Arena } from './mblk/arena.ts'
+import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
+import { M_PROTO } from './mblk/types.ts'
+import type { AnyModule, AnyQueue } from './module.ts'
+
+const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
+
+export class ModuleKeeper implements BlockKeeper {
+  /** The instance's read queue. */
+  readonly queue: AnyQueue
+  readonly party: string
+  violation: Error | null = null
+  /** True once a fault has removed the instance. Its timers no longer run. */
+  hasFailed = false
+  /** Bytes of data that the instance has received, less those that it has passed on, for each direction. */
+  owedUp = 0
+  owedDown = 0
+  /** Number of messages that the instance had held for long, at the last check for leaks. */
+  staleMessages = 0
+  /** Number of checks at which they had become more, since it last gave one up. */
+  leakGrowths = 0
+  hasLeakWarning = false
+  private readonly name: string
+  private readonly arena: Arena
+
+  constructor(queue: AnyQueue, info: AnyModule) {
+    this.queue = queue
+    this.name = info.name
+    this.party = moduleFiles.get(info) ?? ''
+    this.arena = queue.stream.runtime.arena
+  }
+
+  get holderName(): string {
+    return `${this.queue.stream.name}/${this.name}`
+  }
+
+  /** Makes the instance the holder of a message that arrives at one of its queues. */
+  receive(q: AnyQueue, mp: Mblk): void {
+    let size = 0
+    for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+      bp.keeper = this
+      size += bp.wptr - bp.rptr
+    }
+    mp.heldChecks = 0
+    this.owe(q, mp, size)
+  }
+
+  /** @param bytes - negative for a message that leaves */
+  owe({ isRead }: AnyQueue, { type }: Mblk, bytes: number): void {
+    if (type > M_PROTO) return
+    if (isRead) this.owedUp += bytes
+    else this.owedDown += bytes
+  }
+
+  /** Calls the put procedure of one of the instance's queues. @param mp - consumed */
+  runPut(q: AnyQueue, mp: Mblk): void {
+    const { arena } = this
+    const outer = arena.running
+    let result: unknown
+    this.receive(q, mp)
+    arena.running = this
+    try {
+      result = q.put(q, mp)
+    } catch (error) {
+      throw this.takeViolation() ?? error
+    } finally {
+      arena.running = outer
+    }
+    if (mp.keeper === this && mp.live) q.stream.runtime.mayLeak = true
+    if (result !== undefined || this.violation !== null) this.review('put', result)
+  }
+
+  /** Calls another function of the module. @param hook - its name, for messages */
+  run<Argument, Result>(
+    hook: string,
+    work: (argument: Argument) => Result,
+    self: unknown,
+    argument: Argument,
+  ): Result {
+    const { arena } = this
+    const outer = arena.running
+    let result: Result
+    arena.running = this
+    try {
+      result = work.call(self, argument)
+    } catch (error) {
+      throw this.takeViolation() ?? error
+    } finally {
+      arena.running = outer
+    }
+    if (result !== undefined || this.violation !== null) this.review(hook, result)
+    return result
+  }
+
+  private takeViolation(): Error | null {
+    const { violation } = this
+    this.violation = null
+    return violation
+  }
+
+  private review(hook: string, result: unknown): void {
+    if (this.violation !== null) throw this.takeViolation()
+    warnOfPromise(this.queue.stream.runtime, this.name, hook, result, ADVICE)
+  }
+}
+
+/** @param read - the read queue of a new instance. @returns null for a built-in module */
+export function keeperFor(read: AnyQueue, info: AnyModule): ModuleKeeper | null {
+  return isBuiltIn(info) ? null : new ModuleKeeper(read, info)
+}
+
+/** Runs a function of the module of `q`. Not for the data path. */
+export function asModule<Result>(q: AnyQueue, hook: string, work: () => Result): Result {
+  return q.keeper === null ? work() : q.keeper.run(hook, work, undefined, undefined)
+}
