@@ -32,16 +32,24 @@ async function run<Result>(line: string, output: OutputOptions = {}): Promise<Re
 }
 
 describe('heap', () => {
-  it.each(['modules', 'fragments', 'ether', 'udp', 'udp watched', 'echo', 'filter', 'tcp', 'tcp bbr'])(
-    '10^6 packets (%s) allocate nothing, and no collection runs',
-    async line => {
-      const { bytesPerRun, collections, kept } = await run<Allocation>(line)
-      // The smallest object for each packet would be 16 bytes; what is left is compiled code.
-      expect(bytesPerRun).toBeLessThan(2)
-      expect(collections).toBe(0)
-      expect(kept).toBeLessThan(512 * 1024)
-    },
-  )
+  it.each([
+    'modules',
+    'modules checked',
+    'fragments',
+    'ether',
+    'udp',
+    'udp watched',
+    'echo',
+    'filter',
+    'tcp',
+    'tcp bbr',
+  ])('10^6 packets (%s) allocate nothing, and no collection runs', async line => {
+    const { bytesPerRun, collections, kept } = await run<Allocation>(line)
+    // The smallest object for each packet would be 16 bytes; what is left is compiled code.
+    expect(bytesPerRun).toBeLessThan(2)
+    expect(collections).toBe(0)
+    expect(kept).toBeLessThan(512 * 1024)
+  })
 
   it('the example NAT allocates nothing, whatever the form of its packets', () => {
     const output = execFileSync(process.execPath, ['scripts/measure/time-nat.mjs', '--heap'], { cwd: ROOT })

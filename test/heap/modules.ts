@@ -1,6 +1,9 @@
-// Packets there and back over a wire, through eight modules that do nothing. Prints what that allocated, as JSON.
+// Packets there and back over a wire, through eight modules. Prints what that allocated, as JSON. The modules are
+// built in and do nothing. With the argument "checked" they are a user's, and add and remove a header.
 
 import { makeWire } from '../../src/stack/driver/wire.ts'
+import { builtIn } from '../../src/stack/streams/built-in.ts'
+import * as checked from '../../src/stack/streams/index.ts'
 import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import type { ModuleInfo } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
@@ -11,7 +14,7 @@ import { measureAllocation } from './allocation.ts'
 const PACKETS = 1_000_000
 const BATCH = 32
 
-const nullModule: ModuleInfo<null> = {
+const nullModule: ModuleInfo<null> = builtIn({
   name: 'null',
   hiwat: 65_536,
   lowat: 16_384,
@@ -19,13 +22,28 @@ const nullModule: ModuleInfo<null> = {
   close: () => {},
   read: { put: putnext },
   write: { put: putnext },
+})
+
+const userModule: ModuleInfo<null> = {
+  ...nullModule,
+  read: { put: (q, mp) => checked.putnext(q, mp.type === checked.M_DATA ? checked.unprepend(mp, 4) : mp) },
+  write: {
+    put: checked.putq,
+    service(q) {
+      for (let mp = checked.getq(q); mp !== null; mp = checked.getq(q)) {
+        checked.putnext(q, checked.prepend(checked.dupmsg(mp)!, 4)!)
+        checked.freemsg(mp)
+      }
+    },
+  },
 }
 
 const { runtime, arena, settle, finish } = makeTestRuntime({ arenaOptions: { poison: false } })
 const [a, b] = makeWire()
 const near = Stream.open(runtime, a, { name: 'near' })
 const far = Stream.open(runtime, b, { name: 'far' })
-for (const stream of [near, far]) for (let i = 0; i < 4; i++) stream.push(nullModule)
+for (const stream of [near, far])
+  for (let i = 0; i < 4; i++) stream.push(process.argv[2] === 'checked' ? userModule : nullModule)
 let back = 0
 
 far.onReadable = () => {

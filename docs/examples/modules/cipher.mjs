@@ -1,13 +1,13 @@
 // @ts-check
 /**
- * cipher: a module with a peer. Put on both ends of a link, it encrypts what passes between them, and drops what nobody with the same key has sent.
+ * Encrypts a link. Push it on both ends, with the same `secret`. It drops packets that were not encrypted with that key.
  *
- * Where more than two nodes share a link, as at a switch, `peers` names the addresses of those that have the key. All that passes between one of
- * them and this node is encrypted; what others send and get stays as it is.
+ * If more than two nodes share the link, list the addresses of the other nodes with the key under `peers`. The packets
+ * of all other nodes then pass unchanged.
  *
- * It is an example: it has one key for ever, and takes a packet again that somebody repeats. For real secrets there are WireGuard and IPsec.
+ * This is only an example: it never changes its key, and accepts replayed packets. For real secrets, use WireGuard.
  *
- * A packet travels inside another one, with a copy of its header: so everything on the way can still pass it on.
+ * Each packet is wrapped in a copy of its IP header, so that routers can still forward it:
  *
  *   | header, with protocol 253 | nonce, 12 bytes | the whole packet, AES-128-GCM | tag, 16 bytes |
  */
@@ -40,7 +40,7 @@ const TAG_BYTES = 16
 /** The longest header that is copied: IPv6, or IPv4 with all its options. */
 const HEADER_BYTES_MAX = 60
 const PACKET_BYTES_MAX = 65_535
-/** The sums of all packets have to be done before, and large ones cut. */
+/** A device can neither checksum nor split an encrypted packet. */
 const UNWANTED = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO
 
 const reader = new PacketReader()
@@ -49,15 +49,17 @@ const outer = new Packet()
 /**
  * @typedef {object} State
  * @property {Buffer} key
- * @property {readonly import('putnext/packet').PacketAddress[] | null} peers their addresses; null for everybody on the link
- * @property {Buffer} nonce another one for each packet: its last part counts
- * @property {Buffer} packet where packets are put together
+ * @property {readonly import('putnext/packet').PacketAddress[] | null} peers null for all nodes on the link
+ * @property {Buffer} nonce its last four bytes count the packets
+ * @property {Buffer} packet the bytes of the current packet
  * @property {{ sealed: number, opened: number, refused: number }} counters
  */
 
 /** @type {import('putnext/streams').ModuleInfo<State>} */
 export const cipher = {
   name: 'cipher',
+  // Without this, a bug would remove the module, and the link would carry plain text.
+  onFault: 'stop',
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => ({
@@ -73,7 +75,7 @@ export const cipher = {
 }
 
 /**
- * Down, to the link.
+ * Encrypts an outgoing packet.
  * @param {import('putnext/streams').Queue<State>} q
  * @param {import('putnext/streams').Mblk} mp
  */
@@ -85,7 +87,7 @@ function seal(q, mp) {
   const bytes = msgdsize(mp)
   readMessage(mp, 0, packet, 0, bytes, 'stack')
   const header = headerBytes()
-  // Never the same one twice.
+  // GCM is broken if a nonce is used twice.
   if (q.state.nonce.readUInt32BE(8) === 0xffff_ffff) q.state.nonce = newNonce(q)
   const { nonce } = q.state
   nonce.writeUInt32BE(nonce.readUInt32BE(8) + 1, 8)
@@ -98,7 +100,7 @@ function seal(q, mp) {
 }
 
 /**
- * Up, from the link.
+ * Decrypts an incoming packet.
  * @param {import('putnext/streams').Queue<State>} q
  * @param {import('putnext/streams').Mblk} mp
  */
@@ -128,7 +130,7 @@ function open(q, mp) {
 /**
  * @param {Buffer} whole
  * @param {Buffer} key
- * @returns {Buffer | null} null if nobody with this key has sent it
+ * @returns {Buffer | null} null if the packet was not encrypted with this key
  */
 function opened(whole, key) {
   const header = headerBytes()
@@ -147,7 +149,7 @@ function opened(whole, key) {
 }
 
 /**
- * Its last part counts, from 0. The rest is random, and another one for each start of a node. In virtual time it is the same in each run.
+ * Makes a nonce of eight random bytes and a counter. In virtual time, the bytes are the same in each run.
  * @param {import('putnext/streams').Queue<State>} q
  * @returns {Buffer}
  */
@@ -159,7 +161,7 @@ function newNonce({ stream: { runtime } }) {
 }
 
 /**
- * Sends other bytes in the place of a message.
+ * Frees a message, and sends `bytes` in its place.
  * @param {import('putnext/streams').Queue<State>} q
  * @param {import('putnext/streams').Mblk} mp
  * @param {Buffer} bytes
@@ -169,7 +171,7 @@ function send(q, mp, bytes, isSealed) {
   const { nextHop } = mp
   freemsg(mp)
   const next = messageFrom(q.stream.runtime.arena, bytes, 0, bytes.length, 'stack')
-  // Without memory the packet is lost, as on the way.
+  // Without a free block the packet is lost, as it could be on any link.
   if (next === null) return
   next.nextHop = nextHop
   const ready = isSealed ? wrapHeader(next) : next

@@ -112,8 +112,15 @@ export function compare(work, before, after) {
   return { work, before, after, ratios, isSlower: Object.values(ratios).some(ratio => ratio > RATIO_MAX) }
 }
 
+/**
+ * Up to 0.5.0, the calls of a user's module were not checked. That is other work, so its ratio is only reported.
+ * @param {{ root: string }} putnext
+ */
+const checksModules = ({ root }) =>
+  /\bunprepend\b/.test(readFileSync(join(root, 'dist/streams/index.js'), 'utf8'))
+
 /** @param {readonly string[]} cells */
-const row = ([first = '', ...others]) => first.padEnd(11) + others.map(cell => cell.padStart(13)).join('')
+const row = ([first = '', ...others]) => first.padEnd(12) + others.map(cell => cell.padStart(13)).join('')
 
 /** @param {Comparison} comparison */
 function describe({ work, before, after, ratios, isSlower }) {
@@ -171,6 +178,7 @@ function main() {
     console.log(row(['for each', 'instructions', 'after', 'ratio', 'system calls', 'after', 'ratio']))
   const comparisons = works.map(work => {
     const comparison = compare(work, count(old, work), count(current, work))
+    if (work === 'user-module' && checksModules(current) !== checksModules(old)) comparison.isSlower = false
     if (!json) console.log(describe(comparison))
     return comparison
   })

@@ -107,9 +107,9 @@ async function datagrams(load) {
   return units => run(units / 2)
 }
 
-/** @param {Load} load @returns {Promise<Run>} */
-async function modules(load) {
-  const { allocb, putnext, Stream } = await load('./streams')
+/** @param {Load} load @param {boolean} areUsers false for built-in modules @returns {Promise<Run>} */
+async function modules(load, areUsers = false) {
+  const { putnext, Stream } = await load('./streams')
   const { discardDriver, nullModule } = await load('./driver')
   const { checkNodeConfig, Node } = await load('./node')
   const { runtime } = await Node.start(checkNodeConfig({ version: 1, name: 'n1', control: false }))
@@ -117,14 +117,14 @@ async function modules(load) {
   for (let n = 0; n < MODULES; n++) {
     // Each module has code of its own, as real ones do. V8 would inline a shared procedure.
     const put = new Function('putnext', `return function put${n}(q, mp) { putnext(q, mp) }`)(putnext)
-    stream.push({ ...nullModule, name: `null${n}`, write: { put } })
+    stream.push(areUsers ? { ...nullModule, name: `null${n}`, write: { put } } : nullModule)
   }
   // This work allocates nothing, so the queues might stay young for ever. Each hop would then pay for a write barrier.
   setFlagsFromString('--expose-gc')
   runInNewContext('gc(); gc()')
   return units => {
     for (let sent = 0; sent < units; sent += MODULES) {
-      const mp = allocb(runtime.arena, PAYLOAD.length)
+      const mp = runtime.arena.take(PAYLOAD.length)
       mp.wptr += PAYLOAD.length
       stream.putmsg(mp)
     }
@@ -155,6 +155,7 @@ export const WORK = {
   segment: { prepare: segments, units: 16_000, warmUps: 6 },
   datagram: { prepare: datagrams, units: 16_000, warmUps: 6 },
   module: { prepare: modules, units: 1_600_000, warmUps: 6 },
+  'user-module': { prepare: (/** @type {Load} */ load) => modules(load, true), units: 800_000, warmUps: 6 },
   request: { prepare: requests, units: 4_000, warmUps: 6 },
   // After about 6,500 connections the first ports are used again, which takes new paths through the code.
   connection: { prepare: connections, units: 1_000, warmUps: 11 },

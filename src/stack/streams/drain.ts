@@ -160,7 +160,8 @@ const NO_LOSS = (): boolean => false
  * @returns a function for afterwards, which says whether bytes of a connection were lost
  */
 export function watchLoss(read: AnyQueue, change: 'pop' | 'close' | 'set'): () => boolean {
-  if (!isByteStream(read.stream)) return NO_LOSS
+  // Built-in modules frame their data, so the peer notices if a close cuts it short.
+  if (!isByteStream(read.stream) || (change === 'close' && read.keeper === null)) return NO_LOSS
   const flow = new Flow(read, change === 'close')
   const owed = flow.owedBytes
   const held = flow.queuedBytes + flow.keptBytes

@@ -58,21 +58,25 @@ export function noteFallen(
   stopper: AnyQueue | null,
   cause: Pick<ModuleFailure, 'reason' | 'place'>,
 ): void {
-  const { stream, info } = read
-  const { isNamed } = stream
+  const { stream } = read
   if (stopper !== null) standIns.set(read, stopper)
   const all = [...fallenOn(stream), read]
   fallen.set(
     stream,
     all.filter((one, at) => at >= all.length - FALLEN_MAX || stopperOf(one) !== null),
   )
+  noteFailure(read, cause, stopper !== null)
+}
+
+/** Adds the failure of a module or a driver to those that status reports show. */
+export function noteFailure(
+  { stream, info }: AnyQueue,
+  cause: Pick<ModuleFailure, 'reason' | 'place'>,
+  isStopped: boolean,
+): void {
+  const { isNamed } = stream
   const name = isNamed ? stream.name : stream.driver.name
-  stream.runtime.failures.note({
-    module: info.name,
-    stream: name,
-    ...cause,
-    isStopped: stopper !== null && isNamed,
-  })
+  stream.runtime.failures.note({ module: info.name, stream: name, ...cause, isStopped: isStopped && isNamed })
 }
 
 /** Forgets failed modules that were replaced or dismissed. Data passes their positions again. */

@@ -62,7 +62,8 @@ export function closeModule(read: AnyQueue): void {
   } catch (error) {
     // The message that a module failed on is already free, which its `close` cannot know.
     if (read.keeper?.hasFailed && (error as StackError | null)?.code === 'ERR_MODULE_FAULT') return
-    read.stream.runtime.event('error', 'stream.close-fault', `${read.holderName}: ${String(error)}`)
+    const text = (error instanceof Error && error.stack) || String(error)
+    read.stream.runtime.event('error', 'stream.close-fault', `${read.holderName}: ${text}`)
   }
 }
 

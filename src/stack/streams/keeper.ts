@@ -3,7 +3,7 @@
  * `checked/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
 import { warnOfPromise } from './async-hook.ts'
-import { isBuiltIn, moduleFiles } from './built-in.ts'
+import { moduleFiles } from './built-in.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
 import { M_PROTO } from './mblk/types.ts'
@@ -21,11 +21,6 @@ export class ModuleKeeper implements BlockKeeper {
   /** Bytes of data that the instance has received, less those that it has passed on, for each direction. */
   owedUp = 0
   owedDown = 0
-  /** Number of messages that the instance had held for long, at the last check for leaks. */
-  staleMessages = 0
-  /** Number of checks at which they had become more, since it last gave one up. */
-  leakGrowths = 0
-  hasLeakWarning = false
   private readonly name: string
   private readonly arena: Arena
 
@@ -72,7 +67,7 @@ export class ModuleKeeper implements BlockKeeper {
     } finally {
       arena.running = outer
     }
-    if (mp.keeper === this && mp.live) q.stream.runtime.mayLeak = true
+    if (mp.keeper === this && mp.live) q.stream.runtime.leaks.isNeeded = true
     if (result !== undefined || this.violation !== null) this.review('put', result)
   }
 
@@ -108,11 +103,6 @@ export class ModuleKeeper implements BlockKeeper {
     if (this.violation !== null) throw this.takeViolation()
     warnOfPromise(this.queue.stream.runtime, this.name, hook, result, ADVICE)
   }
-}
-
-/** @param read - the read queue of a new instance. @returns null for a built-in module */
-export function keeperFor(read: AnyQueue, info: AnyModule): ModuleKeeper | null {
-  return isBuiltIn(info) ? null : new ModuleKeeper(read, info)
 }
 
 /** Runs a function of the module of `q`. Not for the data path. */

@@ -64,8 +64,7 @@ export function deliver(q: AnyQueue, mp: Mblk): void {
   const { depth } = nesting
   nesting.depth = depth + 1
   try {
-    if (q.keeper === null) q.put(q, mp)
-    else q.keeper.runPut(q, mp)
+    q.entry(q, mp)
   } catch (error) {
     nesting.depth = depth
     fault(q, mp, error)

@@ -4,7 +4,8 @@
  * highest down, then band 0; each band has its own count and water marks.
  */
 import { assert } from '../base/assert.ts'
-import { keeperFor, type ModuleKeeper } from './keeper.ts'
+import { isBuiltIn } from './built-in.ts'
+import { ModuleKeeper } from './keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Holder, Mblk } from './mblk/mblk.ts'
 import { messageBytes } from './mblk/message.ts'
@@ -40,7 +41,9 @@ export class Queue<S = unknown> implements Holder, Band {
   readonly scheduler: Scheduler
   readonly isRead: boolean
   info: AnyModule
-  put: PutProcedure<S>
+  private putProcedure: PutProcedure<S>
+  /** The function that `deliver` calls: the put procedure, or for a user's module one that runs it under its keeper. */
+  entry: PutProcedure<S>
   service: ServiceProcedure<S> | null
   /** The module instance's state, shared by both queues of the pair. */
   state: S
@@ -92,13 +95,22 @@ export class Queue<S = unknown> implements Holder, Band {
     this.info = info
     this.isRead = isRead
     const side = isRead ? info.read : info.write
-    this.put = side.put
+    this.putProcedure = this.entry = side.put
     this.service = side.service ?? null
     this.state = state
     this.hiwat = info.hiwat
     this.lowat = info.lowat
     this.other = this
     this.forward = this
+  }
+
+  get put(): PutProcedure<S> {
+    return this.putProcedure
+  }
+
+  set put(procedure: PutProcedure<S>) {
+    this.putProcedure = procedure
+    this.entry = this.keeper === null ? procedure : putUnderKeeper
   }
 
   get holderName(): string {
@@ -133,8 +145,20 @@ export function makePair<S>(stream: Stream, info: AnyModule, state: S): Queue<S>
   const write = new Queue<S>(stream, info, false, state)
   read.other = write
   write.other = read
-  read.keeper = write.keeper = keeperFor(read, info)
+  if (!isBuiltIn(info)) setKeeper(read, new ModuleKeeper(read, info))
   return read
+}
+
+/** @param read - the read queue of a pair */
+export function setKeeper(read: AnyQueue, keeper: ModuleKeeper | null): void {
+  for (const q of [read, read.other]) {
+    q.keeper = keeper
+    q.entry = keeper === null ? q.put : putUnderKeeper
+  }
+}
+
+function putUnderKeeper(q: AnyQueue, mp: Mblk): void {
+  q.keeper!.runPut(q, mp)
 }
 
 /** The write queue of a pair, from either. @see WR(9F) */

@@ -11,7 +11,7 @@ import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
 import { ModuleFailures } from './failures.ts'
-import { findLeaks, LEAK_CHECK_EVERY_US } from './leak-watch.ts'
+import { LeakWatch } from './leak-watch.ts'
 import { LinkedSet } from './linked-set.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { Holder, Mblk } from './mblk/mblk.ts'
@@ -150,9 +150,7 @@ export class Runtime {
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
   /** The modules that have failed, and were neither replaced nor dismissed. */
   readonly failures = new ModuleFailures()
-  /** True if a user's module may hold messages, which the next check for leaks will then look for. */
-  mayLeak = false
-  private leakCheckAt = 0
+  readonly leaks = new LeakWatch()
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
    * timers no longer fire.
@@ -251,9 +249,7 @@ export class Runtime {
   private lookAtMemory(): void {
     const text = this.memory.look(this.recent[0]!)
     if (text !== null) this.event('warn', 'memory.full', text)
-    if (!this.mayLeak || this.recent[0]! < this.leakCheckAt) return
-    this.leakCheckAt = this.recent[0]! + LEAK_CHECK_EVERY_US
-    this.mayLeak = findLeaks(this)
+    this.leaks.check(this, this.recent[0]!)
   }
 
   private reclaim(): void {

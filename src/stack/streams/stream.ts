@@ -7,12 +7,14 @@
  * @see streamio(7I), open(9E), getmsg(2), putmsg(2)
  */
 import { StackError } from '../base/errors.ts'
+import { isBuiltIn } from './built-in.ts'
 import { makeError } from './condition.ts'
 import { drain, moveQueued, resetConnection, watchLoss } from './drain.ts'
 import {
   fallenOn,
   forgetFallen,
   makeStopper,
+  noteFailure,
   noteFallen,
   replaceFallen,
   reportFault,
@@ -31,7 +33,7 @@ import {
   retire,
 } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
-import { asModule, keeperFor } from './keeper.ts'
+import { asModule, ModuleKeeper } from './keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
 import { type Mblk, toProgram } from './mblk/mblk.ts'
 import { INSPECT } from './mblk/print.ts'
@@ -48,7 +50,7 @@ import {
 } from './module.ts'
 import { locateOpenError } from './open-error.ts'
 import { put, putnext } from './putnext.ts'
-import { bcanputnext, canputnext, getq, makePair, putbq, type Queue, qenable } from './queue.ts'
+import { bcanputnext, canputnext, getq, makePair, putbq, type Queue, qenable, setKeeper } from './queue.ts'
 import type { Runtime } from './runtime.ts'
 import { Callbacks, failIoctls, Head, headInfo, IOCTLS_MAX, NOBODY, type Program } from './stream-head.ts'
 
@@ -606,7 +608,7 @@ export class Stream {
     if (isModule) {
       this.runtime.siblings?.onFault(read, reason, place)
       this.takeOff(read, reason, place)
-    }
+    } else if (read.keeper !== null) noteFailure(read, { reason, place }, false)
     const mp = makeError(this.runtime.arena, 'ERR_MODULE_FAULT', `module ${q.info.name} failed: ${reason}`)
     if (mp !== null) put(above, mp)
     // A module above may have swallowed the error, and a connection that is not accepted yet has no program.
@@ -658,7 +660,7 @@ export class Stream {
       throw new StackError('ERR_BUSY', `stream ${lower.name} is linked below a multiplexor already`)
     const q = lower.top as AnyQueue
     lower.become(info)
-    q.keeper = q.other.keeper = keeperFor(q, this.driver)
+    if (!isBuiltIn(this.driver)) setKeeper(q, new ModuleKeeper(q, this.driver))
     try {
       setState(
         q,
@@ -707,7 +709,7 @@ export class Stream {
     if (info === null) {
       dropQueued(q)
       dropQueued(q.other)
-      q.keeper = q.other.keeper = null
+      setKeeper(q, null)
     }
     this.lowerInfo = info
     const side = info ?? headInfo

@@ -36,7 +36,7 @@ describe.skipIf(noDevices !== '')(titled('scripts/count: the work', noDevices), 
   it.each(Object.keys(WORK))('%s comes to its end', name => {
     const program = `
       import { WORK } from './scripts/project/count/work.mjs'
-      const run = await WORK.${name}.prepare(entry => import('putnext' + entry.slice(1)))
+      const run = await WORK['${name}'].prepare(entry => import('putnext' + entry.slice(1)))
       await run(64)
       console.log('done')
       process.exit()`

@@ -52,6 +52,14 @@ describe('a wrong argument is refused, and changes nothing', () => {
       () => s.readMessage(mp, 0, TEN, 8, 3, 'stack'),
       'readMessage: 3 bytes at offset 8 do not fit in the array',
     ],
+    [
+      () => s.copyBytes(arena, 'stack', s.bytes(mp), mp.wptr, Buffer.alloc(300), 0, 300),
+      'copyBytes: 300 bytes at offset 4 do not fit in the block, which has 256',
+    ],
+    [
+      () => s.readMessage(mp, 0, s.bytes(mp), mp.rptr + 250, 10, 'stack'),
+      'readMessage: 10 bytes at offset 250 do not fit in the block',
+    ],
     [() => s.sumMessage(mp, -1, 2), 'sumMessage: the offset in the message must be a whole number'],
     [
       () => s.copyBytes(arena, 'stack', TEN, 0, TEN, 5, 6),

@@ -16,6 +16,7 @@ import {
   mustBePlace,
   mustBeWhole,
   mustFit,
+  mustStayInBlock,
   shown,
 } from './misuse.ts'
 import { acquired, checkBlock, checkBorrowed, checkHeld, release } from './ownership.ts'
@@ -171,6 +172,7 @@ export function readMessage(
   mustFit(readMessage, 'the message', offset, length, checkNotPassed(readMessage, mp))
   mustBeBytes(readMessage, 'the third argument', to)
   mustFit(readMessage, 'the array', toOffset, length, to.length)
+  mustStayInBlock(readMessage, mp.dblk.arena, to, toOffset, length)
   mustBePlace(readMessage, mp.dblk.arena, place)
   pullup.readMessage(mp, offset, to, toOffset, length, place)
 }
@@ -191,6 +193,7 @@ export function copyBytes(
   mustBeBytes(copyBytes, 'the source', from)
   mustFit(copyBytes, 'the destination', toOffset, length, to.length)
   mustFit(copyBytes, 'the source', fromOffset, length, from.length)
+  mustStayInBlock(copyBytes, context, to, toOffset, length)
   copy.copyBytes(context, place, to, toOffset, from, fromOffset, length)
 }
 

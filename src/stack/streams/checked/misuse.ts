@@ -50,6 +50,21 @@ export function mustFit(call: Call, what: string, offset: number, length: number
   throw misuse(call, null, text)
 }
 
+/** Checks a destination that may be `bytes(mp)`. That is the whole arena, so its length alone protects no other block. */
+export function mustStayInBlock(
+  call: Call,
+  arena: Partial<Arena>,
+  to: Uint8Array,
+  at: number,
+  length: number,
+): void {
+  // An arena over given blocks has no such order.
+  if (to !== arena.bytes || arena.classes![1]!.base === 0) return
+  const { base, blockBytes } =
+    arena.classes![at < arena.classes![1]!.base ? 0 : at < arena.classes![2]!.base ? 1 : 2]!
+  mustFit(call, 'the block', (at - base) % blockBytes, length, blockBytes)
+}
+
 export function mustBeQueue(call: Call, q: AnyQueue): void {
   if (typeof q?.isRead !== 'boolean')
     throw misuse(call, null, `the first argument must be a queue, such as the "q" of put, not ${shown(q)}`)

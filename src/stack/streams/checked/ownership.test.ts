@@ -360,6 +360,21 @@ describe('a module that forgets its messages', () => {
     test.settle()
   })
 
+  it('when it is closed gets one warning for all its instances', () => {
+    const info = module('mine', { put: () => {} })
+    for (let i = 0; i < 20; i++) {
+      const q = insertBetween(rig, info, undefined)
+      sendFor(1, 1)
+      rig.stream.remove(q)
+    }
+    expect(warnings()).toEqual([expect.stringMatching(/^mine holds \d+ messages.*free in "close"/)])
+    const q = insertBetween(rig, info, undefined)
+    sendFor(1, 10_000)
+    rig.stream.remove(q)
+    sendFor(10, 0)
+    expect(test.events.at(-1)!.text).toMatch(/^memory is full, so Putnext frees them: mine holds/)
+  })
+
   it('fails when the memory is full, which frees them', () => {
     rig.bottom.answer = s.freemsg
     insert(() => {})

@@ -116,7 +116,7 @@ export function acquired<Message extends Mblk | null>(mp: Message): Message {
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = caller
   if (mp.at === null || mp.at.isProgram) mp.at = caller
   mp.heldChecks = 0
-  caller.queue.stream.runtime.mayLeak = true
+  caller.queue.stream.runtime.leaks.isNeeded = true
   return mp
 }
 

@@ -97,7 +97,7 @@ function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueu
     handOn(mp, giver === q.keeper ? null : giver)
     q.keeper?.receive(q, mp)
   }
-  if (q.service === null) q.stream.runtime.mayLeak = true
+  if (q.service === null) q.stream.runtime.leaks.isNeeded = true
   insert(q, mp)
 }
 

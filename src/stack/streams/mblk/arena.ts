@@ -369,8 +369,9 @@ export class Arena {
   private holderOf(dblk: Dblk): string {
     const { own } = dblk
     if (own.live && own.at !== null) return own.at.holderName
-    const view = this.views.find(mp => mp.live && mp.dblk === dblk && mp.at !== null)
-    return view?.at?.holderName ?? 'an unknown holder'
+    const views = this.views.filter(mp => mp.live && mp.dblk === dblk)
+    const holder = views.find(({ at }) => at !== null)?.at ?? views.map(({ keeper }) => keeper).find(isKeeper)
+    return holder?.holderName ?? 'an unknown holder'
   }
 
   /**

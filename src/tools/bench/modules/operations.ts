@@ -1,13 +1,15 @@
 /** The message operations that `bench modules` times, each as a loop over preallocated messages. */
 import { assert } from '../../../stack/base/assert.ts'
 import { IPV4_HEADER_SIZE } from '../../../stack/base/wire.ts'
-import { discardDriver } from '../../../stack/driver/null.ts'
+import { discardDriver, nullModule } from '../../../stack/driver/null.ts'
+import { putnext } from '../../../stack/streams/checked/queues.ts'
 import { allocb, dupb, dupmsg, freeb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, linkb, prepend } from '../../../stack/streams/mblk/message.ts'
 import { pullupmsg } from '../../../stack/streams/mblk/pullup.ts'
+import type { AnyModule } from '../../../stack/streams/module.ts'
 import { getq, putq } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
@@ -28,12 +30,15 @@ interface Operations {
 
 const PAYLOAD_BYTES = 64
 const COPY_BYTES = [64, 1_500, 65_536] as const
+/** A copy of a built-in module counts as a user's. */
+const USER_MODULE: AnyModule = { ...nullModule, write: { put: (q, mp) => putnext(q, mp) } }
 
 export function makeOperations(runtime: Runtime): Operations {
   const { arena } = runtime
   const mp = filled(arena, PAYLOAD_BYTES)
   const two = makeChain(arena)
   const stream = Stream.open(runtime, discardDriver, { name: 'queue' })
+  const [builtIns, users] = [nullModule, USER_MODULE].map(info => withOneModule(runtime, info))
   const all: PricedOperation[] = [
     { name: 'allocb + freeb', run: count => allocAndFree(arena, count) },
     { name: 'dupb + freeb', run: count => dupAndFree(mp, count) },
@@ -48,14 +53,30 @@ export function makeOperations(runtime: Runtime): Operations {
       run: count => pullUp(arena, count),
     },
     { name: 'putq + getq', run: count => queueAndTake(stream, mp, count) },
+    { name: 'a message through a built-in module', run: count => send(builtIns!, count) },
+    {
+      name: "the checks of a user's module",
+      less: 'a message through a built-in module',
+      run: count => send(users!, count),
+    },
     ...COPY_BYTES.map(bytes => copyOperation(arena, bytes)),
   ]
   const close = (): void => {
     freemsg(mp)
     freemsg(two)
-    stream.close()
+    for (const each of [stream, builtIns!, users!]) each.close()
   }
   return { all, close }
+}
+
+function withOneModule(runtime: Runtime, info: AnyModule): Stream {
+  const stream = Stream.open(runtime, discardDriver)
+  stream.push(info)
+  return stream
+}
+
+function send(stream: Stream, count: number): void {
+  for (let i = 0; i < count; i++) stream.putmsg(filled(stream.runtime.arena, PAYLOAD_BYTES))
 }
 
 function filled(arena: Arena, bytes: number): Mblk {
