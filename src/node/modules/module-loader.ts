@@ -18,9 +18,6 @@ import type { ImportedFile } from '../services/declaration.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
 
-/** Timeout for Node to check one file, in ms. */
-const CHECK_TIMEOUT_MS = 10_000
-
 let hasImported = false
 /** True once this thread has run a user's file, whose variables then last as long as the thread. */
 export const hasImportedFiles = (): boolean => hasImported
@@ -90,9 +87,13 @@ export async function importFile(
     }
   } catch (cause) {
     const text = cause instanceof Error ? cause.message : String(cause)
-    const line = cause instanceof Error ? lineOf(cause, path) : null
+    const line = cause instanceof Error ? await lineOf(cause, path) : null
     const where = line === null ? path : `${path}:${line}`
-    throw new StackError('ERR_BAD_CONFIG', `the module file ${where} does not load: ${text}`, { cause })
+    const hint = (await import('./load-errors.ts')).loadHint(text)
+    throw new StackError('ERR_BAD_CONFIG', `the module file ${where} does not load: ${text}`, {
+      cause,
+      ...hint,
+    })
   }
 }
 
@@ -113,6 +114,7 @@ async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSo
   const typescript = isTypeScript(path) || code !== null ? await import('./typescript.ts') : null
   if (code !== null) return code.prepare(path, await typescript!.ownTranspiler(real))
   typescript?.teachTypeScript(real)
+  if (/\.[jt]s$/.test(real)) (await import('./module-syntax.ts')).allowModuleSyntax(real)
   providePutnext(path)
   // Put the modification time in the URL, so that an edited file is loaded again.
   const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
@@ -160,9 +162,7 @@ export async function loadModuleFile(
     if (congestionNamed(name) !== undefined)
       throw new StackError('ERR_BAD_CONFIG', `${path}: ${name} is built in; give your control another name`)
   if (modules.length + controls.length + queues.length === 0)
-    throw new StackError('ERR_BAD_CONFIG', `the module file ${path} exports no ModuleInfo`, {
-      hint: 'export an object with name, hiwat, lowat, open, close, read and write, or the result of defineCongestionControl or defineQueue; "putnext module new" writes one',
-    })
+    throw (await import('./load-errors.ts')).noModuleExported(path, exported)
   return { modules, controls, queues, names, exported }
 }
 
@@ -180,18 +180,11 @@ export function noModuleFile(name: string, directory: string): StackError {
 }
 
 /** The line of a file that an error refers to; null if it refers to another file, or the line is unknown. */
-function lineOf(error: Error, path: string): string | null {
+async function lineOf(error: Error, path: string): Promise<string | null> {
   const named = lineIn(error.stack ?? '', path)
   if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path) || mounted.has(path))
     return named
-  // Node prints the location of a syntax error only to the terminal. `--check` does not run the file.
-  const { stderr } = process
-    .getBuiltinModule('node:child_process')
-    .spawnSync(process.execPath, ['--check', path], {
-      encoding: 'utf8',
-      timeout: CHECK_TIMEOUT_MS,
-    })
-  return lineIn(stderr ?? '', path)
+  return lineIn((await import('./load-errors.ts')).syntaxReport(path), path)
 }
 
 /** Returns the position in a module's file at which `error` was thrown, as precisely as it is known. */

@@ -1,0 +1,40 @@
+/** Checks the shape of a value that is meant to be a `ModuleInfo`. */
+
+/** Each required member with its type, and an example for the error message. */
+const MEMBERS = [
+  ['name', 'string', "name: 'mine'"],
+  ['hiwat', 'number', 'hiwat: 65_536'],
+  ['lowat', 'number', 'lowat: 16_384'],
+  ['open', 'function', 'open: () => null'],
+  ['close', 'function', 'close() {}'],
+  ['read.put', 'function', 'read: { put: putnext }'],
+  ['write.put', 'function', 'write: { put: putnext }'],
+] as const
+
+type Members = Partial<Record<string, Partial<Record<string, unknown>>>>
+
+function wrongMembers(value: object): (typeof MEMBERS)[number][] {
+  return MEMBERS.filter(([path, type]) => {
+    const [key, inner] = path.split('.')
+    const member = (value as Members)[key!]
+    return typeof (inner === undefined ? member : member?.[inner]) !== type
+  })
+}
+
+/** Whether a value has most members of a module, but not all. */
+export function isIncompleteModule(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false
+  const { length } = wrongMembers(value)
+  const hasSide = [(value as Members)['read'], (value as Members)['write']].some(
+    side => side instanceof Object,
+  )
+  return hasSide && length > 0 && length <= 4
+}
+
+/** @returns the end of a sentence that names the missing members and the remedy; null if none is missing */
+export function missingMembers(value: object): string | null {
+  const wrong = wrongMembers(value)
+  if (wrong.length === 0) return null
+  const names = wrong.map(([path, type]) => `the ${type} "${path}"`).join(' and ')
+  return `lacks ${names}; add, for example: ${wrong.map(([, , example]) => example).join(', ')}`
+}
