@@ -80,7 +80,7 @@ describe('packet rules', () => {
     ['unfinished as finished', 'unfinished', /the unfinished TCP checksum/],
     ['loses CSUM_NEEDED', 'unfinished', /the TCP checksum/],
     ['moves csumStart', 'unfinished', /csumStart 24 and csumOffset 16 point to no checksum/],
-    ['loses gsoSize', 'super', /must be set together/],
+    ['loses gsoSize', 'super', /planted-nat.ts:\d+: putnext: mp.gsoSize cannot be 0.*\n.*\nbefore: TCP/],
     ['loses GSO', 'super', /exceeds the MTU/],
     ['only first fragments', 'fragments', /after reassembly, the UDP checksum/],
     ['mends later fragments', 'fragments', /after reassembly, the UDP checksum/],

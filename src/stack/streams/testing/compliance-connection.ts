@@ -5,6 +5,7 @@ import { readError } from '../condition.ts'
 import { messageFrom } from '../mblk/pullup.ts'
 import { M_DATA, M_ERROR } from '../mblk/types.ts'
 import type { Bench, Check } from './compliance-bench.ts'
+import { expectNoFault } from './compliance-cause.ts'
 import { connectionDefinition, SHORT_BYTES, sample } from './compliance-peer.ts'
 import { flat } from './messages.ts'
 import { insertBetween, makeRig, type Probe, type Rig } from './probe.ts'
@@ -110,6 +111,7 @@ function converse(bench: Bench, data: Buffer, cuts: Cuts): number {
     const pieces = (size: number): string => (size === WHOLE ? 'whole' : `in pieces of ${size}`)
     const end = cuts.endsLater ? 'a later end (downEnd, upEnd)' : 'the end right behind them (isLast)'
     const how = `${data.length} bytes, written ${pieces(cuts.write)} and received ${pieces(cuts.wire)}, with ${end}`
+    expectNoFault(bench.test, () => how)
     throw new Error(`${how}: ${(cause as Error).message}\n${ADVICE}`, { cause })
   }
 }

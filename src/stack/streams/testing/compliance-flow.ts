@@ -7,7 +7,9 @@ import type { Mblk } from '../mblk/mblk.ts'
 import { messageBytes } from '../mblk/message.ts'
 import { M_ERROR, M_PCPROTO } from '../mblk/types.ts'
 import type { Bench, Check, Direction } from './compliance-bench.ts'
+import { expectNoFault } from './compliance-cause.ts'
 import { flat } from './messages.ts'
+import { sharedWrite } from './mistake.ts'
 import type { Probe } from './probe.ts'
 
 /** Enough to fill a queue of a few hundred KiB with small packets. */
@@ -179,13 +181,14 @@ export const flowCases: Readonly<Record<string, Check>> = {
     },
   ),
 
-  'a message whose bytes are shared is not written to': bothWays((bench, { from, to }, direction) => {
+  'a message whose bytes are shared is not written to': bothWays((bench, { from, to }) => {
     const mp = bench.message(1)
     const kept = dupmsg(mp)!
     const before = text(kept)
     from.send(mp)
     bench.settle()
-    assert(text(kept) === before, `${direction}: the bytes of another reference changed`)
+    expectNoFault(bench.test)
+    if (text(kept) !== before) throw sharedWrite(kept.dblk)
     freemsg(kept)
     to.discard()
   }),

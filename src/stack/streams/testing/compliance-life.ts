@@ -70,6 +70,8 @@ export const lifeCases: Readonly<Record<string, Check>> = {
     for (let i = 0; i < 100; i++) {
       top.send(bench.message(i))
       bottom.send(bench.message(i))
+      // A module may arm its timer only in its service procedure.
+      if (i === 50) bench.test.settle()
     }
     stream.close()
   },

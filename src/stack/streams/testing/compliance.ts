@@ -6,27 +6,26 @@
 import { parseAddress } from '../../base/address/address.ts'
 import { assert } from '../../base/assert.ts'
 import { StackError } from '../../base/errors.ts'
-import { type Duration, seconds } from '../../base/time.ts'
 import type { AnyModule, ModuleInfo } from '../module.ts'
+import { canChangePackets } from './can-change.ts'
 import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
 import { connectionRules } from './compliance-connection.ts'
 import { controlCases } from './compliance-control.ts'
 import { flowCases } from './compliance-flow.ts'
 import { counterCases, lifeCases } from './compliance-life.ts'
+import { memoryCases } from './compliance-memory.ts'
 import { distinctFlows, packetRules, treatsBytesAlike } from './compliance-packets.ts'
 import { connectionDefinition, shakesHands, whyNoPeer } from './compliance-peer.ts'
+import { runCheck } from './compliance-run.ts'
 import type { TrialFlow } from './packet-flows.ts'
 import { PacketTrial } from './packet-trial.ts'
-import { numberedPacket } from './packets.ts'
-import { insertBetween, makeRig } from './probe.ts'
-import { makeTestRuntime } from './runtime.ts'
 
 /** One rule and its check. */
 export interface ComplianceCase {
   readonly name: string
-  /** Runs the check, and throws on a violation. */
+  /** Runs the check, and throws on a violation. The error names the mistake and its line, if they can be found. */
   run(): void
-  /** Set by `run` if the rule holds but has proved little. */
+  /** Set by `run` if the rule holds but has proved little, or if the module has a flaw that breaks no rule. */
   note?: string
 }
 
@@ -42,15 +41,21 @@ export function moduleCompliance(
   const make = makeInfo as () => AnyModule
   const definition = connectionDefinition(make())
   // The general rules have no peer to complete a handshake, and would count a greeting as data.
-  const checks = shakesHands(definition) ? counterCases : { ...flowCases, ...controlCases, ...lifeCases }
-  const cases = Object.entries(checks).map(([name, check]) => ({
-    name,
-    run: () => runCheck(make(), options, check),
-  }))
+  const checks = shakesHands(definition)
+    ? counterCases
+    : { ...flowCases, ...memoryCases, ...controlCases, ...lifeCases }
+  const cases = Object.entries(checks).map(([name, check]) => {
+    const run = (): void => {
+      const note = runCheck(make(), options, check)
+      if (note !== null) one.note = note
+    }
+    const one: ComplianceCase = { name, run }
+    return one
+  })
   for (const bad of options.bad ?? [])
     cases.push({
       name: `options ${JSON.stringify(bad)} are refused with ERR_BAD_CONFIG, and nothing changes`,
-      run: () => runCheck(make(), options, bench => refuses(bench, bad)),
+      run: () => void runCheck(make(), options, bench => refuses(bench, bad)),
     })
   return [...cases, ...(definition === null ? packetCases : connectionCases)(make, options)]
 }
@@ -62,7 +67,7 @@ function connectionCases(makeInfo: () => AnyModule, options: ComplianceOptions):
       if (reason === null) rule(bench)
       else if (index === 0) one.note = `its output was not fed into its input: ${reason}`
     }
-    const one: ComplianceCase = { name, run: () => runCheck(makeInfo(), options, check) }
+    const one: ComplianceCase = { name, run: () => void runCheck(makeInfo(), options, check) }
     return one
   })
 }
@@ -81,7 +86,7 @@ function packetCases(makeInfo: () => AnyModule, options: ComplianceOptions): Com
     throw new StackError('ERR_BAD_CONFIG', '"ports" must be a list of numbers from 0 to 65535')
   let kind: AnyModule['packets']
   let flows: TrialFlow[] | undefined
-  const withBench = (check: Check): void => runCheck(makeInfo(), options, check)
+  const withBench = (check: Check): void => void runCheck(makeInfo(), options, check)
   return Object.entries(packetRules).map(([name, rule], index) => {
     const run = (): void => {
       kind ??= makeInfo().packets
@@ -91,43 +96,14 @@ function packetCases(makeInfo: () => AnyModule, options: ComplianceOptions): Com
       withBench(bench => {
         const trial = new PacketTrial(bench, kind === 'ip')
         rule(trial, flows!)
-        if (index === 0 && trial.changed === 0) one.note = NOTES[kind!]
+        // A module that only counts or drops has no change that the suite could have missed.
+        const isUnproved = kind !== 'ip' || canChangePackets(options.source)
+        if (index === 0 && trial.changed === 0 && isUnproved) one.note = NOTES[kind!]
       })
     }
     const one: ComplianceCase = { name, run }
     return one
   })
-}
-
-const ARENA_BYTES = 16 * 1024 * 1024
-/** Memory of the last check that passed. Allocating it costs more than most checks, and poison hides its past. */
-let spareMemory: Uint8Array | null = null
-
-function runCheck(info: AnyModule, options: ComplianceOptions, check: Check): void {
-  const memory = spareMemory ?? new Uint8Array(ARENA_BYTES)
-  spareMemory = null
-  const test = makeTestRuntime({ arenaOptions: { memory } })
-  const rig = makeRig(test)
-  const message = options.message ?? numberedPacket
-  const bench: Bench = {
-    ...rig,
-    info,
-    queue: insertBetween(rig, info, options.open),
-    options,
-    transparent: options.transparent ?? true,
-    message: index => message(test.arena, index),
-    settle: () => test.advance(options.patience ?? (0 as Duration)),
-  }
-  check(bench)
-  const faults = test.events.filter(({ level }) => level === 'error').map(({ text }) => text)
-  assert(faults.length === 0, `the module failed: ${faults.join('; ')}`)
-  assert(test.runtime.counters['module-faults'] === 0, 'the module failed')
-  test.advance(options.patience ?? (0 as Duration))
-  test.finish()
-  assert(test.runtime.timers.pollAt() === null, 'a timer is still armed after the stream was closed')
-  test.advance(seconds(60))
-  test.arena.assertWhole()
-  spareMemory = memory
 }
 
 function refuses({ stream, info, queue }: Bench, bad: unknown): void {

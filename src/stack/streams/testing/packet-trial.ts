@@ -3,7 +3,7 @@ import { milliseconds } from '../../base/time.ts'
 import { MTU_DEFAULT } from '../../base/wire.ts'
 import { buildMessage } from '../../packet/build.ts'
 import type { PacketSpec } from '../../packet/build-spec.ts'
-import { adviceFor, PacketJudge, SHARED_BYTES_CHANGED } from '../../packet/verify/judge.ts'
+import { adviceFor, PacketJudge } from '../../packet/verify/judge.ts'
 import {
   blocksOf,
   fieldsOf,
@@ -16,7 +16,9 @@ import { dupmsg, freemsg } from '../mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../mblk/mblk.ts'
 import { M_DATA } from '../mblk/types.ts'
 import { type Bench, DIRECTIONS, type Direction } from './compliance-bench.ts'
+import { expectNoFault } from './compliance-cause.ts'
 import { endsOf } from './compliance-flow.ts'
+import { sharedWrite } from './mistake.ts'
 
 const OFFLOADS = link.LINK_CSUM | link.LINK_TSO4 | link.LINK_TSO6 | link.LINK_USO
 /** Wait for a packet that does not come out at once, unless the module gives its patience. */
@@ -76,7 +78,7 @@ export class PacketTrial {
 
   /** @returns the packets that came out at the far end */
   send(direction: Direction, packet: PacketSnapshot, form: TrialForm = {}): PacketSnapshot[] {
-    const { test, options, queue } = this.bench
+    const { test, options } = this.bench
     const { from, to } = endsOf(this.bench, direction)
     if (!from.canSend()) test.advance(options.patience ?? PATIENCE)
     if (!from.canSend()) return []
@@ -100,9 +102,9 @@ export class PacketTrial {
         packetText('before', before),
         after ? packetText('after', after) : 'after: nothing',
       ].join('\n')
-    const fault = queue.removed && test.events.findLast(({ level }) => level === 'error')
-    if (fault) throw new Error(report(`the module failed: ${fault.text.split('\n', 3).join('\n')}`))
-    if (kept && !memoryOf(kept).equals(memory!)) throw new Error(report(SHARED_BYTES_CHANGED))
+    expectNoFault(test, () => report('the module failed'))
+    if (kept && !memoryOf(kept).equals(memory!))
+      throw sharedWrite(kept.dblk, report('bytes that another holder shares were changed'))
     if (kept) freemsg(kept)
     for (const way of this.isJudging ? DIRECTIONS : [])
       for (const after of out[way]) {
