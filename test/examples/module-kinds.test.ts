@@ -1,4 +1,4 @@
-/** `putnext module new --kind`: each kind in each language passes its own test, `module check` and `tsc`. */
+/** `putnext module new`: each kind in each language passes its own test, `module check` and `tsc`. */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -27,6 +27,9 @@ beforeAll(() => {
   symlinkSync(PACKAGE_ROOT, join(project, 'node_modules/putnext'))
   for (const name of ['vitest', '@types'])
     symlinkSync(`${PACKAGE_ROOT}node_modules/${name}`, join(project, 'node_modules', name))
+  // As `npm init -y` of npm 11 writes it.
+  writeFileSync(join(project, 'package.json'), '{ "type": "commonjs" }')
+  putnext('module new plain --language ts')
   for (const kind of KINDS) {
     putnext(`module new ${kind} --kind ${kind}`)
     putnext(`module new my-${kind} --kind ${kind} --language js`)
@@ -35,12 +38,12 @@ beforeAll(() => {
 
 afterAll(() => rmSync(project, { recursive: true }))
 
-it('all ten pass their tests', () => {
+it('all eleven pass their tests', () => {
   const said = run(
     'node_modules/vitest/vitest.mjs',
     'run --no-isolate --maxWorkers=1 --config packet/vitest.config.mjs',
   )
-  expect(said).toMatch(/Test Files +10 passed \(10\)/)
+  expect(said).toMatch(/Test Files +11 passed \(11\)/)
 })
 
 it('those in TypeScript pass tsc --strict', () => {
@@ -61,7 +64,7 @@ it('module check passes each kind under its name, and reports the rule that a tr
   writeFileSync(join(project, 'all.mjs'), all.join('\n'))
   const said = putnext('module check all.mjs --timeout 200s', 3)
   for (const kind of KINDS) expect(said).toContain(`my-${kind}:\n  ok `)
-  expect(said).toMatch(/^mute:\n( {2}ok .*\n)+ {2}FAIL reset: .*\n {7}waited in vain.*\n {7}the client/m)
+  expect(said).toMatch(/^mute:\n {2}FAIL reset: .*\n {7}waited in vain.*\n {7}the client/m)
   expect(said).toMatch(/^1 of \d+ rules broken/m)
 })
 
@@ -71,6 +74,6 @@ it('JavaScript keeps the comments and the layout', () => {
   )
 })
 
-it('refuses TypeScript without a kind', () => {
-  expect(putnext('module new hop --language ts', 2)).toContain('needs --kind')
+it('TypeScript without a kind is a plain module, which loads and keeps the rules', () => {
+  expect(putnext('module check plain/plain.ts')).toMatch(/^plain:\n( {2}ok .*\n)+all \d+ rules kept\n$/)
 })

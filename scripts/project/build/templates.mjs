@@ -1,4 +1,4 @@
-// Makes the templates of `putnext module new --kind` from the example modules, in TypeScript and JavaScript.
+// Makes the templates of `putnext module new` from the example modules, in TypeScript and JavaScript.
 // %NAME% stands for the new module's name. The module becomes the default export, so that no name collides with a variable.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -9,6 +9,7 @@ const EXAMPLES = 'docs/examples/modules'
 
 /** The source of each kind, its page in docs/reference, and how a node uses it. Its test is templates/KIND.spec.ts. */
 const KINDS = {
+  plain: ['templates/plain.ts', 'modules.md', 'give a node `modules: [%NAME%]`'],
   packet: ['templates/packet.ts', 'packet.md', 'give a node `modules: [%NAME%]`'],
   connection: [
     'templates/connection.ts',
@@ -42,7 +43,7 @@ To use it, put \`modules: [./${file}]\` at the top of a lab file, and ${use}.
 
 /** Renames the first definition of a file, and drops its variants of one line. @param {string} text */
 function asTemplate(text) {
-  const definition = /^export (?:const \w+ =|default) (define\w+(?:<.*>)?\(\{\s+name: )'[\w-]+'/m
+  const definition = /^export (?:const \w+ =|default) ((?:define\w+(?:<.*>)?\()?\{\s+name: )'[\w-]+'/m
   if (!definition.test(text)) throw new Error('a template must export define…({ name: … })')
   return text
     .replace(definition, "export default $1'%NAME%'")
@@ -57,8 +58,9 @@ export function buildTemplates(root) {
   const { typescript, vitest, '@types/node': nodeTypes } = devDependencies
   /** @type {Record<string, object>} */
   const templates = {}
+  // The plain module in JavaScript is another one, which needs no vitest.
   for (const [kind, [source = '', page = '', use = '']] of Object.entries(KINDS))
-    for (const ending of ['ts', 'mjs']) {
+    for (const ending of kind === 'plain' ? ['ts'] : ['ts', 'mjs']) {
       const file = `%NAME%.${ending}`
       const inLanguage = ending === 'ts' ? String : untyped
       const test = readSource(root, `${EXAMPLES}/templates/${kind}.spec.ts`)

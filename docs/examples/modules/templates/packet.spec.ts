@@ -3,11 +3,7 @@ import { flat, insertBetween, makeRig, makeTestRuntime, moduleCompliance } from 
 import { expect, it } from 'vitest'
 import subject, { compliance } from './packet.ts'
 
-for (const rule of moduleCompliance(() => subject, compliance))
-  it(rule.name, () => {
-    rule.run()
-    if (rule.note) console.warn(rule.note)
-  })
+for (const { name, run } of moduleCompliance(() => subject, compliance)) it(name, run)
 
 it('sets the hop limit on the way down, and drops every third packet on the way up', () => {
   const test = makeTestRuntime()

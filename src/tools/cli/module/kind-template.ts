@@ -1,4 +1,4 @@
-/** The files that `putnext module new --kind` writes. The build makes their code from docs/examples/modules. */
+/** The files that `putnext module new` writes with a vitest test. The build makes them from docs/examples/modules. */
 import { readFileSync } from 'node:fs'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import type { Template } from './module-template.ts'

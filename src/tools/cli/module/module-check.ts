@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm'
 import { congestionCompliance } from '../../../lab/sim/share/compliance.ts'
 import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
+import { incompleteModules } from '../../../node/modules/load-errors.ts'
 import { controlsOf, loadModuleFile, modulesOf, queuesOf } from '../../../node/modules/module-loader.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
@@ -17,8 +18,10 @@ import type { ComplianceOptions } from '../../../stack/streams/testing/complianc
 import { connectionRules } from '../../../stack/streams/testing/compliance-connection.ts'
 import { packetRules } from '../../../stack/streams/testing/compliance-packets.ts'
 import { connectionDefinition } from '../../../stack/streams/testing/compliance-peer.ts'
+import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { type CaseResult, printResults } from './check-report.ts'
 import { trialImport } from './trial-import.ts'
 
 /** The keys allowed in "compliance". */
@@ -56,19 +59,6 @@ const TRANSFER_RULE_MS = 60_000
 /** Minimum timeout in ms for importing the file and its dependencies. */
 const IMPORT_MS_MIN = 3_000
 
-/** The result of one rule. */
-interface CaseResult {
-  readonly module: string
-  readonly rule: string
-  readonly ok: boolean
-  /** Description of the failure; '' if there is none. */
-  readonly problem: string
-  /** Advice in case the module's behaviour is intended; '' if the behaviour is always a bug. */
-  readonly hint: string
-  /** Present if the rule holds but has proved little. */
-  readonly note?: string
-}
-
 /** @throws StackError `ERR_BAD_CONFIG` if the import of the file does not end */
 export const tryImport = ({ args, signal }: Invocation, file: string): Promise<void> =>
   trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
@@ -96,6 +86,7 @@ export function checkExports(
     .concat(options.ports ?? [])
   for (const key of Object.keys(options))
     if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
+  for (const text of incompleteModules(exported)) out.warn(`not checked: ${text}`)
   return [
     ...modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options))),
     ...modulesOf(exported)
@@ -126,28 +117,25 @@ export const moduleCheck: CommandRun = async invocation => {
 }
 
 function checkModule(invocation: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
-  const hintFor = (rule: number, timeoutMs: number): string =>
-    ALLOWANCES.find(([allowance]) => {
-      const lenient = moduleCompliance(() => info, { ...options, ...allowance })
-      return problemOf(lenient[rule]!.run, timeoutMs) === ''
-    })?.[1] ?? ''
-  const results = checkRules(
-    invocation,
-    info.name,
-    moduleCompliance(() => info, options),
-    hintFor,
-    connectionDefinition(info) === null ? RULE_MS : TRANSFER_RULE_MS,
-  )
-  if (options.open === undefined && results.length > 1 && results.every(({ ok }) => !ok))
-    invocation.out.line(OPTIONS_HINT)
-  return results
+  const hintFor = (rule: number, error: unknown, timeoutMs: number): string => {
+    if (error instanceof OpenMistake && options.open === undefined) return OPTIONS_HINT
+    if (error instanceof ModuleMistake) return ''
+    const name = rules[rule]!.name
+    if (name in packetRules || name in connectionRules) return ''
+    const isEnough = (allowance: ComplianceOptions): boolean =>
+      outcomeOf(moduleCompliance(() => info, { ...options, ...allowance })[rule]!.run, timeoutMs) === 'kept'
+    return ALLOWANCES.find(([allowance]) => isEnough(allowance))?.[1] ?? ''
+  }
+  const rules = moduleCompliance(() => info, options)
+  const usualMs = connectionDefinition(info) === null ? RULE_MS : TRANSFER_RULE_MS
+  return checkRules(invocation, info.name, rules, hintFor, usualMs)
 }
 
 function checkRules(
   { args, out }: Invocation,
   module: string,
   rules: readonly ComplianceCase[],
-  hintFor: (rule: number, timeoutMs: number) => string = () => '',
+  hintFor: (rule: number, error: unknown, timeoutMs: number) => string = () => '',
   usualMs = TRANSFER_RULE_MS,
 ): CaseResult[] {
   out.line(`${module}:`)
@@ -155,43 +143,52 @@ function checkRules(
   const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
   for (const [i, one] of rules.entries()) {
-    const { name: rule, run } = one
-    const found = problemOf(run, timeoutMs)
-    const problem = found ?? endless
-    const hint =
-      found !== null && found !== '' && !(rule in packetRules || rule in connectionRules)
-        ? hintFor(i, timeoutMs)
-        : ''
-    const mark = problem === '' ? out.style('green', 'ok  ') : out.style('red', 'FAIL')
-    out.line(`  ${mark} ${rule}`)
-    const isRepeated = problem === results.at(-1)?.problem
-    if (problem !== '') out.line((isRepeated ? 'the same' : problem).replace(/^/gm, '       '))
-    if (one.note) out.line(`       note: ${one.note}`)
-    if (hint !== '' && results.every(one => one.hint === '')) out.line(`       ${hint}`)
+    const outcome = outcomeOf(one.run, timeoutMs)
+    const failure =
+      typeof outcome === 'string'
+        ? { problem: outcome === 'kept' ? '' : endless, hint: '' }
+        : { ...problemOf(outcome.error), hint: hintFor(i, outcome.error, timeoutMs) }
     results.push({
       module,
-      rule,
-      ok: problem === '',
-      problem,
-      hint,
+      rule: one.name,
+      ok: outcome === 'kept',
+      ...failure,
       ...(one.note && { note: one.note }),
     })
     // Stop after a timeout: the module was interrupted mid-execution, and would probably loop again.
-    if (found === null) break
+    if (outcome === 'endless') break
   }
+  if (results.some(({ cause }) => cause !== undefined)) ignoreRejections()
+  printResults(out, results)
   return results
 }
 
-/** @returns the problem, '' if the rule holds, or null if the check timed out */
-function problemOf(run: () => void, timeout: number): string | null {
+function outcomeOf(run: () => void, timeout: number): 'kept' | 'endless' | { readonly error: unknown } {
   try {
     // On timeout V8 terminates everything the script called, and no `catch` inside can prevent it.
     runInNewContext('run()', { run }, { timeout })
-    return ''
+    return 'kept'
   } catch (error) {
-    if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return null
-    return error instanceof Error ? error.message : String(error)
+    return (error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
+      ? 'endless'
+      : { error }
   }
+}
+
+function problemOf(error: unknown): Pick<CaseResult, 'problem' | 'cause'> {
+  if (!(error instanceof ModuleMistake))
+    return { problem: error instanceof Error ? error.message : String(error) }
+  return { problem: error.message, cause: { text: error.text, place: error.clue.place ?? null } }
+}
+
+const ignore = (): void => {}
+
+/**
+ * An asynchronous hook resumes after the check, and then fails on its stale message. The check has reported that
+ * mistake, so the rejection must not replace the report and its exit code by a crash.
+ */
+function ignoreRejections(): void {
+  process.off('unhandledRejection', ignore).on('unhandledRejection', ignore)
 }
 
 function complianceOptions(exported: unknown, given: string | undefined): ComplianceOptions {

@@ -178,6 +178,67 @@ export const compliance = { open: { delay: '50ms', limit: 2_000 }, ${compliance}
     expect(result.results.filter(({ ok }) => !ok).every(({ problem }) => problem !== '')).toBe(true)
   })
 
+  it('check: begins with the cause, and only counts the rules that it breaks', () => {
+    writeFileSync(
+      join(directory, 'wrong.mjs'),
+      `import { freemsg, putnext, putq } from 'putnext/streams'
+const make = (name, put) =>
+  ({ name, hiwat: 2, lowat: 1, open: () => ({}), close() {}, read: { put: putnext }, write: { put } })
+export const a = make('twice', (q, mp) => { freemsg(mp); putnext(q, mp) })
+export const b = make('stuck', (q, mp) => putq(q, mp))
+async function writePut(q, mp) { await null; throw new Error('late') }
+export const c = make('late', writePut)
+export const d = { ...a, name: 'shut', open: (q, options) => options.rate }
+export const e = { ...a, close: undefined }`,
+    )
+    const { code, stdout, stderr } = putnext('module', 'check', 'wrong.mjs')
+    const counted = ' +this breaks the rule "ordinary messages arrive once and in order", and \\d+ more rules'
+    const lines = [
+      ['twice:', '  FAIL /\\S+/wrong.mjs:4: putnext: the message has been freed.*', counted],
+      ['stuck:', '  FAIL /\\S+/wrong.mjs:5: the module queues messages with putq.*', counted],
+      ['late:', '  FAIL /\\S+/wrong.mjs:6: "put" returned a Promise.*', counted],
+      [
+        'shut:',
+        '  FAIL /\\S+/wrong.mjs:8: "open" threw: TypeError.*',
+        ' +if the module needs options.*',
+        counted,
+      ],
+    ]
+    expect(stdout).toMatch(new RegExp(`^${lines.flat().join('\n')}\n\\d+ of \\d+ rules broken\n$`))
+    expect(stderr).toMatch(/^.*not checked: the export "e" lacks the function "close".*\n$/)
+    expect(code).toBe(3)
+  })
+
+  it.each([
+    ['{ "type": "commonjs" }', 'ts'],
+    ['{}', 'js'],
+  ])('check: files with "import" load in a project with the package.json %s', (manifest, ending) => {
+    const files = {
+      'package.json': manifest,
+      'old.js': 'exports.hiwat = 2',
+      'new.js': 'export const lowat = 1',
+      'name.ts': "export const name: string = 'mine'",
+      [`mine.${ending}`]: `import { putnext as put } from 'putnext/streams'
+import { hiwat } from './old.js'
+import { lowat } from './new.js'
+${ending === 'ts' ? "import { name } from './name.ts'" : "const name = 'mine'"}
+export default { name, hiwat, lowat, open() {}, read: { put }, write: { put } }`,
+    }
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text)
+    // The missing member shows that all files have loaded, and spares the suite's time.
+    const { code, stderr } = putnext('module', 'check', `mine.${ending}`)
+    expect(stderr).toMatch(/^.*: the export "default" lacks the function "close"; add, .*\n$/)
+    expect(code).toBe(78)
+  })
+
+  it('check: in a CommonJS project, an error has the right line or the remedy', () => {
+    writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }')
+    writeFileSync(join(directory, 'bad.js'), 'export const one = 1\nconst = 2\n')
+    writeFileSync(join(directory, 'outer.mjs'), "import './bad.js'")
+    expect(putnext('module', 'check', 'bad.js').stderr).toContain('bad.js:2 does not load')
+    expect(putnext('module', 'check', 'outer.mjs').stderr).toContain('npm pkg set type=module')
+  })
+
   it('check: what cannot be parsed, and what throws, with file and line', () => {
     const [bad, throws] = [join(directory, 'bad.mjs'), join(directory, 'throws.mjs')]
     writeFileSync(bad, 'export const one = 1\nexport const two = {\n  x: 1,,\n}\n')

@@ -8,8 +8,10 @@ const moduleNew: CommandSpec = {
   description:
     'With --kind, the command writes a module of that kind and a Vitest test. The module is a single ' +
     'file that nodes load without a build step.\n\n' +
-    "Without --kind, the command writes a JavaScript module that uses Putnext's low-level STREAMS " +
-    'interface, and a test for "node --test". That package depends only on putnext.',
+    "Without --kind, the command writes a plain module, which uses Putnext's low-level STREAMS " +
+    'interface. By default, the module is in JavaScript and has a test for "node --test". That ' +
+    'package depends only on putnext. With --language ts, the module is in TypeScript and has a ' +
+    'Vitest test. It shows how to use a queue, flow control and a timer.',
   arguments: [
     { name: 'NAME', summary: 'name of the module, in lower-case letters, digits and dashes' },
     { name: 'DIR', summary: 'directory to write the package to; it is created if necessary', optional: true },
@@ -26,7 +28,7 @@ const moduleNew: CommandSpec = {
       type: 'string',
       value: 'LANGUAGE',
       choices: ['ts', 'js'],
-      summary: 'language of the module. TypeScript is available only with --kind',
+      summary: 'language of the module',
       fallback: 'ts if you give --kind, and js if you do not',
     },
     force: { type: 'flag', summary: 'overwrite existing files' },
@@ -36,6 +38,10 @@ const moduleNew: CommandSpec = {
     {
       command: 'module new hop',
       text: 'Create hop/hop.mjs, a module that uses the low-level STREAMS interface, with a test and a README',
+    },
+    {
+      command: 'module new pace --language ts',
+      text: 'Create pace/pace.ts, a plain module in TypeScript that queues messages and uses a timer',
     },
     {
       command: 'module new mine --kind transport',
@@ -59,6 +65,9 @@ export const moduleCheck: CommandSpec = {
     '- A congestion control algorithm must not stall a transfer. It also must not fail, which ' +
     'would make TCP fall back to CUBIC.\n' +
     '- A queue must either send or drop each packet, exactly once.\n\n' +
+    'If rules are broken, the command prints each reason once, and counts the rules that it breaks. ' +
+    "Mistakes that it can locate in the module's code come first, with their file and line. With " +
+    '--json, the result lists every rule.\n\n' +
     'To configure the tests, export an object named "compliance" from FILE. It can have these ' +
     'keys:\n\n' +
     '- open: the options to open the module with.\n' +

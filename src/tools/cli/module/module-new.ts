@@ -23,13 +23,8 @@ export const moduleNew: CommandRun = async ({ args, out }) => {
       '1 to 32 lower-case letters, digits and dashes, a letter first',
     )
   const directory = resolve(args.optional('DIR') ?? name)
-  const kind = args.string('kind')
   const language = args.string('language')
-  if (kind === undefined && language === 'ts')
-    throw new UsageError(
-      '--language ts needs --kind',
-      'add --kind packet, connection, transport, congestion or queue',
-    )
+  const kind = args.string('kind') ?? (language === 'ts' ? 'plain' : undefined)
   const plain = moduleTemplate(name, packageVersion(), findsPutnext(directory) ? null : PACKAGE_ROOT)
   const files =
     kind === undefined
