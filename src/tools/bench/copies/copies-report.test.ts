@@ -6,6 +6,7 @@ import { openingOf } from '../report/copies-opening.ts'
 import { copiesText } from '../report/copies-text.ts'
 import { runOf } from '../report/run.ts'
 import { runText } from '../report/tables.ts'
+import type { UserArm } from './arm-file.ts'
 import type { Figures } from './copies-arms.ts'
 import { figuresOf } from './copies-arms.ts'
 import { type CopiesMeasured, copiesResult, crossoverOf, orderOf } from './copies-report.ts'
@@ -213,6 +214,13 @@ describe('bench/copies-report', () => {
     const text = copiesText(resultOf([arm('g', rounds(9)), arm('h', rounds(8))], { rounds: 1 }))
     expect(text).toContain('\n1 round, ')
     expect(text.split('\n').filter(line => line.includes('   ') && line.length > 120)).toEqual([])
+  })
+
+  it("the text compares a user's arm only in its table of workloads", () => {
+    const own = [{ name: 'fresh', title: 'fresh', what: '', against: 'g' } as UserArm]
+    const text = copiesText(resultOf([arm('g', rounds(9)), figuresAt(BYTES, 'fresh', rounds(8))], { own }))
+    expect(text).not.toContain('fresh over standard')
+    expect(text).toMatch(/After: fresh.*\n.*\nmessages of /)
   })
 
   it('the text has every arm, every step and every requirement', () => {

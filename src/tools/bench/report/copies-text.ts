@@ -17,12 +17,14 @@ export function copiesText(result: CopiesResult): string {
   })
   const run = runOf(result)
   const scenarios = run.scenarios.filter(({ name }) => name === 'modules' || name === 'calls')
+  // These ratios measure only sending. A user's arm may change receiving, so it gets a table with all workloads.
+  const ratios = run.ratios.filter(({ arm }) => !result.arms.some(({ id, against }) => id === arm && against))
   const tables = [...workFigures(result).flatMap(figure => figure.tables), ...beforeAndAfter(result)]
   // The user's own results come last, where the terminal stops.
   const parts = [
     openingOf(result).join('\n'),
     SLOWDOWNS_TITLE + textTable({ head: ['', '', ''], rows }),
-    runText({ ...run, scenarios }, [armsTable(result)]),
+    runText({ ...run, scenarios, ratios }, [armsTable(result)]),
     missingTexts(result).join('\n'),
     ...tables.map(table => `${table.caption}\n${textTable(table)}`),
     moduleCost(result),
