@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 import { ROOT } from '../project/tree.ts'
 
-it.each(['docs/guides/sockets.md', 'docs/guides/copy-avoidance.md'])(
+it.each(['docs/guides/sockets.md', 'docs/guides/copy-avoidance.md', 'docs/reference/testing.md'])(
   'the first program of %s',
   async page => {
     const guide = readFileSync(join(ROOT, page), 'utf8')
