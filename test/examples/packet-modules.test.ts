@@ -1,4 +1,4 @@
-/** docs/examples/modules/nat.ts and tunnel.ts. */
+/** docs/examples/modules/nat.ts, tunnel.ts and gate.ts. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,10 +7,12 @@ import { buildMessage, buildPacket, IPPROTO_GRE, type PacketSpec, SYN } from 'pu
 import { type AnyModule, makeLinkInfo, readLinkInfo } from 'putnext/streams'
 import { flat, insertBetween, makeRig, makeTestRuntime, moduleCompliance } from 'putnext/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { gate } from '../../docs/examples/modules/gate.ts'
 import { nat, compliance as natRules } from '../../docs/examples/modules/nat.ts'
 import { tunnel, compliance as tunnelRules } from '../../docs/examples/modules/tunnel.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { pcap } from '../support/pcap.ts'
+import { until } from '../support/until.ts'
 
 function rigOf(module: AnyModule, options: unknown) {
   const test = makeTestRuntime()
@@ -111,4 +113,20 @@ describe('tunnel', () => {
       'raw:ipv6:gre:ipv6:tcp\t\t1',
     ])
   })
+})
+
+it('gate admits listed addresses, resets others, and stops the link if its file is gone', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'putnext-gate-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'allowed')
+  writeFileSync(file, '10.0.0.1\n')
+  const { up, top, bottom, counters, test } = rigOf(gate, { file })
+  const syn = (source: string) => ({ source, destination: '10.0.0.2', tcp: { flags: SYN } })
+  expect([up(syn('10.0.0.1')), up(syn('10.0.0.3'))]).toEqual([[], []])
+  await until(() => counters()['holding'] === 0, 'both verdicts')
+  expect([top.got.map(flat), bottom.got.length]).toEqual([[buildPacket(syn('10.0.0.1'))], 1])
+  rmSync(file)
+  up(syn('10.0.0.1'))
+  await until(() => test.runtime.failures.list().length > 0, 'the fault')
+  expect(up({ source: '10.0.0.1', destination: '10.0.0.2', udp: {} })).toEqual([])
 })

@@ -39,7 +39,7 @@ function seeds(link: Partial<kit.PacketSpec>): Uint8Array[] {
 function fieldsOf(cursor: kit.PacketReader | null): unknown {
   if (cursor === null) return null
   const found = [cursor.source(), cursor.destination(), cursor.tcpOptionAt(8), cursor.extensionAt(43)]
-  return [FIELDS.map(name => Reflect.get(cursor, name)), found, fieldsOf(cursor.quoted)]
+  return [FIELDS.map(name => Reflect.get(cursor, name)), found, String(cursor), fieldsOf(cursor.quoted)]
 }
 
 /** Bytes that throw when they are read outside their bounds. */
@@ -68,6 +68,8 @@ function change(random: Random): void {
   const others = [
     () => packet.set32(random.below(packet.size + 8) - 4, random.int32()),
     () => packet.finishChecksum(),
+    () => (packet.quoted ?? packet).getPayload(),
+    () => packet.setPayload(new Uint8Array(pick(random, [packet.payloadBytes, random.below(300)]))),
     () => kit.popHeaders(packet, pick(random, [packet.payloadAt, random.below(100)])),
     () => kit.pushHeader(packet, random.below(140)),
     () => kit.pushVlan(packet, 7),

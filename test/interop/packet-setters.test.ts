@@ -14,6 +14,7 @@ import {
   buildFragments,
   buildMessage,
   buildPacket,
+  definePacketModule,
   Packet,
   type PacketSpec,
   pushVlan,
@@ -23,6 +24,8 @@ import {
 import { dupmsg, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { flat } from '../../src/stack/streams/testing/messages.ts'
+import { insertBetween, makeRig } from '../../src/stack/streams/testing/probe.ts'
+import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { drawEdits, drawIp, drawPacket, familyOf, pick } from '../support/inet/drawn-edits.ts'
 import { pcap } from '../support/pcap.ts'
 
@@ -184,6 +187,51 @@ function grown(tcp: PacketSpec): void {
   for (const [i, part] of parts.entries()) submit(part, after, transportFields(after, i))
 }
 
+/** Gives a packet a payload of another length. */
+function resized(family: 4 | 6): void {
+  const kind = pick(random, KINDS)
+  const offloads = [{}, { checksum: 'unfinished' }, { gsoSize: 50 }] as const
+  const before = {
+    ...drawPacket(random, family, kind, 60 + random.below(60)),
+    ...pick(random, [{}, { ethernet: { vlans: [5] } }]),
+    ...offloads[random.below({ icmp: 1, udp: 2, tcp: 3 }[kind])],
+  }
+  const payload = Uint8Array.from({ length: random.below(300) }, () => random.below(256))
+  const after = { ...before, payload }
+  used.add('setPayload')
+  const parts = edited(before, after, buildPacket(after), cursor => cursor.setPayload(payload))
+  for (const [i, part] of parts.entries()) submit(part, after, transportFields(after, i))
+}
+
+/** Lets a module answer packets. tshark must find the ends swapped. */
+function answered(): void {
+  const test = makeTestRuntime()
+  const rig = makeRig(test)
+  const rejects = (one: Packet): boolean => one.protocol === 6 || one.hopLimit === 1
+  const up = (one: Packet) => (rejects(one) ? one.reject() : one.reply('answer'))
+  insertBetween(rig, definePacketModule({ name: 'answer', up }), undefined)
+  for (const [source, destination, name, request, reply, error] of [
+    ['10.0.0.1', '10.0.0.2', 'icmp', 8, 0, 3],
+    ['fd00::1', 'fd00::2', 'icmpv6', 128, 129, 1],
+  ] as const) {
+    const good = (layer: string): Fields => ({ [`${layer}.checksum.status`]: 1 })
+    const cases: [Partial<PacketSpec>, Fields][] = [
+      [{ udp: {} }, { ...good('udp'), 'udp.srcport': 7, 'udp.dstport': 40_000, 'udp.length': 14 }],
+      [{ icmp: { type: request } }, { ...good(name), [`${name}.type`]: reply }],
+      [{ tcp: { flags: 2, sequence: 9 } }, { ...good('tcp'), 'tcp.flags': 0x14, 'tcp.ack_raw': 15 }],
+      [
+        { udp: {}, hopLimit: 1 },
+        { ...good(name), [`${name}.type`]: error, 'udp.dstport': 7 },
+      ],
+    ]
+    for (const [kind, fields] of cases) {
+      rig.bottom.send(buildMessage(test.arena, { source, destination, payload: 5, ...kind }))
+      submit(flat(rig.bottom.got.at(-1)!), { source: destination, destination: source, hopLimit: 64 }, fields)
+    }
+  }
+  test.finish()
+}
+
 function fragments(before: PacketSpec): void {
   const { after, apply } = drawCalls(before)
   const wanted = buildFragments(after, MTU)
@@ -236,13 +284,13 @@ describe('10,000 drawn packets through the setters', () => {
   beforeAll(() => {
     for (let i = 0; i < PACKETS; i++) drawOne()
     for (let i = 0; i < 200; i++) grown(drawPacket(random, i % 2 === 0 ? 4 : 6, 'tcp', random.below(60) + 60))
+    for (let i = 0; i < 400; i++) resized(i % 2 === 0 ? 4 : 6)
+    answered()
   })
 
   it('equal those that are built with the new values, and meet every setter', () => {
-    const setters = Object.getOwnPropertyNames(Packet.prototype).filter(name =>
-      /^(set(?!Mac)|remove)/.test(name),
-    )
-    expect([...used].sort()).toEqual([...setters, 'set8', 'set16', 'set32'].sort())
+    const setters = Object.getOwnPropertyNames(Packet.prototype).filter(name => /^(set|remove)/.test(name))
+    expect([...used].sort()).toEqual(setters.sort())
   })
 
   it.skipIf(reason !== '')(titled('have those values and right checksums for tshark', reason), () => {

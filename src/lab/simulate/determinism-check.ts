@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { formatAddress, type IpAddress } from '../../stack/base/address/address.ts'
 import { IPPROTO_TCP, IPPROTO_UDP } from '../../stack/base/wire.ts'
-import { PacketReader } from '../../stack/packet/reader.ts'
+import { PacketCursor } from '../../stack/packet/reader.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import type { SeedRun } from './run.ts'
 
@@ -22,7 +22,7 @@ const CAUSES =
 const TLS_CAUSE =
   'TLS is compared by times alone. With a "rate", use RSA or Ed25519 keys: ECDSA signatures vary in length.'
 
-const reader = new PacketReader()
+const reader = new PacketCursor()
 
 interface SentPacket {
   readonly ms: number

@@ -1,7 +1,7 @@
 /** Keeps the packets and marks of one stack in their order, as far as its budgets go, and counts the rest. */
 import { MARK_KINDS, type Mark } from '../../stack/base/mark.ts'
 import { TcpSampler } from '../../stack/inet/tcp/sampler.ts'
-import { PacketReader } from '../../stack/packet/reader.ts'
+import { PacketCursor } from '../../stack/packet/reader.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { ConnectionReports } from './connection-reports.ts'
@@ -24,7 +24,7 @@ const PROMPT_BUDGETS: TapBudgets = {
 /** Each kind of mark is a flow, and so are the marks that change a role. */
 const ROLE_FLOW = MARK_KINDS.length
 
-const reader = new PacketReader()
+const reader = new PacketCursor()
 
 export interface TapOptions {
   readonly node: string

@@ -3,7 +3,7 @@
  * their form in HTTP. The result depends only on the bytes, so the timeline still finds a packet at each node.
  */
 import { IPPROTO_TCP } from '../../stack/base/wire.ts'
-import { PacketReader } from '../../stack/packet/reader.ts'
+import { PacketCursor } from '../../stack/packet/reader.ts'
 
 const STAR = 0x2a
 
@@ -16,7 +16,7 @@ const NAMED = /(ticket=|putnext-[\da-f]{8}=|Bearer )(?:[\w%-]{16,}(?![\w%.-])|[\
 const CONTINUED =
   /^(?:(?:earer|arer|rer|er|r)? )?[\w%=-]{4,}(?=(?:&\S*)? HTTP\/1|; [\w-]+[=;]|\r\n(?:\r\n|[\w-]+: ))/
 
-const reader = new PacketReader()
+const reader = new PacketCursor()
 
 /** @param packet - changed in place; it may be cut or malformed; @param ipAt - offset of its IP header */
 export function hideTickets(packet: Buffer, ipAt = 0): Buffer {

@@ -1,6 +1,6 @@
 /** Sorts packets into the flows that share the budget of a watch. */
 import { IPPROTO_TCP, IPPROTO_UDP, IPV6_NEXT_HEADER } from '../../stack/base/wire.ts'
-import type { PacketReader } from '../../stack/packet/reader.ts'
+import type { PacketCursor } from '../../stack/packet/reader.ts'
 
 const FLOW_BITS = 12
 export const PACKET_FLOWS = 1 << FLOW_BITS
@@ -14,7 +14,7 @@ export const HIDDEN = -1
  * @param hiddenPort - a TCP port of this node; -1 for none
  * @returns a number below {@link PACKET_FLOWS}, or {@link HIDDEN}
  */
-export function flowOf(packet: PacketReader, isSent: boolean, hiddenPort: number): number {
+export function flowOf(packet: PacketCursor, isSent: boolean, hiddenPort: number): number {
   const { family, sourceAt } = packet
   if (family === 0) return 0
   const addressesEnd = sourceAt + (family === 4 ? 8 : 32)

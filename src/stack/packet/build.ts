@@ -30,8 +30,12 @@ function refuse(reason: string): never {
 
 /** A field of `size` bytes in network order. */
 function field(size: 1 | 2 | 4, value = 0): number[] {
+  // A reader gives fields of 32 bits as signed numbers.
+  if (size === 4 && value === (value | 0)) value >>>= 0
   if (!Number.isInteger(value) || value < 0 || value >= 256 ** size)
-    refuse(`${value} does not fit a field of ${8 * size} bits`)
+    refuse(
+      `${typeof value === 'string' ? `the text "${value}"` : value} does not fit a field of ${8 * size} bits`,
+    )
   return [value >>> 24, (value >>> 16) & 0xff, (value >>> 8) & 0xff, value & 0xff].slice(-size)
 }
 

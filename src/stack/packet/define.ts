@@ -1,12 +1,17 @@
-/** Makes a module of functions over packets. It queues nothing, so flow control and flushes pass through it. */
+/** Makes a module of functions over packets. It has no service procedures, so flow control passes through it. */
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
+import { shown } from '../streams/checked/misuse.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
+  FLUSHR,
+  FLUSHW,
   LINK_FRAMES,
   M_DATA,
+  M_FLUSH,
   type Mblk,
   type ModuleInfo,
   makeLinkQuery,
@@ -15,13 +20,17 @@ import {
   type PutProcedure,
   putnext,
   type Queue,
+  RD,
   readLinkInfo,
   unshare,
   WR,
 } from '../streams/index.ts'
+import { Packet } from './checked/packet.ts'
 import { splitPacket } from './headers.ts'
+import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
 import { PacketModuleOptions } from './options.ts'
-import { Packet } from './packet.ts'
+import { PacketSide } from './side.ts'
+import { PacketTally } from './tally.ts'
 import { unusedHookWarner } from './unused-hooks.ts'
 
 /** The argument of {@link definePacketModule}. `S` is the state of each instance of the module. */
@@ -31,9 +40,9 @@ export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'onFault' | '
    * then receives the previous state as `former`.
    */
   open?(options: PacketModuleOptions, former: unknown): S
-  /** Called for each incoming packet. The packet is passed on unless you drop it. The return value is ignored. */
+  /** Called for each incoming packet. It is passed on unless you drop or hold it. The return value is ignored. */
   readonly up?: (packet: Packet, state: S) => unknown
-  /** Called for each outgoing packet. The packet is passed on unless you drop it. The return value is ignored. */
+  /** Called for each outgoing packet. It is passed on unless you drop or hold it. The return value is ignored. */
   readonly down?: (packet: Packet, state: S) => unknown
   /** Returns the number of bytes that `down` adds to a packet. IP reduces its MTU by this number. */
   overhead?(state: S): number
@@ -42,6 +51,8 @@ export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'onFault' | '
    * selects a direction, and true selects both.
    */
   readonly split?: boolean | 'up' | 'down'
+  /** Bounds the packets that wait after `packet.hold()`. */
+  readonly holdLimits?: HoldLimits
 }
 
 /** One instance of a packet module on a link: your state, together with the instance's options and counters. */
@@ -54,14 +65,22 @@ export interface PacketModuleInstance<S> {
   readonly drops: Map<string, number>
 }
 
-/** Most reasons with a counter of their own. Further ones count as `dropped`. */
-const REASONS_MAX = 64
+interface Instance<S> extends PacketModuleInstance<S> {
+  readonly tally: PacketTally
+  readonly held: HeldPackets
+  readonly up: PacketSide
+  readonly down: PacketSide
+}
+
 /** Drivers whose streams carry a program's data, without headers. */
 const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
+const HOOKS = ['open', 'up', 'down', 'overhead'] as const
+const ADVICE =
+  'remove "async", and load data at the top of the file. To decide on a packet later, use packet.hold()'
 
 /**
- * Creates a module for a link from functions that inspect, change or drop one packet at a time. The module queues
- * nothing, so flow control passes through it.
+ * Creates a module for a link from functions that inspect, change, answer, hold or drop one packet at a time. Flow
+ * control passes through the module.
  *
  * Pushing the module on a TCP, UDP or ICMP socket fails with `ERR_BAD_CONFIG`, because those streams carry no IP
  * packets.
@@ -69,16 +88,19 @@ const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
 export function definePacketModule<S = undefined>(
   module: PacketModule<S>,
 ): ModuleInfo<PacketModuleInstance<S>> {
-  const { open, up, down, overhead, split, ...declared } = module
+  checkDefinition(module)
+  const { open, up, down, overhead, split, holdLimits, ...declared } = module
+  const limits = checkHoldLimits(module.name, holdLimits)
   const warnOfHooks = unusedHookWarner(module, 'open, up, down and overhead')
-  const stateOf = (options: PacketModuleOptions, former: unknown): S => {
+  const stateOf = (q: Queue<Instance<S>>, options: PacketModuleOptions, former: unknown): S => {
     const state = open?.(options, former) as S
+    warnOfPromise(q.stream.runtime, module.name, 'open', state, ADVICE)
     options.refuseUnknown()
     return state
   }
-  const passUp: PutProcedure<PacketModuleInstance<S>> = (q, mp) =>
-    controlCode(mp) === CTL_LINK_INFO ? passLinkInfo(q, mp, overhead?.(q.state.state) ?? 0) : putnext(q, mp)
-  return {
+  const passUp: PutProcedure<Instance<S>> = (q, mp) =>
+    controlCode(mp) === CTL_LINK_INFO ? passLinkInfo(q, mp, overheadOf(q, overhead)) : pass(q, mp)
+  const info: ModuleInfo<Instance<S>> = {
     hiwat: 65_536,
     lowat: 16_384,
     ...declared,
@@ -89,79 +111,118 @@ export function definePacketModule<S = undefined>(
     },
     open(q, given, handed) {
       warnOfHooks(q.stream.runtime)
-      const former = handed as Partial<PacketModuleInstance<unknown>> | undefined
+      const former = handed as Partial<Instance<unknown>> | undefined
       const options = new PacketModuleOptions(module.name, given)
-      const state = stateOf(options, former?.state)
-      const seen = { up: former?.seen?.up ?? 0, down: former?.seen?.down ?? 0 }
-      const drops = new Map(former?.drops instanceof Map ? former.drops : [])
-      return { state, options, framed: former?.framed === true, packet: new Packet(), seen, drops }
+      return makeInstance(q, stateOf(q, options, former?.state), options, limits, former)
     },
     handOver: q => q.state,
-    close() {},
+    close: q => q.state.held.close(),
     configure(q, given) {
       const options = new PacketModuleOptions(module.name, given, q.state.options)
-      q.state.state = stateOf(options, q.state.state)
+      q.state.state = stateOf(q, options, q.state.state)
       q.state.options = options
       const query = overhead === undefined ? null : makeLinkQuery(q.stream.runtime.arena)
       if (query !== null) putnext(WR(q), query)
     },
     describe: ({ options }) => options.shown,
-    counters: ({ seen, drops, state }) => ({
-      ...seen,
-      ...Object.fromEntries(drops),
-      ...(state as { counters?: Counters } | undefined)?.counters,
-    }),
+    counters({ tally, held, state }) {
+      const all = tally.all()
+      const holding = 'held' in all || held.size > 0 ? { holding: held.size } : {}
+      return { ...all, ...holding, ...(state as { counters?: Counters } | undefined)?.counters } as Counters
+    },
     read: { put: putOf(up, split === true || split === 'up', true, passUp) },
-    write: { put: putOf(down, split === true || split === 'down', false, putnext) },
+    write: { put: putOf(down, split === true || split === 'down', false, pass) },
   }
+  return info as unknown as ModuleInfo<PacketModuleInstance<S>>
+}
+
+function checkDefinition<S>(module: PacketModule<S>): void {
+  const refuse = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `definePacketModule: ${text}`)
+  }
+  if (typeof module?.name !== 'string') refuse("it needs an object with a name, as in { name: 'mine', up }")
+  for (const hook of HOOKS)
+    if (module[hook] && typeof module[hook] !== 'function')
+      refuse(`"${hook}" of ${module.name} must be a function, not ${shown(module[hook])}`)
+  if (module.split && ![true, 'up', 'down'].includes(module.split))
+    refuse(`"split" of ${module.name} must be true, 'up' or 'down', not ${shown(module.split)}`)
+}
+
+function makeInstance<S>(
+  q: Queue<Instance<S>>,
+  state: S,
+  options: PacketModuleOptions,
+  limits: Required<HoldLimits>,
+  former: Partial<Instance<unknown>> | undefined,
+): Instance<S> {
+  // The old version drops its held packets after this one has opened, and they must be counted.
+  const tally = typeof former?.tally?.countDrop === 'function' ? former.tally : new PacketTally()
+  const held = new HeldPackets(q, limits, tally)
+  const [up, down] = [new PacketSide(RD(q), held, tally), new PacketSide(WR(q), held, tally)]
+  const { seen, drops } = tally
+  const framed = former?.framed === true
+  return { state, options, framed, packet: new Packet(), seen, drops, tally, held, up, down }
 }
 
 function putOf<S>(
   work: PacketModule<S>['up'],
   splits: boolean,
   isUp: boolean,
-  pass: PutProcedure<PacketModuleInstance<S>>,
+  passOther: PutProcedure<Instance<S>>,
 ) {
-  type Q = Queue<PacketModuleInstance<S>>
+  type Q = Queue<Instance<S>>
   const emitters = new WeakMap<Q, (mp: Mblk) => void>()
-  const putParts = (q: Q): void => {
+  const putParts = (q: Q, mp: Mblk): void => {
+    const { packet, framed, tally } = q.state
+    const splitter = packet['cursor']
     if (!emitters.has(q)) emitters.set(q, put.bind(null, q))
-    if (!splitPacket(q.state.packet, emitters.get(q)!)) countDrop(q.state)
+    splitter.open(mp, framed)
+    if (!splitPacket(splitter, emitters.get(q)!)) tally.countDrop(splitter.dropped)
   }
   function put(q: Q, mp: Mblk): void {
-    if (mp.type !== M_DATA || work === undefined) return pass(q, mp)
+    if (mp.type !== M_DATA || !work) return passOther(q, mp)
+    if (splits && (mp.offload & OFFLOAD_GSO) !== 0) return putParts(q, mp)
     const instance = q.state
-    const { packet } = instance
-    packet.open(mp, instance.framed)
-    if (splits && (mp.offload & OFFLOAD_GSO) !== 0) return putParts(q)
+    const side = isUp ? instance.up : instance.down
+    const packet = side.lend(mp, instance.framed)
+    let result: unknown
     try {
       // A call for each direction, so that V8 sees one function at each.
       if (isUp) {
         instance.seen.up++
-        work(packet, instance.state)
+        result = work(packet, instance.state)
       } else {
         instance.seen.down++
-        work(packet, instance.state)
+        result = work(packet, instance.state)
       }
     } catch (error) {
-      // The first block may have been replaced, so the runtime cannot free the message.
-      packet.drop('module-fault')
+      side.abandon(packet)
       throw error
     }
-    const out = packet.take()
-    if (out === null) countDrop(instance)
-    else putnext(q, out)
+    side.finish(packet, result)
   }
   return put
 }
 
-function countDrop({ packet: { dropped }, drops }: PacketModuleInstance<unknown>): void {
-  if (dropped === null) return
-  const reason = drops.size < REASONS_MAX || drops.has(dropped) ? dropped : 'dropped'
-  drops.set(reason, (drops.get(reason) ?? 0) + 1)
+/** Passes on a message that no hook gets. */
+function pass<S>(q: Queue<Instance<S>>, mp: Mblk): void {
+  if (mp.type === M_FLUSH) {
+    const flags = mp.bytes[mp.rptr]!
+    if ((flags & FLUSHR) !== 0) q.state.held.flush(RD(q))
+    if ((flags & FLUSHW) !== 0) q.state.held.flush(WR(q))
+  }
+  putnext(q, mp)
 }
 
-function passLinkInfo<S>(q: Queue<PacketModuleInstance<S>>, mp: Mblk, overhead: number): void {
+function overheadOf<S>(q: Queue<Instance<S>>, overhead: PacketModule<S>['overhead']): number {
+  const bytes: unknown = (overhead ? overhead(q.state.state) : 0) ?? 0
+  if (Number.isInteger(bytes)) return bytes as number
+  if (!isPromise(bytes)) throw new TypeError(`"overhead" must return a number of bytes, not ${shown(bytes)}`)
+  warnOfPromise(q.stream.runtime, q.info.name, 'overhead', bytes, ADVICE)
+  return 0
+}
+
+function passLinkInfo<S>(q: Queue<Instance<S>>, mp: Mblk, overhead: number): void {
   const info = readLinkInfo(mp)
   if (info !== null) q.state.framed = (info.capabilities & LINK_FRAMES) !== 0
   if (info === null || overhead === 0) return putnext(q, mp)

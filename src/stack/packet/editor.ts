@@ -12,16 +12,17 @@ import {
 import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
 import { allocb, copyHead, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
+import { type CopyContext, copyBytes } from '../streams/mblk/copy.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
 import type { PacketAddress } from './address.ts'
 import type { PacketFault } from './layout.ts'
-import { PacketReader } from './reader.ts'
+import { PacketCursor } from './reader.ts'
 
 /** A `delta` is the ones-complement amount by which a change raised the sum of the packet's words. */
-export class PacketEditor extends PacketReader {
+export class PacketEditor extends PacketCursor {
   /** The open message. Its first block may be replaced by any change. */
   message: Mblk | null = null
   /** Why the message was dropped, until the next one is opened. */
@@ -71,6 +72,19 @@ export class PacketEditor extends PacketReader {
       (wanted <= this.contiguous && mp.dblk.ref === 1 && mp.dblk.sizeClass !== null) ||
       this.copyFront(mp, wanted)
     )
+  }
+
+  /** Moves the open message into one block of the smallest size that fits. @returns false if it was dropped */
+  compact(): boolean {
+    return this.copyFront(this.message!, this.size)
+  }
+
+  /** Copies `length` bytes of the packet, from the offset `at`. */
+  copyOut(context: CopyContext, at: number, to: Uint8Array, toOffset: number, length: number): void {
+    const first = Math.max(0, Math.min(length, this.contiguous - at))
+    if (first > 0) copyBytes(context, 'stack', to, toOffset, this.bytes, this.base + at, first)
+    if (first < length)
+      readMessage(this.rest!, at + first - this.contiguous, to, toOffset + first, length - first, 'stack')
   }
 
   /** Finishes a checksum that was left to the device. @returns false for a super-packet, or if it was dropped */
@@ -204,7 +218,8 @@ export class PacketEditor extends PacketReader {
     if (!isLeft && this.checksumAt >= 0) this.mendFinished(delta)
   }
 
-  private mendFinished(delta: number): void {
+  /** Adjusts the transport's finished checksum. The headers must be writable. */
+  mendFinished(delta: number): void {
     const before = this.data.getUint16(this.base + this.checksumAt)
     const isUdp = this.protocol === IPPROTO_UDP
     if (isUdp && before === 0) return
@@ -230,6 +245,8 @@ export class PacketEditor extends PacketReader {
     if (head === null) return this.drop('no-memory')
     copyHead(head, mp)
     head.at = mp.at
+    // Outside a module's procedures, the arena does not know for whom it allocates.
+    head.keeper = mp.keeper ?? head.keeper
     mp.at = null
     readMessage(mp, 0, head.dblk.bytes, head.wptr, size, 'stack')
     head.wptr += size

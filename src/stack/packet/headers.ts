@@ -13,7 +13,7 @@ import { adjmsg, dropEmptyHead, prepend } from '../streams/mblk/message.ts'
 import { pseudoHeaderSum, segment } from '../streams/mblk/segmentation.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
 import type { PacketAddress } from './address.ts'
-import type { Packet } from './packet.ts'
+import type { PacketWriter } from './writer.ts'
 
 const HOP_LIMIT = 64
 
@@ -24,7 +24,7 @@ const HOP_LIMIT = 64
  * GSO packet must already have been split.
  * @returns false if the packet was dropped
  */
-export function pushHeader(packet: Packet, size: number): boolean {
+export function pushHeader(packet: PacketWriter, size: number): boolean {
   if (!Number.isInteger(size) || size < 0 || size > HEADROOM_BYTES) return packet.drop('header-size')
   if (!packet.finishChecksum()) return packet.drop('super-packet')
   const mp = prepend(packet.take()!, size)
@@ -41,7 +41,7 @@ export function pushHeader(packet: Packet, size: number): boolean {
  * @returns false if the packet was dropped
  */
 export function pushIp(
-  packet: Packet,
+  packet: PacketWriter,
   source: PacketAddress,
   destination: PacketAddress,
   protocol: number,
@@ -72,7 +72,7 @@ export function pushIp(
  * @returns false if the packet was dropped
  */
 export function pushUdp(
-  packet: Packet,
+  packet: PacketWriter,
   source: PacketAddress,
   destination: PacketAddress,
   sourcePort: number,
@@ -97,7 +97,7 @@ export function pushUdp(
  * @param framed - true if the rest is an Ethernet frame
  * @returns false if the packet was dropped
  */
-export function popHeaders(packet: Packet, size: number, framed = false): boolean {
+export function popHeaders(packet: PacketWriter, size: number, framed = false): boolean {
   const mp = packet.message
   if (mp === null || !Number.isInteger(size) || size < 0 || size > Math.min(packet.size, packet.end))
     return packet.drop('header-size')
@@ -117,7 +117,7 @@ export function popHeaders(packet: Packet, size: number, framed = false): boolea
  * is passed to `emit` unchanged.
  * @param emit - owns each message, and may open it with the same cursor
  */
-export function splitPacket(packet: Packet, emit: (mp: Mblk) => void): boolean {
+export function splitPacket(packet: PacketWriter, emit: (mp: Mblk) => void): boolean {
   const mp = packet.message
   if (mp === null) return false
   if ((mp.offload & OFFLOAD_GSO) === 0) {
@@ -143,7 +143,7 @@ export function splitPacket(packet: Packet, emit: (mp: Mblk) => void): boolean {
 }
 
 /** Segmentation sums the IP header's destination, which with a source route is only the next hop. */
-function withFinalDestination(packet: Packet, emit: (mp: Mblk) => void): (mp: Mblk) => void {
+function withFinalDestination(packet: PacketWriter, emit: (mp: Mblk) => void): (mp: Mblk) => void {
   const { destinationAt, finalDestinationAt, checksumAt } = packet
   const size = destinationAt - packet.sourceAt
   return mp => {

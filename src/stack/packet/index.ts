@@ -1,6 +1,5 @@
 /// <reference types="node" preserve="true" />
-/** `putnext/packet`: reads, changes and builds packets. */
-export { formatAddress } from '../base/address/address.ts'
+/** `putnext/packet`: reads, changes and builds packets. Built-in code imports the unchecked classes and calls. */
 export { type MacAddress, parseMac } from '../base/address/mac.ts'
 export {
   ACK,
@@ -21,12 +20,22 @@ export {
   URG,
 } from '../base/wire.ts'
 export { type PacketAddress, packetAddress } from './address.ts'
-export { buildFragments, buildMessage, buildPacket } from './build.ts'
 export type { PacketSpec, PortsSpec, TcpOptionSpec, TcpSpec } from './build-spec.ts'
+export { type AnyPacketAddress, formatAddress } from './checked/arguments.ts'
+export { buildFragments, buildMessage, buildPacket } from './checked/build.ts'
+export {
+  popHeaders,
+  popVlan,
+  pushHeader,
+  pushIp,
+  pushUdp,
+  pushVlan,
+  setTcpOption,
+  splitPacket,
+} from './checked/headers.ts'
+export { Packet } from './checked/packet.ts'
+export { PacketReader } from './checked/reader.ts'
 export { definePacketModule, type PacketModule, type PacketModuleInstance } from './define.ts'
-export { popHeaders, pushHeader, pushIp, pushUdp, splitPacket } from './headers.ts'
+export type { HoldLimits } from './held.ts'
 export type { PacketFault } from './layout.ts'
 export type { PacketModuleOptions } from './options.ts'
-export { Packet } from './packet.ts'
-export { PacketReader } from './reader.ts'
-export { popVlan, pushVlan, setTcpOption } from './resize.ts'

@@ -21,6 +21,7 @@ export class PacketModuleOptions {
 
   /** Returns an option as it was given, without validating it. */
   value(key: string): unknown {
+    if (typeof key !== 'string') throw new TypeError(`the name of an option must be text, not ${String(key)}`)
     this.known.push(key)
     return this.given[key]
   }
@@ -31,6 +32,10 @@ export class PacketModuleOptions {
    */
   integer(key: string, min: number, max: number, fallback?: number): number {
     const value = this.value(key) ?? fallback
+    if (
+      ![min, max].every(limit => limit === undefined || (typeof limit === 'number' && !Number.isNaN(limit)))
+    )
+      throw new TypeError(`the limits of "${key}" must be numbers, as in options.integer('port', 1, 65_535)`)
     if (typeof value !== 'number' || !Number.isInteger(value) || value < min || value > max)
       this.refuse(`"${key}" must be a whole number from ${min} to ${max}`)
     this.shown[key] = value
@@ -42,7 +47,8 @@ export class PacketModuleOptions {
    * separated by a comma.
    * @param like - an address whose families the option must have too
    */
-  address(key: string, like?: PacketAddress): PacketAddress {
+  address(key: string, like?: PacketAddress | string): PacketAddress {
+    if (typeof like === 'string') like = packetAddress(like)
     const value = this.value(key)
     let address: PacketAddress
     try {

@@ -23,6 +23,7 @@ import {
   setTcpOption,
   splitPacket,
 } from './index.ts'
+import { PacketCursor } from './reader.ts'
 
 const { arena } = makeTestRuntime()
 const packet = new Packet()
@@ -135,6 +136,54 @@ describe.each([
     expectChange(frame([5, 6]), untag, { ...frame([]), source: other }, true)
   })
 
+  it.each<Partial<PacketSpec>>([
+    { tcp: { options: [{ mss: 9 }] } },
+    { tcp: {}, checksum: 'unfinished' },
+    { tcp: {}, gsoSize: 2 },
+    { udp: {} },
+    { udp: {}, checksum: 'unfinished' },
+    { udp: {}, checksum: 'none' },
+    { icmp: { type: echo } },
+    { protocol: 253 },
+  ])('replaces the payload of %j, and removes padding', kind => {
+    const frame = { ...ends, ...kind, ethernet: { vlans: [5] } }
+    for (const payload of ['', 'x', 'vwxyz', 'much longer'])
+      expectChange(
+        { ...frame, payload: 'abcde' },
+        () => expect([String(packet.getPayload()), packet.setPayload(payload)]).toEqual(['abcde', true]),
+        { ...frame, payload },
+        true,
+      )
+    if (kind.checksum !== undefined || kind.gsoSize !== undefined) return
+    const padded = Buffer.concat([buildPacket({ ...frame, payload: 'a' }), Buffer.alloc(3, 7)])
+    expectChange(
+      padded,
+      () => packet.setPayload(`${packet.getPayload()}b`),
+      { ...frame, payload: 'ab' },
+      true,
+    )
+  })
+
+  it('replaces a payload without hiding damage, and keeps GSO only for several segments', () => {
+    packet.open(buildMessage(arena, { ...ends, udp: {}, payload: 5, checksum: 'wrong' }))
+    packet.setPayload('other bytes')
+    expect(taken()).not.toBe(hex(buildPacket({ ...ends, udp: {}, payload: 'other bytes' })))
+    packet.open(buildMessage(arena, { ...ends, tcp: {}, payload: 9, gsoSize: 4 }))
+    expect(packet.setPayload('12345') && packet.message!.gsoSize).toBe(4)
+    expect(packet.setPayload('1234') && [packet.message!.gsoSize, packet.message!.offload]).toEqual([
+      0,
+      OFFLOAD_CSUM_NEEDED,
+    ])
+    taken()
+  })
+
+  it('replaces the payload of a first fragment by one of the same length', () => {
+    const first = (payload: string) =>
+      buildFragments({ ...ends, udp: {}, payload: payload.padEnd(90) }, 96)[0]!
+    const change = () => packet.setPayload(String(packet.getPayload()).replace('abc', 'xyz'))
+    expectChange(first('abc'), change, first('xyz'))
+  })
+
   it('adds no option to a fragment or quote, and no tag without a frame', () => {
     const tcp = { ...ends, tcp: {}, payload: 60 }
     const grow = () => expect(setTcpOption(packet.quoted ?? packet, 4, []) || pushVlan(packet, 5)).toBe(false)
@@ -218,7 +267,7 @@ describe.each([
   it.each([{ tcp: {} }, { udp: {} }])(
     'reads the same on its fast path, whichever bit is flipped: %o',
     kind => {
-      const reader = new PacketReader()
+      const reader = new PacketCursor()
       const fields = (): string =>
         Object.entries(reader)
           .filter(([name, value]) => typeof value !== 'object' && name !== 'base')
@@ -307,6 +356,15 @@ it('does not pass the verdict on an outer checksum to the packet inside', () => 
 
 it.each<[string, Source, () => boolean]>([
   ['super-packet', { ...V4, tcp: {}, payload: 9, gsoSize: 3 }, () => pushHeader(packet, 4)],
+  ['fragment', buildFragments({ ...V4, udp: {}, payload: 90 }, 60)[0]!, () => packet.setPayload('x')],
+  [
+    'fragment',
+    buildFragments({ ...V4, udp: {}, payload: 90 }, 60)[1]!,
+    () => packet.setPayload(packet.getPayload()),
+  ],
+  ['super-packet', { ...V4, udp: {}, payload: 9, gsoSize: 3 }, () => packet.setPayload('x')],
+  ['too-big', { ...V4, udp: {} }, () => packet.setPayload(new Uint8Array(65_508))],
+  ['not-ip', new Uint8Array(30), () => packet.setPayload('x')],
   ['header-size', V4, () => pushHeader(packet, 129)],
   ['header-size', V4, () => popHeaders(packet, 21)],
   ['too-big', { ...V4, payload: 65_500 }, () => pushIp(packet, OTHER, OTHER, IPPROTO_GRE)],

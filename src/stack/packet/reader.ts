@@ -17,12 +17,13 @@ export const VLAN_MASK = 0x0fff
 const OPTION_MSS = 2
 
 /**
- * Reads the header fields of a packet. One reader can be reused for many packets.
+ * Reads the header fields of a packet. One cursor can be reused for many packets. It checks no argument: users get
+ * `PacketReader` from `checked/`.
  *
  * A field that the packet lacks reads as -1. Fields of 32 bits are signed integers. In an ARP packet, the source and
  * destination are the IPv4 addresses of the sender and the target.
  */
-export class PacketReader extends PacketLayout {
+export class PacketCursor extends PacketLayout {
   /** The cursor on the ICMP error that quotes this packet. */
   protected outer: this | null = null
   protected inner: this | null = null

@@ -7,13 +7,13 @@ import * as wire from '../base/wire.ts'
 import { OFFLOAD_CSUM_NEEDED } from '../streams/mblk/mblk.ts'
 import { prepend } from '../streams/mblk/message.ts'
 import { OPTION_NOP } from './layout.ts'
-import type { Packet } from './packet.ts'
 import { VLAN_MASK } from './reader.ts'
+import type { PacketWriter } from './writer.ts'
 
 const TCP_HEADER_BYTES_MAX = 60
 
 /** Adds an outermost tag of priority 0: 802.1Q, or 802.1ad with the type 0x88a8. @returns false if it is no frame */
-export function pushVlan(packet: Packet, id: number, type: 0x8100 | 0x88a8 = 0x8100): boolean {
+export function pushVlan(packet: PacketWriter, id: number, type: 0x8100 | 0x88a8 = 0x8100): boolean {
   if (packet.etherType < 0 || !insertZeros(packet, TAG_AT, TAG_BYTES)) return false
   packet.set16(TAG_AT, type)
   packet.set16(TAG_AT + 2, id & VLAN_MASK)
@@ -22,7 +22,7 @@ export function pushVlan(packet: Packet, id: number, type: 0x8100 | 0x88a8 = 0x8
 }
 
 /** Removes the outermost tag. @returns false if there is none */
-export function popVlan(packet: Packet): boolean {
+export function popVlan(packet: PacketWriter): boolean {
   if (packet.vlan < 0 || !packet.writable()) return false
   const mp = packet.message!
   mp.dblk.bytes.copyWithin(mp.rptr + TAG_BYTES, mp.rptr, mp.rptr + TAG_AT)
@@ -37,7 +37,7 @@ export function popVlan(packet: Packet): boolean {
  * @param value - the bytes that follow the option's kind and length
  * @returns false if the header would have to grow, and cannot
  */
-export function setTcpOption(packet: Packet, kind: number, value: ArrayLike<number>): boolean {
+export function setTcpOption(packet: PacketWriter, kind: number, value: ArrayLike<number>): boolean {
   if (kind <= OPTION_NOP || kind !== (kind & 0xff)) return false
   const length = 2 + value.length
   let at = packet.tcpOptionAt(kind)
@@ -53,7 +53,7 @@ export function setTcpOption(packet: Packet, kind: number, value: ArrayLike<numb
 }
 
 /** Puts `size` no-operations, a multiple of 4, in front of the options. */
-function growTcpHeader(packet: Packet, size: number): boolean {
+function growTcpHeader(packet: PacketWriter, size: number): boolean {
   if (packet.protocol !== wire.IPPROTO_TCP || packet.fault !== null || packet.isFragment) return false
   const { transportAt, checksumAt } = packet
   const lengthAt =
@@ -76,7 +76,7 @@ function growTcpHeader(packet: Packet, size: number): boolean {
 }
 
 /** Leaves all headers writable. @returns false for a quoted packet, or if it was dropped */
-function insertZeros(packet: Packet, at: number, size: number): boolean {
+function insertZeros(packet: PacketWriter, at: number, size: number): boolean {
   if (packet.message === null || !packet.writable()) return false
   const { payloadAt, etherType } = packet
   const { csumStart, offload } = packet.message

@@ -10,7 +10,7 @@ import { flowOf, HIDDEN, PACKET_FLOWS } from '../../node/watch/packet-flow.ts'
 import { HEAD_BYTES } from '../../node/watch/packet-ring.ts'
 import { ipv4TotalLength } from '../../stack/inet/wire/ipv4.ts'
 import { ipv6PayloadLength } from '../../stack/inet/wire/ipv6.ts'
-import { PacketReader } from '../../stack/packet/reader.ts'
+import { PacketCursor } from '../../stack/packet/reader.ts'
 import { LinkFrames } from './link-frames.ts'
 
 const ETHER_BYTES = 14
@@ -19,7 +19,7 @@ const ARP_BYTES = 28
 /** Most frames that are read between two calls of `take`. The kernel keeps the next ones, and drops the rest. */
 const FRAMES_MAX = 2_000
 
-const reader = new PacketReader()
+const reader = new PacketCursor()
 
 const inodeOf = (path: string): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino
 

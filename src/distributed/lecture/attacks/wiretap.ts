@@ -1,7 +1,7 @@
 /** Attacks by a router that records the packets it forwards: reading them, and sending them again. */
 import { delay } from '../../../stack/base/delay.ts'
 import { IPPROTO_TCP } from '../../../stack/base/wire.ts'
-import { PacketReader } from '../../../stack/packet/reader.ts'
+import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -38,7 +38,7 @@ const wiretap: ModuleInfo<Buffer[]> = builtIn({
 
 /** The data of a TCP segment to the bank's port; empty for any other packet. */
 function dataForBank(packet: Buffer): Buffer {
-  const reader = new PacketReader()
+  const reader = new PacketCursor()
   const isTcp = reader.readBytes(packet) === null && reader.protocol === IPPROTO_TCP
   const isForBank = isTcp && reader.destinationPort === PORT
   return isForBank ? packet.subarray(reader.payloadAt, reader.end) : Buffer.alloc(0)

@@ -13,7 +13,7 @@ import {
 import { ipv4FragmentField, ipv4HeaderBytes } from '../../../stack/inet/wire/ipv4.ts'
 import { ipv6NextHeader } from '../../../stack/inet/wire/ipv6.ts'
 import { URGENT } from '../../../stack/inet/wire/tcp.ts'
-import { PacketReader } from '../../../stack/packet/reader.ts'
+import { PacketCursor } from '../../../stack/packet/reader.ts'
 import {
   FLAG_LETTERS,
   OPTION_KINDS,
@@ -23,7 +23,7 @@ import {
   toHex,
 } from './packet-fields.ts'
 
-const packet = new PacketReader()
+const packet = new PacketCursor()
 
 type IpFields = Pick<PacketFields, 'family' | 'source' | 'destination' | 'ttl' | 'tos'>
 

@@ -5,7 +5,7 @@ import { formatAddress } from '../../../stack/base/address/address.ts'
 import { IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import { Impair, impairModule, mustBeLink } from '../../../stack/module/impair/impair.ts'
 import { IMPAIR_DEFAULTS, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
-import { PacketReader } from '../../../stack/packet/reader.ts'
+import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
@@ -41,7 +41,7 @@ const FLOW_BITS = 12
 /** Words that identify a flow: four for the address, one for the ports, one for protocol and family. */
 const KEY_WORDS = 6
 
-const packet = new PacketReader()
+const packet = new PacketCursor()
 const key = new Int32Array(KEY_WORDS)
 
 export class DestinationImpair extends Impair {

@@ -9,7 +9,7 @@ import { type AddressWords, formatAddress, isMapped } from '../../../stack/base/
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import { ACK, IPPROTO_TCP, RST, SYN } from '../../../stack/base/wire.ts'
-import { PacketReader } from '../../../stack/packet/reader.ts'
+import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -39,7 +39,7 @@ const ROUND_US = 50_000
 const ROUNDS_MAX = 100
 const [TCP_ESTABLISHED, TCP_SYN_SENT, TCP_CLOSE, TCP_LISTEN] = [1, 2, 7, 10]
 
-const packet = new PacketReader()
+const packet = new PacketCursor()
 
 export const socketKey = (local: Omit<SocketEnd, 'bits'>, remote: Omit<SocketEnd, 'bits'>): string =>
   `${local.address} ${local.port} ${remote.address} ${remote.port}`

@@ -6,7 +6,7 @@
 import { formatAddress } from '../../../stack/base/address/address.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import { IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
-import type { PacketReader } from '../../../stack/packet/reader.ts'
+import type { PacketCursor } from '../../../stack/packet/reader.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
@@ -17,7 +17,7 @@ import type { GatewayFlow } from '../types.ts'
 const WAITING_MAX = 4_096
 
 /** The flow that a packet of the program may begin; null if it begins none. */
-export function flowBegunBy(packet: PacketReader, called: CalledAddress): GatewayFlow | null {
+export function flowBegunBy(packet: PacketCursor, called: CalledAddress): GatewayFlow | null {
   const { protocol, sourcePort } = packet
   const port = protocol === IPPROTO_TCP || protocol === IPPROTO_UDP ? sourcePort : packet.icmpIdentifier
   if (port < 0 || (protocol === IPPROTO_TCP && (packet.tcpFlags & SYN) === 0)) return null

@@ -8,8 +8,8 @@ import { ACK, IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { GuestLoopback } from '../../../stack/host/guest/loopback.ts'
 import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
 import { type PacketAddress, packetAddress } from '../../../stack/packet/address.ts'
-import { Packet } from '../../../stack/packet/packet.ts'
-import { PacketReader } from '../../../stack/packet/reader.ts'
+import { PacketCursor } from '../../../stack/packet/reader.ts'
+import { PacketWriter } from '../../../stack/packet/writer.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import {
   type Mblk,
@@ -33,8 +33,8 @@ const [TO_OWN, FROM_OWN, TO_HOST] = [1, 2, 3]
 /** Bits of a port: it is open on the host for TCP or UDP, or a fault names it. */
 const [HOST_TCP, HOST_UDP, NAMED] = [1, 2, 4]
 
-const packet = new Packet()
-const reader = new PacketReader()
+const packet = new PacketWriter()
+const reader = new PacketCursor()
 
 export interface LoopbackOptions {
   readonly hostPorts: readonly DestinationRule[]

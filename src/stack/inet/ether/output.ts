@@ -10,7 +10,7 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { findDestination } from '../ip/input/forward.ts'
 import { DEST_INTERFACE, nextHopOf } from '../ip/routing/destinations.ts'
-import { GROUP4_HIGH, GROUP6_HIGH, group4Low } from '../wire/ethernet.ts'
+import { GROUP4_HIGH, GROUP6_HIGH, group4Low, NEXT_HOP_UNKNOWN } from '../wire/ethernet.ts'
 import { ipv4Destination } from '../wire/ipv4.ts'
 import { ipv6DestinationWord } from '../wire/ipv6.ts'
 import type { Ether } from './ether.ts'
@@ -45,6 +45,15 @@ export function reroute(ether: Ether, mp: Mblk): boolean {
   return true
 }
 
+/** Finds the next hop of a packet that a module made. Without a route over this link, it is the destination itself. */
+function outputByRoute(ether: Ether, mp: Mblk, version: 4 | 6): void {
+  const { destinations, interfaces } = ether.ip
+  const at = findDestination(ether.ip, mp, version)
+  const isHere = interfaces[destinations.table[at + DEST_INTERFACE]!] === ether.link
+  mp.nextHop = isHere ? nextHopOf(destinations.table, at) : 0
+  packetOutput(ether, mp)
+}
+
 /** Handles a packet whose IP header spans several blocks. */
 function outputChain(ether: Ether, mp: Mblk): void {
   if (messageBytes(mp) < IPV4_HEADER_SIZE) return ether.drop(mp, 'packet-malformed')
@@ -62,6 +71,7 @@ function outputChain(ether: Ether, mp: Mblk): void {
 function output4(ether: Ether, mp: Mblk): void {
   const { nextHop } = mp
   if (nextHop === NEXT_HOP_ALL) return ether.send(mp, MAC_BROADCAST.high, MAC_BROADCAST.low, ETHERTYPE_IPV4)
+  if (nextHop === NEXT_HOP_UNKNOWN) return outputByRoute(ether, mp, 4)
   const destination = ipv4Destination(mp.bytes, mp.rptr)
   if (isMulticastV4(destination)) return ether.send(mp, GROUP4_HIGH, group4Low(destination), ETHERTYPE_IPV4)
   const hop = nextHop === 0 ? destination : ether.ip.routes.gateways.words[4 * nextHop + 3]!
@@ -75,6 +85,7 @@ function output6(ether: Ether, mp: Mblk): void {
     const at = 4 * nextHop
     return sendTo(ether, mp, words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, ETHERTYPE_IPV6)
   }
+  if (nextHop === NEXT_HOP_UNKNOWN) return outputByRoute(ether, mp, 6)
   const w0 = ipv6DestinationWord(bytes, rptr, 0)
   const w3 = ipv6DestinationWord(bytes, rptr, 3)
   if (isMulticastV6(w0)) return ether.send(mp, GROUP6_HIGH, w3, ETHERTYPE_IPV6)

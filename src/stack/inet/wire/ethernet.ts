@@ -41,3 +41,6 @@ export const GROUP4_HIGH = 0x0100
 export const group4Low = (word: number): number => 0x5e000000 | (word & 0x7fffff)
 /** RFC 2464 §7: 33:33 and the last 32 bits of the group. */
 export const GROUP6_HIGH = 0x3333
+
+/** `Mblk.nextHop` of a unicast packet that IP has not routed. The module `ether` looks up the route. */
+export const NEXT_HOP_UNKNOWN = -2

@@ -3,7 +3,7 @@
  * common subset of pcap-filter(7); docs/reference/capture-filter.md describes the language and its limits.
  */
 import { StackError } from '../../base/errors.ts'
-import { PacketReader } from '../../packet/reader.ts'
+import { PacketCursor } from '../../packet/reader.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import {
   all,
@@ -98,7 +98,7 @@ export function parseCaptureFilter(text: string): PacketFilter {
   const parser = new FilterParser(words)
   const test = parser.expression()
   parser.expectEnd()
-  const fields = new PacketReader()
+  const fields = new PacketCursor()
   return mp => {
     fields.read(mp)
     return test(mp, fields)

@@ -1,12 +1,12 @@
 /** The packet tests behind the words of a capture filter, and the parsing of their values. */
 import { type IpPrefix, prefixBytes } from '../../base/address/address-bytes.ts'
 import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../../base/wire.ts'
-import type { PacketReader } from '../../packet/reader.ts'
+import type { PacketCursor } from '../../packet/reader.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { hasPrefix } from '../impair-packet.ts'
 
-export type Test = (mp: BorrowedMblk, fields: PacketReader) => boolean
+export type Test = (mp: BorrowedMblk, fields: PacketCursor) => boolean
 export type FilterDirection = 'src' | 'dst' | 'either' | 'both'
 type Range = readonly [first: number, last: number]
 

@@ -9,14 +9,14 @@ import {
   IPV4_HEADER_SIZE,
   NH_FRAGMENT,
 } from '../../base/wire.ts'
-import { PacketReader } from '../../packet/reader.ts'
+import { PacketCursor } from '../../packet/reader.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { pullupmsg, unshare } from '../../streams/mblk/pullup.ts'
 
 /** Ethernet pads shorter payloads to this many bytes. */
 const PAYLOAD_BYTES_MIN = 46
 
-const packet = new PacketReader()
+const packet = new PacketCursor()
 
 function readAs(mp: BorrowedMblk, framed: boolean): boolean {
   packet.read(mp, framed)

@@ -3,7 +3,7 @@ import { putU16, u16 } from '../../base/bytes.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
 import * as wire from '../../base/wire.ts'
 import * as mblk from '../../streams/mblk/mblk.ts'
-import type { PacketReader } from '../reader.ts'
+import type { PacketCursor } from '../reader.ts'
 import { fieldsOf, type PacketSnapshot, protocolText } from './snapshot.ts'
 
 export const SHARED_BYTES_CHANGED =
@@ -28,15 +28,15 @@ const [DATAGRAMS_MAX, FRAGMENTS_MAX] = [16, 256]
 type Problem = string | null
 
 const hex = (word: number): string => `0x${word.toString(16).padStart(4, '0')}`
-const addressSize = (p: PacketReader): number => p.destinationAt - p.sourceAt
+const addressSize = (p: PacketCursor): number => p.destinationAt - p.sourceAt
 
 /** Offset of the end of the IPv4 header, or of IPv6's fragment header. */
-const headerEnd = (p: PacketReader): number =>
+const headerEnd = (p: PacketCursor): number =>
   p.family === 4
     ? p.networkAt + 4 * (p.u8(p.networkAt) & 15)
     : p.extensionAt(wire.NH_FRAGMENT) + wire.FRAGMENT_HEADER_SIZE
 
-function pseudoSum(p: PacketReader, bytes: Buffer, length: number): number {
+function pseudoSum(p: PacketCursor, bytes: Buffer, length: number): number {
   if (p.protocol === wire.IPPROTO_ICMP) return 0
   const address = (at: number): number => sumBytes(bytes, at, at + addressSize(p))
   return fold(address(p.sourceAt) + address(p.finalDestinationAt) + p.protocol + length)
@@ -48,7 +48,7 @@ const sumProblem = (name: string, field: number, sum: number): Problem =>
     ? null
     : `the ${name} checksum is ${hex(field)}, and must be ${hex(fold(field + 0xffff - sum))}`
 
-function headerProblem(p: PacketReader, bytes: Buffer): Problem {
+function headerProblem(p: PacketCursor, bytes: Buffer): Problem {
   if (p.family !== 4) return null
   return sumProblem(
     'IPv4 header',
@@ -57,7 +57,7 @@ function headerProblem(p: PacketReader, bytes: Buffer): Problem {
   )
 }
 
-function lengthProblem(p: PacketReader): Problem {
+function lengthProblem(p: PacketCursor): Problem {
   const [stated, present] = [p.end - p.networkAt, p.size - p.networkAt]
   if (p.family !== 0 && (stated > present || (stated < present && present > PADDED_BYTES)))
     return `the IPv${p.family} length stands for ${stated} bytes, and the packet has ${present}`
@@ -65,7 +65,7 @@ function lengthProblem(p: PacketReader): Problem {
 }
 
 function offloadProblem(
-  p: PacketReader,
+  p: PacketCursor,
   { offload, csumStart, csumOffset, gsoSize }: PacketSnapshot,
 ): Problem {
   const kind = offload & mblk.OFFLOAD_GSO
@@ -84,7 +84,7 @@ function offloadProblem(
 }
 
 /** @param end - offset of the end of the whole datagram in `bytes` */
-function transportProblem(p: PacketReader, bytes: Buffer, end: number): Problem {
+function transportProblem(p: PacketCursor, bytes: Buffer, end: number): Problem {
   if (p.checksumAt < 0 || p.finalDestinationAt < 0) return null
   const [length, field] = [end - p.transportAt, u16(bytes, p.checksumAt)]
   if (p.protocol === wire.IPPROTO_UDP) {
@@ -98,7 +98,7 @@ function transportProblem(p: PacketReader, bytes: Buffer, end: number): Problem 
   return sumProblem(protocolText(p), field, sumBytes(bytes, p.transportAt, end, pseudoSum(p, bytes, length)))
 }
 
-function quoteProblem({ quoted }: PacketReader, bytes: Buffer): Problem {
+function quoteProblem({ quoted }: PacketCursor, bytes: Buffer): Problem {
   if (quoted === null) return null
   const isWhole = quoted.fault === null && !quoted.isFragment
   const problem =
@@ -107,7 +107,7 @@ function quoteProblem({ quoted }: PacketReader, bytes: Buffer): Problem {
 }
 
 function unfinishedProblem(
-  p: PacketReader,
+  p: PacketCursor,
   { bytes, csumStart, csumOffset, gsoSize }: PacketSnapshot,
 ): Problem {
   const finished = Buffer.from(bytes)
@@ -126,7 +126,7 @@ function unfinishedProblem(
 /** The judge of the packets that pass one place in one direction. */
 export class PacketJudge {
   /** Fragments by offset, by identification. Addresses are no part of the key, so that a difference shows. */
-  private readonly datagrams = new Map<string, Map<number, { p: PacketReader; bytes: Buffer }>>()
+  private readonly datagrams = new Map<string, Map<number, { p: PacketCursor; bytes: Buffer }>>()
 
   /** A datagram in fragments is judged with the one that completes it. `OFFLOAD_CSUM_VALID` excuses nothing. */
   problemOf(packet: PacketSnapshot): Problem {
@@ -140,7 +140,7 @@ export class PacketJudge {
     return transportProblem(p, bytes, p.end) ?? quoteProblem(p, bytes)
   }
 
-  private fragmentProblem(p: PacketReader, bytes: Buffer): Problem {
+  private fragmentProblem(p: PacketCursor, bytes: Buffer): Problem {
     if (p.moreFragments && (p.end - headerEnd(p)) % 8 !== 0)
       return 'the length of a fragment before the last must be a multiple of 8'
     const { datagrams } = this

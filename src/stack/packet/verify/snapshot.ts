@@ -2,7 +2,7 @@
 import { formatAddress } from '../../base/address/address.ts'
 import { IPPROTO_TCP, IPPROTO_UDP, IPV4_HEADER_SIZE } from '../../base/wire.ts'
 import { type BorrowedMblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
-import { PacketReader } from '../reader.ts'
+import { PacketCursor } from '../reader.ts'
 
 /** Most bytes of a packet that a report shows. */
 const SHOWN_BYTES = 128
@@ -25,13 +25,13 @@ export function snapshotOf(mp: BorrowedMblk, framed = false): PacketSnapshot {
   return { bytes, framed, offload, csumStart, csumOffset, gsoSize }
 }
 
-export function fieldsOf({ bytes, framed }: PacketSnapshot): PacketReader {
-  const reader = new PacketReader()
+export function fieldsOf({ bytes, framed }: PacketSnapshot): PacketCursor {
+  const reader = new PacketCursor()
   reader.readBytes(bytes, 0, bytes.length, framed)
   return reader
 }
 
-export const protocolText = ({ protocol, isIcmp }: PacketReader): string =>
+export const protocolText = ({ protocol, isIcmp }: PacketCursor): string =>
   protocol === IPPROTO_TCP
     ? 'TCP'
     : protocol === IPPROTO_UDP

@@ -4,7 +4,7 @@ import { addressText } from '../../../stack/base/address/address-bytes.ts'
 import { RecentMap } from '../../../stack/base/bounded-map.ts'
 import { i32, u16 } from '../../../stack/base/bytes.ts'
 import * as wire from '../../../stack/base/wire.ts'
-import { PacketReader } from '../../../stack/packet/reader.ts'
+import { PacketCursor } from '../../../stack/packet/reader.ts'
 
 /** `protocol` of bytes that are no IP packet. */
 export const NO_PROTOCOL = -1
@@ -28,7 +28,7 @@ const TRANSPORT_HEADER_SIZES: ReadonlyMap<number, number> = new Map([
 /** Texts of IPv4 addresses. A map finds a string that it has seen much faster than a new one. */
 const v4Texts = new RecentMap<number, string>(4_096)
 
-const reader = new PacketReader()
+const reader = new PacketCursor()
 
 /** The protocol that a packet is shown as, and the offset of its header. */
 function upperLayer(): [protocol: number, at: number] {

@@ -11,12 +11,11 @@ import { OPTION_NOP } from './layout.ts'
 import { VLAN_MASK } from './reader.ts'
 
 /**
- * Reads and changes the current packet of a packet module. The same object is reused for the next packet, so do not
- * keep it.
+ * A cursor that also sets fields by name. It checks no argument: users get `Packet` from `checked/`.
  *
  * Each setter updates all affected checksums. It returns false if the packet lacks the field or was dropped.
  */
-export class Packet extends PacketEditor {
+export class PacketWriter extends PacketEditor {
   setSource(address: PacketAddress): boolean {
     return this.setAddress(this.sourceAt, address, true)
   }

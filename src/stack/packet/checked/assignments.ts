@@ -1,0 +1,63 @@
+/**
+ * Makes an assignment to a packet's field throw, with the call to use. JavaScript would ignore it in a sloppy-mode
+ * file, and would let a guessed name read as undefined, so that a filter never matches.
+ */
+import { type Call, misuse } from '../../streams/checked/misuse.ts'
+
+const SETTABLE =
+  `source destination hopLimit trafficClass sourcePort destinationPort sequence acknowledgment tcpFlags
+  window mss icmpIdentifier vlan`.split(/\s+/)
+const REMEDIES: Readonly<Record<string, string>> = {
+  dropped: 'call packet.drop(reason)',
+  payloadBytes: 'call packet.setPayload(bytes)',
+  size: 'call packet.setPayload(bytes)',
+}
+/** Names that users know from scapy and NFQUEUE, with the members to read and to call in their place. */
+const GUESSES: Readonly<Record<string, readonly [read: string, set: string]>> = {
+  payload: ['getPayload()', 'setPayload'],
+  ttl: ['hopLimit', 'setHopLimit'],
+  src: ['sourceIs(address)', 'setSource'],
+  dst: ['destinationIs(address)', 'setDestination'],
+  sport: ['sourcePort', 'setSourcePort'],
+  dport: ['destinationPort', 'setDestinationPort'],
+  seq: ['sequence', 'setSequence'],
+  ack: ['acknowledgment', 'setAcknowledgment'],
+  flags: ['tcpFlags', 'setTcpFlags'],
+}
+
+function refusal(name: string, text: string): () => never {
+  const refuse = (): never => {
+    throw misuse(refuse, null, text)
+  }
+  return Object.defineProperty(refuse, 'name', { value: `packet.${name}` })
+}
+
+function remedyFor(name: string): string {
+  if (SETTABLE.includes(name)) return `call packet.set${name[0]!.toUpperCase()}${name.slice(1)}(value)`
+  return REMEDIES[name] ?? 'change the bytes with packet.set8 or set16'
+}
+
+/** Gives each getter of a class a setter that throws. So do `source` and `destination`, which look like fields. */
+export function refuseAssignments(prototype: object): void {
+  for (const [name, { get, set, value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    const getter = get ?? (SETTABLE.includes(name) ? () => value : undefined)
+    if (getter === undefined || set !== undefined) continue
+    const refuse = refusal(name, `an assignment does not change the packet; ${remedyFor(name)}`)
+    Object.defineProperty(prototype, name, { get: getter, set: refuse })
+  }
+}
+
+/** Makes guessed names throw. They are on a prototype of their own, so that they are no members of the class. */
+export function refuseGuesses(prototype: object): void {
+  const guesses = {}
+  for (const [name, [read, set]] of Object.entries(GUESSES)) {
+    const refuse = refusal(name, `there is no such field; use packet.${read} and packet.${set}(value)`)
+    Object.defineProperty(guesses, name, { get: refuse, set: refuse })
+  }
+  Object.setPrototypeOf(prototype, guesses)
+}
+
+/** Finds a getter, so that the stack trace of its error can begin at its caller. */
+export function getterOf(object: object, name: string): Call {
+  return Object.getOwnPropertyDescriptor(object, name)?.get ?? getterOf(Object.getPrototypeOf(object), name)
+}

@@ -1,0 +1,129 @@
+/** The calls that add and remove headers, as users get them: each checks its arguments, and then calls its namesake. */
+import { type Call, misuse, shown } from '../../streams/checked/misuse.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import * as headers from '../headers.ts'
+import * as resize from '../resize.ts'
+import type { PacketWriter } from '../writer.ts'
+import type { PacketAccess } from './access.ts'
+import { type AnyPacketAddress, addressOf, framedOf, numberOf, wholeNumber } from './arguments.ts'
+import type { Packet } from './packet.ts'
+
+function edit(call: Call, packet: Packet): PacketWriter {
+  if (typeof packet?.['edit'] === 'function') return packet['edit'](call)
+  throw misuse(call, null, `the first argument must be a Packet, not ${shown(packet)}`)
+}
+
+const changed = (packet: Packet, result: boolean): boolean => packet['access'].markNewBlocks(result)
+
+/**
+ * Prepends `size` zero bytes, at most 128, which you then fill with `set8`, `set16` and `set32`.
+ *
+ * A device cannot apply offloads behind an unknown header. This function therefore finishes the checksum first, and a
+ * GSO packet must already have been split.
+ * @returns false if the packet was dropped
+ */
+export function pushHeader(packet: Packet, size: number): boolean {
+  return changed(packet, headers.pushHeader(edit(pushHeader, packet), wholeNumber(pushHeader, 'size', size)))
+}
+
+/**
+ * Prepends an IP header. It is IPv4 with "don't fragment" set if both arguments have an IPv4 address, and IPv6
+ * otherwise.
+ * @returns false if the packet was dropped
+ */
+export function pushIp(
+  packet: Packet,
+  source: AnyPacketAddress,
+  destination: AnyPacketAddress,
+  protocol: number,
+): boolean {
+  const cursor = edit(pushIp, packet)
+  const from = addressOf(pushIp, source, cursor)
+  const to = addressOf(pushIp, destination, cursor, 1)
+  return changed(packet, headers.pushIp(cursor, from, to, numberOf(pushIp, protocol, 'protocol') & 0xff))
+}
+
+/**
+ * Prepends a UDP header with a finished checksum, and then an IP header as {@link pushIp} does.
+ * @returns false if the packet was dropped
+ */
+export function pushUdp(
+  packet: Packet,
+  source: AnyPacketAddress,
+  destination: AnyPacketAddress,
+  sourcePort: number,
+  destinationPort: number,
+): boolean {
+  const cursor = edit(pushUdp, packet)
+  const from = addressOf(pushUdp, source, cursor)
+  const to = addressOf(pushUdp, destination, cursor, 1)
+  const fromPort = numberOf(pushUdp, sourcePort, 'sourcePort') & 0xffff
+  const toPort = numberOf(pushUdp, destinationPort, 'destinationPort') & 0xffff
+  return changed(packet, headers.pushUdp(cursor, from, to, fromPort, toPort))
+}
+
+/**
+ * Decapsulates a packet: removes the first `size` bytes and any padding, and parses the rest as the new packet.
+ * @param framed - true if the rest is an Ethernet frame
+ * @returns false if the packet was dropped
+ */
+export function popHeaders(packet: Packet, size: number, framed = false): boolean {
+  const cursor = edit(popHeaders, packet)
+  wholeNumber(popHeaders, 'size', size)
+  return changed(packet, headers.popHeaders(cursor, size, framedOf(popHeaders, framed)))
+}
+
+/** The arguments of the running {@link splitPacket}. A closure would be an allocation for each packet. */
+let splitting: PacketAccess | null = null
+let emitting: ((mp: Mblk) => void) | null = null
+
+function emitPart(mp: Mblk): void {
+  const emit = emitting!
+  emit(splitting!.handOut(mp))
+}
+
+/**
+ * Splits a GSO packet into ordinary packets, without copying the payload, and calls `emit` with each. Any other packet
+ * is passed to `emit` unchanged.
+ * @param emit - owns each message, and may open it with the same cursor
+ */
+export function splitPacket(packet: Packet, emit: (mp: Mblk) => void): boolean {
+  const cursor = edit(splitPacket, packet)
+  if (typeof emit !== 'function')
+    throw misuse(splitPacket, null, `the second argument must be a function, not ${shown(emit)}`)
+  const outerAccess = splitting
+  const outerEmit = emitting
+  splitting = packet['access']
+  emitting = emit
+  try {
+    return headers.splitPacket(cursor, emitPart)
+  } finally {
+    splitting = outerAccess
+    emitting = outerEmit
+  }
+}
+
+/** Adds an outermost tag of priority 0: 802.1Q, or 802.1ad with the type 0x88a8. @returns false if it is no frame */
+export function pushVlan(packet: Packet, id: number, type: 0x8100 | 0x88a8 = 0x8100): boolean {
+  const cursor = edit(pushVlan, packet)
+  numberOf(pushVlan, type, 'type')
+  return changed(packet, resize.pushVlan(cursor, numberOf(pushVlan, id, 'id'), type))
+}
+
+/** Removes the outermost tag. @returns false if there is none */
+export function popVlan(packet: Packet): boolean {
+  return resize.popVlan(edit(popVlan, packet))
+}
+
+/**
+ * Adds or changes a TCP option. An option that is new, or whose length changes, is placed before the other options.
+ * @param value - the bytes that follow the option's kind and length
+ * @returns false if the header would have to grow, and cannot
+ */
+export function setTcpOption(packet: Packet, kind: number, value: ArrayLike<number>): boolean {
+  const cursor = edit(setTcpOption, packet)
+  if (typeof value !== 'object' || !Number.isInteger(value?.length))
+    throw misuse(setTcpOption, null, `the value must be a list of bytes, not ${shown(value)}`)
+  for (let i = 0; i < value.length; i++) numberOf(setTcpOption, value[i]!, 'each byte')
+  return changed(packet, resize.setTcpOption(cursor, wholeNumber(setTcpOption, 'kind', kind), value))
+}

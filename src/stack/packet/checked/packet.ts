@@ -1,0 +1,263 @@
+/** The packet that users get: each member checks its arguments and the message, and then calls an unchecked cursor. */
+import type { MacAddress } from '../../base/address/mac.ts'
+import type { Call } from '../../streams/checked/misuse.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { PacketFault } from '../layout.ts'
+import { replacePayload } from '../payload.ts'
+import { makeRejection, makeReply, makeReturning } from '../reply.ts'
+import type { PacketWriter } from '../writer.ts'
+import {
+  type AnyPacketAddress,
+  addressOf,
+  framedOf,
+  macOf,
+  numberOf,
+  packetBytesOf,
+  payloadOf,
+  reasonOf,
+  wholeNumber,
+} from './arguments.ts'
+import { refuseAssignments } from './assignments.ts'
+import { PacketReader } from './reader.ts'
+
+/**
+ * Reads and changes a packet. The packet that `up` or `down` receives is valid until that function returns, unless you
+ * call {@link hold}.
+ *
+ * Each setter updates all affected checksums. It returns false if the packet lacks the field or was dropped.
+ */
+export class Packet extends PacketReader {
+  /** The open message. Its first block may be replaced by any change. */
+  get message(): Mblk | null {
+    return this.use('message').message
+  }
+
+  set message(mp: Mblk | null) {
+    this.use('message').take()
+    if (mp !== null) this.open(mp, this.etherType >= 0)
+  }
+
+  /** Why the message was dropped, until the next one is opened. */
+  get dropped(): string | null {
+    return this.use('dropped').dropped
+  }
+
+  /** @param mp - consumed, until {@link take} returns it. @param framed - it begins with an Ethernet header */
+  open(mp: Mblk, framed = false): PacketFault | null {
+    framedOf(this.open, framed)
+    return this.access.receive(this.open, mp).open(mp, framed)
+  }
+
+  /** As {@link open}, for a message that begins with neither IP nor Ethernet: no field is known. */
+  openRaw(mp: Mblk): void {
+    this.access.receive(this.openRaw, mp).openRaw(mp)
+  }
+
+  /** @returns the message, now the caller's, or null if it was dropped */
+  take(): Mblk | null {
+    return this.use(this.take).message === null ? null : this.access.giveUp()
+  }
+
+  /**
+   * Frees the message. From now on every field is absent.
+   * @param reason - the name of a counter
+   * @returns false
+   */
+  drop(reason = 'dropped'): false {
+    return this.access.drop(this.drop, reasonOf(this.drop, reason))
+  }
+
+  /**
+   * Keeps the packet after `up` or `down` has returned, until you call {@link accept}, {@link drop}, {@link reply} or
+   * {@link reject}. A packet that exceeds the module's `holdLimits` is dropped, and its fields stay readable.
+   * @returns this packet
+   */
+  hold(): this {
+    this.access.ownerFor(this.hold).hold(this.access)
+    return this
+  }
+
+  /**
+   * Passes the packet on now. It must not be used afterwards.
+   * @returns false if it was dropped, for the reason `dropped`
+   */
+  accept(): boolean {
+    return this.access.ownerFor(this.accept).accept(this.access)
+  }
+
+  /**
+   * Answers a UDP datagram or an ICMP echo request in place of its destination, and drops it as `replied`. A packet
+   * that cannot be answered is dropped as `no-reply`.
+   * @param payload - by default that of the packet
+   * @returns whether the answer was sent
+   */
+  reply(payload?: Uint8Array | string): boolean {
+    const { access } = this
+    const owner = access.ownerFor(this.reply)
+    const answer = makeReply(access.cursor, payload === undefined ? null : payloadOf(this.reply, payload))
+    access.drop(this.reply, answer === null ? 'no-reply' : 'replied')
+    return answer !== null && owner.sendBack(answer)
+  }
+
+  /**
+   * Drops the packet, and answers as a closed port does: with a TCP reset, or with ICMP "port unreachable".
+   * @param reason - the name of a counter
+   * @returns whether an answer was sent
+   */
+  reject(reason = 'rejected'): boolean {
+    const { access } = this
+    const owner = access.ownerFor(this.reject)
+    const name = reasonOf(this.reject, reason)
+    const answer = makeRejection(access.cursor)
+    access.drop(this.reject, name)
+    return answer !== null && owner.sendBack(answer)
+  }
+
+  /**
+   * Sends a packet of your own in the direction from which this one came. This packet is not affected.
+   * @param bytes - an IP packet, as from `buildPacket`. On a link of frames it can also be a whole frame
+   * @returns whether it was sent
+   */
+  sendBack(bytes: Uint8Array): boolean {
+    const { access } = this
+    const owner = access.ownerFor(this.sendBack)
+    const isFrame = packetBytesOf(this.sendBack, bytes, owner.framed) === 'frame'
+    const { arena } = owner.queue.stream.runtime
+    return owner.sendBack(makeReturning(arena, access.cursor, bytes, owner.framed && !isFrame))
+  }
+
+  /**
+   * Replaces the payload by one of any length, and updates all lengths and checksums. Text is encoded as UTF-8. A new
+   * length breaks a TCP connection, unless you also translate its sequence numbers.
+   * @returns false for a quoted packet, or if the packet was dropped
+   */
+  setPayload(payload: Uint8Array | string): boolean {
+    const cursor = this.edit(this.setPayload)
+    return this.access.markNewBlocks(replacePayload(cursor, payloadOf(this.setPayload, payload)))
+  }
+
+  /**
+   * Makes the headers, and at least the first `size` bytes, contiguous and unshared. Only those bytes are copied.
+   * @returns false if the packet is shorter, or was dropped (as `no-memory`, if no block is left)
+   */
+  writable(size = 0): boolean {
+    return this.edit(this.writable).writable(wholeNumber(this.writable, 'size', size))
+  }
+
+  /** Finishes a checksum that was left to the device. @returns false for a GSO packet, or if it was dropped */
+  finishChecksum(): boolean {
+    return this.edit(this.finishChecksum).finishChecksum()
+  }
+
+  /**
+   * Parses the headers again, and computes the checksums of TCP, UDP or ICMP and of IPv4's header from the bytes.
+   * A sum that was left to the device stays so.
+   * @returns false for a fragment, a quote, a malformed packet or another protocol, or if it was dropped
+   */
+  computeChecksum(): boolean {
+    return this.edit(this.computeChecksum).computeChecksum()
+  }
+
+  setSource(address: AnyPacketAddress): boolean {
+    return this.edit(this.setSource).setSource(addressOf(this.setSource, address, this.cursor))
+  }
+
+  setDestination(address: AnyPacketAddress): boolean {
+    return this.edit(this.setDestination).setDestination(addressOf(this.setDestination, address, this.cursor))
+  }
+
+  setHopLimit(hops: number): boolean {
+    return this.edit(this.setHopLimit).setHopLimit(numberOf(this.setHopLimit, hops))
+  }
+
+  setTrafficClass(value: number): boolean {
+    return this.edit(this.setTrafficClass).setTrafficClass(numberOf(this.setTrafficClass, value))
+  }
+
+  /** Sets the source port. Returns false for SCTP, whose CRC cannot be updated. */
+  setSourcePort(port: number): boolean {
+    return this.edit(this.setSourcePort).setSourcePort(numberOf(this.setSourcePort, port))
+  }
+
+  /** Sets the destination port. Returns false for SCTP, whose CRC cannot be updated. */
+  setDestinationPort(port: number): boolean {
+    return this.edit(this.setDestinationPort).setDestinationPort(numberOf(this.setDestinationPort, port))
+  }
+
+  setSequence(value: number): boolean {
+    return this.edit(this.setSequence).setSequence(numberOf(this.setSequence, value))
+  }
+
+  setAcknowledgment(value: number): boolean {
+    return this.edit(this.setAcknowledgment).setAcknowledgment(numberOf(this.setAcknowledgment, value))
+  }
+
+  setTcpFlags(flags: number): boolean {
+    return this.edit(this.setTcpFlags).setTcpFlags(numberOf(this.setTcpFlags, flags))
+  }
+
+  setWindow(value: number): boolean {
+    return this.edit(this.setWindow).setWindow(numberOf(this.setWindow, value))
+  }
+
+  /** Changes the maximum segment size that a SYN announces. It does not add the option. */
+  setMss(bytes: number): boolean {
+    return this.edit(this.setMss).setMss(numberOf(this.setMss, bytes))
+  }
+
+  /** Removes a TCP option by overwriting it with NOP options. */
+  removeTcpOption(kind: number): boolean {
+    return this.edit(this.removeTcpOption).removeTcpOption(wholeNumber(this.removeTcpOption, 'kind', kind))
+  }
+
+  setIcmpIdentifier(value: number): boolean {
+    return this.edit(this.setIcmpIdentifier).setIcmpIdentifier(numberOf(this.setIcmpIdentifier, value))
+  }
+
+  /** Changes the VLAN ID in the outermost tag. It does not add a tag. */
+  setVlan(id: number): boolean {
+    return this.edit(this.setVlan).setVlan(numberOf(this.setVlan, id))
+  }
+
+  setSourceMac(mac: MacAddress | string): boolean {
+    return this.edit(this.setSourceMac).setSourceMac(macOf(this.setSourceMac, mac))
+  }
+
+  setDestinationMac(mac: MacAddress | string): boolean {
+    return this.edit(this.setDestinationMac).setDestinationMac(macOf(this.setDestinationMac, mac))
+  }
+
+  setArpSenderMac(mac: MacAddress | string): boolean {
+    return this.edit(this.setArpSenderMac).setArpSenderMac(macOf(this.setArpSenderMac, mac))
+  }
+
+  setArpTargetMac(mac: MacAddress | string): boolean {
+    return this.edit(this.setArpTargetMac).setArpTargetMac(macOf(this.setArpTargetMac, mac))
+  }
+
+  /** Writes any byte, and mends the checksums that cover it. The headers are not parsed again. */
+  set8(at: number, value: number): boolean {
+    const call = this.set8
+    return this.edit(call).set8(wholeNumber(call, 'the offset', at), numberOf(call, value))
+  }
+
+  set16(at: number, value: number): boolean {
+    const call = this.set16
+    return this.edit(call).set16(wholeNumber(call, 'the offset', at), numberOf(call, value))
+  }
+
+  set32(at: number, value: number): boolean {
+    const call = this.set32
+    return this.edit(call).set32(wholeNumber(call, 'the offset', at), numberOf(call, value))
+  }
+
+  /** Returns the cursor for a call that changes the packet. */
+  protected edit(call: Call): PacketWriter {
+    this.access.mustBeOpen(call)
+    return this.cursor
+  }
+
+  static {
+    refuseAssignments(Packet.prototype)
+  }
+}

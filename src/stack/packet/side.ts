@@ -1,0 +1,143 @@
+/** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
+import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
+import { putnext } from '../streams/checked/queues.ts'
+import { policyOf } from '../streams/instance.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import type { AnyQueue } from '../streams/module.ts'
+import { canputnext, RD } from '../streams/queue.ts'
+import type { PacketAccess, PacketOwner } from './checked/access.ts'
+import { Packet } from './checked/packet.ts'
+import type { HeldPackets } from './held.ts'
+import type { PacketTally } from './tally.ts'
+
+/**
+ * Number of `Packet` objects that take turns. A packet that the module has kept is then seldom the current one, so its
+ * use can be refused without an allocation for each packet. A prime does not fall in step with "every Nth packet".
+ */
+export const PACKETS_IN_TURN = 31
+
+const ADVICE = 'remove "async". To decide later, give packet.hold() to an async function'
+
+/** Names the errors that are found only after a hook has returned. */
+function definePacketModule(): void {}
+
+export class PacketSide implements PacketOwner {
+  readonly queue: AnyQueue
+  private readonly ring: (Packet | null)[] = new Array(PACKETS_IN_TURN).fill(null)
+  private turn = 0
+  private readonly held: HeldPackets
+  private readonly tally: PacketTally
+
+  constructor(queue: AnyQueue, held: HeldPackets, tally: PacketTally) {
+    this.queue = queue
+    this.held = held
+    this.tally = tally
+  }
+
+  get framed(): boolean {
+    return this.queue.state.framed
+  }
+
+  /** Opens a message for the hook. @param mp - consumed */
+  lend(mp: Mblk, framed: boolean): Packet {
+    this.turn = this.turn + 1 === PACKETS_IN_TURN ? 0 : this.turn + 1
+    let packet = this.ring[this.turn] as Packet | null
+    // A hook that is still running has sent something, and the answers have come around.
+    if (packet === null || !packet['access'].isOver || packet['access'].isHeld) packet = this.replacePacket()
+    packet['access'].begin(mp, framed)
+    return packet
+  }
+
+  private replacePacket(): Packet {
+    const packet = new Packet()
+    packet['access'].owner = this
+    this.ring[this.turn] = packet
+    return packet
+  }
+
+  /** Passes a packet on after its hook has returned, unless the hook has decided otherwise. */
+  finish(packet: Packet, result: unknown): void {
+    const access = packet['access']
+    if (typeof result === 'object' && isPromise(result)) this.reviewPromise(access, result)
+    // The hook has caught the error of a wrong call, so its verdict cannot be trusted.
+    if (this.queue.keeper?.violation) return this.abandon(packet)
+    if (access.isHeld || access.isOver) return
+    access.isOver = true
+    access.mustOwn(definePacketModule)
+    const mp = access.cursor.take()
+    if (mp === null) this.tally.countDrop(access.cursor.dropped)
+    else putnext(this.queue, mp)
+  }
+
+  /** Frees the packet of a hook that has failed. Its first block may be new, so the runtime cannot do that. */
+  abandon(packet: Packet): void {
+    const access = packet['access']
+    if (access.isHeld) return
+    access.abandon()
+    access.isOver = true
+  }
+
+  private reviewPromise(access: PacketAccess, promise: PromiseLike<unknown>): void {
+    const { queue } = this
+    // The process would hear of the error too, but could not tell the instance.
+    promise.then(undefined, error => this.fail(error))
+    if (access.isHeld) return
+    const isStrict = policyOf(RD(queue)) === 'stop'
+    const outcome = isStrict ? 'the packet is dropped, because onFault is "stop"' : 'the packet has passed'
+    const hook = queue.isRead ? 'up' : 'down'
+    warnOfPromise(queue.stream.runtime, queue.info.name, hook, promise, `${outcome}, so ${ADVICE}`)
+    if (isStrict && !access.isOver) access.drop(definePacketModule, 'async-hook')
+  }
+
+  fail(error: unknown): void {
+    this.queue.stream.runtime.refresh()
+    this.queue.stream.moduleFault(this.queue, error)
+  }
+
+  hold(access: PacketAccess): void {
+    if (access.isHeld) return
+    access.isHeld = true
+    if (access.cursor.message === null) this.tally.countDrop(access.cursor.dropped)
+    else this.held.add(access)
+  }
+
+  release(access: PacketAccess): void {
+    this.held.remove(access)
+  }
+
+  accept(access: PacketAccess): boolean {
+    this.held.remove(access)
+    const mp = access.cursor.take()
+    if (mp === null) return false
+    access.isOver = access.isAccepted = true
+    this.send(this.queue, mp)
+    return true
+  }
+
+  sendBack(mp: Mblk | null): boolean {
+    const back = this.queue.other
+    // Flow control does not slow the packets that cause replies, so a full queue would grow without bound.
+    const isSent = mp !== null && !back.removed && canputnext(back)
+    this.tally.count(isSent ? 'replies' : 'replies-lost')
+    if (isSent) this.send(back, mp)
+    else if (mp !== null) freemsg(mp)
+    return isSent
+  }
+
+  /** Sends as the module, whether a procedure, a timer or a Promise calls. The next queue wakes the stack. */
+  private send(q: AnyQueue, mp: Mblk): void {
+    const { runtime } = q.stream
+    const { arena } = runtime
+    const caller = arena.running
+    if (caller === null) runtime.refresh()
+    for (let bp: Mblk | null = mp; bp?.live; bp = bp.cont)
+      if (bp.keeper === null || bp.keeper === caller) bp.keeper = q.keeper
+    arena.running = q.keeper
+    try {
+      putnext(q, mp)
+    } finally {
+      arena.running = caller
+    }
+  }
+}
