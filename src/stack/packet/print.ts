@@ -45,7 +45,7 @@ function tcpText(p: PacketWriter): string {
 }
 
 function icmpText(p: PacketWriter): string {
-  if (p.icmpType < 0) return ''
+  if (p.icmpType < 0 || p.payloadAt < p.transportAt + wire.ICMP_HEADER_SIZE) return ''
   const name = ICMP_NAMES[p.family]![p.icmpType] ?? `type ${p.icmpType}`
   return list(
     name,

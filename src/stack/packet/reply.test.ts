@@ -3,6 +3,7 @@ import { EtherFixture } from '../../../test/support/inet/ether-fixture.ts'
 import { hex, packetRig } from '../../../test/support/inet/packet-rig.ts'
 import { seconds } from '../base/time.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../base/wire.ts'
+import { addRoute } from '../inet/ip/control.ts'
 import {
   ACK,
   buildFragments,
@@ -99,7 +100,7 @@ it.each([
   const f = new EtherFixture()
   onTestFinished(() => f.finish())
   f.test.advance(seconds(3))
-  f.control.addRoute({ to: source, via: gateway })
+  addRoute(f.ip, { prefix: source, gateway })
   f.eth.stream.push(definePacketModule({ name: 'mine', up: packet => packet.reply() }))
   f.frames()
   f.bring(type, buildPacket({ source, destination, udp: {} }))
