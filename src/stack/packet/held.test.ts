@@ -4,7 +4,14 @@ import { milliseconds, seconds } from '../base/time.ts'
 import { makeFlush } from '../streams/flush.ts'
 import { allocb } from '../streams/mblk/alloc.ts'
 import { FLUSHR, FLUSHW } from '../streams/mblk/types.ts'
-import { buildPacket, definePacketModule, type Packet, type PacketModule, pushUdp } from './index.ts'
+import {
+  buildPacket,
+  definePacketModule,
+  type Packet,
+  type PacketModule,
+  pushHeader,
+  pushUdp,
+} from './index.ts'
 import { PACKETS_IN_TURN } from './side.ts'
 
 const ENDS = { source: '10.0.0.1', destination: '10.0.0.2' }
@@ -98,6 +105,16 @@ it("keeps no large block for a small packet, and never fills the stack's memory"
   for (let i = 0; i < 100; i++) rig.bring({ ...udp(102), payload: 3_000 })
   expect(arena.fullness).toBeLessThan(80)
   expect(rig.held[0]!.accept() && rig.passed()).toEqual([built(101)])
+})
+
+it('owns the blocks that changes add to a held packet', () => {
+  const rig = holding()
+  rig.bring(udp(101))
+  const packet = rig.held[0]!
+  expect(packet.setPayload('other') && pushHeader(packet, 128) && pushHeader(packet, 128)).toBe(true)
+  expect(packet.set8(0, 1)).toBe(true)
+  rig.test.advance(seconds(5))
+  expect([packet.dropped, rig.test.arena.blocksInUse]).toEqual(['hold-timeout', 0])
 })
 
 it('is no leak to hold more and more packets', () => {
