@@ -36,10 +36,14 @@ export interface ReadModules {
   readonly version: string
   /** @returns the names of the modules */
   load(): string[]
-  /** First waits for instances that keep data of a connection outside their queues. */
-  reload(): Promise<Reloaded[]>
+  reload(): Reloaded[]
   /** Throws if {@link reload} would, and replaces nothing. */
-  tryReload(): Promise<void>
+  tryReload(): void
+  /**
+   * Runs `act` when no outdated instance keeps data of a connection outside its queues.
+   * @throws StackError `ERR_BUSY` if that takes too long
+   */
+  whenIdle<Result>(act: () => Result): Promise<Result>
 }
 
 export class OwnModules {
@@ -70,7 +74,8 @@ export class OwnModules {
   }
 
   async reload(file: string, directory?: string, allowsOlder = false): Promise<Reloaded[]> {
-    return (await this.read(file, directory, allowsOlder)).reload()
+    const { whenIdle, reload } = await this.read(file, directory, allowsOlder)
+    return whenIdle(reload)
   }
 
   /** Checks and imports a file. Its modules are not in use yet. */
@@ -100,7 +105,7 @@ export class OwnModules {
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)
       answersFor(runtime, names, modules)
     }
-    const replace = (): Reloaded[] => {
+    const reload = (): Reloaded[] => {
       admit()
       const reloaded = [
         ...replaceInstances(runtime, modules),
@@ -119,13 +124,13 @@ export class OwnModules {
       })
       return reloaded
     }
-    const tryReplace = (): void => {
+    const tryReload = (): void => {
       admit()
       trySuccessors(runtime, modules)
     }
-    const drained = <Result>(act: () => Result): Promise<Result> =>
+    const whenIdle = <Result>(act: () => Result): Promise<Result> =>
       whenDrained(runtime, () => outdatedInstances(runtime, modules), keepsData, act, 'refuse')
-    return { version: names[0]!, load, reload: () => drained(replace), tryReload: () => drained(tryReplace) }
+    return { version: names[0]!, load, reload, tryReload, whenIdle }
   }
 
   /**

@@ -114,10 +114,10 @@ function plumbingChanges(share: NodeShare, changes: JointChanges, captures: Join
       return { version, commit: load }
     }),
     reload: changes.define('reload', async (request: ModuleFileRequest) => {
-      const { version, reload, tryReload } = await read(request)
+      const { version, reload, tryReload, whenIdle } = await read(request)
       // Packets pass between the two steps, so only the second can hand over the state of an instance.
-      await tryReload()
-      return { version, commit: reload }
+      await whenIdle(tryReload)
+      return { version, commit: () => whenIdle(reload) }
     }),
     capture: changes.define(
       'capture',
