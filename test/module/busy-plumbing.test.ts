@@ -7,6 +7,7 @@ import { OwnModules } from '../../src/node/modules/own-modules.ts'
 import { prepareStreamChange, type StreamChange } from '../../src/node/plumbing/stream-change.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
+import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import * as s from '../../src/stack/streams/index.ts'
@@ -197,6 +198,74 @@ describe('on a full path', () => {
     })
     step(0)
     expect(finish()).toEqual(['ERR_CONN_ABORTED', 'ERR_CONN_RESET'])
+  })
+})
+
+describe('a connection module on a full path', () => {
+  /** Passes records of 7,001 bytes unchanged, so it nearly always holds part of one. */
+  const pass = (bytes: Buffer, send: (bytes: Uint8Array) => void, _: null, isLast: boolean): number => {
+    const size = bytes.length >= 7_001 ? 7_001 : isLast ? bytes.length : 0
+    send(bytes.subarray(0, size))
+    return size
+  }
+  const records = (more: object = {}): s.AnyModule =>
+    defineConnectionModule({ name: 'records', open: () => null, up: pass, down: pass, ...more })
+  const wholeRecords = { down: (bytes: Buffer, send: () => void) => pass(bytes, send, null, false) }
+  const handshake = { isReady: () => false }
+  const RESET = ['ERR_PROTOCOL', 'ERR_CONN_RESET']
+  const replace = (stream: s.Stream, info: s.AnyModule): void =>
+    stream.takeOver(stream.find('records'), stream.openSuccessor(stream.find('records'), info))
+
+  it.each<[string, object, (stream: s.Stream) => void, string[]]>([
+    ['is popped', {}, stream => stream.pop(), WHOLE],
+    ['is popped within a record that it cannot end', wholeRecords, stream => stream.pop(), RESET],
+    ['is popped during its handshake', handshake, stream => stream.pop(), RESET],
+    ['is reloaded', {}, stream => replace(stream, records()), WHOLE],
+    ['is reloaded during its handshake', handshake, stream => replace(stream, records()), WHOLE],
+    ['is replaced by a plain module', {}, stream => replace(stream, transparentModules()[0]!), RESET],
+  ])('%s', (_, more, change, outcomes) => {
+    const { stream, ends, fill, finish } = connection()
+    stream.push(records(more))
+    fill()
+    const sent = ends.map(end => end.sent)
+    fill()
+    expect([stream.find('records').other.full, ...ends.map(end => end.sent)]).toEqual([true, ...sent])
+    change(stream)
+    expect(finish()).toEqual(outcomes)
+  })
+
+  it.each([
+    ['all that was written', {}, false],
+    ['a reset within a record', wholeRecords, true],
+    ['a reset during the handshake', handshake, true],
+  ])('is closed, and the peer gets %s', (_, more, isReset) => {
+    const { stream, ends, test } = connection()
+    const [near, far] = ends as [End, End]
+    stream.push(records(more))
+    for (let i = 0; i < 100; i++) {
+      near.write()
+      test.settle()
+    }
+    near.socket.close()
+    for (let i = 0; i < 1_000 && far.outcome === 'open'; i++) {
+      far.read()
+      test.advance(s.milliseconds(5))
+    }
+    expect(far.outcome).toBe(isReset ? 'ERR_CONN_RESET' : `${near.sent} bytes`)
+  })
+
+  it.each([0, 1, 2])('loses no byte in random pushes, pops and reloads, seed %i', seed => {
+    const { stream, step, finish } = connection()
+    const random = new Prng(100 * RUN_SEED + seed)
+    for (let i = 0; i < 60; i++) {
+      for (let steps = random.below(6); steps > 0; steps--) step(random.below(2) * 20_000)
+      const instances = stream.instances()
+      const old = instances[random.below(instances.length + 1)]?.queue
+      if (old === undefined) stream.push(random.below(3) === 0 ? 'queueing' : records())
+      else if (random.below(2) === 0) stream.remove(old)
+      else stream.takeOver(old, stream.openSuccessor(old, old.info))
+    }
+    expect(finish()).toEqual(WHOLE)
   })
 })
 

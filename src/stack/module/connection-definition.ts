@@ -9,7 +9,7 @@ export interface ModuleConnection {
   readonly remote: SocketName
   /**
    * Sends a copy of the bytes to the peer, without passing them through `down`.
-   * @returns false if this side's data has already ended
+   * @returns false if this side's data has already ended, or the module has failed
    */
   reply(bytes: Uint8Array): boolean
 }

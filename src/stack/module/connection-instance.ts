@@ -6,25 +6,31 @@
  * is room, so a peer cannot flood it with data that expands.
  */
 import { StackError } from '../base/errors.ts'
-import { makeError } from '../streams/condition.ts'
+import { withSite } from '../base/user-code.ts'
+import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
+import { type Call, misuse } from '../streams/checked/misuse.ts'
+import { isStopper } from '../streams/fallen.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
+import { INSPECT } from '../streams/mblk/print.ts'
 import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
 import { isHighPriority, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, holdq, putq, qenable, releaseq } from '../streams/queue.ts'
 import type { ConnectionEnd } from '../transport/ends.ts'
-import type { SocketName } from '../transport/names.ts'
+import { nameText, type SocketName } from '../transport/names.ts'
 import { ORDREL_IND, ORDREL_REQ, primitiveOf } from '../transport/primitives.ts'
+import { checkUsed, copyArgument, isRefusal, readReadiness } from './connection-checks.ts'
 import type {
   ByteConverter,
   ByteSender,
   ConnectionModuleDefinition,
   ModuleConnection,
 } from './connection-definition.ts'
+import { reportBug, resetWith } from './connection-failure.ts'
 
 /** Most bytes of an incomplete record, in each direction. */
 const RECORD_BYTES_MAX = 256 * 1024
@@ -34,18 +40,23 @@ const EMPTY: Buffer = Buffer.alloc(0)
 /** The address of both ends on a stream that is no connection, as in a test's rig. */
 const NO_NAME: SocketName = { address: '0.0.0.0', family: 4, port: 0 }
 
+const LATE_SEND = 'it works only until your function returns; to send to the peer later, use connection.reply'
+const NO_ASYNC = 'remove "async"; to send to the peer later, use connection.reply'
+
 /** Progress of one direction. */
 interface Flow {
   unused: Buffer
   /** The converter was called with `isLast`. */
   sawLast: boolean
   isEnded: boolean
+  /** Collects the output while a function of this direction runs; null at other times. */
+  output: Uint8Array[] | null
 }
 
 /** Progress of the connection. A reloaded version shares this object with the old one. */
 class Progress {
-  readonly up: Flow = { unused: EMPTY, sawLast: false, isEnded: false }
-  readonly down: Flow = { unused: EMPTY, sawLast: false, isEnded: false }
+  readonly up: Flow = { unused: EMPTY, sawLast: false, isEnded: false, output: null }
+  readonly down: Flow = { unused: EMPTY, sawLast: false, isEnded: false, output: null }
   /** Replies and output for the peer that are not sent yet, in the order in which the module made them. */
   readonly unsent: Uint8Array[] = []
   /** Called when the handshake no longer holds written data back. */
@@ -53,6 +64,8 @@ class Progress {
   replyBytes = 0
   expectsEnd = false
   hasStarted = false
+  /** `isReady` has returned false. */
+  hasWaited = false
   hasFailed = false
 }
 
@@ -75,6 +88,7 @@ export class ConnectionInstance<S> {
   private readonly progress: Progress
   private readonly transport: Partial<ConnectionEnd>
   private readonly connection: ModuleConnection
+  private readonly senders: Record<'up' | 'down', (bytes: Uint8Array) => void>
 
   constructor(
     read: AnyQueue,
@@ -90,16 +104,34 @@ export class ConnectionInstance<S> {
     this.transport = transport
     this.progress = former?.progress ?? new Progress()
     this.counters = { 'down-in': 0, 'down-out': 0, 'up-in': 0, 'up-out': 0, ...former?.counters }
+    this.senders = { up: this.makeSend(read), down: this.makeSend(read.other) }
+    const reply = (bytes: Uint8Array, ...more: unknown[]): boolean =>
+      this.reply(this.copy(this.write, reply, bytes, more))
     // Some transports learn the addresses only when the connection is established.
-    this.connection = {
+    const connection = {
       get local() {
         return transport.local ?? NO_NAME
       },
       get remote() {
         return transport.remote ?? NO_NAME
       },
-      reply: bytes => this.reply(bytes),
+      reply,
+      [INSPECT]: (): string =>
+        `ModuleConnection { ${nameText(connection.local)} to ${nameText(connection.remote)} }`,
     }
+    this.connection = connection
+  }
+
+  /** False in a test's rig, on a link, and on any other stream that has no connection or listener. */
+  get isOnSocket(): boolean {
+    return this.transport.abort !== undefined || this.isOnListener
+  }
+
+  /** Warns if a hook has returned a Promise. Its rejection counts as an exception of that hook. */
+  watchPromise(q: AnyQueue, hook: string, result: unknown): void {
+    if (!isPromise(result)) return
+    warnOfPromise(q.stream.runtime, this.definition.name, hook, result, NO_ASYNC)
+    result.then(undefined, error => this.fail(q, error))
   }
 
   /** Makes written data wait for the service procedure, which then finds the end behind it. For `socket.end(data)`. */
@@ -177,22 +209,35 @@ export class ConnectionInstance<S> {
   /** Leaves no hole in the stream: written bytes are converted, and received ones go up as they are. */
   close(): void {
     const { read, write, progress, transport } = this
-    const isReloaded = read.next?.state?.progress === progress
     // A new version that was only tried has never been on the stream.
-    if (isReloaded || write.back === null || this.isOnListener) return
-    try {
-      this.finishWriting()
-    } finally {
-      progress.down.isEnded = true
-      // A stream that lost data must not end like a complete one.
-      if (progress.hasFailed && transport.abort !== undefined) {
-        transport.silent = true
-        transport.abort()
-      }
+    if (this.isReloaded(read) || write.back === null || this.isOnListener) return
+    if (write.next !== read.next!.other) this.finishWriting()
+    // A plain module has taken over the queued messages, so older bytes would arrive behind them.
+    else if (
+      !isStopper(read.next!) &&
+      progress.up.unused.length + progress.down.unused.length + progress.unsent.length > 0
+    )
+      this.fail(read, this.protocolError('replaced by another kind of module, while it held data'))
+    progress.down.isEnded = true
+    // A stream that lost data must not end like a complete one.
+    if (progress.hasFailed && transport.abort !== undefined) {
+      transport.silent = true
+      transport.abort()
     }
     if (progress.hasFailed) return
     this.send(read, [progress.up.unused])
     for (let mp = getq(read); mp !== null; mp = getq(read)) putnext(read, mp)
+  }
+
+  /** Whether a new version has taken over from the instance of this queue. */
+  private isReloaded(q: AnyQueue): boolean {
+    return q.removed && q.next?.state?.progress === this.progress
+  }
+
+  /** The same queue of the running version. After a reload, a module may still use objects of its old version. */
+  private current(q: AnyQueue): AnyQueue {
+    while (this.isReloaded(q)) q = q.next!
+    return q
   }
 
   private finishWriting(): void {
@@ -200,7 +245,8 @@ export class ConnectionInstance<S> {
     this.start()
     this.sendToPeer()
     while (write.first !== null && this.mayWrite()) this.pass(getq(write)!)
-    if (write.first !== null) this.fail(this.protocolError('closed during the handshake, with unsent data'))
+    if (write.first !== null)
+      this.fail(write, this.protocolError('closed during the handshake, with unsent data'))
     else if (this.mayWrite()) this.end(write)
   }
 
@@ -214,29 +260,49 @@ export class ConnectionInstance<S> {
     if (progress.hasStarted || this.isOnListener) return
     if (definition.greet !== undefined && this.transport.stateName === 'SYN-SENT') return
     progress.hasStarted = true
-    this.call(this.write, definition.greet)
+    this.call(this.write, 'greet', definition.greet)
   }
 
   /** True after the handshake, and after a failure, when written data is discarded. */
   private mayWrite(): boolean {
-    const { progress } = this
+    const { progress, definition } = this
+    if (progress.hasFailed) return true
+    if (!progress.hasStarted || !definition.isReady) return progress.hasStarted
     try {
-      return progress.hasFailed || (progress.hasStarted && (this.definition.isReady?.(this.state) ?? true))
+      if (readReadiness(definition, definition.isReady(this.state), progress.hasWaited)) return true
+      progress.hasWaited = true
+      return false
     } catch (error) {
-      this.fail(error)
+      this.fail(this.write, error)
       return true
     }
   }
 
-  private reply(bytes: Uint8Array): boolean {
+  private makeSend(q: AnyQueue): (bytes: Uint8Array) => void {
+    const flow = this.progress[wayOf(q)]
+    const send = (bytes: Uint8Array, ...more: unknown[]): void => {
+      if (flow.output) flow.output.push(this.copy(q, send, bytes, more))
+      else this.failByBug(q, withSite(this.definition, misuse(send, null, LATE_SEND)))
+    }
+    return send
+  }
+
+  /** A wrong call does not throw: the module could catch that and lose the bytes, or be in a timer of its own. */
+  private copy(q: AnyQueue, call: Call, bytes: Uint8Array, more: readonly unknown[]): Buffer {
+    try {
+      return copyArgument(call, bytes, more)
+    } catch (error) {
+      this.failByBug(q, withSite(this.definition, error as Error))
+      return EMPTY
+    }
+  }
+
+  private reply(bytes: Buffer): boolean {
     const { progress } = this
-    if (progress.down.isEnded) return false
-    if (bytes.length > 0) progress.unsent.push(Buffer.from(bytes))
+    if (progress.down.isEnded || progress.hasFailed) return false
+    if (bytes.length > 0) progress.unsent.push(bytes)
     progress.replyBytes += bytes.length
-    // After a reload, the module may still use the `connection` of its old version.
-    let q = this.write
-    while (q.removed) q = q.next!
-    qenable(q)
+    qenable(this.current(this.write))
     return true
   }
 
@@ -272,9 +338,9 @@ export class ConnectionInstance<S> {
     this.convert(q, true)
     if (!q.isRead) this.sendToPeer()
     flow.isEnded = true
-    if (!flow.sawLast) this.call(q, this.definition[`${way}End`])
+    if (!flow.sawLast) this.call(q, `${way}End`, this.definition[`${way}End`])
     if (q.isRead && !this.mayWrite())
-      this.fail(this.protocolError("the peer's data ends within the handshake"))
+      this.fail(q, this.protocolError("the peer's data ends within the handshake"))
   }
 
   /** Sends one message: of one received record, or of all written ones. @returns whether bytes were used */
@@ -285,12 +351,11 @@ export class ConnectionInstance<S> {
     if (flow.unused.length === 0) return false
     if (isLast && converter !== undefined) flow.sawLast = true
     let used = 0
-    this.call(q, (send, state, connection) => {
+    this.call(q, way, (send, state, connection) => {
       do {
         const bytes = flow.unused
         used = (converter ?? unchanged)(bytes, send, state, isLast, connection)
-        if (!Number.isInteger(used) || used < 0 || used > bytes.length)
-          throw new RangeError(`${way} must return the number of bytes that it used, not ${used}`)
+        checkUsed(this.definition, way, used, bytes.length)
         if (used === 0 && isLast) throw this.protocolError('the data ends within a record')
         if (used === 0 && bytes.length > RECORD_BYTES_MAX)
           throw new StackError(
@@ -299,19 +364,25 @@ export class ConnectionInstance<S> {
           )
         flow.unused = used === bytes.length ? EMPTY : bytes.subarray(used)
         this.counters[`${way}-in`] += used
-      } while (used > 0 && flow.unused.length > 0 && !q.isRead)
+      } while (used > 0 && flow.unused.length > 0 && !q.isRead && !this.progress.hasFailed)
     })
     return used > 0 && !this.progress.hasFailed
   }
 
   /** Calls a function of the module, and passes its output on as one message. */
-  private call(q: AnyQueue, sender: ByteSender<S> | undefined): void {
-    if (sender === undefined || this.progress.hasFailed) return
+  private call(q: AnyQueue, hook: string, sender: ByteSender<S> | undefined): void {
+    if (!sender || this.progress.hasFailed) return
+    const way = wayOf(q)
+    const flow = this.progress[way]
+    const outer = flow.output
     const output = q.isRead ? [] : this.progress.unsent
+    flow.output = output
     try {
-      sender(part => output.push(Buffer.from(part)), this.state, this.connection)
+      this.watchPromise(q, hook, sender(this.senders[way], this.state, this.connection))
     } catch (error) {
-      return this.fail(error)
+      return this.fail(q, error)
+    } finally {
+      flow.output = outer
     }
     if (q.isRead) this.send(q, output)
     else this.sendToPeer()
@@ -322,7 +393,7 @@ export class ConnectionInstance<S> {
     if (bytes.length === 0 || this.progress.hasFailed) return
     const { arena } = q.stream.runtime
     const mp = messageFrom(arena, bytes, 0, bytes.length, 'stack') ?? esballoc(arena, bytes, () => {})
-    if (mp === null) return this.fail(new StackError('ERR_NO_BUFFERS', `${q.info.name}: no block is left`))
+    if (mp === null) return this.fail(q, new StackError('ERR_NO_BUFFERS', `${q.info.name}: no block is left`))
     this.counters[`${wayOf(q)}-out`] += bytes.length
     putnext(q, mp)
   }
@@ -331,16 +402,17 @@ export class ConnectionInstance<S> {
     return new StackError('ERR_PROTOCOL', `${this.definition.name}: ${text}`)
   }
 
-  /** Reports an error to the program, which resets the connection. @throws the error, if it is a bug of the module */
-  private fail(error: unknown): void {
-    const { arena } = this.read.stream.runtime
+  /** Resets the connection. From now on, data is discarded in both directions. */
+  private fail(q: AnyQueue, error: unknown): void {
+    if (!isRefusal(error)) return this.failByBug(q, error)
+    if (this.progress.hasFailed) return
     this.progress.hasFailed = true
-    const reason = error instanceof Error ? error.message : String(error)
-    const mp =
-      error instanceof StackError
-        ? makeError(arena, error.code, reason)
-        : makeError(arena, 'ERR_MODULE_FAULT', `module ${this.definition.name} failed: ${reason}`)
-    if (mp !== null) putnext(this.read, mp)
-    if (mp === null || !(error instanceof StackError)) throw error
+    resetWith(this.current(this.read), error.code, error.message)
+  }
+
+  private failByBug(q: AnyQueue, error: unknown): void {
+    if (this.progress.hasFailed) return
+    this.progress.hasFailed = true
+    reportBug(this.current(q), error)
   }
 }

@@ -2,11 +2,15 @@
 /** `putnext/connection`: a module for a byte stream, from functions over buffers. It trades copies for ease. */
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { noteSite } from '../base/user-code.ts'
 import { PacketModuleOptions } from '../packet/options.ts'
 import { unusedHookWarner } from '../packet/unused-hooks.ts'
+import { isPromise } from '../streams/async-hook.ts'
 import { builtIn } from '../streams/built-in.ts'
+import { notePolicy } from '../streams/instance.ts'
 import type { ModuleInfo } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
+import { checkDefinition } from './connection-checks.ts'
 import type { ConnectionModuleDefinition } from './connection-definition.ts'
 import { ConnectionInstance } from './connection-instance.ts'
 
@@ -22,10 +26,13 @@ export type {
  * functions over buffers, and the module handles messages and flow control. In exchange, it copies the data.
  *
  * Pushing the module on a UDP or ICMP stream fails with `ERR_BAD_CONFIG`.
+ * @throws StackError `ERR_BAD_ARGUMENT` if the definition is invalid
  */
 export function defineConnectionModule<S>(
   definition: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> {
+  checkDefinition(defineConnectionModule, definition)
+  noteSite(definition, defineConnectionModule)
   const warnOfHooks = unusedHookWarner(definition, 'open, greet, isReady, up, down, upEnd and downEnd')
   const info: ModuleInfo<ConnectionInstance<S>> = builtIn({
     name: definition.name,
@@ -43,10 +50,17 @@ export function defineConnectionModule<S>(
       warnOfHooks(q.stream.runtime)
       const options = new PacketModuleOptions(definition.name, given)
       const state = definition.open(options, former?.state)
+      if (isPromise(state)) state.then(undefined, () => {})
       options.refuseUnknown()
       // The module cannot send before it is on the stream, so it greets from its service procedure.
       if (definition.greet !== undefined || former !== undefined) qenable(q.other)
-      return new ConnectionInstance(q, definition, state, former)
+      // The new version may find a record in bytes that the old one has left.
+      if (former !== undefined) qenable(q)
+      const instance = new ConnectionInstance(q, definition, state, former)
+      // Without a connection to reset, data would pass unconverted after a fault.
+      if (!instance.isOnSocket) notePolicy(q, 'stop')
+      instance.watchPromise(q, 'open', state)
+      return instance
     },
     handOver: q => q.state,
     close: q => q.state.close(),

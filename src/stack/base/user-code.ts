@@ -1,0 +1,75 @@
+/** Describes the mistakes of a user's connection module, protocol, congestion control or queue, with file and line. */
+import { sharedTable } from './shared-table.ts'
+
+/** The stack frame of the call that defined each of them. */
+const sites = sharedTable<object, string>('definitionSites')
+
+const FRAME = /^ +at (?:.*?\()?(file:\/\/)?(\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm
+
+/** Remembers where the user called `define`. @returns `definition` */
+export function noteSite<Definition extends object>(
+  definition: Definition,
+  define: (...args: never[]) => unknown,
+): Definition {
+  const trace = new Error()
+  Error.captureStackTrace(trace, define)
+  sites.set(definition, trace.stack?.split('\n')[1] ?? '')
+  return definition
+}
+
+/** @returns `copy` */
+export function copySite<Copy extends object>(original: object, copy: Copy): Copy {
+  if (sites.has(original)) sites.set(copy, sites.get(original)!)
+  return copy
+}
+
+export const hasSite = (definition: object): boolean => sites.has(definition)
+
+/** Ends a stack trace with the definition, since it may have no other line of the user's, as after `then(send)`. */
+export function withSite<Thrown extends Error>(definition: object, error: Thrown): Thrown {
+  error.stack = `${error.stack}\n${sites.get(definition) ?? ''}`.trimEnd()
+  return error
+}
+
+/**
+ * Makes the error for a wrong result of a hook. The hook has returned, so the real stack trace would show only Putnext.
+ * This one shows the definition.
+ */
+export function resultError(definition: object, text: string): TypeError {
+  return withSite(definition, Object.assign(new TypeError(text), { stack: `TypeError: ${text}` }))
+}
+
+function framesOf(stack: string): { file: string; line: string }[] {
+  return [...stack.matchAll(FRAME)].map(([, scheme, path, line]) => ({
+    file: scheme === undefined ? path! : decodeURIComponent(path!),
+    line: line!,
+  }))
+}
+
+/** @returns the error's line in the definition's file, or else where it was thrown; null if neither is known */
+export function placeIn(definition: object, error: unknown): string | null {
+  const [site] = framesOf(sites.get(definition) ?? '')
+  const frames = framesOf(error instanceof Error ? (error.stack ?? '') : '')
+  const frame = frames.find(({ file }) => file === site?.file) ?? frames[0] ?? site
+  return frame === undefined ? null : `${frame.file}:${frame.line}`
+}
+
+export const withPlace = (text: string, place: string | null): string =>
+  place === null ? text : `${text} (at ${place})`
+
+const isByte = (value: unknown): boolean => typeof value === 'number' && value === (value & 0xff)
+
+/** True also for a plain array of bytes. An array of another realm, as under Jest, is no instance of ours. */
+export const isBytes = (value: unknown): value is Uint8Array =>
+  ArrayBuffer.isView(value)
+    ? (value as Uint8Array).BYTES_PER_ELEMENT === 1
+    : Array.isArray(value) && value.every(isByte)
+
+/** The message of an error, or the text of any other value. It never throws. */
+export function textOf(value: unknown): string {
+  try {
+    return String(value instanceof Error ? value.message : value)
+  } catch {
+    return 'an object without text'
+  }
+}

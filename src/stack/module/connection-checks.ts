@@ -1,0 +1,71 @@
+/** Checks the definition of a connection module, the arguments of its calls, and the results of its hooks. */
+import { StackError } from '../base/errors.ts'
+import { isBytes, resultError } from '../base/user-code.ts'
+import { isPromise } from '../streams/async-hook.ts'
+import { type Call, misuse, shown } from '../streams/checked/misuse.ts'
+
+const HOOKS = ['greet', 'isReady', 'up', 'down', 'upEnd', 'downEnd']
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function checkDefinition(define: Call, definition: object): void {
+  const given = (definition ?? {}) as Record<string, unknown>
+  if (typeof given['name'] !== 'string')
+    throw misuse(define, null, 'the argument must be an object with a name, such as { name, open, up, down }')
+  if (typeof given['open'] !== 'function')
+    throw misuse(define, null, `${given['name']} needs the function "open"; without state, use () => null`)
+  for (const hook of HOOKS)
+    if (typeof (given[hook] ?? define) !== 'function')
+      throw misuse(define, null, `${hook} of ${given['name']} must be a function, not ${shown(given[hook])}`)
+}
+
+/** A `StackError` from a module refuses the peer's data. Any other error is a bug. */
+export const isRefusal = (error: unknown): error is StackError =>
+  error instanceof StackError && error.code !== 'ERR_MODULE_FAULT'
+
+/**
+ * Copies the argument of `send` or `reply`. `Buffer.from` alone would turn a DataView, a Uint16Array or a list of
+ * buffers into other bytes.
+ * @param more - the further arguments, which `parts.forEach(send)` has too
+ * @throws StackError `ERR_BAD_ARGUMENT`
+ */
+export function copyArgument(call: Call, bytes: unknown, more: readonly unknown[]): Buffer {
+  if (typeof bytes === 'string' && typeof more[0] === 'string')
+    return Buffer.from(bytes, more[0] as BufferEncoding)
+  if (more[0] !== undefined && !(typeof more[0] === 'number' && Array.isArray(more[1])))
+    throw misuse(call, null, 'it has one argument: call it for each part, and cut parts with subarray')
+  if (typeof bytes === 'string') return Buffer.from(bytes)
+  if (bytes instanceof ArrayBuffer) return Buffer.from(bytes.slice(0))
+  if (isBytes(bytes)) return Buffer.from(bytes)
+  throw misuse(call, null, `the data must be a Buffer, a Uint8Array or text, not ${shown(bytes)}`)
+}
+
+function refusePromise(definition: object, hook: string, result: unknown, remedy: string): void {
+  if (!isPromise(result)) return
+  result.then(undefined, () => {})
+  throw resultError(definition, `${hook} returned a Promise, but Putnext cannot wait: ${remedy}`)
+}
+
+/** Checks the result of `up` or `down`. @param size - bytes that it was given */
+export function checkUsed(definition: object, hook: string, used: number, size: number): void {
+  if (Number.isInteger(used) && used >= 0 && used <= size) return
+  refusePromise(definition, hook, used, 'remove "async", and use synchronous calls such as gzipSync')
+  const remedy =
+    typeof used === 'number'
+      ? `it got ${size}; return 0 to wait for more`
+      : 'pass the output to send, and return 0 to wait for more'
+  throw resultError(
+    definition,
+    `${hook} must return the number of bytes that it used, not ${shown(used)}: ${remedy}`,
+  )
+}
+
+/**
+ * Reads the result of `isReady`. A mistake must not release data that waits for a key.
+ * @param hasWaited - it has returned false before, so it may be a function that returns only false or nothing
+ */
+export function readReadiness(definition: object, result: unknown, hasWaited: boolean): boolean {
+  refusePromise(definition, 'isReady', result, 'remove "async", and return a flag of the state')
+  if (result !== undefined && result !== null) return Boolean(result)
+  if (hasWaited) return true
+  throw resultError(definition, `isReady must return true or false, not ${result}`)
+}

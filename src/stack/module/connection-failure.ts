@@ -1,0 +1,30 @@
+/** Ends a connection whose connection module has refused the data, or has a bug. Both ends get an error. */
+import type { ErrorCode } from '../base/errors.ts'
+import { makeError } from '../streams/condition.ts'
+import { resetConnection } from '../streams/drain.ts'
+import { reportFault, standingAbove } from '../streams/fallen.ts'
+import type { AnyQueue } from '../streams/module.ts'
+import { put } from '../streams/putnext.ts'
+
+/** @param read - the module's read queue, which may have been removed */
+export function resetWith(read: AnyQueue, code: ErrorCode, text: string): void {
+  const { stream } = read
+  if (stream.isClosed) return
+  const mp = makeError(stream.runtime.arena, code, text)
+  if (mp !== null) put(standingAbove(read), mp)
+  // A module above may have swallowed the error.
+  resetConnection(stream, null)
+}
+
+/**
+ * Records the bug before the program gets its error, since the program may close the stream at once.
+ * @param q - the module's queue of the direction that failed
+ */
+export function reportBug(q: AnyQueue, error: unknown): void {
+  const { stream, info } = q
+  if (!q.removed) return stream.moduleFault(q, error)
+  // The module failed while it was closed, or afterwards.
+  const cause = reportFault(q, error, false)
+  stream.runtime.failures.note({ module: info.name, stream: stream.driver.name, ...cause, isStopped: false })
+  resetWith(q.isRead ? q : q.other, 'ERR_MODULE_FAULT', `module ${info.name} failed: ${cause.reason}`)
+}
