@@ -86,8 +86,9 @@ function connection(c: TransportConnection): TransportHandlers {
     rtoMs = Math.min(srttMs + Math.max(4 * varianceMs, RTO_MIN_MS), RTO_MAX_MS)
   }
 
-  /** Gives the expected packet to the program. Returns false if it has no room. */
+  /** Gives the expected packet to the program. Returns false if it has no room, or the peer sends on after its FIN. */
   function deliver(kind: number, data: BorrowedMblk): boolean {
+    if (finReceived) return false
     if (kind === DATA && !c.deliver(data)) return false
     if (kind === FIN) c.deliverEnd()
     finReceived ||= kind === FIN

@@ -1,7 +1,9 @@
 /** The messages of one connection. The stack owns them all, so that it can free them whatever the protocol does. */
-import { dupb, dupmsg, freeb, freemsg } from '../../streams/mblk/alloc.ts'
+import { dupb, dupmsg, freeb } from '../../streams/mblk/alloc.ts'
+import { lend } from '../../streams/mblk/lend.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb, messageBytes, unlinkb } from '../../streams/mblk/message.ts'
+import { freeLent } from './checks.ts'
 
 /** Most messages that a protocol holds for each direction of a connection. */
 const HELD_MAX = 2_048
@@ -44,25 +46,26 @@ export class ConnectionBuffers {
       if (message === null) message = part
       else linkb(message, part)
     }
-    if (message !== null) taken.push(message)
+    if (message !== null) taken.push(lend(message))
     return message
   }
 
   keep(data: BorrowedMblk): Mblk | null {
     const copy = this.kept.length < HELD_MAX && !data.dblk.arena.isLow ? dupmsg(data) : null
-    if (copy !== null) this.kept.push(copy)
+    if (copy !== null) this.kept.push(lend(copy))
     return copy
   }
 
-  free(held: Mblk): void {
+  /** @returns false if the protocol does not hold the message */
+  free(held: Mblk): boolean {
     if (remove(this.taken, held)) this.pendingBytes -= messageBytes(held)
-    else if (!remove(this.kept, held))
-      throw new Error('free: the message is not from take or keep, or was freed')
-    freemsg(held)
+    else if (!remove(this.kept, held)) return false
+    freeLent(held)
+    return true
   }
 
   clear(): void {
-    for (const list of [this.unsent, this.taken, this.kept]) for (const mp of list.splice(0)) freemsg(mp)
+    for (const list of [this.unsent, this.taken, this.kept]) for (const mp of list.splice(0)) freeLent(mp)
     this.unsentBytes = this.pendingBytes = 0
   }
 }

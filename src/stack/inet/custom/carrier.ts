@@ -10,16 +10,19 @@ import {
   UDP_HEADER_SIZE,
 } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
+import { lend } from '../../streams/mblk/lend.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb } from '../../streams/mblk/message.ts'
+import { INSPECT } from '../../streams/mblk/print.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext, getq } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { Stream } from '../../streams/stream.ts'
 import { type ProtocolHost, protocolHosts } from '../../transport/custom.ts'
-import { type SocketName, socketNameOf } from '../../transport/names.ts'
+import { nameText, type SocketName, socketNameOf } from '../../transport/names.ts'
 import { errorMeaning } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
+import { freeLent } from './checks.ts'
 import type { ProtocolClaim, ProtocolPath } from './types.ts'
 
 const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
@@ -56,10 +59,26 @@ export class WordPath implements ProtocolPath {
     path.words.set(this.words)
     return path
   }
+
+  hash(): number {
+    const { words } = this
+    let hash = 0
+    for (let i = 0; i < words.length; i++) hash = Math.imul(hash ^ words[i]!, 0x9e3779b1) ^ (hash >>> 15)
+    return hash ^ (hash >>> 16)
+  }
+
+  equals({ words }: WordPath): boolean {
+    for (let i = 0; i < words.length; i++) if (words[i] !== this.words[i]) return false
+    return true
+  }
+
+  [INSPECT](): string {
+    return `ProtocolPath { ${nameText(this.local)} to ${nameText(this.remote)} }`
+  }
 }
 
 export interface CarrierUser {
-  /** @param data - borrowed */
+  /** @param path - overwritten by the next packet @param data - lent */
   input(path: WordPath, data: Mblk, isUnicast: boolean): void
   /** @param code - see `path-errors.ts` */
   error(path: WordPath, code: number): void
@@ -113,7 +132,9 @@ export class ProtocolCarrier {
         const isUnicast = (words[at + unit.FLAGS]! & unit.UD_NOT_UNICAST) === 0
         // A group's address is no source for the answer.
         if (!isUnicast) from.words.fill(0, LOCAL, LOCAL + 4)
-        user.input(from, mp.cont, isUnicast)
+        user.input(from, lend(mp.cont), isUnicast)
+        freeLent(mp.cont)
+        mp.cont = null
       }
       freemsg(mp)
     }
@@ -155,6 +176,11 @@ export class ProtocolCarrier {
     const mtu = this.host.pathMtu(w[FAMILY]!, w[REMOTE]!, w[REMOTE + 1]!, w[REMOTE + 2]!, w[REMOTE + 3]!)
     const headers = (w[FAMILY] === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE) + (this.port && UDP_HEADER_SIZE)
     return Math.min(mtu || IPV6_MTU_MIN, PACKET_BYTES_MAX) - headers
+  }
+
+  /** The largest payload that IP can carry in fragments. The length field of IPv6 does not count its header. */
+  fragmentedMax({ words }: WordPath): number {
+    return PACKET_BYTES_MAX - (words[FAMILY] === 4 ? IPV4_HEADER_SIZE : 0) - (this.port && UDP_HEADER_SIZE)
   }
 
   close(): void {

@@ -1,4 +1,4 @@
-/** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol. */
+/** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol, unchecked. */
 import type { StackError } from '../../base/errors.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
@@ -20,9 +20,10 @@ import type { StateName } from '../../transport/states.ts'
 import { HOP_LIMIT, TRAFFIC_CLASS } from '../../transport/unitdata.ts'
 import { ConnectionBuffers } from './buffers.ts'
 import { type ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
+import { CheckedConnection } from './checked-connection.ts'
 import type { TransportFraming } from './framing.ts'
-import { protocolFault, TimerGroup } from './guards.ts'
-import type { ProtocolTimer, TransportConnection, TransportDefinition, TransportHandlers } from './types.ts'
+import { checkHandlers, ProtocolGuard, TimerGroup } from './guards.ts'
+import type { ProtocolTimer, TransportDefinition, TransportHandlers } from './types.ts'
 
 /** Unsent bytes, and blocks, at which the program must wait. */
 const [SEND_BYTES, SEND_BLOCKS] = [64 * 1024, 256]
@@ -44,13 +45,14 @@ export interface CustomConnectionOwner {
   forget(connection: CustomConnection): void
 }
 
-export class CustomConnection implements ConnectionEnd, TransportConnection {
+export class CustomConnection implements ConnectionEnd {
   readonly runtime: Runtime
   readonly carrier: ProtocolCarrier
   readonly path: WordPath
   readonly local: SocketName
   readonly remote: SocketName
   readonly header: DataView
+  readonly guard: ProtocolGuard
   readonly urgentAhead = 0
   isClient = false
   settings = CONNECTION_SETTINGS
@@ -58,6 +60,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   error: StackError | null = null
   silent = false
   losesData = false
+  peerEnded = false
   private readonly owner: CustomConnectionOwner
   private readonly buffers = new ConnectionBuffers()
   private readonly timers: TimerGroup
@@ -73,7 +76,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   private isShut = false
   private isOrphan = false
   private isGone = false
-  private peerEnded = false
+  private isResetting = false
   private probes = 0
   private softError = 0
 
@@ -91,6 +94,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     this.local = { ...path.local, port: from }
     this.remote = { ...path.remote, port: to }
     this.header = new DataView(new ArrayBuffer(owner.definition.headerBytes))
+    this.guard = new ProtocolGuard(this.runtime, owner.definition, error => this.failed(error))
     this.timers = new TimerGroup(this.runtime)
     this.deadline = this.timer(() => this.expired())
     this.wake = this.timer(() => this.serveWrite())
@@ -103,8 +107,11 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     this.isClient = q !== null
     this.apply(settings)
     this.deadline.set(PATIENCE_MS)
-    this.guarded(() => {
-      this.handlers = this.owner.definition.connection(this)
+    this.guard.run('connection', () => {
+      const { definition } = this.owner
+      const handlers = definition.connection(new CheckedConnection(this))
+      checkHandlers(definition, 'connection', handlers, '{ input, ready, probe, reset }')
+      this.handlers = handlers
     })
     if (q !== null) this.attach(q)
   }
@@ -119,18 +126,14 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   input(header: DataView, data: BorrowedMblk): void {
     this.softError = 0
     if (this.settings.keepAlive) this.restartKeepAlive()
-    try {
-      if (!this.isGone) this.handlers!.input(header, data)
-    } catch (error) {
-      this.failed(error)
-    }
+    if (!this.isGone) this.guard.call(this.handlers!, 'input', header, data)
   }
 
   /** As in TCP, an ICMP error ends only a handshake (RFC 5927 §5.2). */
   pathFailed(code: number): void {
     const isNews = code !== ERROR_TOO_BIG && this.softError === 0
     if (code !== ERROR_TOO_BIG) this.softError = code
-    this.guarded(() => this.handlers!.pathError?.(pathError(code)))
+    if (this.handlers!.pathError) this.guard.call(this.handlers!, 'pathError', pathError(code))
     if (!this.isOpen && errorMeaning(code).hard) this.end('unreachable')
     else if (isNews && this.settings.troubleReports && this.q !== null && canputnext(this.q))
       this.report(tpi.TROUBLE_IND)
@@ -144,16 +147,8 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     return by === 'all' ? pendingBytes : 0
   }
 
-  private guarded(call: () => void): void {
-    try {
-      call()
-    } catch (error) {
-      this.failed(error)
-    }
-  }
-
-  private failed(cause: unknown): void {
-    const error = protocolFault(this.runtime, this.owner.definition.name, cause)
+  private failed(error: StackError): void {
+    if (this.isResetting) return
     if (this.reason === null) this.error ??= error
     this.abort()
   }
@@ -175,10 +170,10 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     if (!this.isInUse || this.probes++ >= (keepProbes || TCP_SETTINGS.keepProbes))
       return this.abort('timed-out')
     this.deadline.set(keepIntervalMs || TCP_SETTINGS.keepIntervalMs)
-    this.handlers!.probe()
+    this.guard.call(this.handlers!, 'probe')
   }
 
-  // ---- calls of the protocol
+  // ---- calls of the protocol, through `CheckedConnection`
 
   get nowMs(): number {
     return this.runtime.clock.now() / 1_000
@@ -189,13 +184,16 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
     return Math.max(1, Math.min(fitting, this.settings.maxSegment || fitting))
   }
 
+  get fragmentedMax(): number {
+    return this.carrier.fragmentedMax(this.path) - this.owner.framing.bytes
+  }
+
   get writeEnded(): boolean {
     return this.isShut && this.buffers.unsentBytes === 0
   }
 
-  send(data: BorrowedMblk | null = null): boolean {
-    // The end of a connection has freed its payloads.
-    if (this.isGone || (this.reason !== null && data !== null)) return false
+  send(data: BorrowedMblk | null): boolean {
+    if (this.isGone) return false
     return this.carrier.send(
       this.path,
       this.owner.framing.write(this.local.port, this.remote.port, this.header, data),
@@ -212,20 +210,21 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   }
 
   keep(data: BorrowedMblk): BorrowedMblk | null {
-    return this.reason === null ? this.buffers.keep(data) : null
+    return this.buffers.keep(data)
   }
 
-  free(held: BorrowedMblk | null): void {
-    if (held === null || this.reason !== null) return
+  /** @returns false if the protocol does not hold the message */
+  free(held: BorrowedMblk): boolean {
+    if (this.reason !== null) return true
     const before = this.owed('closed')
-    this.buffers.free(held as Mblk)
+    const wasHeld = this.buffers.free(held as Mblk)
     if (this.owed('closed') < before) this.deadline.set(PATIENCE_MS)
+    return wasHeld
   }
 
   deliver(data: BorrowedMblk): boolean {
     const { q } = this
-    if (this.reason !== null) return false
-    if (this.peerEnded || messageBytes(data) === 0) return true
+    if (messageBytes(data) === 0) return true
     if (this.isOrphan) this.abort()
     if (q === null || this.unreported.length > 0 || !canputnext(q)) return false
     // Programs that do not read must leave blocks for those that do.
@@ -251,12 +250,8 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
 
   end(reason: CloseReason): void {
     if (this.reason !== null) return
-    const error = closeError(reason, this.softError)
-    if (error === undefined) throw new RangeError(`end: "${reason}" is not a reason`)
-    if (reason === 'done' && !this.writeEnded)
-      throw new Error('end: "done" before writeEnded would lose data')
     this.reason = reason
-    this.error ??= error
+    this.error ??= closeError(reason, this.softError)
     this.buffers.clear()
     if (reason === 'done') {
       this.deadline.set(LINGER_MS)
@@ -267,7 +262,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   }
 
   timer(callback: () => void): ProtocolTimer {
-    return this.timers.add(() => this.guarded(callback))
+    return this.timers.add(() => this.guard.run('timer', callback))
   }
 
   private discard(): void {
@@ -315,11 +310,7 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   }
 
   serveWrite(): void {
-    try {
-      if (this.reason === null) this.handlers!.ready()
-    } catch (error) {
-      this.failed(error)
-    }
+    if (this.reason === null) this.guard.call(this.handlers!, 'ready')
   }
 
   /** @param mp - consumed. Urgency is only a hint, so urgent data is sent as ordinary data */
@@ -342,10 +333,9 @@ export class CustomConnection implements ConnectionEnd, TransportConnection {
   }
 
   abort(reason: CloseReason = 'aborted'): void {
-    try {
-      if (this.reason === null) this.handlers?.reset()
-    } catch (error) {
-      protocolFault(this.runtime, this.owner.definition.name, error)
+    if (this.reason === null && this.handlers !== null && !this.isResetting) {
+      this.isResetting = true
+      this.guard.call(this.handlers, 'reset')
     }
     this.end(reason)
     this.discard()

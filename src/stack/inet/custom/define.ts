@@ -1,6 +1,7 @@
 /** Checks a user's definition, and makes it a value that the loader of modules finds and installs. */
 
 import { StackError } from '../../base/errors.ts'
+import { noteSite } from '../../base/user-code.ts'
 import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import type { DriverInfo } from '../../streams/module.ts'
@@ -33,6 +34,7 @@ export type CustomTransport = Installable<'transport', TransportDefinition>
 /** A protocol without connections. @throws StackError `ERR_BAD_ARGUMENT` */
 export function defineProtocol(definition: ProtocolDefinition): CustomProtocol {
   check(definition, ['start'], [])
+  noteSite(definition, defineProtocol)
   return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))
 }
 
@@ -43,6 +45,9 @@ export function defineTransport(definition: TransportDefinition): CustomTranspor
   integer(name, 'headerBytes', headerBytes, 4, HEADER_BYTES_MAX)
   if (integer(name, 'checksumAt', checksumAt ?? 0, 0, headerBytes - 2) % 2 !== 0)
     throw new StackError('ERR_BAD_ARGUMENT', `${name}: checksumAt is an even offset`)
+  if (!Array.isArray(definition.settings ?? []))
+    throw new StackError('ERR_BAD_ARGUMENT', `${name}: settings is a list of names, such as ['cork']`)
+  noteSite(definition, defineTransport)
   return installable('transport', definition, runtime => new TransportMultiplexor(runtime, definition))
 }
 
@@ -87,7 +92,10 @@ function install(
     throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
   checkInstall(runtime, definition)
   const former = installed.get(name)
-  if (former !== undefined) return former.use(definition)
+  if (former !== undefined) {
+    former.use(definition)
+    return runtime.failures.forget(({ module }) => module === name)
+  }
   let protocol: InstalledProtocol | undefined
   try {
     protocol = claim(runtime)

@@ -6,17 +6,19 @@ import { byteAt } from '../../streams/mblk/byte-at.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { adjmsg, messageBytes } from '../../streams/mblk/message.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
+import { LentHeader } from './lent-header.ts'
 import type { TransportDefinition } from './types.ts'
 
 /** The ports come first, as in TCP and UDP, where filters and ICMP errors expect them. */
 const PORTS_BYTES = 4
+/** Number of headers that are used in turn. A header that a protocol has kept is refused until its turn comes again. */
+const HEADERS = 251
 
 export class TransportFraming {
   /** Bytes in front of the payload. */
   readonly bytes: number
-  /** The ports and the header of the packet that was read last. */
-  readonly ports: DataView
-  readonly header: DataView
+  private readonly headers: LentHeader[] = []
+  private nextHeader = 0
   private readonly arena: Arena
   private readonly checksumAt: number | undefined
 
@@ -24,17 +26,22 @@ export class TransportFraming {
     this.arena = arena
     this.checksumAt = checksumAt
     this.bytes = PORTS_BYTES + headerBytes
-    this.ports = new DataView(new ArrayBuffer(this.bytes))
-    this.header = new DataView(this.ports.buffer, PORTS_BYTES)
   }
 
-  /** Leaves only the payload in the packet. @returns false if it is short or damaged */
-  read(packet: Mblk): boolean {
+  /** Leaves only the payload in the packet. @returns its header, lent; null if the packet is short or damaged */
+  read(packet: Mblk): LentHeader | null {
     const size = messageBytes(packet)
-    if (size < this.bytes) return false
-    if (this.checksumAt !== undefined && sumMessage(packet, 0, size) !== 0xffff) return false
-    for (let i = 0; i < this.bytes; i++) this.ports.setUint8(i, byteAt(packet, i))
-    return adjmsg(packet, this.bytes)
+    if (size < this.bytes) return null
+    if (this.checksumAt !== undefined && sumMessage(packet, 0, size) !== 0xffff) return null
+    const header = (this.headers[this.nextHeader] ??= new LentHeader(
+      new ArrayBuffer(this.bytes),
+      PORTS_BYTES,
+    ))
+    this.nextHeader = (this.nextHeader + 1) % HEADERS
+    for (let i = 0; i < this.bytes; i++) header.packet.setUint8(i, byteAt(packet, i))
+    adjmsg(packet, this.bytes)
+    header.isLent = true
+    return header
   }
 
   /** @returns null if no block is left */

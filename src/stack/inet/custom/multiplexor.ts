@@ -19,7 +19,7 @@ import { REC_OWN, REC_PORTS, TupleTable } from '../tcp/tables/tuple-table.ts'
 import { ProtocolCarrier, type WordPath } from './carrier.ts'
 import { CustomConnection, type CustomConnectionOwner, RETRY_MS } from './connection.ts'
 import { TransportFraming } from './framing.ts'
-import { protocolFault, TimerGroup } from './guards.ts'
+import { recordFault, refusePromise, TimerGroup } from './guards.ts'
 import { CustomListening } from './listening.ts'
 import type { ProtocolTimer, TransportDefinition } from './types.ts'
 
@@ -108,27 +108,30 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   // ---- packets
 
   input(path: WordPath, data: Mblk, isUnicast: boolean): void {
-    const { framing } = this
-    if (!isUnicast || !framing.read(data)) return void this.counters.malformed++
-    const from = framing.ports.getUint16(0)
-    const to = framing.ports.getUint16(2)
+    const { definition } = this
+    const header = isUnicast ? this.framing.read(data) : null
+    if (header === null) return void this.counters.malformed++
+    const from = header.packet.getUint16(0)
+    const to = header.packet.getUint16(2)
     if (this.carrier.port === 0) {
       path.words[REMOTE_PORT] = from
       path.words[LOCAL_PORT] = to
     }
     const known = this.table.get(path)
     try {
-      if (known?.reason === null) return known.input(framing.header, data)
-      const opens = this.definition.opens(framing.header)
-      if (known !== undefined && !opens) return known.input(framing.header, data)
+      if (known?.reason === null) return known.input(header, data)
+      const opens = refusePromise(definition, 'opens', definition.opens(header))
+      if (known !== undefined && !opens) return known.input(header, data)
       // A client's own UDP port leads to no listener: a filter guards only the claimed one.
       if (this.carrier.port !== 0 && path.words[LOCAL_PORT] !== this.carrier.port) return
       known?.abort()
       const listener = opens ? this.listenerAt(path, to) : undefined
-      if (listener === undefined) this.refuse(path, from, to)
-      else this.admit(listener, path, from, data)
+      if (listener === undefined) this.refuse(path, from, to, header)
+      else this.admit(listener, path, from, header, data)
     } catch (error) {
-      protocolFault(this.runtime, this.definition.name, error)
+      recordFault(this.runtime, definition, error)
+    } finally {
+      header.isLent = false
     }
   }
 
@@ -137,19 +140,19 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     if (connection?.reason === null) connection.pathFailed(code)
   }
 
-  private refuse(path: WordPath, from: number, to: number): void {
-    const { framing, reply } = this
+  private refuse(path: WordPath, from: number, to: number, header: DataView): void {
+    const { definition, framing, reply } = this
     for (let i = 0; i < reply.byteLength; i++) reply.setUint8(i, 0)
-    if (this.definition.refuse(framing.header, reply))
+    if (refusePromise(definition, 'refuse', definition.refuse(header, reply)))
       this.carrier.send(path, framing.write(to, from, reply, null))
   }
 
-  private admit(listener: CustomListening, path: WordPath, from: number, data: Mblk): void {
+  private admit(listener: CustomListening, path: WordPath, from: number, header: DataView, data: Mblk): void {
     if (listener.isFull || !this.makeRoom()) return void this.counters['not-admitted']++
     const connection = new CustomConnection(this, this.carrier, path.copy(), listener.local.port, from)
     this.expendable.add(this.table.add(connection))
     connection.start(listener.settings, null)
-    connection.input(this.framing.header, data)
+    connection.input(header, data)
     connection.serveWrite()
   }
 

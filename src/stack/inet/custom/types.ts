@@ -16,7 +16,7 @@ export interface ProtocolTimer {
   cancel(): void
 }
 
-/** The two ends of a datagram. A path that a handler is given is valid during that call only. */
+/** The two ends of a datagram. A path never changes, so a protocol may keep it. */
 export interface ProtocolPath {
   readonly local: SocketName
   readonly remote: SocketName

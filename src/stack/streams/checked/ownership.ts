@@ -16,6 +16,10 @@ const FREED = `has been freed. ${ONCE}: add the missing "return", or use the res
 const PASSED = `has been passed on. ${ONCE}: add the missing "return", or keep a dupmsg(mp) for later`
 const QUEUED = `is on a queue. ${ONCE}: add the missing "return" after putq, or take it off with getq`
 const FOREIGN = `belongs to another part of the stack. ${ONCE}: drop old references to it, or keep a dupmsg(mp)`
+const LENT =
+  'is only lent to you, and the stack frees it. To change it or pass it on, use a dupmsg or copymsg of it'
+const LOAN_OVER =
+  'was only lent to you, and has been freed since. To use it later, hold it with keep or dupmsg'
 
 /** Whether a module may use a block whose keeper is not the module itself. */
 function isShared({ keeper, giver, at }: Mblk, caller: BlockKeeper): boolean {
@@ -29,6 +33,7 @@ function violation(call: Call, mp: Mblk, bp: Mblk, problem: string): Error {
 }
 
 function notLive(call: Call, mp: Mblk, bp: Mblk): Error {
+  if (bp?.live === false && bp.keeper === 'lent') return violation(call, mp, bp, LOAN_OVER)
   if (bp?.live === false) return violation(call, mp, bp, bp.keeper === 'passed' ? PASSED : FREED)
   if (bp !== mp) return violation(call, mp, mp, `has ${shown(bp)} as "cont", which must be a block or null`)
   const hint =
@@ -75,6 +80,7 @@ export function checkBorrowed(call: Call, borrowed: BorrowedMblk): number {
 /** Checks one block of a message that the caller changes or gives up. */
 export function checkBlock(call: Call, mp: Mblk, bp: Mblk, mayBeQueued: boolean): void {
   if (bp?.live !== true) throw notLive(call, mp, bp)
+  if (bp.keeper === 'lent') throw violation(call, mp, bp, LENT)
   const caller = bp.dblk.arena.running
   if (caller === null ? bp.keeper === 'passed' : bp.keeper !== caller && !isShared(bp, caller))
     throw violation(call, mp, bp, caller === null || bp.giver === caller ? PASSED : FOREIGN)

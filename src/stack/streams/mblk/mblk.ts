@@ -98,8 +98,9 @@ export class Mblk implements BorrowedMblk {
   /**
    * The user's module that holds the block. It is `passed` after such a module has handed the block on, and `taken` if
    * a program has received it since. It is null until a user's module sees the block. Built-in code ignores it.
+   * It is `lent` while a user's protocol or queue may read the block (`lend.ts`).
    */
-  keeper: BlockKeeper | 'passed' | 'taken' | null = null
+  keeper: BlockKeeper | 'passed' | 'taken' | 'lent' | null = null
   /** The user's module that last handed the block on. */
   giver: BlockKeeper | null = null
   /** Number of checks for leaks at which the same module has held the message. */
