@@ -5,6 +5,7 @@ import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
 import {
   type CongestionControl,
+  type CongestionFlow,
   cubic,
   defineCongestionControl,
   registerCongestionControl,
@@ -58,6 +59,31 @@ it('logs one fault in a second, with its reason', () => {
   expect(event.mock.calls.filter(([, name]) => name === 'tcp.congestion-fault')).toEqual([
     ['warn', 'tcp.congestion-fault', expect.stringContaining('mine failed in ack: pacingRate is NaN')],
   ])
+})
+
+it.each<[string, (kept: CongestionFlow[]) => Pick<CongestionControl, 'ack'>]>([
+  ['failed in ack: Cannot read', () => ({ ack: flow => (flow.state as { a: number }).a })],
+  ['failed in ack: cwnd is NaN', () => ({ ack: flow => (flow.cwnd = Number.NaN) })],
+  ['failed in ack: it returned a Promise', () => ({ ack: () => Promise.reject(new Error('late')) })],
+  ['set its window while none of its functions ran', kept => ({ ack: flow => kept.push(flow) })],
+])('is listed with its line until it is registered again, if it %s', (reason, hooks) => {
+  const { t, runtime, write } = begin(0)
+  vi.spyOn(runtime, 'event').mockReturnValue()
+  const kept: CongestionFlow[] = []
+  const control = defineCongestionControl({ name: 'mine', ownsWindow: true, ...hooks(kept) })
+  registerCongestionControl(runtime, control)
+  const { client } = t.pair()
+  client.set({ congestion: 'mine' })
+  write(client)
+  for (const flow of kept) flow.cwnd = 50_000
+  write(client)
+  expect(client.info()).toMatchObject({ congestion: 'cubic' })
+  const place = expect.stringMatching(/test\/tcp\/congestion\.test\.ts:\d+$/)
+  expect(runtime.failures.list()).toMatchObject([
+    { module: 'mine', stream: 'tcp', reason: expect.stringContaining(reason), place },
+  ])
+  registerCongestionControl(runtime, control)
+  expect(runtime.failures.list()).toEqual([])
 })
 
 it.each([

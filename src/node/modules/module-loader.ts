@@ -12,7 +12,7 @@ import type { AnyModule } from '../../stack/streams/module.ts'
 import { errorLocators } from '../../stack/streams/open-error.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
-import { defineCongestionControl, isCongestionControl } from '../../stack/transport/congestion/define.ts'
+import { checkedControl, isCongestionControl } from '../../stack/transport/congestion/define.ts'
 import { type CodeGate, type CodeSource, type SigningConfig, signatures } from '../base/code-source.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
@@ -140,7 +140,7 @@ export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModul
 ]
 
 export const controlsOf = (exported: Readonly<Record<string, unknown>>): CongestionControl[] =>
-  [...new Set(Object.values(exported))].filter(isCongestionControl).map(defineCongestionControl)
+  [...new Set(Object.values(exported))].filter(isCongestionControl).map(checkedControl)
 
 export const queuesOf = (exported: Readonly<Record<string, unknown>>): AnyDiscipline[] =>
   [...new Set(Object.values(exported))].filter(isQueue).map(checkedQueue)

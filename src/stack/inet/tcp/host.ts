@@ -54,6 +54,8 @@ export interface TcpHost {
   unreadHeld(tcb: Tcb): number
 
   readonly paths: Paths
+  /** A congestion control has failed on one connection. @param place - its file and line, if they are known */
+  controlFailed?(name: string, reason: string, place: string | null): void
   /** Logs an event for the operator. Not for use on the data path. */
   event(level: 'info' | 'warn', name: string, text: string): void
 }

@@ -35,7 +35,7 @@ export interface CongestionFlow<State = unknown> {
   random(): number
 }
 
-/** A piece of data that was lost. The object is reused. */
+/** A piece of data that was lost. */
 export interface LossSample {
   readonly newlyLost: number
   /** In flight when the piece was sent, itself included. */
@@ -48,7 +48,7 @@ export interface LossSample {
   readonly isAppLimited: boolean
 }
 
-/** The measurements of one ACK. "The piece" is the last sent of those that it delivers. The object is reused. */
+/** The measurements of one ACK. "The piece" is the last sent of those that it delivers. */
 export interface AckSample extends LossSample {
   /** Acknowledged or SACKed by this ACK. */
   readonly newlyAcked: number

@@ -1,5 +1,6 @@
 /** Checks a congestion control from outside, and makes it known to a stack. */
 import { StackError } from '../../base/errors.ts'
+import { copySite, noteSite } from '../../base/user-code.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CongestionControl } from './control.ts'
 import { congestionControlsOf, congestionNamed } from './controls.ts'
@@ -25,7 +26,12 @@ function problemOf(control: CongestionControl): string | null {
 
 /** Returns a frozen copy that a node can load. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
 export function defineCongestionControl<State>(control: CongestionControl<State>): CongestionControl<State> {
-  const copy = Object.freeze({ ...control, kind: 'congestion' })
+  return noteSite(checkedControl(control), defineCongestionControl)
+}
+
+/** As {@link defineCongestionControl}, for a control that was defined elsewhere. */
+export function checkedControl<State>(control: CongestionControl<State>): CongestionControl<State> {
+  const copy = copySite(control, Object.freeze({ ...control, kind: 'congestion' }))
   const problem = problemOf(copy)
   if (problem === null) return copy
   throw new StackError('ERR_BAD_ARGUMENT', `the congestion control "${String(copy.name ?? '')}" ${problem}`)
@@ -37,8 +43,9 @@ export const isCongestionControl = (value: unknown): value is CongestionControl 
 
 /** Adds or replaces a control of a stack. Connections that have state of an earlier one keep it. */
 export function registerCongestionControl(runtime: Runtime, given: CongestionControl): void {
-  const control = defineCongestionControl(given)
+  const control = checkedControl(given)
   if (congestionNamed(control.name) !== undefined)
     throw new StackError('ERR_ADDR_IN_USE', `"${control.name}" is built in: give the control another name`)
   congestionControlsOf(runtime).set(control.name, control)
+  runtime.failures.forget(({ module, stream }) => module === control.name && stream === 'tcp')
 }

@@ -237,6 +237,18 @@ it('does not stall if pacing begins on a connection that has been busy for 40 mi
   expect(tcp.settings.pacing).toBe(1)
 })
 
+it('lets a control keep its samples, and even freeze them', () => {
+  const kept: [sample: { delivered: number }, delivered: number][] = []
+  const { transfer, tcp } = begin({
+    ...fixed(20_000),
+    ack: (_, sample) => kept.push([Object.freeze(sample), sample.delivered]),
+  })
+  transfer(100_000)
+  expect(new Set(kept.map(([, delivered]) => delivered)).size).toBeGreaterThan(1)
+  expect(kept.filter(([sample, delivered]) => sample.delivered !== delivered)).toEqual([])
+  expect(tcp.counters['congestion-faults']).toBe(0)
+})
+
 describe('a control that fails', () => {
   const nonsense = [Number.NaN, -1, 0, Number.POSITIVE_INFINITY, '9000', undefined, Symbol('x')] as number[]
   const inRecovery = (act: (flow: CongestionFlow) => unknown): Hooks => ({
@@ -261,7 +273,6 @@ describe('a control that fails', () => {
     ]),
     ['a lazy init throws', { ...newreno, init: fail }],
     ['it freezes the flow', inRecovery(Object.freeze)],
-    ['it freezes the sample', { ...fixed(20_000), ack: (_, sample) => Object.freeze(sample) }],
   ]
 
   it.each(cases)('gives way to CUBIC, and no data is lost: %s', (_, hooks) => {

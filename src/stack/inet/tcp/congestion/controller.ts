@@ -1,11 +1,14 @@
 /** Runs the congestion control of one connection. The control sees only copies, and CUBIC replaces it if it fails. */
 
+import { placeIn, resultError, textOf, withPlace } from '../../../base/user-code.ts'
 import type {
+  AckSample,
   CongestionCause,
   CongestionControl,
   CongestionEvent,
   CongestionFlow,
 } from '../../../transport/congestion/control.ts'
+import { isCongestionControl } from '../../../transport/congestion/define.ts'
 import { nameText } from '../../../transport/names.ts'
 import { localName, remoteName } from '../names.ts'
 import type { AckResult } from '../recover/ack-result.ts'
@@ -35,9 +38,9 @@ class Controller implements FlightController {
   pacingRate = 0
   dueUs = 0
   isHeld = false
-  private readonly tcp: Tcp
-  private readonly tcb: Tcb
-  private readonly flow: { -readonly [Key in keyof CongestionFlow]: CongestionFlow[Key] }
+  protected readonly tcp: Tcp
+  protected readonly tcb: Tcb
+  protected readonly flow: { -readonly [Key in keyof CongestionFlow]: CongestionFlow[Key] }
   private isRecovering = false
 
   constructor(tcp: Tcp, tcb: Tcb, control: CongestionControl) {
@@ -79,21 +82,30 @@ class Controller implements FlightController {
       this.fill(tcb.flight!)
       let result: unknown
       if (hook === 'grow') result = control.grow?.(flow, argument as number)
-      else if (hook === 'ack') result = control.ack?.(flow, rate!.sample)
-      else if (hook === 'lost') result = control.lost?.(flow, rate!.sample)
+      else if (hook === 'ack') result = control.ack?.(flow, this.sample())
+      else if (hook === 'lost') result = control.lost?.(flow, this.sample())
       else if (hook === 'event') result = control.event?.(flow, argument as CongestionEvent)
       else if (hook === 'init') result = flow.state = control.init?.(flow)
       else result = flow.ssthresh = control.ssthresh!(flow, argument as number, cause!)
       if (result instanceof Promise) {
         result.catch(ignore)
-        throw new TypeError('it returned a Promise, and TCP cannot wait')
+        throw resultError(control, 'it returned a Promise, and TCP cannot wait: remove "async"')
       }
       this.apply()
       return true
     } catch (error) {
-      fallBack(tcp, tcb, `failed in ${hook}: ${textOf(error)}`)
+      fallBack(
+        tcp,
+        tcb,
+        `failed in ${hook}: ${textOf(error).slice(0, FAULT_TEXT_MAX)}`,
+        placeIn(control, error),
+      )
       return false
     }
+  }
+
+  protected sample(): AckSample {
+    return this.rate!.sample
   }
 
   notify(event: CongestionEvent): void {
@@ -158,15 +170,15 @@ class Controller implements FlightController {
   }
 
   private apply(): void {
-    const { tcb } = this
+    const { tcb, control } = this
     const { cwnd, ssthresh, wMax, pacingRate } = this.flow
     // TCP's own window may be less than a segment during a reduction.
-    const setsWindow = cwnd !== tcb.cwnd || this.control.ownsWindow === true
-    if (setsWindow && !(Number.isFinite(cwnd) && cwnd > 0)) refuse('cwnd', cwnd, 'above 0')
-    if (!(Number.isFinite(ssthresh) && ssthresh > 0)) refuse('ssthresh', ssthresh, 'above 0')
-    if (!(Number.isFinite(wMax) && wMax >= 0)) refuse('wMax', wMax, 'from 0')
+    const setsWindow = cwnd !== tcb.cwnd || control.ownsWindow === true
+    if (setsWindow && !(Number.isFinite(cwnd) && cwnd > 0)) refuse(control, 'cwnd', cwnd, 'above 0')
+    if (!(Number.isFinite(ssthresh) && ssthresh > 0)) refuse(control, 'ssthresh', ssthresh, 'above 0')
+    if (!(Number.isFinite(wMax) && wMax >= 0)) refuse(control, 'wMax', wMax, 'from 0')
     if (pacingRate !== 0 && !(Number.isFinite(pacingRate) && pacingRate >= RATE_MIN))
-      refuse('pacingRate', pacingRate, `from ${RATE_MIN}`)
+      refuse(control, 'pacingRate', pacingRate, `from ${RATE_MIN}`)
     if (setsWindow) tcb.cwnd = Math.min(Math.max(cwnd, tcb.sndMss), CWND_MAX) | 0
     if (ssthresh !== tcb.ssthresh) tcb.ssthresh = Math.min(Math.max(ssthresh, 2 * tcb.sndMss), 0x7fffffff) | 0
     tcb.wMax = Math.min(wMax, CWND_MAX) | 0
@@ -174,19 +186,45 @@ class Controller implements FlightController {
   }
 }
 
-function ignore(): void {}
+const LATE_WRITE =
+  'set its window while none of its functions ran, which has no effect: set it in grow or ack'
 
-function refuse(name: string, value: unknown, range: string): never {
-  const shown = typeof value === 'string' ? `"${value}"` : textOf(value)
-  throw new RangeError(`${name} is ${shown}, and has to be a finite number ${range}`)
+/** Runs a user's control, which may keep the objects that it gets. */
+class UserController extends Controller {
+  /** The flow's values when the last function returned. */
+  private cwnd = 0
+  private ssthresh = 0
+  private wMax = 0
+
+  override call(
+    hook: CongestionHook,
+    argument: number | CongestionEvent | AckResult,
+    cause?: CongestionCause,
+  ): boolean {
+    const { flow } = this
+    if (flow.cwnd !== this.cwnd || flow.ssthresh !== this.ssthresh || flow.wMax !== this.wMax) {
+      fallBack(this.tcp, this.tcb, LATE_WRITE, placeIn(this.control, null))
+      return false
+    }
+    const hasWorked = super.call(hook, argument, cause)
+    this.cwnd = flow.cwnd
+    this.ssthresh = flow.ssthresh
+    this.wMax = flow.wMax
+    return hasWorked
+  }
+
+  /** A copy, since a sample that the control keeps would otherwise change with the next ACK. */
+  protected override sample(): AckSample {
+    return { ...this.rate!.sample }
+  }
 }
 
-function textOf(value: unknown): string {
-  try {
-    return String(value instanceof Error ? value.message : value).slice(0, FAULT_TEXT_MAX)
-  } catch {
-    return 'an object without text'
-  }
+function ignore(): void {}
+
+function refuse(control: CongestionControl, name: string, value: unknown, range: string): never {
+  const shown = typeof value === 'string' ? `"${value}"` : textOf(value)
+  const remedy = name === 'ssthresh' && value === undefined ? ': return the new window' : ''
+  throw resultError(control, `${name} is ${shown}, and has to be a finite number ${range}${remedy}`)
 }
 
 function setController(flight: Flight, controller: FlightController | null): void {
@@ -202,9 +240,9 @@ export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: bool
   const kept = tcp.controllers.get(tcb)
   if (kept !== undefined) return setController(flight, kept)
   const control = tcp.controls.get(tcb.settings.congestion)
-  if (control === undefined) return fallBack(tcp, tcb, 'is not loaded')
+  if (control === undefined) return fallBack(tcp, tcb, 'is not loaded', null)
   if (control.lazy && !isNeeded) return
-  const controller = new Controller(tcp, tcb, control)
+  const controller = new (isCongestionControl(control) ? UserController : Controller)(tcp, tcb, control)
   if (!control.lazy) tcp.controllers.set(tcb, controller)
   setController(flight, controller)
   const { board } = flight
@@ -238,13 +276,18 @@ export function changeControl(tcp: Tcp, tcb: Tcb): void {
   attachControl(tcp, tcb, flight, false)
 }
 
-function fallBack(tcp: Tcp, tcb: Tcb, reason: string): void {
+function fallBack(tcp: Tcp, tcb: Tcb, reason: string, place: string | null): void {
   const { congestion } = tcb.settings
   tcp.counters['congestion-faults']++
   tcb.settings = { ...tcb.settings, congestion: 'cubic' }
   changeControl(tcp, tcb)
+  tcp.host.controlFailed?.(congestion, `${reason}; the connection went on with cubic`, place)
   if (tcp.clockUs < tcp.faultEventUs) return
   tcp.faultEventUs = tcp.clockUs + FAULT_EVENT_US
   const name = `${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`
-  tcp.host.event('warn', 'tcp.congestion-fault', `${name} goes on with cubic, since ${congestion} ${reason}`)
+  tcp.host.event(
+    'warn',
+    'tcp.congestion-fault',
+    withPlace(`${name} goes on with cubic, since ${congestion} ${reason}`, place),
+  )
 }

@@ -122,6 +122,10 @@ export class TcpTransport implements TcpHost, SegmentTaker {
       if (!hasOwnControl) listener.settings = this.readSettings({ congestion }, listener.settings)
   }
 
+  controlFailed(module: string, reason: string, place: string | null): void {
+    this.runtime.failures.note({ module, stream: 'tcp', reason, place, isStopped: false })
+  }
+
   /** Updates the core's clock. Call it before every call into the core. */
   touch(): void {
     const { runtime } = this
