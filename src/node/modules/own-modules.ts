@@ -113,10 +113,11 @@ export class OwnModules {
         ...queues.map(reloadedQueue),
       ]
       this.register(modules, controls, queues)
-      // A failure on a link lasts until its instance is back. Connections that failed are gone.
+      // A failure on a link lasts until its instance is back, or it gets another queue. Connections that failed are gone.
       const links = [...runtime.streams].flatMap(stream => (fallenOn(stream).length > 0 ? stream.name : []))
       runtime.failures.forget(
-        ({ module, stream }) => !links.includes(stream) && reloaded.some(one => one.module === module),
+        ({ module, stream }) =>
+          !links.includes(stream) && reloaded.some(one => one.module === module && one.kind !== 'queue'),
       )
       this.note({
         action: 'code.replaced',

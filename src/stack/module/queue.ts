@@ -1,5 +1,6 @@
 /// <reference types="node" preserve="true" />
 /** `putnext/queue`: queues of your own in front of a link's rate. */
+import { noteSite } from '../base/user-code.ts'
 import type { QueueDiscipline, QueueOptions } from './impair/discipline.ts'
 import { checkedQueue } from './impair/disciplines.ts'
 
@@ -20,4 +21,4 @@ export { fqCodel } from './impair/fq-codel.ts'
  */
 export const defineQueue = <State, Options = QueueOptions>(
   discipline: QueueDiscipline<State, Options>,
-): QueueDiscipline<State, Options> => checkedQueue(discipline)
+): QueueDiscipline<State, Options> => noteSite(checkedQueue(discipline), defineQueue)

@@ -2,7 +2,7 @@
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 
 /**
- * A packet in a link's queue. The object is valid from `enqueue` until the packet is dropped or dequeued. The link then
+ * A packet in a link's queue. The object is valid from `enqueue` until the packet is dropped or dequeued. The link later
  * reuses it for another packet.
  */
 export interface QueuedPacket {

@@ -1,5 +1,6 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
+import { copySite, hasSite, placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
 import { errorLocators } from '../../streams/open-error.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type AnyDiscipline, dropTail, type QueueOptions } from './discipline.ts'
@@ -37,7 +38,7 @@ function problemOf(discipline: AnyDiscipline): string | null {
 
 /** @returns a frozen copy, marked as a queue. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
 export function checkedQueue(discipline: AnyDiscipline): AnyDiscipline {
-  const copy = Object.freeze({ ...discipline, kind: 'queue' })
+  const copy = copySite(discipline, Object.freeze({ ...discipline, kind: 'queue' }))
   const problem = problemOf(copy)
   if (problem === null) return copy
   throw new StackError('ERR_BAD_ARGUMENT', `the queue "${String(copy.name ?? '')}" ${problem}`)
@@ -56,7 +57,7 @@ export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void
 function optionValue(text: string, usual: unknown): QueueOptions[string] | undefined {
   if (typeof usual === 'string') return text
   if (typeof usual === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
-  return Number.isFinite(Number(text)) ? Number(text) : undefined
+  return text !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined
 }
 
 function readOptions({ name, options: defaults = {} }: AnyDiscipline, words: string[]): QueueOptions {
@@ -95,18 +96,18 @@ export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, ow
   })
 }
 
-/** The message of an error that a discipline threw, with its file and line if they are known. */
-export function locatedReason({ init }: AnyDiscipline, error: unknown): string {
-  const reason = error instanceof Error ? error.message : String(error)
-  const place = errorLocators.get(init)?.(error)
-  return place === undefined ? reason : `${reason} (at ${place})`
+/** The file and line of a discipline's error; null if they are unknown. */
+export function placeInQueue(discipline: AnyDiscipline, error: unknown): string | null {
+  // The loader knows a queue only by its `init`, which those that extend a built-in queue share.
+  const locate = hasSite(discipline) ? undefined : errorLocators.get(discipline.init)
+  return locate?.(error) ?? placeIn(discipline, error)
 }
 
 /** @param result - of a hook. A Promise that rejects later must not end the process. */
-export function refusePromise(result: unknown): void {
+export function refusePromise(discipline: AnyDiscipline, result: unknown): void {
   if (!(result instanceof Promise)) return
   result.catch(() => {})
-  throw new TypeError('it returned a Promise, and the link cannot wait')
+  throw resultError(discipline, 'it returned a Promise, and the link cannot wait: remove "async"')
 }
 
 /**
@@ -119,10 +120,12 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
     if (isBuiltinQueue(settings.queue)) continue
     const chosen = chooseQueue(settings, own)
     try {
-      refusePromise(chosen.discipline.init(chosen.options))
+      refusePromise(chosen.discipline, chosen.discipline.init(chosen.options))
     } catch (cause) {
-      const text = `impair: the queue ${settings.queue} does not start: ${locatedReason(chosen.discipline, cause)}`
-      throw new StackError('ERR_BAD_CONFIG', text, { cause })
+      const text = `impair: the queue ${settings.queue} does not start: ${textOf(cause)}`
+      throw new StackError('ERR_BAD_CONFIG', withPlace(text, placeInQueue(chosen.discipline, cause)), {
+        cause,
+      })
     }
   }
   return options

@@ -28,6 +28,7 @@ import { framingBytes } from './flow-fields.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
 import { LossModel } from './loss-model.ts'
+import { forgetQueueFailure, noteQueueFailure } from './queue-failures.ts'
 import { QueueRunner } from './queue-runner.ts'
 import { spill } from './spill.ts'
 import { Transmitter } from './transmitter.ts'
@@ -150,8 +151,7 @@ export class ImpairSide {
       this.queue.options = chosen.options
       return
     }
-    this.emptyQueue()
-    this.queue = null
+    this.endQueue()
     if (chosen.discipline === dropTail) return
     this.queue = new QueueRunner(chosen, {
       holderName: this.q.holderName,
@@ -161,7 +161,15 @@ export class ImpairSide {
       onDrop: mp => this.observer?.drop(mp),
       onFault: text =>
         runtime.event('error', 'impair.queue-fault', `${name} drops all packets, since ${text}`),
+      onStopped: failure => noteQueueFailure(this.q.stream, failure),
     })
+  }
+
+  private endQueue(): void {
+    this.emptyQueue()
+    const failure = this.queue?.end()
+    if (failure) forgetQueueFailure(this.q.stream, failure)
+    this.queue = null
   }
 
   /** Moves all packets of the discipline to the delay queue. */
@@ -377,7 +385,7 @@ export class ImpairSide {
    */
   finish(): void {
     const { q, line } = this
-    this.emptyQueue()
+    this.endQueue()
     while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) putnext(q, line.shift())
     const { held } = this
     if (held !== null && line.packets === 0 && q.first === null && bcanputnext(q, held.band)) {

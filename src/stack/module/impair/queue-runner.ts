@@ -5,14 +5,18 @@
  */
 import type { Counters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
-import { ECN_CE } from '../../base/wire.ts'
+import { resultError, textOf, withPlace } from '../../base/user-code.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
+import { endLoan } from '../../streams/mblk/lend.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
+import { INSPECT } from '../../streams/mblk/print.ts'
 import type { AnyDiscipline, LinkQueue, QueuedPacket, QueueOptions } from './discipline.ts'
-import { type ChosenQueue, locatedReason, refusePromise } from './disciplines.ts'
-import { flowHash, isEcnCapable, markCongestion, trafficClassOf } from './flow-fields.ts'
+import { type ChosenQueue, placeInQueue, refusePromise } from './disciplines.ts'
+import { isEcnCapable, markCongestion } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
+import { GONE, HandlePool, PacketHandle } from './packet-handle.ts'
+import type { QueueFailure } from './queue-failures.ts'
 
 type DropCounter = 'dropped-limit' | 'dropped-codel' | 'dropped-early' | 'dropped-queue-fault'
 
@@ -25,36 +29,13 @@ export interface QueueLink {
   /** @param mp - borrowed */
   onDrop(mp: Mblk): void
   onFault(text: string): void
+  /** Called at the fault, and for each packet that arrives afterwards. */
+  onStopped(failure: QueueFailure): void
 }
 
-const GONE = 'it used a packet that was already sent or dropped'
-
-class PacketHandle implements QueuedPacket {
-  message!: Mblk
-  bytes = 0
-  arrivedUs = 0
-  tag = 0
-  next: QueuedPacket | null = null
-  /** Null while the handle is unused. */
-  owner: QueueRunner | null = null
-  isMarked = false
-  /** Position in the order of arrival. */
-  serial = 0
-  nextUnused: PacketHandle | null = null
-
-  get mp(): Mblk {
-    if (this.owner === null) throw new Error(GONE)
-    return this.message
-  }
-
-  get flowHash(): number {
-    return flowHash(this.mp, this.owner!.salt) >>> 0
-  }
-
-  get trafficClass(): number {
-    const bits = trafficClassOf(this.mp)
-    return this.isMarked ? bits | ECN_CE : bits
-  }
+function problemOf(packet: unknown): string {
+  if (!(packet instanceof PacketHandle)) return `it gave ${textOf(packet)} in place of a packet`
+  return packet.owner === null ? GONE : "it used another link's packet: keep packets in queue.state"
 }
 
 export class QueueRunner implements LinkQueue, Holder {
@@ -66,6 +47,11 @@ export class QueueRunner implements LinkQueue, Holder {
   nowUs = 0
   /** The reason why the link drops everything; null while the discipline works. */
   fault: string | null = null
+  private failure: QueueFailure | null = null
+  /** The discipline's function that is running. */
+  private hook: string | null = null
+  /** True once the link has got another queue. */
+  private hasEnded = false
   private readonly link: QueueLink
   private readonly earlyDrops: DropCounter
   private drops: DropCounter
@@ -74,15 +60,14 @@ export class QueueRunner implements LinkQueue, Holder {
   private arrivals = 0
   /** True while the discipline gives up its packets. Its drops and marks have no effect then. */
   private isDraining = false
-  /** Used and unused handles: as many as the longest queue so far has needed. */
-  private readonly handles: PacketHandle[] = []
-  private unused: PacketHandle | null = null
+  private readonly handles: HandlePool
 
   constructor({ discipline, options }: ChosenQueue, link: QueueLink) {
     this.holderName = `${link.holderName} ${discipline.name}`
     this.discipline = discipline
     this.options = options
     this.link = link
+    this.handles = new HandlePool(discipline !== fqCodel)
     this.salt = link.random().int32()
     this.drops = this.earlyDrops = discipline === fqCodel ? 'dropped-codel' : 'dropped-early'
     this.init()
@@ -101,71 +86,79 @@ export class QueueRunner implements LinkQueue, Holder {
     return this.link.rateAt(this.nowUs)
   }
 
-  random(): number {
-    return this.link.random().unit()
+  // These three are bound, so that a discipline can destructure them.
+  readonly random = (): number => this.link.random().unit()
+
+  readonly drop = (packet: QueuedPacket): void => {
+    if (this.holds(packet)) this.free(packet)
+    else this.refuse(this.drop, packet)
   }
 
-  drop(packet: QueuedPacket): void {
-    const mp = this.release(this.held(packet))
-    if (this.isDraining) return
-    this.link.onDrop(mp)
-    freemsg(mp)
-    this.link.counters[this.drops]++
-  }
+  readonly mark = (packet: QueuedPacket): boolean => {
+    if (this.holds(packet)) return (packet.isMarked = isEcnCapable(packet.message))
+    this.refuse(this.mark, packet)
+    return false
+  };
 
-  mark(packet: QueuedPacket): boolean {
-    const handle = this.held(packet)
-    handle.isMarked = isEcnCapable(handle.message)
-    return handle.isMarked
+  [INSPECT](): string {
+    const { discipline, packets, bytes, nowUs } = this
+    return `LinkQueue ${discipline.name} { packets: ${packets}, bytes: ${bytes}, nowUs: ${nowUs}, options: ${JSON.stringify(this.options)} }`
   }
 
   /** @param mp - consumed; no super-packet */
   enqueue(mp: Mblk, now: number): void {
     const handle = this.hold(mp, now)
-    if (this.fault !== null) return this.drop(handle)
-    this.nowUs = now
-    try {
-      refusePromise(this.discipline.enqueue(this, handle))
-    } catch (error) {
-      this.fail('enqueue', error)
+    if (this.failure !== null) {
+      this.link.onStopped(this.failure)
+      return this.free(handle)
     }
+    this.nowUs = now
+    this.hook = 'enqueue'
+    try {
+      refusePromise(this.discipline, this.discipline.enqueue(this, handle))
+    } catch (error) {
+      this.fail(error)
+    }
+    this.hook = null
   }
 
   shed(): void {
     const before = this.packets
     this.drops = 'dropped-limit'
+    this.hook = 'shed'
     try {
-      refusePromise(this.discipline.shed!(this))
-      if (this.packets === before) throw new Error('it dropped nothing')
-      this.drops = this.earlyDrops
+      refusePromise(this.discipline, this.discipline.shed!(this))
+      if (this.packets === before) throw resultError(this.discipline, 'it dropped nothing: call queue.drop')
     } catch (error) {
-      this.fail('shed', error)
+      this.fail(error)
     }
+    this.hook = null
+    if (this.fault === null) this.drops = this.earlyDrops
   }
 
   /** @returns an owned packet, or null if none is left */
   dequeue(now: number): Mblk | null {
+    let mp: Mblk | null = null
     this.nowUs = now
+    this.hook = 'dequeue'
     try {
-      while (this.fault === null) {
+      while (mp === null && this.fault === null) {
         const packet = this.discipline.dequeue(this)
-        if (packet === null && this.packets === 0) return null
-        if (packet === null)
-          throw new Error(`it returned null, but ${this.packets} packets were neither sent nor dropped`)
-        const handle = this.held(packet)
-        const mp = this.leave(this.release(handle), handle.isMarked && !this.isDraining)
-        if (mp !== null) return mp
+        if (packet === null && this.packets === 0) break
+        if (!this.holds(packet)) throw this.wrongResult(packet)
+        mp = this.leave(this.release(packet), packet.isMarked && !this.isDraining)
       }
     } catch (error) {
-      this.fail('dequeue', error)
+      this.fail(error)
     }
-    return null
+    this.hook = null
+    return mp
   }
 
   /** Takes all packets from the discipline, which starts anew. @param each - gets them by arrival, owned */
   drain(each: (mp: Mblk) => void): void {
     if (this.packets === 0) return
-    const waiting = this.byArrival().map(({ message, isMarked }) => ({ message, isMarked }))
+    const waiting = this.handles.byArrival().map(({ message, isMarked }) => ({ message, isMarked }))
     // A packet that the discipline has lost shows only when it has no others left.
     this.isDraining = true
     while (this.packets > 0) this.dequeue(this.nowUs)
@@ -179,67 +172,92 @@ export class QueueRunner implements LinkQueue, Holder {
 
   /** Frees all packets. Their marks never leave, and so do not count. */
   discard(): void {
-    for (const handle of this.handles) handle.isMarked = false
+    for (const handle of this.handles.byArrival()) handle.isMarked = false
     this.drain(freemsg)
   }
 
+  /** Call it when the link no longer uses the discipline. @returns its failure, if it has failed */
+  end(): QueueFailure | null {
+    this.hasEnded = true
+    return this.failure
+  }
+
   private init(): void {
+    this.hook = 'init'
     try {
       this.state = this.discipline.init(this.options)
-      refusePromise(this.state)
+      refusePromise(this.discipline, this.state)
     } catch (error) {
-      this.fail('init', error)
+      this.fail(error)
     }
+    this.hook = null
   }
 
-  private byArrival(): PacketHandle[] {
-    return this.handles.filter(({ owner }) => owner !== null).sort((a, b) => a.serial - b.serial)
-  }
-
-  private fail(hook: string, error: unknown): void {
-    const { discipline } = this
-    this.fault = `the queue ${discipline.name} failed in ${hook}: ${locatedReason(discipline, error)}`
+  private fail(error: unknown): void {
+    if (this.fault !== null || this.hasEnded) return
+    const { name } = this.discipline
+    const reason = `failed ${this.hook === null ? 'outside its functions' : `in ${this.hook}`}: ${textOf(error)}`
+    this.failure = { module: name, reason, place: placeInQueue(this.discipline, error) }
+    this.fault = withPlace(`the queue ${name} ${reason}`, this.failure.place)
     this.drops = 'dropped-queue-fault'
-    for (const handle of this.byArrival()) this.drop(handle)
+    for (const handle of this.handles.byArrival()) this.free(handle)
+    this.link.onStopped(this.failure)
     this.link.onFault(this.fault)
   }
 
-  private held(packet: QueuedPacket): PacketHandle {
-    if (packet instanceof PacketHandle && packet.owner === this) return packet
-    refusePromise(packet)
-    if (!(packet instanceof PacketHandle)) throw new Error(`it gave ${String(packet)} in place of a packet`)
-    throw new Error(
-      packet.owner === null ? GONE : "it used another link's packet: keep packets in queue.state",
+  private holds(packet: unknown): packet is PacketHandle {
+    return packet instanceof PacketHandle && packet.owner === this
+  }
+
+  /** Fails the queue even if it catches the error. In a timer of its own, an exception would end the program. */
+  private refuse(call: (packet: QueuedPacket) => unknown, packet: unknown): void {
+    const error = new TypeError(`queue.${call.name}: ${problemOf(packet)}`)
+    Error.captureStackTrace(error, call)
+    this.fail(error)
+    if (this.hook !== null) throw error
+  }
+
+  private wrongResult(packet: unknown): Error {
+    const { discipline, packets } = this
+    refusePromise(discipline, packet)
+    if (packet === null)
+      return resultError(discipline, `it returned null, but ${packets} packets were neither sent nor dropped`)
+    return resultError(
+      discipline,
+      problemOf(packet) + (packet === undefined ? ': return a packet, or null' : ''),
     )
   }
 
+  private free(handle: PacketHandle): void {
+    const mp = this.release(handle)
+    if (this.isDraining) return
+    this.link.onDrop(mp)
+    freemsg(mp)
+    this.link.counters[this.drops]++
+  }
+
   private hold(mp: Mblk, now: number): PacketHandle {
-    if (this.unused === null) {
-      this.unused = new PacketHandle()
-      this.handles.push(this.unused)
-    }
-    const handle = this.unused
-    this.unused = handle.nextUnused
+    const handle = this.handles.take()
     handle.message = mp
-    handle.bytes = messageBytes(mp)
+    handle.bytes = handle.countedBytes = messageBytes(mp)
     handle.arrivedUs = now
     handle.tag = 0
-    handle.isMarked = false
+    handle.isMarked = handle.isLent = false
     handle.owner = this
     handle.serial = this.arrivals++
     mp.at = this
     this.heldPackets++
-    this.heldBytes += handle.bytes
+    this.heldBytes += handle.countedBytes
     return handle
   }
 
   private release(handle: PacketHandle): Mblk {
     handle.owner = null
-    handle.nextUnused = this.unused
-    this.unused = handle
+    this.handles.giveBack(handle)
+    if (handle.isLent) endLoan(handle.message)
     handle.message.at = null
     this.heldPackets--
-    this.heldBytes -= handle.bytes
+    this.heldBytes -= handle.countedBytes
     return handle.message
   }
 
