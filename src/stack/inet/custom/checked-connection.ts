@@ -9,18 +9,31 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { type CloseReason, closeError } from '../../transport/close-reason.ts'
 import { nameText, type SocketName } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
+import type { StateName } from '../../transport/states.ts'
 import { checkCallback, checkPayload, checkSize } from './checks.ts'
-import type { CustomConnection } from './connection.ts'
+import type { ProtocolGuard } from './guards.ts'
 import type { ProtocolTimer, TransportConnection } from './types.ts'
 
 const NOT_HELD =
   'the message is not from take or keep, or was freed. The stack frees the data of input itself'
 const AFTER_END = 'the data comes after deliverEnd, so it would be lost. Deliver all data before its end'
 
-export class CheckedConnection implements TransportConnection {
-  readonly #core: CustomConnection
+/** The unchecked calls, and the state that the checks need. */
+interface ConnectionCore extends TransportConnection {
+  readonly guard: ProtocolGuard
+  readonly reason: CloseReason | null
+  readonly peerEnded: boolean
+  readonly stateName: StateName
+  /** The largest payload that IP can carry in fragments. */
+  readonly fragmentedMax: number
+  /** @returns false if the protocol does not hold the message */
+  free(held: BorrowedMblk): boolean
+}
 
-  constructor(core: CustomConnection) {
+export class CheckedConnection implements TransportConnection {
+  readonly #core: ConnectionCore
+
+  constructor(core: ConnectionCore) {
     this.#core = core
   }
 

@@ -213,7 +213,6 @@ export class CustomConnection implements ConnectionEnd {
     return this.buffers.keep(data)
   }
 
-  /** @returns false if the protocol does not hold the message */
   free(held: BorrowedMblk): boolean {
     if (this.reason !== null) return true
     const before = this.owed('closed')
