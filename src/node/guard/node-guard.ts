@@ -73,7 +73,7 @@ export class NodeGuard {
     this.node = node
     this.shim = shim
     this.stopListening = node.events.listen(({ name }) => {
-      if (name === 'plumbing.changed') this.updateSoon()
+      if (name === 'plumbing.changed' || name === 'node.changed') this.updateSoon()
     })
   }
 

@@ -151,10 +151,11 @@ export class RuleFilter {
   }
 
   private install({ rules, deferred }: RuleChange, program: FilterProgram): void {
-    this.program = program
-    this.rules = rules
+    // These steps allocate memory. If there is none, the former rules must stay as they are.
     if (this.runtime.siblings !== null) shareLimits(rules, this.runtime.siblings, this.name)
     this.dynamicSets = openSets(rules, this.runtime, this.name)
+    this.program = program
+    this.rules = rules
     for (const change of deferred) change(this.runtime.clock.now())
     this.forgetVerdicts()
     this.fragments.forgetCounters()

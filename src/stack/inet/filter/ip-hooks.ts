@@ -71,9 +71,16 @@ export class IpFilter implements FilterHooks {
 
   error(mp: Mblk, size: number, out: IpInterface): boolean {
     this.filter.isOwnError = true
-    const isAccepted = this.output(mp, size, out)
-    this.filter.isOwnError = false
-    return isAccepted
+    try {
+      return this.output(mp, size, out)
+    } catch (error) {
+      // No queue holds this message, so nothing else would free it.
+      freemsg(mp)
+      throw error
+    } finally {
+      // Otherwise all later packets would count as related, which most rule sets accept.
+      this.filter.isOwnError = false
+    }
   }
 
   private linkOf(link: IpInterface): FilteredLink {

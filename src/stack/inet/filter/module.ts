@@ -44,6 +44,12 @@ export class LinkFilter {
     this.judgeUp = mp => judge(q, mp, PATH_INPUT)
     this.judgeDown = mp => judge(q.other, mp, PATH_OUTPUT)
   }
+
+  /** Checks new settings. @returns a function that lets them take effect */
+  prepare(options: unknown): () => void {
+    const { rules } = readOptions(options, ['rules'])
+    return rules === undefined ? () => {} : this.filter.prepare(rules, 'rules', true)
+  }
 }
 
 function readOptions(options: unknown, keys: readonly string[]): { rules?: string; connections?: number } {
@@ -74,10 +80,7 @@ export const filterModule: ModuleInfo<LinkFilter> = builtIn({
   close: q => q.state.filter.close(),
   read: { put: readPut },
   write: { put: (q, mp) => (mp.type === M_DATA ? judge(q, mp, PATH_OUTPUT) : putnext(q, mp)) },
-  configure: (q, options) => {
-    const { rules } = readOptions(options, ['rules'])
-    if (rules !== undefined) q.state.filter.change(rules, 'rules', true)
-  },
+  configure: (q, options) => q.state.prepare(options)(),
   counters: ({ filter }) => filter.counters,
 })
 
