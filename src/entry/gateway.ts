@@ -2,6 +2,7 @@
 
 import './with-plugins.ts'
 
+export type { FailedModule } from '../node/base/failed-module.ts'
 export type { GatewayCall } from '../node/gateway/decide.ts'
 export type { GatewayFault } from '../node/gateway/faults/fault-options.ts'
 export type { NetworkRunOptions, NetworkRunResult } from '../node/gateway/network/run.ts'

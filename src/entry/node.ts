@@ -3,6 +3,7 @@
 import './with-plugins.ts'
 
 export { EventLog, type NodeEvent } from '../node/base/event-log.ts'
+export type { FailedModule, FailureChoice } from '../node/base/failed-module.ts'
 export {
   controlSocketPath,
   defaultPortPath,

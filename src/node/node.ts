@@ -21,6 +21,7 @@ import { Arena } from '../stack/streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../stack/streams/runtime.ts'
 import { transportNames } from '../stack/transport/custom.ts'
 import { EventLog } from './base/event-log.ts'
+import type { FailedModule, FailureChoice } from './base/failed-module.ts'
 import { checkedConfig } from './config/checked.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
@@ -48,6 +49,7 @@ import { inetNetwork, loadSwitchNetwork } from './network/inet-network.ts'
 import type { Network, PartCounters } from './network/network.ts'
 import type { NodeOptions, StartHooks } from './node-options.ts'
 import { agentOf, type NodeAgent, nodePlugins, securityProvider } from './plugin.ts'
+import { dismissOn, failedModulesOf } from './plumbing/failed-modules.ts'
 import { describePlumbing, pushableModules, type StreamView } from './plumbing/plumbing.ts'
 import type { ProcessorThreads } from './processors/threads.ts'
 import type { WholeNode } from './processors/whole-node.ts'
@@ -367,6 +369,22 @@ export class Node {
   /** Describes the node's streams with their modules, counters and settings. */
   plumbing(): StreamView[] {
     return this.whole?.plumbing() ?? describePlumbing(this.runtime)
+  }
+
+  /** Returns the modules that have failed, and were neither replaced nor dismissed. */
+  failedModules(): FailedModule[] {
+    return this.whole?.failedModules() ?? failedModulesOf(this.runtime)
+  }
+
+  /**
+   * Forgets failed modules, by default all. A link that one of them has stopped opens without it.
+   * @returns the failures that were dismissed
+   */
+  async dismissFailures(choice: FailureChoice = {}): Promise<FailedModule[]> {
+    const dismissed = await (this.whole?.dismissFailures(choice) ?? dismissOn(this.runtime, choice))
+    for (const one of dismissed)
+      this.events.add('info', 'plumbing.changed', `dismiss on ${one.stream}: ${one.module}`)
+    return dismissed
   }
 
   /** Names of the modules that can be pushed. */

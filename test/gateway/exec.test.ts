@@ -140,6 +140,33 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
     const { code, stderr } = await bash(`: </dev/tcp/${SERVER.v4}/7`, '--module', './bad.ts port=70')
     expect(code).toBe(0)
     expect(stderr).toContain('putnext: tun0 restarts, because module nat failed: boom')
+    expect(stderr).toMatch(
+      /warning: the module nat failed on tun0 at .*bad.ts:6, so tun0 is open without it: boom/,
+    )
+  })
+
+  it('fails if a module has stopped the link, and reports the module', async () => {
+    const stopping = ['--json', '--module', './bad.ts port=70 onFault=stop']
+    writeFileSync(
+      `${outside.folder}/bad.ts`,
+      NAT.replace('up(packet, { port }) {', "$& throw new Error('boom');"),
+    )
+    const { code, stdout } = await bash(`echo lost >/dev/udp/${SERVER.v4}/9`, ...stopping)
+    expect([code, JSON.parse(stdout).result]).toMatchObject([
+      1,
+      { exitCode: 0, failedModules: [{ module: 'nat', reason: 'boom', isStopped: true }] },
+    ])
+  })
+
+  it('startNetwork lists a failed module of the link, and its first close fails', async () => {
+    const network = await startNetwork({ modules: [{ null: null, onFault: 'stop' }] })
+    const { stream } = network.node.links.get('tun0')!
+    const warned = once(process, 'warning')
+    stream.moduleFault(stream.find('null'), new Error('boom'))
+    await expect(network.close()).rejects.toThrow('so tun0 is stopped: boom')
+    await network.close()
+    expect(network.failedModules).toMatchObject([{ module: 'null', isStopped: true }])
+    expect(await warned).toMatchObject([{ code: 'stream.module-fault' }])
   })
 
   it('delivers a datagram and an upload that the program sent just before its end', async () => {

@@ -184,6 +184,20 @@ describe.skipIf(reason !== '')(titled('two processors are one node', reason), ()
     expect(await site.modules()).toEqual(['probe'])
   })
 
+  it('a module that stops its link is listed once, and a dismissal opens the link on all processors', async () => {
+    const takenOff = () => site.node.events.since().filter(({ name }) => name === 'plumbing.taken-off').length
+    const before = takenOff()
+    await site.client.change({ op: 'load', file: probeFile(2, 'put') })
+    await site.client.change({ op: 'push', stream: 'tun0', module: 'probe', onFault: 'stop' })
+    await site.send(9)
+    await until(() => takenOff() > before)
+    const failures = [{ module: 'probe', stream: 'tun0', reason: 'not here', isStopped: true, count: 1 }]
+    expect(await site.client.failedModules()).toMatchObject(failures)
+    expect((await site.client.status()).failedModules).toMatchObject(failures)
+    expect(await site.run('plumb n1 dismiss')).toMatch(/^dismissed .* probe on tun0: tun0 is open now.*\n?$/)
+    expect([await site.modules(), site.node.failedModules()]).toEqual([[], []])
+  })
+
   it('plumb shows a module that a program has pushed on its own processor only', async () => {
     const { stream } = site.node.links.get('tun0')!
     stream.push('null')

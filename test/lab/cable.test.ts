@@ -42,6 +42,8 @@ export default { name: 'tally', hiwat: 65536, lowat: 16384, close() {}, counters
   read: { put: put('up') }, write: { put: put('down') } }`
 
 const RED = join(import.meta.dirname, '../../docs/examples/modules/red.ts')
+const WALL = `import { definePacketModule } from '${compiledFile('packet/index.js')}'
+export default definePacketModule({ name: 'wall', up(packet) { if (packet.family === 4) throw new Error('a bug') } })`
 const BROKEN = `export default { kind: 'queue', name: 'broken', init() {}, enqueue() {}, dequeue: () => null }`
 
 /** Sends the frames in its arguments, or prints the test's frames up to the broadcast, with their tags. */
@@ -98,6 +100,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     state = temporaryState()
     writeFileSync(join(state.path, 'tally.mjs'), TALLY)
     writeFileSync(join(state.path, 'broken.mjs'), BROKEN)
+    writeFileSync(join(state.path, 'wall.mjs'), WALL)
     before = hostState(shim!, LAB, state.path)
     await bringUp(file('endpoints: [a, b]'), { shim: shim!, state: state.path })
   })
@@ -239,6 +242,34 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     const played = playEvents(topology, { running: lab(), apply }, () => {}, new AbortController().signal)
     await expect(played).rejects.toThrow(reason)
     expect(isHealthy(await labStatus(lab()))).toBe(true)
+  })
+
+  it('shows a module that has stopped its link in the status, until it is dismissed', async () => {
+    await change('endpoints: [a, b], at: {b: {modules: [{./wall.mjs: {}, onFault: stop}]}}')
+    await until(async () => Number.isNaN(pingMs('0.1')) && !isHealthy(await labStatus(lab())), 'the fault')
+    expect(pingMs('0.2')).toBeNaN()
+    const place = `${join(state.path, 'wall.mjs')}:2`
+    expect((await labStatus(lab())).failedModules).toMatchObject([
+      { node: 'fabric', module: 'wall', stream: 'b:eth0:packets', place, isStopped: true },
+    ])
+    const played = playEvents(
+      lab().topology,
+      { running: lab(), apply: async () => {} },
+      () => {},
+      new AbortController().signal,
+    )
+    await expect(played).rejects.toThrow(`fabric: the module wall failed on b:eth0:packets at ${place}`)
+    await new ControlClient(lab().directory.socket('fabric')).change({ op: 'dismiss' })
+    expect([pingMs() > 0, isHealthy(await labStatus(lab()))]).toEqual([true, true])
+  })
+
+  it('passes nothing on a link whose new filter has wrong rules', async () => {
+    await expect(change('endpoints: [a, b], modules: [{filter: {rules: nonsense}}]')).rejects.toThrow(
+      'nonsense',
+    )
+    expect(pingMs('0.2')).toBeNaN()
+    await change('endpoints: [a, b]')
+    expect(pingMs()).not.toBeNaN()
   })
 
   it('gives the members of a segment one rate; its bridge drops LACP and LLDP', async () => {

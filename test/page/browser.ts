@@ -49,10 +49,10 @@ export async function visit(browser: Browser, target: string | Shown, how: Visit
   return page
 }
 
-/** Checks the page against the rules of axe. */
-export async function expectAccessible(page: Page): Promise<void> {
+/** Checks the page, or a part of it, against the rules of axe. */
+export async function expectAccessible(page: Page, selector?: string): Promise<void> {
   await page.evaluate(`globalThis.axe ?? (() => {${AXE}})(), 0`)
-  const faults = 'axe.run().then(({ violations }) => violations.map(one => one.id + one.nodes[0].html))'
+  const faults = `axe.run(${JSON.stringify(selector) ?? ''}).then(({ violations }) => violations.map(one => one.id + one.nodes[0].html))`
   expect(await page.evaluate(faults)).toEqual([])
 }
 

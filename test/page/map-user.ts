@@ -1,6 +1,6 @@
 /** Steps of a user on the map, and a lab to take them in. */
 import type { Page } from 'puppeteer-core'
-import { onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { readLab } from '../../src/entry/lab.ts'
 import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import type { Shown } from '../../src/tools/view/service/shown.ts'
@@ -16,15 +16,15 @@ export const textOf = (page: Page, selector: string): Promise<unknown> =>
 export const focused = (page: Page): Promise<unknown> =>
   page.evaluate('document.activeElement.getAttribute("aria-label")')
 
-/** A lab in virtual time; by default three nodes in a row. */
-export function runningLab(file = 'test/page/map-lab.yaml'): Shown {
+/** A lab in virtual time; by default three nodes in a row. @param error - with which its run must end */
+export function runningLab(file = 'test/page/map-lab.yaml', error?: string): Shown {
   const feed = simFeed(readLab(file))
   const timeline = new Timeline(feed.outline)
   const stop = new AbortController()
   const ended = feed.run(entries => timeline.add(entries), stop.signal)
   onTestFinished(() => {
     stop.abort()
-    return ended
+    return error === undefined ? ended : expect(ended).rejects.toThrow(error)
   })
   return { timeline, controls: feed.controls, origin: feed.origin }
 }

@@ -104,5 +104,21 @@ describe.skipIf(findBrowser('chrome') === null)(
       await page.waitForSelector(spot('link a--b, cut from a'))
       expect(await page.$(spot('node c, dead'))).not.toBeNull()
     })
+
+    it('shows failed modules on their nodes and in the plumbing, until a stopper is removed', async () => {
+      const page = await visit(browser, runningLab('test/page/failing-lab.yaml', 'on purpose'))
+      await page.waitForSelector(spot('node b, runs, module failed (wall on eth0)'))
+      await open(page, 'node a, runs, module failed')
+      await press(page, 'Show plumbing')
+      await page.waitForSelector('.plumbing .alarm::-p-text(wall failed)')
+      expect(await textOf(page, '.failures')).toMatch(
+        /failing.mjs:4, so eth0 is open .*plumb failing\/a reload/,
+      )
+      await expectAccessible(page, '.plumbing')
+      await page.select('[aria-label="Node"]', 'b')
+      await open(page, 'module wall of eth0, failed, stopped')
+      await press(page, 'Remove')
+      await page.waitForSelector('.failures', { hidden: true })
+    })
   },
 )

@@ -1,11 +1,13 @@
 /** Keeps the spans of the cable process as the lab's file and journal say. */
+
+import { pushSpecOf } from '../../node/config/module-entry.ts'
 import { withContext } from '../../node/links/links.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
 import type { Node } from '../../node/node.ts'
 import { namespaceIdentity } from '../../stack/host/namespace.ts'
 import { macOfEnd } from '../file/end-mac.ts'
 import { impairedNow, impairOf, isImpairedInCable, SegmentRates } from '../file/impairments.ts'
-import { cableModules, pushSpecOf } from '../file/link-modules.ts'
+import { cableModules } from '../file/link-modules.ts'
 import { portName } from '../file/pieces.ts'
 import type { CableReading } from '../netns/cable.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
@@ -46,6 +48,17 @@ function keyOf(lab: RunningLab, ends: readonly SpanEnd[]): string {
   return JSON.stringify([ends, devices])
 }
 
+/** Keeps a veth pair from carrying frames without its modules, which may be a filter or a cipher. */
+function stopIfWithModules(lab: RunningLab, ends: readonly SpanEnd[]): void {
+  if (ends.every(({ above, below }) => above.length + below.length === 0)) return
+  try {
+    for (const { node, device } of ends) lab.links(node, control => control.redirect(device, 'egress', 'lo'))
+  } catch (error) {
+    // The caller reports the first error, which is the cause.
+    console.error(error)
+  }
+}
+
 export class Cables {
   private readonly node: Node
   private readonly spans = new Map<string, { readonly link: string; readonly span: CableSpan }>()
@@ -66,15 +79,21 @@ export class Cables {
     for (const [key, { link, span }] of this.spans) {
       if (wanted.has(key) || (changed !== null && link !== changed.name)) continue
       this.spans.delete(key)
-      span.close()
+      // Frames must not pass unchanged before the next span has taken the devices over.
+      span.close(true)
     }
-    for (const [key, { link, ends }] of wanted) {
-      const span = this.spans.get(key)?.span ?? this.open(lab, link, await this.loaded(ends))
-      this.spans.set(key, { link: link.name, span })
-      for (const [at, { node }] of ends.entries()) {
-        const isOwn = node !== FABRIC && isImpairedInCable(topology, link)
-        span.impair(at, isOwn ? impairOf(link, node) : null, isOwn ? this.rates.of(link, node) : null)
+    try {
+      for (const [key, { link, ends }] of wanted) {
+        const span = this.spans.get(key)?.span ?? this.open(lab, link, await this.loaded(ends))
+        this.spans.set(key, { link: link.name, span })
+        for (const [at, { node }] of ends.entries()) {
+          const isOwn = node !== FABRIC && isImpairedInCable(topology, link)
+          span.impair(at, isOwn ? impairOf(link, node) : null, isOwn ? this.rates.of(link, node) : null)
+        }
       }
+    } catch (error) {
+      for (const [key, { ends }] of wanted) if (!this.spans.has(key)) stopIfWithModules(lab, ends)
+      throw error
     }
   }
 

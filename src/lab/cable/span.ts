@@ -84,7 +84,7 @@ export class CableSpan {
     try {
       this.entrances = ends.map((_, at) => this.openModules(at))
     } catch (error) {
-      this.close()
+      this.close(true)
       throw error
     }
   }
@@ -197,7 +197,7 @@ export class CableSpan {
   }
 
   /** Also removes the filter that a dead cable process has left. */
-  private closeDirection(at: number): void {
+  private closeDirection(at: number, staysStopped = false): void {
     const { node, device } = this.ends[at]!
     const direction = this.directions[at]
     if (direction) {
@@ -206,7 +206,8 @@ export class CableSpan {
       direction.line.stream.close()
       while (direction.tap.stream.bottom.other.first !== null && this.runtime.turn());
     }
-    unless('ERR_NOT_FOUND', () => this.lab.links(node, control => control.endRedirect(device, 'egress')))
+    if (!staysStopped)
+      unless('ERR_NOT_FOUND', () => this.lab.links(node, control => control.endRedirect(device, 'egress')))
     direction?.tap.stream.close()
     this.directions[at] = null
   }
@@ -232,8 +233,9 @@ export class CableSpan {
     })
   }
 
-  close(): void {
-    for (const at of this.ends.keys()) this.closeDirection(at)
+  /** @param staysStopped - the veth pair drops its frames until another span takes it over */
+  close(staysStopped = false): void {
+    for (const at of this.ends.keys()) this.closeDirection(at, staysStopped)
     for (const { stream } of this.stages.flat()) stream.close()
   }
 }

@@ -1,6 +1,5 @@
 /** Decides which modules stand on the end of a link, and whether a stack or the cable process runs them. */
 import { OUTBOUND } from '../../stack/module/outbound.ts'
-import type { PushSpec } from '../../stack/streams/registry.ts'
 import { type LabLink, type LabModule, nodeOf, type Topology } from '../topology/topology.ts'
 
 /** Name of the "ether" module. Modules listed after it see frames instead of packets. */
@@ -37,9 +36,4 @@ export function cableModules(topology: Topology, link: LabLink, node: string): M
     link.modules && link.ends.some(end => isStack(end.node)) ? { ...link, modules: [] } : link,
     node,
   )
-}
-
-export function pushSpecOf(push: LabModule): PushSpec {
-  const [module = '', options] = typeof push === 'string' ? [push] : (Object.entries(push)[0] ?? [])
-  return { module, options }
 }

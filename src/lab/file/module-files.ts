@@ -1,11 +1,11 @@
 /** The user's module files of a lab. They are loaded once before any node is stopped in order to use them. */
 
 import { isAbsolute } from 'node:path'
+import { pushSpecOf } from '../../node/config/module-entry.ts'
 import { checkModules } from '../../node/modules/check-modules.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
 import { endsHere, nodesHere } from '../topology/placement.ts'
 import type { LabLink, LabModule, LabNode, Topology } from '../topology/topology.ts'
-import { pushSpecOf } from './link-modules.ts'
 import { serviceFiles } from './service-places.ts'
 
 const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: string): LabModule[] => [

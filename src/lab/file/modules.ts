@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path'
 import { signatures } from '../../node/base/code-source.ts'
+import { pushSpecOf } from '../../node/config/module-entry.ts'
 import { fromPlugins } from '../../node/given-plugins.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
@@ -146,11 +147,10 @@ function fileOf(name: string, directory: string): string {
 
 /** @param loads - whether the node loads files that could define a module of any name */
 function placed(push: LabModule, directory: string, loads: boolean): LabModule {
-  const [name, ...more] = typeof push === 'string' ? [push] : Object.keys(push)
-  // Anything but the push of a single module is reported when the node's file is checked.
-  if (name === undefined || more.length > 0 || name === ETHER || builtin().has(name)) return push
+  const { module: name, options = null, onFault } = pushSpecOf(push)
+  if (name === ETHER || builtin().has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
-  if (file !== null) return typeof push === 'string' ? file : { [file]: push[name] }
+  if (file !== null) return typeof push === 'string' ? file : { [file]: options, ...(onFault && { onFault }) }
   if (loads || LAZY_MODULES.includes(name)) return push
   throw new StackError('ERR_NOT_FOUND', `no module named "${name}"`, {
     hint: didYouMean(name, builtin().names()),

@@ -1,8 +1,10 @@
 /** Merges the reports of a lab's machines into one. Each list of reports is in the order of the machines. */
+
+import { withFailures } from '../../node/base/failed-module.ts'
 import type { FaultState, FileDifference } from '../file/events/differences.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { machineOf } from '../topology/placement.ts'
-import type { Topology } from '../topology/topology.ts'
+import { FABRIC, type Topology } from '../topology/topology.ts'
 import type { LabStatus } from './status.ts'
 
 /** The kinds of fault that every machine records. */
@@ -60,6 +62,11 @@ export function mergeStatus(
   })
   const cables = reports.flatMap(({ cable }) => cable ?? [])
   const queueFaults = reports.flatMap(report => report.queueFaults ?? [])
+  const failures = reports.flatMap(({ failedModules = [] }, at) =>
+    failedModules.map(one =>
+      one.node === FABRIC ? { ...one, machine: topology.machines!.names[at]! } : one,
+    ),
+  )
   const isVerified = reports.some(({ wrongPackets }) => wrongPackets !== undefined)
   return {
     name: topology.name,
@@ -72,5 +79,6 @@ export function mergeStatus(
     ...(cables.length > 0 && { cable: cables.includes('dead') ? 'dead' : 'running' }),
     ...(isVerified && { wrongPackets: reports.flatMap(({ wrongPackets }) => wrongPackets ?? []) }),
     ...(queueFaults.length > 0 && { queueFaults }),
+    ...withFailures(failures),
   }
 }

@@ -112,6 +112,7 @@ describe('the status of a lab on two machines', () => {
   it.each([
     { cable: 'dead' },
     { queueFaults: ['a: failed'] },
+    { failedModules: [{ node: 'fabric' }] },
     { wrongPackets: [{ node: 'a' }] },
     { machines: [{ problem: 'no answer' }] },
   ])('is unhealthy if the last machine reports %j', async trouble => {

@@ -1,5 +1,6 @@
 /** The status of a lab's nodes and links. */
 
+import { withFailures } from '../../node/base/failed-module.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { differencesOf, type FaultState, type FileDifference } from '../file/events/differences.ts'
 import type { Partition } from '../file/events/partition.ts'
@@ -32,6 +33,7 @@ import {
   namespaceName,
   type Topology,
 } from '../topology/topology.ts'
+import { askFailedModules, type LabFailure } from './failed-modules.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
 import { askQueueFaults } from './queue-faults.ts'
 import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
@@ -87,6 +89,8 @@ export interface LabStatus {
   readonly wrongPackets?: readonly BlamedModule[]
   /** Present if users' queues have failed: the reasons. */
   readonly queueFaults?: readonly string[]
+  /** Present if modules have failed, until they are replaced or dismissed. */
+  readonly failedModules?: readonly LabFailure[]
 }
 
 /** The current addresses of the nodes that answer. */
@@ -169,9 +173,18 @@ async function statusOf(
   return { name, mode, nodes: withAddresses(topology, nodes, live), links, partition, differences }
 }
 
-async function askModuleFaults(directory: LabDirectory, topology: Topology): Promise<Partial<LabStatus>> {
-  const queueFaults = await askQueueFaults(directory, topology)
-  return { ...(await askWrongPackets(directory, topology)), ...(queueFaults.length > 0 && { queueFaults }) }
+async function askModuleFaults(
+  directory: LabDirectory,
+  topology: Topology,
+  { nodes }: LabStatus,
+): Promise<Partial<LabStatus>> {
+  const answering = nodes.filter(({ healthy, control }) => healthy && control !== null)
+  const [queueFaults, wrong, failures] = await Promise.all([
+    askQueueFaults(directory, topology),
+    askWrongPackets(directory, topology),
+    askFailedModules(directory, answering),
+  ])
+  return { ...wrong, ...(queueFaults.length > 0 && { queueFaults }), ...withFailures(failures) }
 }
 
 /** Queries a running lab, and returns the state of its nodes, links and faults. */
@@ -188,7 +201,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
   )
   return {
     ...status,
-    ...(await askModuleFaults(lab.directory, lab.topology)),
+    ...(await askModuleFaults(lab.directory, lab.topology, status)),
     ...(lab.topology.machines !== undefined && { machines: [await machineStatus(lab)] }),
     ...(cable !== 'unused' && { cable }),
     ...(router !== 'unused' && { router }),
@@ -216,7 +229,7 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
     }
   })
   const status = await statusOf(topology, await Promise.all(asked), state, () => true)
-  return { ...status, ...(await askModuleFaults(directory, topology)) }
+  return { ...status, ...(await askModuleFaults(directory, topology, status)) }
 }
 
 export function isHealthy(status: LabStatus): boolean {
@@ -225,6 +238,7 @@ export function isHealthy(status: LabStatus): boolean {
     status.nodes.every(node => node.healthy) &&
     (status.wrongPackets ?? []).length === 0 &&
     status.queueFaults === undefined &&
+    status.failedModules === undefined &&
     (status.machines ?? []).every(({ problem }) => problem === undefined) &&
     status.halfApplied === undefined
   )

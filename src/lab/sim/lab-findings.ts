@@ -1,4 +1,4 @@
-/** Puts the results of a simulated lab's programs and the faults of its queues on the timeline, each when it is known. */
+/** Puts the results of a simulated lab's programs and the faults of its modules on the timeline, each when it is known. */
 
 import type { LabWatch } from '../inproc/lab-watch.ts'
 import type { Player, ResultLine } from '../player/player.ts'
@@ -9,15 +9,15 @@ const LOOK_US = 100_000
 export class LabFindings {
   private readonly watch: LabWatch
   private readonly players: readonly Player[]
-  private readonly queueFaults: ReadonlySet<string>
+  private readonly faults: readonly ReadonlySet<string>[]
   /** The keys of the findings that are shown. */
   private readonly shown = new Set<unknown>()
   private lookAtUs = 0
 
-  constructor(watch: LabWatch, players: readonly Player[], queueFaults: ReadonlySet<string>) {
+  constructor(watch: LabWatch, players: readonly Player[], faults: readonly ReadonlySet<string>[]) {
     this.watch = watch
     this.players = players
-    this.queueFaults = queueFaults
+    this.faults = faults
   }
 
   /** Shows the results that are new, if it is time to look. */
@@ -35,7 +35,8 @@ export class LabFindings {
   }
 
   private showNew(): void {
-    for (const text of this.queueFaults) this.showOnce(text, { text, isProblem: true })
+    for (const text of this.faults.flatMap(texts => [...texts]))
+      this.showOnce(text, { text, isProblem: true })
     for (const [key, line] of this.players.flatMap(player => player.findings?.() ?? []))
       this.showOnce(key, line)
   }

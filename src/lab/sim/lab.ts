@@ -234,7 +234,7 @@ export class Simulation implements LiveLab, WholeStage {
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
     reserveArenas(topology.nodes.length, arenaBytes(topology))
     this.lab = await InprocLab.start(topology, { say, place, watch, ...(sockets && { sockets }) })
-    this.findings = new LabFindings(watch, players, world.queueFaults)
+    this.findings = new LabFindings(watch, players, [world.queueFaults, world.moduleFaults])
     world.onRest = () => {
       this.findings.look()
       watch.report()
@@ -404,7 +404,7 @@ export class Simulation implements LiveLab, WholeStage {
     return Promise.all(this.players.map(player => player.ask?.()))
   }
 
-  /** @throws StackError `ERR_MODULE_FAULT` if a user's queue has failed */
+  /** @throws StackError `ERR_MODULE_FAULT` if a module or a user's queue has failed */
   async end(): Promise<SimulationReport> {
     const { world, players, commands } = this
     // A paused machine could not shut down.
@@ -420,8 +420,8 @@ export class Simulation implements LiveLab, WholeStage {
     this.ending = true
     await this.lab.close()
     const trace = await world.end()
-    const [queueFault] = world.queueFaults
-    if (queueFault !== undefined) throw new StackError('ERR_MODULE_FAULT', queueFault)
+    const [fault] = [...world.queueFaults, ...world.moduleFaults]
+    if (fault !== undefined) throw new StackError('ERR_MODULE_FAULT', fault)
     const reports: PlayerReports = Object.assign({}, ...players.map(player => player.report?.()))
     return { seed: this.topology.seed, seconds, ...reports, packets: world.trace.packets, trace, commands }
   }

@@ -6,6 +6,7 @@
 
 import { AsyncResource } from 'node:async_hooks'
 import { EventLog, type NodeEvent } from '../../node/base/event-log.ts'
+import { failureText } from '../../node/base/failed-module.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -23,6 +24,9 @@ import { keepArena, takeArena } from './arenas.ts'
 import { VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
 import { type PacketListener, Trace } from './trace.ts'
+
+/** Most failures of modules that a run remembers. */
+const MODULE_FAULTS_MAX = 64
 
 export interface WorldOptions {
   /** Seed of everything random. */
@@ -59,6 +63,8 @@ export class World {
   onRest: (() => void) | null = null
   /** The reasons for which users' queues have failed. */
   readonly queueFaults = new Set<string>()
+  /** The same for the first modules that have failed. */
+  readonly moduleFaults = new Set<string>()
   private readonly time = new VirtualTime()
   private readonly machines = new Map<string, VirtualMachine>()
   private readonly processors = new Map<Clock, VirtualProcessor>()
@@ -112,23 +118,38 @@ export class World {
       throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
     const machine = this.machine(name)
     const events = new EventLog(() => machine.wallMs())
+    // A module can fail while its node starts.
+    let life: Node | undefined
+    const noteLife: CreationListener = node => {
+      life = node
+      onCreated?.(node)
+    }
     // Leave out the event's text: error texts differ between Node versions.
     events.listen(event => {
       this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
       if (event.name === 'impair.queue-fault') this.queueFaults.add(`${name}: ${event.text}`)
+      // A stack lists a failure right after it has logged it.
+      if (event.name === 'stream.module-fault') queueMicrotask(() => this.noteFailures(life!, event.text))
       this.onEvent?.(name, event)
     })
     const load = supervisorOf(config)
-    if (load !== undefined) return this.startKept(load, config, events, onLife, onCreated)
+    if (load !== undefined) return this.startKept(load, config, events, onLife, noteLife)
     machine.disk.isInstant = true
     const arena = takeArena(config.arena.size)
     const node = await this.still(
-      Node.start(config, { machine, events, wires: this.wires, arena, onCreated }),
+      Node.start(config, { machine, events, wires: this.wires, arena, onCreated: noteLife }),
     ).finally(() => {
       machine.disk.isInstant = false
     })
     this.running.set(name, node)
     return node
+  }
+
+  /** @param logged - the text of the event, for a failure that the node does not list */
+  private noteFailures(node: Node, logged: string): void {
+    const texts = node.failedModules().map(one => failureText({ ...one, count: 1 }))
+    for (const text of texts.length > 0 ? texts : logged.split('\n', 1))
+      if (this.moduleFaults.size < MODULE_FAULTS_MAX) this.moduleFaults.add(`${node.name}: ${text}`)
   }
 
   private async startKept(

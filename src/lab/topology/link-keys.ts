@@ -4,7 +4,7 @@
  */
 
 import * as v from 'valibot'
-import { byName } from '../../node/services/options.ts'
+import { moduleEntrySchema } from '../../node/config/module-entry.ts'
 import { IPV6_MTU_MIN, MTU_DEFAULT, MTU_MAX } from '../../stack/base/wire.ts'
 import { impairSchema } from './impair-schema.ts'
 
@@ -38,9 +38,10 @@ export const mtuSchema = v.pipe(
 )
 
 export const moduleSchema = v.pipe(
-  v.union([v.string(), byName(v.string(), v.unknown())]),
+  moduleEntrySchema,
   v.description(
-    'A module to push, given by its name, file or package. To pass options, write {name: {options}}',
+    'A module to push, given by its name, file or package. To pass options, write {name: {options}}. ' +
+      'With {name: {options}, onFault: stop}, its link stops if it fails',
   ),
 )
 

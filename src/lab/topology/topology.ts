@@ -19,7 +19,7 @@ export interface Dependency {
   readonly condition: 'healthy' | 'started'
 }
 
-/** A module's name or the absolute path of its file, optionally with options: `{name: {options}}`. */
+/** A module's name or the absolute path of its file, optionally as `{name: {options}, onFault}`. */
 export type LabModule = string | Readonly<Record<string, unknown>>
 
 /** An address and port on the host that are forwarded to a port of a node. */

@@ -54,7 +54,9 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
   [
     'a module with two keys',
     `${HEAD}links:\n  - {name: a, driver: tun, modules: [{a: 1, b: 2}]}\n`,
-    ['4:38: links[0].modules[0]: must be one module: its name, or {name: {options}}'],
+    [
+      '4:38: links[0].modules[0]: must be one module: its name, {name: {options}}, or {name: {options}, onFault: stop}',
+    ],
   ],
   [
     'a wire without its name',

@@ -8,10 +8,12 @@ import { MTU_MAX, MTU_MIN } from '../../stack/base/wire.ts'
 import { FILES_MAX } from '../../stack/driver/slots.ts'
 import { METRIC_MAX, ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { isDomain } from '../../stack/inet/wire/domain-names.ts'
+import type { FaultPolicy } from '../../stack/streams/module.ts'
 import { fromPlugins } from '../given-plugins.ts'
 import { type KeySet, nodePlugins } from '../plugin.ts'
 import { byName, nodeName as name, size } from '../services/options.ts'
 import { filterSchema } from './filter.ts'
+import { moduleEntrySchema, pushSpecOf } from './module-entry.ts'
 import { modulesSchema, splitModules } from './modules.ts'
 import { processorsSchema } from './processors.ts'
 import { servicesSchema } from './services.ts'
@@ -87,18 +89,12 @@ const address = v.pipe(
   described('An address'),
 )
 
-/** A module to push: its name, or `{name: options}`. */
 const modulePush = v.pipe(
-  v.union([v.string(), byName(v.string(), v.unknown())], 'must be a module: its name, or {name: {options}}'),
-  v.rawTransform(({ dataset, addIssue, NEVER }): { module: string; options?: unknown } => {
-    const { value } = dataset
-    if (typeof value === 'string') return { module: value }
-    const entries = Object.entries(value)
-    if (entries.length === 1) return { module: entries[0]![0], options: entries[0]![1] }
-    addIssue({ message: 'must be one module: its name, or {name: {options}}' })
-    return NEVER
-  }),
-  described('A module: its name, or {name: {options}}'),
+  moduleEntrySchema,
+  v.transform((entry): { module: string; options?: unknown; onFault?: FaultPolicy | undefined } =>
+    pushSpecOf(entry),
+  ),
+  described('A module: its name, {name: {options}}, or {name: {options}, onFault: stop}'),
 )
 
 const linkEntries = {

@@ -7,7 +7,9 @@ import { ERROR_CODES, type ErrorCode, StackError } from '../../stack/base/errors
 import { request } from '../../stack/host/node-http.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import { DRAIN_MS } from '../base/drain-time.ts'
 import type { NodeEvent } from '../base/event-log.ts'
+import type { FailedModule } from '../base/failed-module.ts'
 import { isFarNode, refuseFarAttach } from '../base/far-node.ts'
 import type { NodeConfigInput } from '../config/config.ts'
 import { clientPlugins, type Plugin } from '../given-plugins.ts'
@@ -34,6 +36,10 @@ import type { ListenLine } from './tcp.ts'
 const NO_SERVER_NAME = { servername: '' }
 /** Default timeout in ms. A node answers at once unless it is stopped or hung. */
 const ANSWER_MS = 5_000
+/** The changes that wait for a module's data. */
+const DRAINING: readonly PlumbingRequest['op'][] = ['pop', 'remove', 'configure', 'reload']
+/** Further time for those, in ms. A reload has two steps, and in each the first thread waits before the others do. */
+const DRAINING_MS = 4 * DRAIN_MS
 /** A node that answered within this time, in ms, is assumed not to hang. */
 const FRESH_MS = 1_000
 /** Time in ms to wait for a killed node's listening socket to close. It closes later than the node's connections. */
@@ -132,6 +138,11 @@ export class ControlClient {
     return (await this.json<NodeStatus>('GET', '/status?only=services')).services
   }
 
+  /** Returns the modules that have failed, and were neither replaced nor dismissed. */
+  async failedModules(): Promise<readonly FailedModule[]> {
+    return (await this.json<NodeStatus>('GET', '/status?only=failedModules')).failedModules ?? []
+  }
+
   /**
    * Detects a hung node before a request that may take long, by asking for the status, which a healthy node returns at
    * once.
@@ -178,17 +189,21 @@ export class ControlClient {
 
   /**
    * Changes the plumbing.
-   * @returns the updated stream; `{answer}` for an ioctl, `{loaded}` for a load, `{reloaded}` for a reload
+   * @returns the updated stream; `{answer}` for an ioctl, `{loaded}` for a load, `{reloaded}` for a reload,
+   * `{dismissed}` for a dismissal
    */
-  change(change: PlumbingRequest): Promise<{
+  async change(change: PlumbingRequest): Promise<{
     stream?: StreamView
     answer?: unknown
     /** The answer of each processor, on a node with several. */
     answers?: unknown[]
     loaded?: string[]
     reloaded?: Reloaded[]
+    dismissed?: FailedModule[]
   }> {
-    return this.json('POST', '/plumbing', change)
+    if (!DRAINING.includes(change.op)) return this.json('POST', '/plumbing', change)
+    await this.checkAnswers()
+    return this.json('POST', '/plumbing', change, this.answerMs + DRAINING_MS)
   }
 
   /** Returns the node's copy counters. */
@@ -355,8 +370,8 @@ export class ControlClient {
   }
 
   /** Sends one request and parses the JSON response. @throws StackError from the node; `ERR_TIMED_OUT` on timeout */
-  async json<T>(method: string, path: string, body?: unknown): Promise<T> {
-    const late = AbortSignal.timeout(this.answerMs)
+  async json<T>(method: string, path: string, body?: unknown, limitMs: number = this.answerMs): Promise<T> {
+    const late = AbortSignal.timeout(limitMs)
     try {
       const answer = JSON.parse(await textOf(await this.send(method, path, body, late))) as T
       this.answeredMs = performance.now()

@@ -1,5 +1,7 @@
 /** POST /plumbing and POST /faults: changes to the modules of a node. */
 
+import { StackError } from '../../stack/base/errors.ts'
+import { type FailedModule, type FailureChoice, failureName } from '../base/failed-module.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { Node } from '../node.ts'
 import { changeStream } from '../plumbing/joints.ts'
@@ -10,6 +12,7 @@ export async function changePlumbing(node: Node, request: PlumbingRequest): Prom
   if (request.op === 'load')
     return { loaded: await node.loadModules(request.file, undefined, request.allowOlder) }
   if (request.op === 'reload') return { reloaded: await reload(node, request.file, request.allowOlder) }
+  if (request.op === 'dismiss') return { dismissed: await dismiss(node, request) }
   if (request.op === 'ioctl') {
     const { stream, module, command, argument } = request
     if (node.whole === null)
@@ -18,6 +21,16 @@ export async function changePlumbing(node: Node, request: PlumbingRequest): Prom
     return { answer: answers[0], answers }
   }
   return { stream: await changeStream(node, request) }
+}
+
+/** @throws StackError `ERR_NOT_FOUND` if the request names a failure that the node does not have */
+async function dismiss(node: Node, { stream, module }: FailureChoice): Promise<FailedModule[]> {
+  const dismissed = await node.dismissFailures({ stream, module })
+  if (dismissed.length > 0 || (stream ?? module) === undefined) return dismissed
+  const text = `no module${module === undefined ? '' : ` "${module}"`} has failed`
+  throw new StackError('ERR_NOT_FOUND', stream === undefined ? text : `${text} on "${stream}"`, {
+    hint: `failed modules: ${node.failedModules().map(failureName).join(', ') || 'none'}`,
+  })
 }
 
 /** Also logs the result: a module's author may be watching the node's events rather than the command. */

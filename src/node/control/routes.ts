@@ -24,11 +24,8 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/status',
-    summary: 'the node, its links and its network; ?only=services',
-    run: ({ node, url }) =>
-      url.searchParams.get('only') === 'services'
-        ? { services: withoutSecrets(node.config.services, ['services']) }
-        : readWhole(node, ['status'], () => node.status()),
+    summary: 'the node, its links and its network; ?only=services, ?only=failedModules',
+    run: getStatus,
   },
   {
     method: 'GET',
@@ -53,7 +50,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     run: ({ node }) =>
       readWhole(node, ['streams'], () => ({ streams: node.plumbing(), modules: node.modules() })),
   },
-  posted('/plumbing', 'push, insert, remove, pop, configure, ioctl, load, reload'),
+  posted('/plumbing', 'push, insert, remove, pop, configure, ioctl, load, reload, dismiss'),
   posted('/inject', 'packets for a joint of the plumbing'),
   {
     method: 'GET',
@@ -142,6 +139,14 @@ const readWhole = <Result>(
   topics: readonly ReadingTopic[],
   read: () => Result,
 ): Result | Promise<Result> => (whole === null ? read() : whole.during(topics, read))
+
+function getStatus({ node, url }: ControlContext): unknown {
+  const only = url.searchParams.get('only')
+  if (only === 'services') return { services: withoutSecrets(node.config.services, ['services']) }
+  if (only === 'failedModules')
+    return readWhole(node, ['failures'], () => ({ failedModules: node.failedModules() }))
+  return readWhole(node, ['status'], () => node.status())
+}
 
 async function getMetrics({ node, response }: ControlContext): Promise<void> {
   const text = await readWhole(node, ['metrics'], () => node.metrics())

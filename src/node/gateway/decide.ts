@@ -216,13 +216,13 @@ export class FlowDecider implements GatewayPart {
   }
 
   /** Loads each file once. @throws StackError if there is no such module */
-  private async load({ module, options }: FlowModule): Promise<FlowModule> {
-    if (typeof module !== 'string') return { module, options }
+  private async load({ module, ...rest }: FlowModule): Promise<FlowModule> {
+    if (typeof module !== 'string') return { module, ...rest }
     const { node } = this.context
     const { registry } = node.runtime
     const source = { registry, directory: '.', load: (file: string) => node.loadModules(file) }
     if (!this.moduleNames.has(module)) this.moduleNames.set(module, nameOfModule(module, source))
-    return { module: registry.find(await this.moduleNames.get(module)!), options }
+    return { module: registry.find(await this.moduleNames.get(module)!), ...rest }
   }
 
   close(): void {

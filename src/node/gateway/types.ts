@@ -3,7 +3,7 @@
 import type { Server } from 'node:net'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
-import type { AnyModule } from '../../stack/streams/module.ts'
+import type { AnyModule, FaultPolicy } from '../../stack/streams/module.ts'
 import type { Node } from '../node.ts'
 import type { MockIssuer } from './mocks/mock-root.ts'
 import type { HostsAliases } from './names/guest-hosts.ts'
@@ -29,6 +29,8 @@ export interface NamedFlow extends GatewayFlow {
 export interface FlowModule {
   readonly module: string | AnyModule
   readonly options?: unknown
+  /** Overrides the module's own `onFault`. With either value, a failure ends the flow. */
+  readonly onFault?: FaultPolicy | undefined
 }
 
 /** The fate of a flow. Modules are listed from the top down, so the last is nearest to the program. */

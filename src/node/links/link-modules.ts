@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { pushable } from '../../stack/module/outbound.ts'
-import { undoInsert } from '../../stack/streams/fallen.ts'
+import { forgetFallen, isStopper, undoInsert } from '../../stack/streams/fallen.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig } from '../config/config.ts'
@@ -21,12 +21,13 @@ export function changeModules(stream: Stream, before: Pushes, after: Pushes): vo
   const added: AnyQueue[] = []
   const stale: AnyQueue[] = []
   const change = (start: AnyQueue, from: Pushes, to: Pushes): void => {
-    const present = instancesOf(start, from)
+    // A new instance replaces all failed ones of its name, so each of those needs its own.
+    const present = instancesOf(start, from).filter(({ queue }) => !isStopper(queue))
     let above = start
     for (const push of to) {
       const at = present.findIndex(each => isDeepStrictEqual(each.push, push))
       if (at < 0) {
-        stream.insert(pushable(push.module), push.options, above)
+        stream.insert(pushable(push.module), push.options, above, push.onFault)
         above = below(above)
         added.push(above)
       } else {
@@ -44,9 +45,11 @@ export function changeModules(stream: Stream, before: Pushes, after: Pushes): vo
     throw error
   }
   for (const queue of stale) stream.remove(queue)
+  const lists = (pushes: Pushes, { info }: AnyQueue): boolean => pushes.some(one => one.module === info.name)
+  forgetFallen(stream, read => lists(before, read) && !lists(after, read))
 }
 
-/** Finds the instance of each push between `start` and "ether" or the driver. One that threw has none. */
+/** Finds the instance of each push between `start` and "ether" or the driver. One that threw has none, or a stopper. */
 function instancesOf(start: AnyQueue, pushes: Pushes): { push: Pushes[number]; queue: AnyQueue }[] {
   const queues: AnyQueue[] = []
   for (let q = below(start); q !== start.stream.bottom && q.info.name !== ETHER; q = below(q)) queues.push(q)

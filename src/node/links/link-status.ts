@@ -1,5 +1,6 @@
 /** The state of a link, as `putnext node status` shows it. */
 
+import { isStopper } from '../../stack/streams/fallen.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
 import type { NodeLink } from './links.ts'
 
@@ -17,6 +18,8 @@ export interface LinkStatus {
 
 /** `up`, or the reason why the link went down. */
 export function linkState({ stream }: NodeLink): string {
+  const stopper = stream.instances().find(({ queue }) => isStopper(queue))
+  if (stopper !== undefined) return `stopped by the failed module ${stopper.queue.info.name}`
   const { error, hangup } = stream.poll()
   const described = stream.bottom.info.describe?.(stream.bottom.state) as { gone?: unknown } | undefined
   return described?.gone === true ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up'

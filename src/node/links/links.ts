@@ -138,9 +138,10 @@ export function splitAtEther(
 function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
   const { above, below } = splitAtEther(stream, modules)
   // Each push goes on top, so push the lowest module first.
-  for (const { module, options } of [...above].reverse()) stream.push(pushable(module), options)
-  for (const { module, options } of [...below].reverse())
-    stream.insert(pushable(module), options, stream.find(ETHER))
+  for (const { module, options, onFault } of [...above].reverse())
+    stream.push(pushable(module), options, onFault)
+  for (const { module, options, onFault } of [...below].reverse())
+    stream.insert(pushable(module), options, stream.find(ETHER), onFault)
 }
 
 function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {

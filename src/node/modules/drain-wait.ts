@@ -10,9 +10,8 @@ import type { AnyQueue, ModuleInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { canputnext, getq, putq, type Queue } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { DRAIN_MS } from '../base/drain-time.ts'
 
-/** Longest wait for a module's data, in ms. */
-export const DRAIN_MS = 5_000
 const POLL_MS = 10
 
 interface Gate {

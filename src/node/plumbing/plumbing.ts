@@ -15,7 +15,7 @@ import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
 import { asModule } from '../../stack/streams/keeper.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { M_IOCACK, M_IOCNAK } from '../../stack/streams/mblk/types.ts'
-import { type AnyQueue, isDriver, type ModuleInfo } from '../../stack/streams/module.ts'
+import { type AnyQueue, type FaultPolicy, isDriver, type ModuleInfo } from '../../stack/streams/module.ts'
 import { put, putnext } from '../../stack/streams/putnext.ts'
 import { type Queue, WR } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -40,6 +40,8 @@ export interface InstanceView {
   readonly settings: unknown
   readonly read: QueueView
   readonly write: QueueView
+  /** Present if the instance stands in for a failed module, and drops all data. */
+  readonly isStopper?: true
   /** The processors that have the instance, if others have its stream without it. */
   readonly onlyOn?: readonly number[]
 }
@@ -80,7 +82,16 @@ function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], is
   const counters = kind === 'head' ? {} : ask(q, () => ({ ...info.counters?.(state) }), {})
   Object.assign(counters, q.stream.runtime.verifier?.counters(q))
   const settings = kind === 'head' || isBrief ? null : ask(q, () => info.describe?.(state) ?? null, null)
-  return { label, kind, module: info.name, counters, settings, read: queueView(q), write: queueView(q.other) }
+  const queues = { read: queueView(q), write: queueView(q.other) }
+  return {
+    label,
+    kind,
+    module: info.name,
+    counters,
+    settings,
+    ...queues,
+    ...(isStopper(q) && { isStopper: true }),
+  }
 }
 
 /** The name of the multiplexor above each stream that is linked. */
@@ -174,11 +185,17 @@ function guarded<T>(what: string, act: () => T): T {
 }
 
 /** Puts a module at the top of a stream, next to its head or to the multiplexor above. */
-export function pushModule(runtime: Runtime, stream: string, module: string, options?: unknown): void {
+export function pushModule(
+  runtime: Runtime,
+  stream: string,
+  module: string,
+  options?: unknown,
+  onFault?: FaultPolicy,
+): void {
   const target = findStream(runtime, stream)
   const before = workingModules(target)
   mustBePushable(runtime, module)
-  guarded(`cannot push ${module}`, () => target.push(module, options))
+  guarded(`cannot push ${module}`, () => target.push(module, options, onFault))
   mustHaveStayed(target, module, before)
 }
 
@@ -189,12 +206,13 @@ export function insertModule(
   module: string,
   below: string,
   options?: unknown,
+  onFault?: FaultPolicy,
 ): void {
   const target = findStream(runtime, stream)
   const above = instanceBelow(target, below)
   const before = workingModules(target)
   mustBePushable(runtime, module)
-  guarded(`cannot insert ${module}`, () => target.insert(module, options, above))
+  guarded(`cannot insert ${module}`, () => target.insert(module, options, above, onFault))
   mustHaveStayed(target, module, before)
 }
 
@@ -211,9 +229,15 @@ const workingModules = (stream: Stream): number =>
 /** Throws if a module that was just pushed is already gone, because it threw on its first message and was removed. */
 function mustHaveStayed(target: Stream, module: string, before: number): void {
   if (workingModules(target) > before) return
-  throw new StackError('ERR_MODULE_FAULT', `${module} threw on its first message, and was removed`, {
-    hint: '"putnext node status NODE --events" says where; "putnext module check FILE" runs it by itself',
-  })
+  const isStopped = target.instances().some(({ queue }) => isStopper(queue))
+  const outcome = isStopped ? `; ${target.name} is stopped` : ''
+  throw new StackError(
+    'ERR_MODULE_FAULT',
+    `${module} threw on its first message, and was removed${outcome}`,
+    {
+      hint: '"putnext node status NODE --events" says where; "putnext module check FILE" runs it by itself',
+    },
+  )
 }
 
 /**
@@ -249,6 +273,10 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
   const target = findStream(runtime, stream)
   const q = target.find(label)
   const { configure } = q.info
+  if (isStopper(q))
+    throw new StackError('ERR_MODULE_FAULT', `${label} has failed, and stops ${stream}`, {
+      hint: 'reload its file, or push it again with all its options',
+    })
   if (configure === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', `${label} has no settings that can be changed`, {
       hint: 'remove it and push it again with other options',

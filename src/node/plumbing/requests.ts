@@ -2,16 +2,21 @@
 
 import * as v from 'valibot'
 import { text } from '../base/check-request.ts'
+import { FAULT_POLICIES } from '../base/fault-policy.ts'
 
 const options = v.optional(v.unknown())
 
-const push = v.strictObject({ op: v.literal('push'), stream: text, module: text, options })
+/** Overrides the module's own `onFault`. */
+const onFault = v.optional(v.picklist(FAULT_POLICIES, 'must be "remove" or "stop"'))
+
+const push = v.strictObject({ op: v.literal('push'), stream: text, module: text, options, onFault })
 const insert = v.strictObject({
   op: v.literal('insert'),
   stream: text,
   module: text,
   below: text,
   options,
+  onFault,
   /** True if a lab inserts the module for a fault, which it reports itself. */
   fault: v.optional(v.boolean()),
 })
@@ -30,12 +35,27 @@ const ioctl = v.strictObject({
   command: text,
   argument: v.optional(v.unknown()),
 })
+const dismiss = v.strictObject({
+  op: v.literal('dismiss'),
+  stream: v.optional(text),
+  module: v.optional(text),
+})
 const moduleFile = { file: v.pipe(v.string(), v.nonEmpty()), allowOlder: v.optional(v.boolean()) }
 const load = v.strictObject({ op: v.literal('load'), ...moduleFile })
 const reload = v.strictObject({ op: v.literal('reload'), ...moduleFile })
 
 /** POST /plumbing */
-export const plumbingRequest = v.variant('op', [push, insert, remove, pop, configure, ioctl, load, reload])
+export const plumbingRequest = v.variant('op', [
+  push,
+  insert,
+  remove,
+  pop,
+  configure,
+  ioctl,
+  load,
+  reload,
+  dismiss,
+])
 
 /** POST /inject: packets as Base64, of 65,535 bytes at the most. */
 export const injectRequest = v.strictObject({

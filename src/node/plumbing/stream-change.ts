@@ -1,6 +1,8 @@
 /** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
+
+import type { LinkFilter } from '../../stack/inet/filter/module.ts'
 import { undoInsert } from '../../stack/streams/fallen.ts'
-import { openedWith, restoreOptions } from '../../stack/streams/instance.ts'
+import { noteOptions, openedWith, restoreOptions } from '../../stack/streams/instance.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
@@ -24,7 +26,7 @@ export interface PreparedChange<Result> {
 }
 
 export type StreamChange =
-  | Exclude<PlumbingRequest, { op: 'load' | 'reload' | 'ioctl' }>
+  | Exclude<PlumbingRequest, { op: 'load' | 'reload' | 'ioctl' | 'dismiss' }>
   | { readonly op: 'faults'; readonly stream: string; readonly impair: FaultRequest['impair'] }
 
 /** Name of the module that impairs links. */
@@ -38,6 +40,10 @@ export async function prepareStreamChange(
   if (change.op === 'push' || change.op === 'insert') await loadLazyModule(runtime.registry, change.module)
   const stream = findStream(runtime, change.stream)
   const set = change.op === 'configure' ? stream.find(change.module) : null
+  if (change.op === 'configure' && set?.info.name === 'filter') {
+    const { LinkFilter } = await import('../../stack/inet/filter/module.ts')
+    if (set.state instanceof LinkFilter) return settingFilter(set, set.state, change.options)
+  }
   const { finish, undo } =
     set !== null && holdsData(set)
       ? await whenDrained(
@@ -53,6 +59,17 @@ export async function prepareStreamChange(
   return undo === undefined ? { commit } : { commit, undo }
 }
 
+/** A new instance cannot undo this change: it would lack the rules that `putnext filter` has added. */
+function settingFilter(q: AnyQueue, filter: LinkFilter, options: unknown): PreparedChange<StreamView> {
+  const install = filter.prepare(options)
+  const commit = (): StreamView => {
+    if (!q.removed) install()
+    noteOptions(q, options)
+    return describeStream(q.stream)
+  }
+  return { commit }
+}
+
 interface ChangeSteps {
   /** @returns a Promise if it has to wait */
   readonly finish?: () => Promise<void> | undefined
@@ -63,9 +80,11 @@ function begin(stream: Stream, change: StreamChange): ChangeSteps {
   const { runtime, name } = stream
   switch (change.op) {
     case 'push':
-      return adding(stream, () => pushModule(runtime, name, change.module, change.options))
+      return adding(stream, () => pushModule(runtime, name, change.module, change.options, change.onFault))
     case 'insert':
-      return adding(stream, () => insertModule(runtime, name, change.module, change.below, change.options))
+      return adding(stream, () =>
+        insertModule(runtime, name, change.module, change.below, change.options, change.onFault),
+      )
     case 'remove':
       return removing(stream, stream.find(change.module))
     case 'pop': {

@@ -1,5 +1,7 @@
 /** A watch of a node with several processors: each has a probe, and the first merges their readings. */
 import { sumCounters } from '../../stack/base/counters.ts'
+import { withFailures } from '../base/failed-module.ts'
+import { uniteFailures } from '../plumbing/failed-modules.ts'
 import { processorTask } from '../tasks/tasks.ts'
 import type { ConnectionEntry, EventEntry, PlumbingStream } from '../watch/entries.ts'
 import type { EventTap, TapOptions } from '../watch/event-tap.ts'
@@ -118,6 +120,7 @@ export class JointWatch implements OtherProbes {
       more: united.reduce((left, { processors }) => left - processors!.length, open),
       copied: sumCounters(known.map(({ copied }) => copied)),
       ...(known.some(({ isEstimate }) => isEstimate) && { isEstimate: true }),
+      ...withFailures(uniteFailures(known.map(({ failedModules = [] }) => failedModules))),
     }
   }
 

@@ -1,5 +1,6 @@
 /** The reports of each processor about itself, and how the first collects them. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import { describePlumbing } from '../plumbing/plumbing.ts'
 import { stackFamilies } from '../status/node-metrics.ts'
 import { stackStatus } from '../status/node-status.ts'
@@ -20,6 +21,7 @@ const READERS = {
     views: asJson(describePlumbing(runtime)),
     common: [...runtime.streams].filter(isCommon).map(({ name }) => name),
   }),
+  failures: ({ node }: NodeShare) => failedModulesOf(node.runtime),
   counters: countersOf,
   metrics: (share: NodeShare) => stackFamilies(share.node.runtime, countersOf(share)),
   copies: ({ node }: NodeShare) => node.runtime.arena.copies,

@@ -2,10 +2,13 @@
 
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
+import { isStopper } from '../../stack/streams/fallen.ts'
 import type { SiblingStacks } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import type { FailureChoice } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { captureAt } from '../plumbing/capture-point.ts'
+import { dismissOn } from '../plumbing/failed-modules.ts'
 import { findFilter } from '../plumbing/find-filter.ts'
 import { type Injected, injectPackets } from '../plumbing/inject.ts'
 import { requestOf } from '../plumbing/plumbing.ts'
@@ -109,6 +112,9 @@ function plumbingChanges(share: NodeShare, changes: JointChanges, captures: Join
         return { commit: () => requestOf(runtime, stream, module ?? null, command, argument) }
       },
     ),
+    dismiss: changes.define('dismiss', (choice: FailureChoice) => ({
+      commit: () => dismissOn(runtime, choice),
+    })),
     load: changes.define('load', async (request: ModuleFileRequest) => {
       const { version, load } = await read(request)
       return { version, commit: load }
@@ -166,7 +172,8 @@ function followFaults(share: NodeShare, changes: JointChanges): SiblingStacks['o
         const stream = streamNamed(share, name)
         const same = stream === undefined ? [] : instancesOf(stream, module)
         const queue = same.length === among ? same.find(one => one.label === label)?.queue : undefined
-        if (queue === undefined) return false
+        // A stopper has the name of the module that it stands in for.
+        if (queue === undefined || isStopper(queue)) return false
         stream!.takeOff(queue, reason, place)
         return true
       },

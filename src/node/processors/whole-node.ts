@@ -5,10 +5,12 @@ import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
+import { type FailedModule, type FailureChoice, withFailures } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { CapturePoint } from '../plumbing/capture-point.ts'
+import { uniteFailures } from '../plumbing/failed-modules.ts'
 import { findFilter } from '../plumbing/find-filter.ts'
 import { type Injected, injectPackets } from '../plumbing/inject.ts'
 import { findStream, type StreamView } from '../plumbing/plumbing.ts'
@@ -68,12 +70,13 @@ export class WholeNode {
     return this.readings.during(topics, read)
   }
 
-  status(): Pick<NodeStatus, 'arena' | 'network' | 'processors'> {
+  status(): Pick<NodeStatus, 'arena' | 'network' | 'processors' | 'failedModules'> {
     const all = [readOwn(this.share, 'status'), ...this.readings.of('status')]
     const known = all.filter(one => one !== undefined)
     return {
       arena: sumCounters(known.map(({ arena }) => arena)),
       network: uniteNetworks(known.map(({ network }) => network)),
+      ...withFailures(uniteFailures(known.map(({ failedModules = [] }) => failedModules))),
       processors: all.map((one, index) => ({
         index,
         ...workOf(one),
@@ -84,6 +87,14 @@ export class WholeNode {
 
   plumbing(): StreamView[] {
     return uniteStreams([readOwn(this.share, 'streams'), ...this.readings.of('streams')])
+  }
+
+  failedModules(): FailedModule[] {
+    return uniteFailures(this.ofAll('failures'))
+  }
+
+  async dismissFailures({ stream, module }: FailureChoice): Promise<FailedModule[]> {
+    return uniteFailures((await this.view.dismiss({ stream, module })).map(({ result }) => result))
   }
 
   counters(): PartCounters {

@@ -57,7 +57,11 @@ export interface ImportedFile {
 /** The parts of a node that a service may show to people elsewhere. */
 export interface ObservedNode {
   readonly events: { since(): readonly object[]; listen(listener: (event: object) => void): () => void }
-  status(): { readonly name: string; readonly links: readonly object[] }
+  status(): {
+    readonly name: string
+    readonly links: readonly object[]
+    readonly failedModules?: readonly object[]
+  }
   plumbing(): readonly object[]
   modules(): readonly string[]
 }

@@ -3,12 +3,14 @@
 import type { NameServers } from '../../stack/inet/ether/link-configurer.ts'
 import type { ArenaState } from '../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { type FailedModule, withFailures } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { type LinkStatus, linkStatus } from '../links/link-status.ts'
 import type { NodeLink } from '../links/links.ts'
 import { nameServersOf } from '../links/name-servers.ts'
 import type { InterfacesView } from '../network/live-addresses.ts'
 import type { Network, PartCounters } from '../network/network.ts'
+import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 
 /** The work of one processor since the node started. */
@@ -38,6 +40,8 @@ export interface NodeStatus {
   readonly services: NodeConfig['services']
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
+  /** Present if modules have failed, until they are replaced or dismissed. */
+  readonly failedModules?: readonly FailedModule[]
   /** Counters of the gateway, if the node has one. */
   readonly gateway?: PartCounters
   /** Only a node with several processors has it. */
@@ -50,7 +54,7 @@ export interface CloseReport {
   readonly arena: ArenaState
 }
 
-type StackStatus = Pick<NodeStatus, 'arena' | 'network' | 'processors'>
+type StackStatus = Pick<NodeStatus, 'arena' | 'network' | 'processors' | 'failedModules'>
 
 interface DescribedStack {
   readonly runtime: Runtime
@@ -65,9 +69,10 @@ interface DescribedNode extends DescribedStack {
 }
 
 /** The part of the status that each processor has of its own. */
-export const stackStatus = ({ runtime: { arena }, network }: DescribedStack): StackStatus => ({
-  arena: { bytes: arena.bytes.length, blocksInUse: arena.state().blocksInUse },
+export const stackStatus = ({ runtime, network }: DescribedStack): StackStatus => ({
+  arena: { bytes: runtime.arena.bytes.length, blocksInUse: runtime.arena.state().blocksInUse },
   network: network.describe(),
+  ...withFailures(failedModulesOf(runtime)),
 })
 
 export function nodeStatus(node: DescribedNode, version: string): NodeStatus {

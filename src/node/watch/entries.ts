@@ -4,6 +4,7 @@
  */
 import type { Mark } from '../../stack/base/mark.ts'
 import type { TcpSample } from '../../stack/base/tcp-sample.ts'
+import type { FailedModule } from '../base/failed-module.ts'
 
 export interface OutlineNode {
   readonly name: string
@@ -121,6 +122,8 @@ export interface PlumbingInstance {
   readonly module: string
   readonly counters: Readonly<Record<string, number>>
   readonly settings: unknown
+  /** Present if it stands in for a failed module, and drops all data. */
+  readonly isStopper?: true
   readonly read: PlumbingQueue
   readonly write: PlumbingQueue
   /** Bytes that it copied while the plumbing was watched, by place. */
@@ -147,6 +150,8 @@ export interface PlumbingEntry extends NodeEntry {
   readonly copied: Readonly<Record<string, number>>
   /** True if the node was too busy to count each message since the entry before. `copied` above is always exact. */
   readonly isEstimate?: boolean
+  /** Present if modules have failed. */
+  readonly failedModules?: readonly FailedModule[]
   /** Names of the modules that can be pushed. */
   readonly modules: readonly string[]
 }

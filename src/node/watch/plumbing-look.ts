@@ -2,6 +2,8 @@
 import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import { withFailures } from '../base/failed-module.ts'
+import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import { describeStreams } from '../plumbing/plumbing.ts'
 import type { PlumbingEntry, PlumbingStream } from './entries.ts'
 import type { QueueMeter } from './queue-meter.ts'
@@ -11,7 +13,7 @@ export const SEARCHED_STREAMS = 512
 /** Most connections and listeners that are shown: the oldest half, and the newest. */
 export const UNNAMED_MAX = 32
 
-export type PlumbingLook = Pick<PlumbingEntry, 'streams' | 'more' | 'copied' | 'isEstimate'>
+export type PlumbingLook = Pick<PlumbingEntry, 'streams' | 'more' | 'copied' | 'isEstimate' | 'failedModules'>
 
 const readQueues = (stream: Stream): AnyQueue[] => [
   stream.topNow,
@@ -51,5 +53,10 @@ export function lookAtPlumbing(runtime: Runtime, links: readonly Stream[], meter
     return { ...view, over: driver.lower === undefined ? null : driver.name, instances }
   })
   const copied = Object.entries(runtime.arena.copies).map(([place, { bytes }]) => [place, bytes] as const)
-  return { streams, more: runtime.streams.size - shown.length, copied: Object.fromEntries(copied) }
+  return {
+    streams,
+    more: runtime.streams.size - shown.length,
+    copied: Object.fromEntries(copied),
+    ...withFailures(failedModulesOf(runtime)),
+  }
 }

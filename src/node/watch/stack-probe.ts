@@ -5,6 +5,8 @@ import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import type { Runtime, StackWatcher } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import { FAILED_ROLE, failureMarks, isOnLink } from '../base/failed-module.ts'
+import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import type { ConnectionEntry, EventEntry } from './entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'
@@ -44,6 +46,8 @@ export class StackProbe implements StackWatcher {
   /** Packets and frames since the last look, and those of them that passed before the counting paused. */
   private packets = 0
   private countedPackets = 0
+  /** The stack's list of failures at the last reading. Each change makes a new list. */
+  private failures: unknown = null
 
   private constructor(stack: ProbedStack) {
     this.stack = stack
@@ -84,6 +88,7 @@ export class StackProbe implements StackWatcher {
     for (const name of this.meters.keys()) if (!links.has(name)) this.meters.delete(name)
     this.lastLink = ''
     const counts = new Map([...links].map(([name, { stream }]) => [name, this.meterOf(name).read(stream)]))
+    this.markFailures()
     const events = tap.take()
     const us = tap.options.nowUs()
     return { events: [...events, ...tap.takeConnections(us)], counts, queues: rateQueuesOf(links), us }
@@ -126,6 +131,17 @@ export class StackProbe implements StackWatcher {
 
   mark(mark: Mark): void {
     for (const tap of this.taps) tap.mark(mark)
+  }
+
+  /** Gives the node a role for each failed module, so that the map shows it. */
+  private markFailures(): void {
+    const { runtime } = this.stack
+    if (this.failures === runtime.failures.list()) return
+    this.failures = runtime.failures.list()
+    const marked = [...runtime.roles].flatMap(([part, { role }]) => (role?.[1] === FAILED_ROLE ? part : []))
+    // All threads have the failures of links.
+    const own = failedModulesOf(runtime).filter(one => !(runtime.siblings?.index && isOnLink(one)))
+    for (const mark of failureMarks(marked, own)) runtime.markRole(mark)
   }
 
   private limitCounting(nowUs: number): void {

@@ -144,6 +144,20 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       copied: counters,
       modules: texts,
       isEstimate: optional(flag),
+      failedModules: optional(
+        listOf(
+          shape({
+            module: text,
+            stream: text,
+            reason: text,
+            place: orNull(text),
+            below: orNull(text),
+            count,
+            isOpen: flag,
+            isStopped: flag,
+          }),
+        ),
+      ),
       streams: listOf(
         shape({ name: text, under: orNull(text), error: orNull(text), instances: listOf(instance) }),
       ),

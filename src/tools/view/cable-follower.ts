@@ -1,12 +1,15 @@
-/** Follows the cable process of a lab in namespaces: the queues and losses of the links that it impairs. */
+/** Follows the cable process of a lab in namespaces: the queues and losses of its links, and its failed modules. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { askFailedModules } from '../../lab/inspect/failed-modules.ts'
 import { askCable, WITH_FLOWS } from '../../lab/netns/cable.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
+import { type FailedModule, failureMarks, failureName } from '../../node/base/failed-module.ts'
 import type { CountsEntry, EntrySink, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { QueueReports, rateQueueOf } from '../../node/watch/rate-queues.ts'
 
 const READ_MS = 100
+const FAILURES_MS = 1_000
 /** Time after which news no longer wait for the interface's next counts, in µs. */
 const STILL_US = 400_000
 
@@ -52,5 +55,24 @@ export class CableFollower {
     if (!this.ends.has(key))
       this.ends.set(key, { reports: new QueueReports(), counts: null, lost: 0, queued: 0, isNews: false })
     return this.ends.get(key)!
+  }
+}
+
+/** The cable process is not on the map, so each of its failed modules is marked on the node whose interface has it. */
+export async function followCableFailures(
+  directory: LabDirectory,
+  take: EntrySink,
+  signal: AbortSignal,
+): Promise<void> {
+  const nodeOf = ({ stream }: FailedModule): string => stream.split(':')[0]!
+  let marked: readonly FailedModule[] = []
+  for (; !signal.aborted; await delay(FAILURES_MS, null, { signal }).catch(() => {})) {
+    const failures = await askFailedModules(directory, [])
+    for (const node of new Set([...marked, ...failures].map(nodeOf))) {
+      const isOwn = (one: FailedModule): boolean => nodeOf(one) === node
+      const marks = failureMarks(marked.filter(isOwn).map(failureName), failures.filter(isOwn))
+      take(marks.map(mark => ({ type: 'mark', node, us: hostNowUs(), ...mark })))
+    }
+    marked = failures
   }
 }

@@ -71,27 +71,43 @@ describe('a simulation as fast as possible', () => {
   })
 })
 
-it('a queue that fails is a problem on the timeline, and the error of the recording', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'pn-view-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  writeFileSync(
-    join(directory, 'bad.mjs'),
-    `export default { kind: 'queue', name: 'bad', init: () => ({}), dequeue: () => null,
-      enqueue() { throw new Error('on purpose') } }`,
-  )
-  const text = `version: 1\nname: x\nmodules: [./bad.mjs]\nnodes: {a: , b: }
-links: [{endpoints: [a, b], impair: {rate: 1mbit, queue: bad}}]\nevents: [at 0s: ping a b]`
-  const entries: TimelineEntry[] = []
-  const run = fastSimFeed(parseLab('f', text, { directory, mode: 'sim' }), 1).run(
-    batch => void entries.push(...batch),
-    new AbortController().signal,
-  )
-  const reason = 'the queue bad failed in enqueue: on purpose'
-  await expect(run).rejects.toThrow(reason)
-  expect(entries).toContainEqual(
-    expect.objectContaining({ type: 'finding', isProblem: true, text: expect.stringContaining(reason) }),
-  )
-})
+const FAILING_QUEUE = `export default { kind: 'queue', name: 'bad', init: () => ({}), dequeue: () => null,
+  enqueue() { throw new Error('on purpose') } }`
+const FAILING_MODULE = `const side = { put() { throw new Error('on purpose') } }
+export default { name: 'bad', hiwat: 2, lowat: 1, open() {}, close() {}, read: side, write: side }`
+
+it.each([
+  [
+    'queue',
+    FAILING_QUEUE,
+    'impair: {rate: 1mbit, queue: bad}',
+    /the queue bad failed in enqueue: on purpose/,
+  ],
+  [
+    'module',
+    FAILING_MODULE,
+    'modules: [{bad: {}, onFault: stop}]',
+    /module bad failed .*bad.mjs:1, so \S+ is stopped: on purpose/,
+  ],
+])(
+  'a %s that fails is a problem on the timeline, and the error of the recording',
+  async (_, source, keys, reason) => {
+    const directory = mkdtempSync(join(tmpdir(), 'pn-view-'))
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    writeFileSync(join(directory, 'bad.mjs'), source)
+    const text = `version: 1\nname: x\nmodules: [./bad.mjs]\nnodes: {a: , b: }
+links: [{endpoints: [a, b], ${keys}}]\nevents: [at 0s: ping a b]`
+    const entries: TimelineEntry[] = []
+    const run = fastSimFeed(parseLab('f', text, { directory, mode: 'sim' }), 1).run(
+      batch => void entries.push(...batch),
+      new AbortController().signal,
+    )
+    await expect(run).rejects.toThrow(reason)
+    expect(entries).toContainEqual(
+      expect.objectContaining({ type: 'finding', isProblem: true, text: expect.stringMatching(reason) }),
+    )
+  },
+)
 
 it.each([
   ['recording', (topology: Topology) => fastSimFeed(topology)],

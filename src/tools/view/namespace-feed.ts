@@ -11,7 +11,7 @@ import type { EntrySink, Outline, TimelineEntry } from '../../node/watch/entries
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { INBOUND } from '../../node/watch/rate-queues.ts'
 import { EntryMerger } from '../timeline/merge.ts'
-import { CableFollower } from './cable-follower.ts'
+import { CableFollower, followCableFailures } from './cable-follower.ts'
 import { type Feed, finding } from './feed.ts'
 import { JournalFaults } from './journal-faults.ts'
 import { followKernels } from './kernel-follower.ts'
@@ -93,6 +93,7 @@ export class NamespaceFeed implements Feed {
     followed.push(
       followKernels(lab, take, ended.signal, this.hasPackets),
       cable.run(lab.directory, merger.take, ended.signal),
+      followCableFailures(lab.directory, merger.take, ended.signal),
     )
     try {
       for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {

@@ -7,7 +7,7 @@ import { knownCall } from './calls.ts'
 
 /** Fields of requests that hold no secret. Options of modules may, so only their names are shown. */
 const FACTS = new Set(
-  'op name target reason stream module below command file allowOlder link backend of weight directory path id role direction filter commands source replace matches address port to toPort accept program version procedure'.split(
+  'op name target reason stream module below onFault command file allowOlder link backend of weight directory path id role direction filter commands source replace matches address port to toPort accept program version procedure'.split(
     ' ',
   ),
 )

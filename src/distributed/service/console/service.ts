@@ -101,8 +101,8 @@ export class ConsoleService implements RunningService {
       if (request.follow) return this.follow(client)
     } else if (request.type === 'list') client.writeLine(this.sessions.list())
     else {
-      const { name, links } = node.status()
-      client.writeLine({ name, links, streams: node.plumbing(), modules: node.modules() })
+      const { name, links, failedModules } = node.status()
+      client.writeLine({ name, links, failedModules, streams: node.plumbing(), modules: node.modules() })
     }
     client.end(0)
   }

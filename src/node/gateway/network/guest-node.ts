@@ -2,6 +2,7 @@
 
 import { withLength } from '../../../stack/host/guest/subnets.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
+import type { FailedModule } from '../../base/failed-module.ts'
 import { controlSocketPath } from '../../base/state-dir.ts'
 import type { NodeConfig } from '../../config/config.ts'
 import { validNodeConfig } from '../../config/meaning.ts'
@@ -40,6 +41,8 @@ export interface GuestNode {
   readonly gateway: Gateway
   readonly faults: LinkFaults
   readonly player: EventPlayer
+  /** The node's failed modules; after the close, those that it had then. */
+  failedModules(): readonly FailedModule[]
   /** Delivers the data that ended programs have sent, and closes all. */
   close(limitMs?: number): Promise<void>
 }
@@ -131,8 +134,11 @@ export async function startGuestNode(
   })
   // Only running programs keep the process alive, and the close.
   node.loop.holds.countStreams(false)
+  let lastFailures: readonly FailedModule[] | null = null
   const close = async (): Promise<void> => {
     node.loop.hold()
+    // A stream that closes forgets its failures.
+    lastFailures ??= node.failedModules()
     await gateway.close()
     await node.close()
     await port?.close()
@@ -157,7 +163,14 @@ export async function startGuestNode(
     faults.reportUnmatched()
     reportUnusedModules(node, modules, guest)
   }
-  return { node, gateway, faults, player, close: limitMs => finish(limitMs).finally(close) }
+  return {
+    node,
+    gateway,
+    faults,
+    player,
+    failedModules: () => lastFailures ?? node.failedModules(),
+    close: limitMs => finish(limitMs).finally(close),
+  }
 }
 
 const openMockRoot = async (): Promise<MockRoot | null> =>

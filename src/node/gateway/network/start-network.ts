@@ -4,6 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { requireNode } from '../../../stack/base/other-runtime.ts'
 import type { GuestProgram, GuestSpawnOptions } from '../../../stack/host/guest/guest.ts'
 import type { NodeEvent } from '../../base/event-log.ts'
+import { type FailedModule, failureText, isOnLink } from '../../base/failed-module.ts'
 import type { Node } from '../../node.ts'
 import type { GatewayCall } from '../decide.ts'
 import { readFaultEvents } from '../faults/fault-events.ts'
@@ -69,6 +70,7 @@ export class GuestNetwork {
   readonly published: readonly PublishedPort[]
   private readonly network: OpenNetwork
   private readonly running: GuestNode
+  private isClosing = false
 
   constructor(network: OpenNetwork, running: GuestNode) {
     this.node = running.node
@@ -78,7 +80,8 @@ export class GuestNetwork {
     this.network = network
     this.running = running
     const onEvent = ({ level, name, text }: NodeEvent): void => {
-      if (level === 'warn' && /^(gateway|module)\./.test(name)) warn(name, text)
+      if (name === 'stream.module-fault' || (level === 'warn' && /^(gateway|module)\./.test(name)))
+        warn(name, text)
     }
     for (const event of this.node.events.since()) onEvent(event)
     this.node.events.listen(onEvent)
@@ -87,6 +90,11 @@ export class GuestNetwork {
   /** After `close`: the number of connections whose server or mock did not receive all data that the programs sent. */
   get undelivered(): number {
     return this.running.gateway.drain.lost
+  }
+
+  /** The modules that have failed, and were neither replaced nor dismissed. They stay listed after `close`. */
+  get failedModules(): readonly FailedModule[] {
+    return this.running.failedModules()
   }
 
   /** Starts a program, by default with pipes. @throws StackError if it cannot be started */
@@ -137,11 +145,20 @@ export class GuestNetwork {
   /**
    * Kills the programs that are still running, and stops the node. In between, it waits at most `timeout` ms to deliver
    * the data that the programs have sent.
+   * @throws StackError `ERR_MODULE_FAULT` from the first call, after all is closed, if a module of the link has failed
    */
   async close(options: { readonly timeout?: number } = {}): Promise<void> {
     checkNetworkOptions('close', options)
     checkRealTimers()
-    return this.network.close(options.timeout)
+    const isFirst = !this.isClosing
+    this.isClosing = true
+    await this.network.close(options.timeout)
+    // A flow's module that fails ends its flow, which the program sees. A link works on without its module.
+    const failure = this.failedModules.find(isOnLink)
+    if (isFirst && failure !== undefined)
+      throw new StackError('ERR_MODULE_FAULT', failureText(failure), {
+        hint: 'fix the module; if the failure is intended, call network.node.dismissFailures() before the close',
+      })
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -199,7 +199,7 @@ export class TcpRelay implements GatewayPart {
     syn.accept(stream => {
       const inner = TcpConnection.accepted(stream, null)
       try {
-        for (const { module, options } of modules.toReversed()) stream.push(module, options)
+        for (const { module, options, onFault } of modules.toReversed()) stream.push(module, options, onFault)
       } catch (error) {
         inner.abort()
         syn.onGone?.()

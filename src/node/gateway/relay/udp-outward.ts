@@ -111,7 +111,7 @@ export class OutwardFlow extends RelayedFlow {
       }
     }
     try {
-      for (const { module, options } of modules.toReversed()) stream.push(module, options)
+      for (const { module, options, onFault } of modules.toReversed()) stream.push(module, options, onFault)
     } catch (error) {
       fail(error)
     }

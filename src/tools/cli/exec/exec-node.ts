@@ -2,6 +2,7 @@
 
 import * as v from 'valibot'
 import { EventLog } from '../../../node/base/event-log.ts'
+import { isFaultPolicy } from '../../../node/base/fault-policy.ts'
 import { resolveNode } from '../../../node/base/state-dir.ts'
 import { readFaultEvents } from '../../../node/gateway/faults/fault-events.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
@@ -31,9 +32,11 @@ async function readConnect(file: string): Promise<NetworkPlan['connect']> {
 async function readModule(text: string): Promise<unknown> {
   // A path may have spaces, so only those in front of KEY= divide.
   const [module, ...words] = text.trim().split(/\s+(?=[\w-]+=)/)
-  return words.length === 0
-    ? module
-    : { [module!]: (await import('../plumb/plumb.ts')).optionsOf(words).options }
+  if (words.length === 0) return module
+  const { onFault, ...options } = (await import('../plumb/plumb.ts')).optionsOf(words).options!
+  if (onFault === undefined) return { [module!]: options }
+  if (!isFaultPolicy(onFault)) throw new UsageError(`--module ${module}: onFault must be remove or stop`)
+  return { [module!]: words.length === 1 ? null : options, onFault }
 }
 
 function readLimit(text: string): [string, number] {

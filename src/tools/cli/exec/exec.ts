@@ -1,5 +1,6 @@
 /** `putnext exec`: runs a program in a guest. The node starts while the program does, whose packets wait in the device. */
 
+import { failureText, withFailures } from '../../../node/base/failed-module.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
 import {
   type LoadNodeCode,
@@ -20,6 +21,8 @@ import { type ExecPlan, loadExecNode, planExec } from './exec-plan.ts'
 /** Time that a program gets to end before the node is loaded, in ms. Loading cannot be interrupted. */
 const HEAD_START_MS = 10
 
+const FAILURE_HINT = '  hint: fix the module, and run again; "putnext module check FILE" runs it by itself'
+
 export const exec: CommandRun = async invocation => {
   const { args, out, host } = invocation
   // Until the program runs, a signal just ends this process: the guest's helpers clean up.
@@ -38,9 +41,23 @@ export const exec: CommandRun = async invocation => {
     const drain = network.running?.gateway.drain
     await drain?.awaitMocks()
     const listed = writeList?.(network.running)
-    out.report({ command: args.rest, exitCode: exit.shellCode, signal: exit.signal, ...listed })
-    if (exit.status === 0 && drain?.lost) {
-      out.failed({ code: 'ERR_FAILED', message: 'data that the program sent is lost' })
+    const failures = network.running?.failedModules() ?? []
+    for (const failure of failures) out.warn(failureText(failure))
+    if (failures.length > 0) out.note(FAILURE_HINT)
+    out.report({
+      command: args.rest,
+      exitCode: exit.shellCode,
+      signal: exit.signal,
+      ...listed,
+      ...withFailures(failures),
+    })
+    const stopping = failures.find(({ isStopped }) => isStopped)
+    if (exit.status === 0 && (stopping !== undefined || drain?.lost)) {
+      out.failed(
+        stopping === undefined
+          ? { code: 'ERR_FAILED', message: 'data that the program sent is lost' }
+          : { code: 'ERR_MODULE_FAULT', message: failureText(stopping) },
+      )
       endWith?.(() => process.exit(EXIT_FAILED))
       return EXIT_FAILED
     }

@@ -256,7 +256,8 @@ const status: CommandSpec = {
   summary: 'show the health of the nodes in a lab',
   description:
     'The output also lists the faults that are currently injected. The exit code is 3 if a node is ' +
-    'unhealthy, or if a module has produced invalid packets.',
+    'unhealthy, if a module has failed and was neither replaced nor dismissed, or if a module has ' +
+    'produced invalid packets.',
   arguments: [{ ...LAB_ARGUMENT, optional: true }],
   examples: [
     { command: 'lab status', text: 'Show the status of all labs' },

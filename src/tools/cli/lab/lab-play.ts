@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { eventWords } from '../../../lab/file/events/events.ts'
 import { endingEvents, traceRestarts } from '../../../lab/file/events/plain-events.ts'
+import { askFailedModules, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { askQueueFaults } from '../../../lab/inspect/queue-faults.ts'
 import { canApply } from '../../../lab/netns/apply-event.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
@@ -44,7 +45,7 @@ export function playableEvents(topology: Topology, warn: (text: string) => void)
 
 /**
  * Plays one event after the other. An impossible one is reported and skipped, together with its end.
- * @throws StackError `ERR_MODULE_FAULT` if a user's queue has failed
+ * @throws StackError `ERR_MODULE_FAULT` if a module or a user's queue has failed
  */
 export async function playEvents(
   topology: Topology,
@@ -81,5 +82,7 @@ export async function playEvents(
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
   const [queueFault] = await askQueueFaults(directory, topology, Date.now() - nowMs())
   if (queueFault !== undefined) throw new StackError('ERR_MODULE_FAULT', queueFault)
+  const [failure] = await askFailedModules(directory, topology.nodes)
+  if (failure !== undefined) throw new StackError('ERR_MODULE_FAULT', labFailureText(failure))
   return reports
 }

@@ -1,6 +1,7 @@
 /** `lab status`: the state of the nodes and links of running labs. */
 
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
+import { labFailureHint, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { machineLines } from '../../../lab/inspect/machine-status.ts'
 import {
   differenceLines,
@@ -55,6 +56,8 @@ function statusText(status: LabStatus, out: Output): string {
     parts.push(
       `${node}: ${module}: ${out.style('red', `wrong-packets ${packets}`)}${reason && `, ${reason}`}`,
     )
+  for (const failure of status.failedModules ?? [])
+    parts.push(out.style('red', labFailureText(failure)), `  hint: ${labFailureHint(failure, status.name)}`)
   return [...parts, ...(status.queueFaults ?? []), ...differenceLines(status)].join('\n')
 }
 

@@ -1,4 +1,6 @@
 /** Declarations of the commands for a single node; see {@link CommandSpec}. */
+
+import { FAULT_POLICIES } from '../../../node/base/fault-policy.ts'
 import { type CommandSpec, NODE, TIMER_MS_MAX } from '../command.ts'
 
 const nodeRun: CommandSpec = {
@@ -82,6 +84,7 @@ const nodeStop: CommandSpec = {
 const nodeStatus: CommandSpec = {
   name: 'node status',
   summary: 'show the status of one running node, or list all nodes',
+  description: 'Each module that has failed gets a warning, until it is replaced or dismissed.',
   arguments: [{ ...NODE, optional: true }],
   options: { events: { type: 'flag', summary: "also show the node's most recent events" } },
   examples: [
@@ -108,14 +111,19 @@ const plumb: CommandSpec = {
     "- ioctl LINK COMMAND [JSON]: send a control command to the link's modules.\n" +
     '- reload FILE: load a changed module file, and replace all running instances of its modules. If ' +
     'the new code fails to load or open, the old instances keep running.\n' +
+    '- dismiss [LINK [MODULE]]: forget failed modules, by default all. A link that one of them has ' +
+    'stopped opens without it.\n' +
     '- modules: list the available modules.\n\n' +
     'MODULE is the name of a module, or the path of a module file to load. LABEL is the name of a ' +
-    'module instance, as printed by "show".',
+    'module instance, as printed by "show".\n\n' +
+    'A module that has failed is shown until you reload it, push it again or dismiss it. On a busy ' +
+    'connection, pop, remove, set and reload wait up to 5 s for the module to pass on the data that it ' +
+    'holds. If it still holds data then, pop, remove and reload fail and change nothing.',
   arguments: [
     NODE,
     {
       name: 'ACTION',
-      summary: 'one of show, push, insert, set, remove, pop, ioctl, reload and modules',
+      summary: 'one of show, push, insert, set, remove, pop, ioctl, reload, dismiss and modules',
       optional: true,
       values: async () => (await import('../plumb/plumb.ts')).ACTIONS,
     },
@@ -126,6 +134,14 @@ const plumb: CommandSpec = {
       type: 'string',
       value: 'LABEL',
       summary: 'with insert: put the new module directly below this module instance',
+    },
+    'on-fault': {
+      type: 'string',
+      value: 'POLICY',
+      choices: FAULT_POLICIES,
+      summary:
+        'with push or insert: if the module fails, remove it and leave the link open, or stop the link ' +
+        "(default: the module's own onFault, or else remove)",
     },
     force: {
       type: 'flag',

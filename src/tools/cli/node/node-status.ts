@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { failureHint, failureText } from '../../../node/base/failed-module.ts'
 import { isFarNode } from '../../../node/base/far-node.ts'
 import { knownNodes, resolveNode } from '../../../node/base/state-dir.ts'
 import { ControlClient } from '../../../node/control/client.ts'
@@ -29,12 +30,12 @@ export const nodeStatus: CommandRun = async invocation => {
   out.report(events === undefined ? status : { ...status, events }, lines.join('\n'))
 }
 
-async function statusLines({ host }: Invocation, status: NodeStatus): Promise<string[]> {
+async function statusLines({ args, host }: Invocation, status: NodeStatus): Promise<string[]> {
   // The declarations of all services take longer to load than the rest of this command.
   await host.loadPlugins?.()
   const { servicesText } = await import('../../../node/config/services.ts')
   const { name, version, pid, uptimeSeconds, arena, services } = status
-  const { warnings, lines } = await textOfPlugins(status)
+  const { warnings, lines } = await remarksOn(status, args.required('NODE'))
   // Older nodes do not report `dns`.
   const { dns = { servers: [], search: [] } } = status
   return [
@@ -59,9 +60,17 @@ async function statusLines({ host }: Invocation, status: NodeStatus): Promise<st
   ]
 }
 
-async function textOfPlugins(status: NodeStatus): Promise<StatusText> {
+/** The failed modules, and the text of the plug-ins. @param node - its name on the command line */
+async function remarksOn(status: NodeStatus, node: string): Promise<StatusText> {
   const texts = await Promise.all(toolPlugins.get().flatMap(plugin => plugin.statusText?.(status) ?? []))
-  return { warnings: texts.flatMap(text => text.warnings), lines: texts.flatMap(text => text.lines) }
+  const failures = (status.failedModules ?? []).map(one => ({
+    message: failureText(one),
+    hint: failureHint(one, node),
+  }))
+  return {
+    warnings: [...failures, ...texts.flatMap(text => text.warnings)],
+    lines: texts.flatMap(text => text.lines),
+  }
 }
 
 function processorLine(processor: NonNullable<NodeStatus['processors']>[number]): string {
@@ -88,7 +97,7 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
   const nodes = found.map(({ name, alive, status }) => ({ name, alive, status }))
   const lines = (out.json ? [] : found).map(async ({ name, alive, status, trouble }) => {
     if (status === null) return `${name}: ${alive ? trouble : 'dead'}`
-    const warnings = (await textOfPlugins(status)).warnings.map(({ message }) => `; ${message}`)
+    const warnings = (await remarksOn(status, name)).warnings.map(({ message }) => `; ${message}`)
     return `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${warnings.join('')}`
   })
   out.report({ nodes }, (await Promise.all(lines)).join('\n') || 'no node is running')

@@ -79,7 +79,10 @@ describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', 
     const node = start('node', 'run', file)
     await node.told('ready: n1')
     await node.told('w0/stray.read threw and was removed')
-    expect(putnext('plumb', 'n1')).toMatchObject({ code: 0, text: expect.not.stringContaining('stray') })
+    expect(putnext('plumb', 'n1')).toMatchObject({
+      code: 0,
+      text: expect.stringContaining('├─ ip\n├─ (stray)  failed: data passes without it\n└─ wire'),
+    })
     expect(await node.end()).toBe(0)
   })
 

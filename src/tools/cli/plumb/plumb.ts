@@ -1,6 +1,8 @@
 /** `putnext plumb`: shows and changes the modules of a live node. */
 
 import { resolve } from 'node:path'
+import { type FailedModule, isOnLink, withFailures } from '../../../node/base/failed-module.ts'
+import { hasMisplacedPolicy } from '../../../node/base/fault-policy.ts'
 import { impairWarnings } from '../../../node/config/impair-words.ts'
 import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
 import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
@@ -10,11 +12,13 @@ import type { PlumbingRequest } from '../../../node/plumbing/requests.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson, readWord } from '../../../stack/base/text/json.ts'
+import type { FaultPolicy } from '../../../stack/streams/module.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { pairOf } from '../parse.ts'
 import { nodeClient, noteFarPath } from '../remote/node-target.ts'
+import { dismiss, dismissedText, failureLines } from './plumb-failures.ts'
 import { type OlderChoice, olderOf, reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
 import { wrapLine } from './wrap.ts'
@@ -31,16 +35,20 @@ export const ACTIONS = [
   'pop',
   'ioctl',
   'reload',
+  'dismiss',
   'modules',
 ] as const
 type Action = (typeof ACTIONS)[number]
+type StreamAction = Exclude<Action, 'show' | 'modules' | 'reload' | 'dismiss'>
 
 export const plumb: CommandRun = async invocation => {
   const { args, out } = invocation
   const action = args.optional('ACTION') ?? 'show'
   if (!isAction(action)) throw new UsageError(`plumb has no action "${action}"`, didYouMean(action, ACTIONS))
   const words = args.list('WORDS')
+  const policy = policyOf(action, args.string('on-fault') as FaultPolicy | undefined, words)
   const client = nodeClient(invocation)
+  if (action === 'dismiss') return dismiss(invocation, client, words)
   if (action === 'show') return show(invocation, client, words)
   if (action === 'modules') {
     const { modules } = await client.plumbing()
@@ -58,13 +66,44 @@ export const plumb: CommandRun = async invocation => {
   if (action === 'set' && words.length === 1 && words[0] === TCP_STREAM) return showTcpSettings(client, out)
   if (['push', 'insert'].includes(action) && isModulePath(words[1] ?? ''))
     noteFarPath(out, client, resolve(words[1]!))
-  const request = await requestOf(action, words, args.string('below'), client, olderOf(args))
+  const request = {
+    ...(await requestOf(action, words, args.string('below'), client, olderOf(args))),
+    ...policy,
+  }
   if (!args.flag('force')) await refuseToCutOff(request, client)
+  const before = action === 'pop' || action === 'remove' ? await client.failedModules() : []
   const { stream, answer, answers } = await client.change(request)
   if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
   for (const text of valueWarnings(stream, request)) out.warn(text)
   const changed = driverLine(stream, request)
-  out.report({ stream }, changed ?? streamLines(out, stream, null).join('\n'))
+  const isHere = (one: FailedModule): boolean => one.stream === stream.name && isOnLink(one)
+  const failures = (await client.failedModules()).filter(isHere)
+  const dismissed = before.filter(one => isHere(one) && failures.every(({ module }) => module !== one.module))
+  const lines = [
+    ...dismissed.map(dismissedText),
+    ...streamLines(out, stream, null, failures),
+    ...failureLines(out, failures, args.required('NODE')),
+  ]
+  out.report(
+    { stream, ...withFailures(failures), ...(dismissed.length > 0 && { dismissed }) },
+    changed ?? lines.join('\n'),
+  )
+}
+
+/** Leaves the field out unless it is set: nodes of earlier releases refuse unknown fields. */
+function policyOf(
+  action: Action,
+  onFault: FaultPolicy | undefined,
+  words: readonly string[],
+): { onFault?: FaultPolicy } {
+  const isPush = action === 'push' || action === 'insert'
+  if (onFault === undefined) {
+    if (isPush && hasMisplacedPolicy(optionsOf(words.slice(2)).options))
+      throw new UsageError('onFault is no option of a module', 'write --on-fault stop, or --on-fault remove')
+    return {}
+  }
+  if (!isPush) throw new UsageError('--on-fault goes with push and insert')
+  return { onFault }
 }
 
 function valueWarnings({ instances }: StreamView, request: PlumbingRequest): string[] {
@@ -113,7 +152,7 @@ async function refuseToCutOff(request: PlumbingRequest, client: ControlClient): 
 const isAction = (word: string): word is Action => (ACTIONS as readonly string[]).includes(word)
 
 /** Usage syntax of each action, for error messages. */
-const FORMS: Readonly<Record<Exclude<Action, 'show' | 'modules' | 'reload'>, string>> = {
+const FORMS: Readonly<Record<StreamAction, string>> = {
   push: 'push LINK MODULE [KEY=VALUE...]',
   insert: 'insert LINK MODULE [KEY=VALUE...] --below LABEL',
   set: 'set LINK [LABEL] KEY=VALUE...; set tcp alone shows all settings of TCP',
@@ -123,7 +162,7 @@ const FORMS: Readonly<Record<Exclude<Action, 'show' | 'modules' | 'reload'>, str
 }
 
 async function requestOf(
-  action: Exclude<Action, 'show' | 'modules' | 'reload'>,
+  action: StreamAction,
   words: readonly string[],
   below: string | undefined,
   client: ControlClient,
@@ -231,18 +270,21 @@ async function show(
   client: ControlClient,
   [wanted]: readonly string[],
 ): Promise<void> {
-  const [view, { name, links }] = await Promise.all([client.plumbing(), client.status()])
-  reportPlumbing(invocation, { ...view, name, links }, wanted)
+  const [view, { name, links, failedModules = [] }] = await Promise.all([client.plumbing(), client.status()])
+  reportPlumbing(invocation, { ...view, name, links, failedModules }, wanted)
 }
 
-export type NodePlumbing = PlumbingView & Pick<NodeStatus, 'name' | 'links'>
+export type NodePlumbing = PlumbingView & Pick<NodeStatus, 'name' | 'links' | 'failedModules'>
 
 /** @param wanted - the name of one link or stream */
 export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wanted?: string): void {
   const all = args.flag('all')
   const links = new Map(view.links.map(link => [link.name, link]))
+  const failures = (view.failedModules ?? []).filter(({ stream }) => stream === (wanted ?? stream))
+  const failuresOn = (name: string): FailedModule[] =>
+    failures.filter(one => one.stream === name && isOnLink(one))
   const shown = view.streams.filter(({ name }) =>
-    wanted === undefined ? all || links.has(name) : name === wanted,
+    wanted === undefined ? all || links.has(name) || failuresOn(name).length > 0 : name === wanted,
   )
   if (wanted !== undefined && shown.length === 0) {
     const hint = didYouMean(wanted, [...new Set(view.streams.map(({ name }) => name))])
@@ -252,6 +294,7 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
     name: view.name,
     streams: shown,
     modules: view.modules,
+    ...withFailures(failures),
   }
   out.report(document, () => {
     const reported = new Set<string>()
@@ -259,13 +302,15 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
       const link = links.get(stream.name)
       const about = link === undefined ? null : `${link.state}, ${link.addresses.join(', ') || 'no address'}`
       const isPlain = all && wanted === undefined && !out.verbose && about === null && stream.error === null
-      return isPlain && stream.instances.length === 2
+      const failed = failuresOn(stream.name)
+      return isPlain && stream.instances.length + failed.length === 2
         ? wrapLine(plainLine(out, stream, reported), '  ', out.columns)
-        : streamLines(out, stream, about)
+        : streamLines(out, stream, about, failed)
     })
     if (wanted === TCP_STREAM && shown.length > 0)
       lines.push(out.style('dim', `its settings: putnext plumb ${args.required('NODE')} set tcp`))
-    return lines.length === 0 ? `${view.name} has no links` : lines.join('\n')
+    if (lines.length === 0) lines.push(`${view.name} has no links`)
+    return [...lines, ...failureLines(out, failures, args.required('NODE'))].join('\n')
   })
 }
 
@@ -281,24 +326,41 @@ function plainLine(out: Output, stream: StreamView, reported: Set<string>): stri
   return `${out.style('bold', stream.name)}: ${stream.under ?? stream.instances[0]!.label}, ${driver.label}${fresh}`
 }
 
-/** Renders a stream as a tree: its upper end, its modules and its driver, each with counters. */
-export function streamLines(out: Output, stream: StreamView, about: string | null): string[] {
+/**
+ * Renders a stream as a tree: its upper end, its modules and its driver, each with counters.
+ * @param failures - the stream's failed modules, which are shown in their former positions
+ */
+export function streamLines(
+  out: Output,
+  stream: StreamView,
+  about: string | null,
+  failures: readonly FailedModule[] = [],
+): string[] {
   const title = `${out.style('bold', stream.name)}${about === null ? '' : ` (${about})`}`
   const trouble = stream.error === null ? [] : [`  ${out.style('red', stream.error)}`]
   // For a linked stream, show the multiplexor above it instead of the head.
   const nameOf = ({ kind, label }: InstanceView): string =>
     kind === 'head' ? (stream.under ?? label) : label
-  const width = Math.max(...stream.instances.map(instance => nameOf(instance).length))
-  const rows = stream.instances.flatMap((instance, i) => {
-    const [branch, trunk] = i === stream.instances.length - 1 ? ['└─', ' '] : ['├─', '│']
-    const head = `${branch} ${nameOf(instance).padEnd(width)}  `
-    return wrapLine(head + instanceText(out, instance), trunk.padEnd(head.length), out.columns)
+  const entries = stream.instances.flatMap(instance => [
+    { name: nameOf(instance), text: instanceText(out, instance) },
+    ...failures
+      .filter(({ isOpen, below }) => isOpen && below === instance.label)
+      .map(({ module }) => ({
+        name: `(${module})`,
+        text: out.style('red', 'failed: data passes without it'),
+      })),
+  ])
+  const width = Math.max(...entries.map(({ name }) => name.length))
+  const rows = entries.flatMap(({ name, text }, i) => {
+    const [branch, trunk] = i === entries.length - 1 ? ['└─', ' '] : ['├─', '│']
+    const head = `${branch} ${name.padEnd(width)}  `
+    return wrapLine(head + text, trunk.padEnd(head.length), out.columns)
   })
   return [...[title, ...trouble].flatMap(line => wrapLine(line, '  ', out.columns)), ...rows]
 }
 
 function instanceText(out: Output, instance: InstanceView): string {
-  const { counters, settings, read, write, kind, onlyOn } = instance
+  const { counters, settings, read, write, kind, onlyOn, isStopper } = instance
   const counted = Object.entries(counters)
     .filter(([, value]) => out.verbose || value !== 0)
     .map(([name, value]) => `${name} ${value}`)
@@ -308,9 +370,10 @@ function instanceText(out: Output, instance: InstanceView): string {
   ]
   // Show a driver's settings only with --verbose: they can be long, as TCP's are.
   const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
-  const reported = isReported ? out.style('dim', settingsText(out, settings)) : ''
+  const reported = isReported && !isStopper ? out.style('dim', settingsText(out, settings)) : ''
   const rare = onlyOn === undefined ? '' : out.style('yellow', `only on thread ${onlyOn.join(', ')}`)
-  return [rare, counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
+  const failed = isStopper ? out.style('red', 'failed: no data passes') : ''
+  return [failed, rare, counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
 }
 
 /** Formats settings as JSON, truncated if long. --verbose and --json show them in full. */

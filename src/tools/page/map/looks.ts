@@ -1,5 +1,6 @@
 /** The state of nodes and cables at a moment, in the words and classes that the map shows. */
 
+import { FAILED_ROLE } from '../../../node/base/failed-module.ts'
 import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
 import { nameLines, settingLines } from '../../map/labels.ts'
 import type { Cable } from '../../map/layout.ts'
@@ -68,6 +69,7 @@ export interface NodeLook {
   readonly state: NodeState['state']
   readonly role: string
   readonly leads: boolean
+  readonly hasFailedModule: boolean
   readonly group: string
   /** The node's rate, or its state if it does not run. */
   readonly status: string
@@ -78,12 +80,14 @@ export function nodeLook({ name, kind }: OutlineNode, moment: Moment): NodeLook 
   const { state = 'runs', roles = {}, term, bitsPerSecond = 0 } = moment.nodes[name] ?? {}
   const all = Object.values(roles)
   const leading = all.find(role => LEADING.test(role))
+  const hasFailedModule = all.includes(FAILED_ROLE)
   const group = groupText(moment, name)
   const ofTerm = term !== undefined && `term ${term}`
   return {
     state,
     group,
-    role: [leading ?? all[0], ofTerm].filter(Boolean).join(', '),
+    hasFailedModule,
+    role: hasFailedModule ? FAILED_ROLE : [leading ?? all[0], ofTerm].filter(Boolean).join(', '),
     leads: leading !== undefined,
     status: state !== 'runs' ? state : bitsPerSecond > 0 ? bitsText(bitsPerSecond) : 'idle',
     spoken: [`${KIND_TEXTS[kind]} ${name}`, state, rolesText(roles), ofTerm, group]

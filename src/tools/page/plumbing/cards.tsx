@@ -18,6 +18,9 @@ const NOTES: Readonly<Record<PlumbingBox['kind'], string>> = {
   more: 'Choose one to draw it by itself.',
 }
 
+const STOPPER_NOTE =
+  'It has failed, and no data passes here. If you remove it, data passes without the module.'
+
 interface PlumbingCardProps {
   readonly node: string
   readonly meter: PlumbingMeter
@@ -71,7 +74,7 @@ export function BoxCard(
   const remove = (): Promise<void> =>
     perform('plumb', { op: 'remove', at: { node, stream: stream!.name, module: own!.label } })
   return (
-    <Card title={titled(boxName(box))} note={NOTES[kind]}>
+    <Card title={titled(boxName(box))} note={own?.isStopper ? STOPPER_NOTE : NOTES[kind]}>
       <Facts facts={facts} />
       <div class="actions">
         {kind === 'module' && canPlumb && isNamedOnce(stream!) && (

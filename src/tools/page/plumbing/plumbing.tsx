@@ -2,6 +2,7 @@
 import { computed, signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { failureHint, failureName, failureText } from '../../../node/base/failed-module.ts'
 import { nodeId } from '../../map/layout.ts'
 import type { PlumbingAnswer } from '../../timeline/answers.ts'
 import { Canvas } from '../canvas/canvas.tsx'
@@ -14,7 +15,7 @@ import { CaptureBar } from './capture.tsx'
 import { BoxCard, JointCard } from './cards.tsx'
 import { layOutPlumbing } from './layout.ts'
 import { copiesText, PlumbingMeter } from './meter.ts'
-import { Box, JointKnob, Pipes } from './shapes.tsx'
+import { Box, FailedAtJoint, JointKnob, Pipes } from './shapes.tsx'
 
 const answer = answerTo<PlumbingAnswer>(
   'plumbing',
@@ -60,6 +61,8 @@ function Drawing({
   readonly view: NonNullable<typeof shown.value>
 }): VNode {
   const { entry, layout, knobs, spots, meter } = view
+  const { failedModules = [] } = entry
+  const target = lab.outline.mode === 'node' ? node : `${lab.outline.name}/${node}`
   const canPlumb = now.value?.abilities?.canPlumb ?? false
   const moves = isMoving.value && now.value?.moment.nodes[node]?.state === 'runs'
   const box = layout.boxes.find(({ id }) => id === openedSpot.value)
@@ -84,6 +87,9 @@ function Drawing({
           {knobs.map(one => (
             <JointKnob key={one.id} joint={one} canPush={canPlumb} />
           ))}
+          {knobs.map(one => (
+            <FailedAtJoint key={`failed ${one.id}`} joint={one} failures={failedModules} />
+          ))}
         </g>
       </Canvas>
       {box && (
@@ -98,6 +104,16 @@ function Drawing({
           joint={joint}
           modules={entry.modules}
         />
+      )}
+      {failedModules.length > 0 && (
+        <ul class="failures" aria-label="Failed modules">
+          {failedModules.map(one => (
+            <li key={failureName(one)}>
+              <b>{failureText(one)}</b>
+              {failureHint(one, target)}
+            </li>
+          ))}
+        </ul>
       )}
       <p class="totals">
         <span>

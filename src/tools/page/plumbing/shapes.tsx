@@ -1,5 +1,6 @@
 /** The boxes and joints of the plumbing. The write side is on the left and leads down; the read side leads up. */
 import type { VNode } from 'preact'
+import type { FailedModule } from '../../../node/base/failed-module.ts'
 import { flowClass, flowLevel } from '../canvas/flow.ts'
 import { clipped } from '../canvas/geometry.ts'
 import { Label } from '../canvas/label.tsx'
@@ -55,7 +56,14 @@ export function Box({ box }: { readonly box: PlumbingBox }): VNode {
   const queued = SIDES.reduce((sum, side) => sum + queueOf(instances, side).bytes, 0)
   const fullSides = SIDES.filter(side => queueOf(instances, side).full)
   const hasError = kind !== 'multiplexor' && kind !== 'module' && streams.some(({ error }) => error !== null)
-  const alarm = hasError ? 'error' : fullSides.length > 0 ? `${fullSides.join(', ')} full` : ''
+  const isStopper = kind === 'module' && instances[0]!.isStopper === true
+  const alarm = isStopper
+    ? 'failed, stopped'
+    : hasError
+      ? 'error'
+      : fullSides.length > 0
+        ? `${fullSides.join(', ')} full`
+        : ''
   const stream = shortName(streams[0]?.key ?? '', lab.outline)
   const [name, what] = {
     head: [stream, 'head'],
@@ -73,7 +81,7 @@ export function Box({ box }: { readonly box: PlumbingBox }): VNode {
   })
   const lift = copied > 0 ? 6 : 0
   return (
-    <g class={`box ${kind}`} transform={`translate(${x} ${y})`}>
+    <g class={`box ${kind}${isStopper ? ' failed' : ''}`} transform={`translate(${x} ${y})`}>
       <rect {...useSpot(box.id, [boxName(box), alarm].filter(Boolean).join(', '))} {...rect(4)} />
       {kind === 'more' && <rect class="body" {...rect(0)} transform="translate(3 -3)" />}
       <rect class="body" {...rect(0)} />
@@ -134,6 +142,27 @@ export function Pipes({
         )
       })}
     </g>
+  )
+}
+
+/** Names the failed modules that were at a joint, which data now passes without them. */
+export function FailedAtJoint({
+  joint,
+  failures,
+}: {
+  readonly joint: PlumbingJoint
+  readonly failures: readonly FailedModule[]
+}): VNode | null {
+  const names = failures
+    .filter(
+      ({ isOpen, stream, below }) =>
+        isOpen && stream === joint.stream?.name && below === joint.above[0]!.label,
+    )
+    .map(({ module }) => module)
+  return names.length === 0 ? null : (
+    <Label class="alarm over-pipes" x={joint.x} y={joint.top + 9}>
+      {`${clipped(names.join(', '), 10)} failed`}
+    </Label>
   )
 }
 

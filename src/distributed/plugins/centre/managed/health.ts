@@ -1,8 +1,9 @@
 /** The health that a managed node reports. An upgrade compares it before and after each stage. */
 
+import { failureText, isOnLink } from '../../../../node/base/failed-module.ts'
 import { linkState } from '../../../../node/links/link-status.ts'
+import { failedModulesOf } from '../../../../node/plumbing/failed-modules.ts'
 import type { ConfiguredParts } from '../../../../node/running/apply-settings.ts'
-import { fallenOn } from '../../../../stack/streams/fallen.ts'
 import { callTallies, type ServiceCalls } from '../../../../stack/transport/call-tally.ts'
 import { type Health, type RecentCrashes, SERVICES_MAX } from '../../../service/centre/protocol/messages.ts'
 import type { Crash, Keeping } from './image.ts'
@@ -35,9 +36,9 @@ export function healthOf(
   for (const [name, link] of node.links) {
     const state = linkState(link)
     if (state !== 'up') problems.push(`the link ${name} is down: ${state}`)
-    for (const { info } of fallenOn(link.stream))
-      problems.push(`the module ${info.name} threw, and was taken off the link ${name}`)
   }
+  // Each thread has the failures of links. Those of connections count as errors, below.
+  problems.push(...failedModulesOf(runtime).filter(isOnLink).map(failureText))
   const certificate = node.certificateProblem()
   if (certificate !== null) problems.push(certificate.message)
   const { sum: ofServers, programs } = callTallies.get(runtime)!

@@ -1,0 +1,49 @@
+/** Reads and dismisses the failed modules of a stack. Every report of them begins here. */
+import { dismissFailures, fallenOn, standingAbove } from '../../stack/streams/fallen.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { type FailedModule, type FailureChoice, failureName, isOnLink } from '../base/failed-module.ts'
+
+/** Longest reason in a report, in characters. The node's log has all of it. */
+const REASON_MAX = 1_000
+
+/** The failures of one stack, oldest first. */
+export function failedModulesOf(runtime: Runtime): FailedModule[] {
+  const failures = runtime.failures.list()
+  if (failures.length === 0) return []
+  const fallen = [...runtime.streams].flatMap(stream => (stream.isNamed ? fallenOn(stream) : []))
+  return failures.map(failure => {
+    const read = fallen.findLast(
+      ({ info, stream }) => info.name === failure.module && stream.name === failure.stream,
+    )
+    const above = read && standingAbove(read)
+    const instances = read?.stream.instances()
+    // A failed module leads to its stopper, which has its position.
+    const at = instances?.findIndex(({ queue }) => queue === above) ?? -1
+    return {
+      ...failure,
+      reason: failure.reason.slice(0, REASON_MAX),
+      isOpen: read !== undefined && !failure.isStopped,
+      below: instances === undefined ? null : (instances[at - Number(failure.isStopped)]?.label ?? 'head'),
+    }
+  })
+}
+
+/** Forgets failures, and opens the links that they had stopped. @returns them as they were */
+export function dismissOn(runtime: Runtime, choice: FailureChoice): FailedModule[] {
+  const isChosen = ({ stream, module }: Required<FailureChoice>): boolean =>
+    stream === (choice.stream ?? stream) && module === (choice.module ?? module)
+  const chosen = failedModulesOf(runtime).filter(isChosen)
+  dismissFailures(runtime, isChosen)
+  return chosen
+}
+
+/** Unites the lists of a node's threads. Each thread has the failures of a link, but only its own connections. */
+export function uniteFailures(lists: readonly (readonly FailedModule[])[]): FailedModule[] {
+  const united = new Map<string, FailedModule>()
+  for (const one of lists.flat()) {
+    const first = united.get(failureName(one))
+    const count = isOnLink(one) ? Math.max(first?.count ?? 0, one.count) : (first?.count ?? 0) + one.count
+    united.set(failureName(one), { ...(first ?? one), count })
+  }
+  return [...united.values()]
+}

@@ -1,0 +1,8 @@
+import { M_DATA, putnext } from '../../src/stack/streams/index.ts'
+
+function put(q, mp) {
+  if (mp.type === M_DATA) throw new Error('on purpose')
+  putnext(q, mp)
+}
+
+export default { name: 'wall', hiwat: 2, lowat: 1, open() {}, close() {}, read: { put }, write: { put } }
