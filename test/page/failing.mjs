@@ -1,6 +1,7 @@
 import { M_DATA, putnext } from '../../src/stack/streams/index.ts'
 
-function put(q, mp) {
+/** @type {import('../../src/stack/streams/module.ts').PutProcedure<undefined>} */
+const put = (q, mp) => {
   if (mp.type === M_DATA) throw new Error('on purpose')
   putnext(q, mp)
 }

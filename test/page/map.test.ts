@@ -112,7 +112,7 @@ describe.skipIf(findBrowser('chrome') === null)(
       await press(page, 'Show plumbing')
       await page.waitForSelector('.plumbing .alarm::-p-text(wall failed)')
       expect(await textOf(page, '.failures')).toMatch(
-        /failing.mjs:4, so eth0 is open .*plumb failing\/a reload/,
+        /failing.mjs:5, so eth0 is open .*plumb failing\/a reload/,
       )
       await expectAccessible(page, '.plumbing')
       await page.select('[aria-label="Node"]', 'b')
