@@ -41,8 +41,8 @@ export interface GuestNode {
   readonly gateway: Gateway
   readonly faults: LinkFaults
   readonly player: EventPlayer
-  /** The node's failed modules; after the close, those that it had then. */
-  failedModules(): readonly FailedModule[]
+  /** The failed modules that the node had at its close; undefined until then. */
+  readonly lastFailures?: readonly FailedModule[] | undefined
   /** Delivers the data that ended programs have sent, and closes all. */
   close(limitMs?: number): Promise<void>
 }
@@ -134,7 +134,7 @@ export async function startGuestNode(
   })
   // Only running programs keep the process alive, and the close.
   node.loop.holds.countStreams(false)
-  let lastFailures: readonly FailedModule[] | null = null
+  let lastFailures: readonly FailedModule[] | undefined
   const close = async (): Promise<void> => {
     node.loop.hold()
     // A stream that closes forgets its failures.
@@ -168,7 +168,9 @@ export async function startGuestNode(
     gateway,
     faults,
     player,
-    failedModules: () => lastFailures ?? node.failedModules(),
+    get lastFailures() {
+      return lastFailures
+    },
     close: limitMs => finish(limitMs).finally(close),
   }
 }

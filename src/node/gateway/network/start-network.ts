@@ -94,7 +94,7 @@ export class GuestNetwork {
 
   /** The modules that have failed, and were neither replaced nor dismissed. They stay listed after `close`. */
   get failedModules(): readonly FailedModule[] {
-    return this.running.failedModules()
+    return this.running.lastFailures ?? this.node.failedModules()
   }
 
   /** Starts a program, by default with pipes. @throws StackError if it cannot be started */

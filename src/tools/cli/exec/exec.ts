@@ -41,7 +41,7 @@ export const exec: CommandRun = async invocation => {
     const drain = network.running?.gateway.drain
     await drain?.awaitMocks()
     const listed = writeList?.(network.running)
-    const failures = network.running?.failedModules() ?? []
+    const failures = network.running?.lastFailures ?? []
     for (const failure of failures) out.warn(failureText(failure))
     if (failures.length > 0) out.note(FAILURE_HINT)
     out.report({
