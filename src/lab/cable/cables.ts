@@ -13,7 +13,7 @@ import type { CableReading } from '../netns/cable.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { endsHere, farDevice, isFarPair } from '../topology/placement.ts'
 import { FABRIC, type LabLink, type LinkEnd, type Topology } from '../topology/topology.ts'
-import { CableSpan, type SpanEnd } from './span.ts'
+import { CableSpan, hasModules, type SpanEnd } from './span.ts'
 
 /** The ends of each veth pair that a link has on this machine. */
 function pairsOf(topology: Topology, link: LabLink): SpanEnd[][] {
@@ -50,9 +50,10 @@ function keyOf(lab: RunningLab, ends: readonly SpanEnd[]): string {
 
 /** Keeps a veth pair from carrying frames without its modules, which may be a filter or a cipher. */
 function stopIfWithModules(lab: RunningLab, ends: readonly SpanEnd[]): void {
-  if (ends.every(({ above, below }) => above.length + below.length === 0)) return
+  if (!hasModules(ends)) return
   try {
-    for (const { node, device } of ends) lab.links(node, control => control.redirect(device, 'egress', 'lo'))
+    for (const { node, device } of ends)
+      lab.links(node, control => control.redirectWithoutGap(device, 'egress', 'lo'))
   } catch (error) {
     // The caller reports the first error, which is the cause.
     console.error(error)

@@ -51,6 +51,9 @@ export interface SpanEnd {
   readonly below: readonly PushSpec[]
 }
 
+export const hasModules = (ends: readonly SpanEnd[]): boolean =>
+  ends.some(({ above, below }) => above.length + below.length > 0)
+
 interface SpanDirection {
   readonly tap: CableStage
   readonly line: CableStage
@@ -185,10 +188,11 @@ export class CableSpan {
         control.redirect(name, 'ingress', device)
         control.set(name, { transmitQueueLength: TAP_FRAMES, alias: cableAlias(device) })
         control.setUp(name)
-        control.redirect(device, 'egress', name, name)
+        // A module may be a filter or a cipher, which no frame must get around.
+        control[hasModules(this.ends) ? 'redirectWithoutGap' : 'redirect'](device, 'egress', name, name)
       })
     } catch (cause) {
-      this.closeDirection(at)
+      this.closeDirection(at, hasModules(this.ends))
       throw new StackError('ERR_NOT_SUPPORTED', `${node}: ${(cause as Error).message}`, {
         hint: 'the kernel needs sch_ingress, cls_u32 and act_mirred; a link to a stack with "ethernet: true", and --mode inproc, need none',
       })

@@ -38,7 +38,9 @@ export function failureText(failure: FailedModule): string {
 }
 
 /** @param node - the node's name on the command line */
-export function failureHint({ module, stream, isStopped }: FailedModule, node: string): string {
+export function failureHint({ module, stream, isStopped, kind }: FailedModule, node: string): string {
+  if (kind === 'queue')
+    return `fix the queue, run "putnext plumb ${node} reload FILE", and set the impairment of ${stream} again`
   const effect = isStopped ? `opens ${stream} without the module` : 'forgets the failure'
   return `fix the module, then run "putnext plumb ${node} reload FILE"; "putnext plumb ${node} dismiss ${stream} ${module}" ${effect}`
 }

@@ -9,6 +9,8 @@ const PARENTS = { clsact: 0xffff_fff1, ingress: 0xffff_fff2, egress: 0xffff_fff3
 const CLSACT_HANDLE = 0xffff_0000
 /** A priority after those that tc(8) chooses. */
 const LAST_PRIORITY = 0xff00
+/** A priority for a filter that must come before those. */
+export const FIRST_PRIORITY = LAST_PRIORITY - 0x100
 /** ETH_P_ALL in network byte order. */
 const ALL_PROTOCOLS = LITTLE_ENDIAN ? 0x0300 : 0x0003
 

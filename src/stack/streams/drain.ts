@@ -1,9 +1,12 @@
 /** Keeps a change of the plumbing from cutting bytes out of a connection unnoticed. */
+import { textOf } from '../base/user-code.ts'
 import { makeError } from './condition.ts'
+import { noteFailure } from './fallen.ts'
 import type { ModuleKeeper } from './keeper.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { M_DATA, M_PROTO } from './mblk/types.ts'
 import type { AnyQueue } from './module.ts'
+import { placeOfError } from './open-error.ts'
 import { put } from './putnext.ts'
 import { getq, putq } from './queue.ts'
 
@@ -49,6 +52,9 @@ function serve(q: AnyQueue): void {
   } catch (error) {
     const text = `${q.holderName} while popped: ${error instanceof Error ? error.stack : String(error)}`
     q.stream.runtime.event('error', 'stream.module-fault', text)
+    // On a link, the module is about to go, and only packets are lost.
+    if (isByteStream(q.stream))
+      noteFailure(q, { reason: textOf(error), place: placeOfError(q.info, error) }, false)
     resetConnection(q.stream, `the module ${q.info.name} failed`)
   }
 }

@@ -6,7 +6,7 @@ import { addressBytes, prefixBytes } from '../../base/address/address-bytes.ts'
 import { StackError } from '../../base/errors.ts'
 import { type Advice, errnoName, hostError, orThrow } from '../host-error.ts'
 import { encodeBlackhole, encodeBlackholeRule, encodeNeighbour, type KernelNeighbour } from '../one-way.ts'
-import { encodeClsact, encodeFilter, encodeFiltersDelete, type TcHook } from '../redirect.ts'
+import { encodeClsact, encodeFilter, encodeFiltersDelete, FIRST_PRIORITY, type TcHook } from '../redirect.ts'
 import type { ShimNamespaces, ShimPorts } from '../shim.ts'
 import {
   LITTLE_ENDIAN,
@@ -261,6 +261,20 @@ export class LinkControl {
     this.endRedirect(name, hook)
     for (const rule of [...(spared === undefined ? [] : [{ from: spared }]), { to: this.get(to).index }])
       this.#talk(doing, sequence => encodeFilter(sequence, index, hook, rule))
+  }
+
+  /** As {@link redirect}. Between the old filters and the new ones, the frames go to `lo`, so none passes unchanged. */
+  redirectWithoutGap(name: string, hook: TcHook, to: string, spared?: string): void {
+    const { index } = this.get(name)
+    const doing = `hold back the frames of ${name}`
+    const rule = { to: this.get('lo').index }
+    this.#talk(doing, sequence => encodeClsact(sequence, index))
+    this.#talk(doing, sequence => encodeFilter(sequence, index, hook, rule, FIRST_PRIORITY))
+    try {
+      this.redirect(name, hook, to, spared)
+    } finally {
+      this.#talk(doing, sequence => encodeFiltersDelete(sequence, index, hook, FIRST_PRIORITY))
+    }
   }
 
   endRedirect(name: string, hook: TcHook): void {

@@ -56,7 +56,8 @@ function statusText(status: LabStatus, out: Output): string {
     parts.push(
       `${node}: ${module}: ${out.style('red', `wrong-packets ${packets}`)}${reason && `, ${reason}`}`,
     )
-  for (const failure of status.failedModules ?? [])
+  // Failed queues have lines of their own.
+  for (const failure of status.failedModules?.filter(({ kind }) => kind !== 'queue') ?? [])
     parts.push(out.style('red', labFailureText(failure)), `  hint: ${labFailureHint(failure, status.name)}`)
   return [...parts, ...(status.queueFaults ?? []), ...differenceLines(status)].join('\n')
 }
