@@ -1,6 +1,7 @@
 /** Runs the `putnext` command: passes this process's arguments, streams and signals to {@link runCli}. */
 import { setMaxListeners } from 'node:events'
 import './tool-plugins.ts'
+import { claimProcess, reportStalls } from '../stack/host/process/own-process.ts'
 import type { CommandHost, MessageLog } from '../tools/cli/command-host.ts'
 import { EXIT_FAILED, EXIT_INTERRUPTED } from '../tools/cli/exit-codes.ts'
 import { runCli } from '../tools/cli/program.ts'
@@ -8,6 +9,8 @@ import { programFor } from '../tools/cli/program-for.ts'
 
 /** Longest time for which a daemon that ends waits for the reader of its log, in ms. */
 const FLUSH_MS = 5_000
+
+claimProcess()
 
 const controller = new AbortController()
 // Each of the command's connections listens on this signal.
@@ -33,6 +36,7 @@ async function beginDaemon(isJson: boolean, hasProgram: boolean): Promise<Messag
   // Without a terminal that could be gone, SIGHUP comes from a tool such as logrotate.
   ignoresHangup = !hasProgram && ![0, 1, 2].some(isatty)
   log ??= keepLog(isJson)
+  reportStalls(isJson)
   Object.assign(host, log)
   return isJson ? (level, text) => host.stderr.write(logLine(level, 'command', text)) : null
 }
@@ -52,6 +56,7 @@ const host: CommandHost = {
   beginDaemon,
   yieldToProgram() {
     hasYielded = true
+    reportStalls()
     for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.removeAllListeners(name)
     controller.signal.throwIfAborted()
     return other => (exit = other)

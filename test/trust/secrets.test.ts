@@ -48,6 +48,7 @@ const NOT_RUN = {
     ...['upgrade start', 'upgrade stop', 'upgrade undo', 'upgrade approve', 'upgrade remove', 'sim'],
     ...['config approve', 'config reject', 'config restart', 'centre forget', 'ca revoke', 'node stop'],
   ],
+  'gives a debugger the whole process': ['node inspect'],
   'take a password or code, not an option': ['login', 'logout', 'whoami', 'user', 'node boot'],
   'examines this machine; its questions to nodes are routes that are searched here': ['doctor'],
 }

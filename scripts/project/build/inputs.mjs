@@ -21,6 +21,7 @@ export const PROGRAMS = {
   'cli/run/socks-connect': 'src/tools/cli/run/socks-connect.ts',
   'course/check-process': 'src/tools/distributed/course/check-process.ts',
   'host/program-guard': 'src/stack/host/process/program-guard.ts',
+  'host/stall-thread': 'src/stack/host/process/stall-thread.ts',
   'ipc/program/preload': 'src/stack/ipc/program/preload.ts',
   'ipc/program/relay': 'src/stack/ipc/program/relay.ts',
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
@@ -31,6 +32,7 @@ export const PROGRAMS = {
   'lab/router': 'src/entry/router.ts',
   'lab/uplink': 'src/entry/uplink.ts',
   'node/guard/main': 'src/node/guard/main.ts',
+  'node/inspector-thread': 'src/node/control/inspector-thread.ts',
   'node/processors/thread': 'src/entry/processor.ts',
   'service/mapreduce/thread': 'src/distributed/service/mapreduce/host/thread.ts',
   'sweep/sim-thread': 'src/entry/sim-thread.ts',
@@ -104,6 +106,7 @@ const HOOKS = {
   'course/exercise-hooks': 'src/tools/distributed/course/exercise-hooks.ts',
   'node/module-syntax': 'src/node/modules/module-syntax.ts',
   'node/own-package': 'src/node/modules/own-package.ts',
+  'node/script-name': 'src/node/modules/script-name.ts',
   'node/typescript-hooks': 'src/node/modules/typescript-hooks.ts',
   'trust/signatures/hooks': 'src/distributed/trust/signatures/hooks.ts',
 }

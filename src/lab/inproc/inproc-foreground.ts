@@ -92,6 +92,9 @@ export async function withSite<T>(
     journal.write({ kind: 'up' })
     options.say(`the lab ${topology.name} is up in this process; Ctrl-C takes it down`)
   }
+  // For an end without an orderly shutdown: a second signal, or one for a stalled lab.
+  const remove = (): void => directory.remove()
+  process.once('exit', remove)
   try {
     directory.writeTopology(topology)
     journal.write({ kind: 'pid', node: WHOLE_LAB, ...owner })
@@ -100,7 +103,8 @@ export async function withSite<T>(
     faults.forget()
     for (const port of ports) port.close().closeAllConnections()
     journal.close()
-    directory.remove()
+    process.off('exit', remove)
+    remove()
   }
 }
 

@@ -17,13 +17,14 @@ const ANSWER_MS = 60_000
 export function askLab(
   directory: LabDirectory,
   what?: string,
+  answerMs?: number,
 ): Promise<WireStatus & { readonly state: FaultState }> {
-  return labClient(directory).json('POST', '/', what)
+  return labClient(directory, answerMs).json('POST', '/', what)
 }
 
 /**
  * The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted.
  * `POST /watch` asks for no packets, in a way that the labs of earlier versions answer too.
  */
-export const labClient = (directory: LabDirectory): ControlClient =>
-  new ControlClient(directory.socket(WHOLE_LAB), ANSWER_MS)
+export const labClient = (directory: LabDirectory, answerMs = ANSWER_MS): ControlClient =>
+  new ControlClient(directory.socket(WHOLE_LAB), answerMs)

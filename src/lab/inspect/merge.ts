@@ -61,6 +61,7 @@ export function mergeStatus(
     return { ...node, pid: null, control: node.control && directory.socket(name), log: '' }
   })
   const cables = reports.flatMap(({ cable }) => cable ?? [])
+  const silent = reports.findIndex(({ cableProblem }) => cableProblem !== undefined)
   const queueFaults = reports.flatMap(report => report.queueFaults ?? [])
   const failures = reports.flatMap(({ failedModules = [] }, at) =>
     failedModules.map(one =>
@@ -77,6 +78,9 @@ export function mergeStatus(
     machines: reports.flatMap(({ machines }) => machines ?? []),
     ...mergeDifferences(topology.machines!.names, reports),
     ...(cables.length > 0 && { cable: cables.includes('dead') ? 'dead' : 'running' }),
+    ...(silent >= 0 && {
+      cableProblem: `on ${topology.machines!.names[silent]}, ${reports[silent]!.cableProblem}`,
+    }),
     ...(isVerified && { wrongPackets: reports.flatMap(({ wrongPackets }) => wrongPackets ?? []) }),
     ...(queueFaults.length > 0 && { queueFaults }),
     ...withFailures(failures),

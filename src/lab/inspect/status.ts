@@ -8,7 +8,7 @@ import type { LinkImpairment } from '../file/impairments.ts'
 import { askLab } from '../inproc/lab-client.ts'
 import { faultState } from '../netns/apply-event.ts'
 import { cableState } from '../netns/cable.ts'
-import { controlAnswers } from '../netns/health.ts'
+import { CONTROL_TIMEOUT_MS, controlAnswers } from '../netns/health.ts'
 import { hostProblem, hostState } from '../netns/hosts/state.ts'
 import { isDown } from '../netns/link-faults.ts'
 import {
@@ -36,6 +36,7 @@ import {
 import { askFailedModules, type LabFailure } from './failed-modules.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
 import { askQueueFaults } from './queue-faults.ts'
+import { cableSilence, nodeSilence } from './silence.ts'
 import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
 
 export { impairmentText } from '../file/events/differences.ts'
@@ -49,7 +50,7 @@ interface NodeStatus {
   readonly state: ProcessState | 'up'
   /** Whether the control port answers. A paused node's does not. */
   readonly healthy: boolean
-  /** Reason why a kernel host that is up is not healthy. */
+  /** Reason why a node that is up or running is not healthy. */
   readonly problem?: string
   readonly pid: number | null
   readonly namespace: string
@@ -81,7 +82,9 @@ export interface LabStatus {
   readonly halfApplied?: true
   /** State of the process that impairs links; absent if the lab needs none. */
   readonly cable?: 'running' | 'dead'
-  /** The same for the process of `routing: shortest`. */
+  /** Present if that process runs but does not answer: the reason, and what to do. */
+  readonly cableProblem?: string
+  /** State of the process of `routing: shortest`. */
   readonly router?: 'running' | 'dead'
   /** State of the uplink's gateway, if the lab has one. */
   readonly gateway?: 'running' | 'dead'
@@ -117,14 +120,16 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
   const isStack = node.kind !== 'linux'
   const control = lab.directory.socket(node.name)
   const state = isStack ? processState(lab, node.name) : hostState(lab.summary(), node.name)
-  const problem = state === 'up' ? hostProblem(lab.directory, node.name) : null
+  const isSilent = state === 'running' && !(await controlAnswers(control))
+  const problem =
+    state === 'up' ? hostProblem(lab.directory, node.name) : isSilent ? nodeSilence(lab, node.name) : null
   const machine = lab.topology.machines?.names[machineOf(lab.topology, node.name)]
   return {
     name: node.name,
     kind: node.kind,
     ...(machine !== undefined && { machine }),
     state,
-    healthy: (state === 'up' && problem === null) || (state === 'running' && (await controlAnswers(control))),
+    healthy: (state === 'up' || state === 'running') && problem === null,
     ...(problem !== null && { problem }),
     pid: lab.process(node.name)?.pid ?? null,
     namespace: namespaceName(lab.name, node.name),
@@ -195,7 +200,10 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
     routerState(lab),
     gatewayState(lab),
   ]
-  const nodes = await Promise.all(nodesHere(lab.topology).map(node => nodeStatus(lab, node)))
+  const [cableProblem, nodes] = await Promise.all([
+    cableSilence(lab),
+    Promise.all(nodesHere(lab.topology).map(node => nodeStatus(lab, node))),
+  ])
   const status = await statusOf(lab.topology, nodes, faultState(lab), link =>
     isMade(lab.topology, link, summary),
   )
@@ -204,6 +212,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
     ...(await askModuleFaults(lab.directory, lab.topology, status)),
     ...(lab.topology.machines !== undefined && { machines: [await machineStatus(lab)] }),
     ...(cable !== 'unused' && { cable }),
+    ...(cableProblem !== null && { cableProblem }),
     ...(router !== 'unused' && { router }),
     ...(gateway !== 'unused' && { gateway }),
   }
@@ -212,7 +221,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
 /** Builds the status of a single-process lab by querying its control sockets. */
 export async function inprocStatus(directory: LabDirectory, topology: Topology): Promise<LabStatus> {
   const { owner } = summarize(readJournal(directory.journal))
-  const { state } = await askLab(directory)
+  const { state } = await askLab(directory, undefined, CONTROL_TIMEOUT_MS)
   const asked = topology.nodes.map(async (node): Promise<NodeStatus> => {
     const control = directory.socket(node.name)
     const healthy = await controlAnswers(control)
@@ -235,6 +244,7 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
 export function isHealthy(status: LabStatus): boolean {
   return (
     ![status.cable, status.router, status.gateway].includes('dead') &&
+    status.cableProblem === undefined &&
     status.nodes.every(node => node.healthy) &&
     (status.wrongPackets ?? []).length === 0 &&
     status.queueFaults === undefined &&

@@ -17,7 +17,7 @@ import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
 /** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
-const CONTROL_TIMEOUT_MS = 10_000
+export const CONTROL_TIMEOUT_MS = 10_000
 
 /** @returns whether a control socket answers */
 export function controlAnswers(socketPath: string): Promise<boolean> {

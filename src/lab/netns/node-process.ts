@@ -6,6 +6,7 @@ import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { insideNamespace, netnsPath } from '../../stack/host/namespace.ts'
+import { MONITOR_VARIABLE } from '../../stack/host/process/own-process.ts'
 import { withholdDescriptors } from '../../stack/host/process/processes.ts'
 import { removeSocketFile } from '../../stack/host/socket-file.ts'
 import { compiledFile } from '../base/compiled-file.ts'
@@ -23,6 +24,8 @@ import type { NamespaceSite } from './namespaces.ts'
 import { asRoutedNow } from './router-state.ts'
 
 const LOG_TAIL_LINES = 8
+/** Largest lab whose nodes have stall monitors. In a larger one, their threads would take gigabytes. */
+const MONITORED_NODES_MAX = 32
 
 /** The context for starting a process in a lab. */
 export interface LabPlace {
@@ -118,6 +121,7 @@ export function startNode(
       [main, 'node', 'run', directory.nodeFile(node.name), ...publishing(published)],
       {
         detached: true,
+        env: place.topology.nodes.length > MONITORED_NODES_MAX ? { [MONITOR_VARIABLE]: 'off' } : {},
         stdio: ['ignore', log, log, ...published.map(({ descriptor }) => descriptor)],
       },
     )

@@ -69,6 +69,9 @@ export function portPathBeside(control: string): string {
   return control.replace(/\.sock$/, '') + PORT_SUFFIX
 }
 
+/** Returns the IPC socket path of a further thread. @param first - that of the node's first thread */
+export const threadPortPath = (first: string, index: number): string => `${first}.${index}`
+
 /** Names of the nodes that have a socket: `n1`, and `LAB/n1` for those of labs. */
 export function knownNodes(env: Environment = process.env): string[] {
   const directory = stateDirectory(env)

@@ -380,7 +380,9 @@ export class ControlClient {
       if (!late.aborted) throw error
       throw new StackError('ERR_TIMED_OUT', `the node at ${this.path} does not answer`, {
         cause: error,
-        hint: 'is it paused? "putnext lab status" shows that, "putnext lab fault continue NODE" resumes it',
+        hint:
+          'is it paused? "putnext lab status" shows that, "putnext lab fault continue NODE" resumes it. ' +
+          'If it is at a breakpoint or in an endless loop of a module, its log names the line, and Ctrl-C, SIGTERM or "putnext lab down" ends it',
       })
     }
   }

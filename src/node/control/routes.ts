@@ -115,6 +115,12 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   posted('/config', 'take over the links, routes and hosts of a changed node file'),
   {
     method: 'POST',
+    path: '/inspector',
+    summary: 'let the debuggers of "putnext node inspect" in, until that command ends',
+    load: async () => (await import('./inspector.ts')).postInspector,
+  },
+  {
+    method: 'POST',
     path: '/shutdown',
     summary: 'end in order',
     run: ({ shutdown }) => {

@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
+import { monitorStalls } from '../../stack/host/process/own-process.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { checkedQueue, isQueue } from '../../stack/module/impair/disciplines.ts'
 import { moduleFiles } from '../../stack/streams/built-in.ts'
@@ -17,6 +18,7 @@ import { type CodeGate, type CodeSource, type SigningConfig, signatures } from '
 import type { ImportedFile } from '../services/declaration.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { providePutnext } from './own-package.ts'
+import { importNamed, nameScriptsOnOldNode } from './script-name.ts'
 
 let hasImported = false
 /** True once this thread has run a user's file, whose variables then last as long as the thread. */
@@ -46,7 +48,7 @@ interface ModuleFile {
   readonly modules: readonly AnyModule[]
   readonly controls: readonly CongestionControl[]
   readonly queues: readonly AnyDiscipline[]
-  /** Names under which the file appears in stack traces. */
+  /** The URL of its import, which differs after an edit, and its real path. */
   readonly names: readonly string[]
   /** All exports of the file. */
   readonly exported: Readonly<Record<string, unknown>>
@@ -120,7 +122,7 @@ async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSo
   const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
   return {
     url: pathToFileURL(real).href + changed,
-    run: () => import(`${pathToFileURL(path).href}${changed}`),
+    run: () => importNamed(path, changed),
   }
 }
 
@@ -154,6 +156,8 @@ export async function loadModuleFile(
   directory = process.cwd(),
   code: CodeSource | null = null,
 ): Promise<ModuleFile> {
+  await monitorStalls()
+  if (code === null) nameScriptsOnOldNode()
   const { path, names, exported } = await importFile(file, directory, code)
   const modules = modulesOf(exported)
   const controls = controlsOf(exported)

@@ -2,6 +2,7 @@
 
 import { basename } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
+import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
@@ -141,8 +142,10 @@ export class OwnModules {
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
     const { runtime, disk } = this
     const note = this.keepsRecords ? (action: AuditAction) => this.note(action) : null
-    if (config.signing !== undefined)
+    if (config.signing !== undefined) {
+      barInspector(`${config.name} runs only signed code (modules.trusted)`)
       this.signed = await signatures().openGate(config.signing, directory, { runtime, disk, note })
+    }
     return this.change({ modules: [], autopush: {} }, config, directory)
   }
 

@@ -2,6 +2,7 @@
  * Errors from a user's modules that were thrown outside their procedures, in timers and promises, and so reach only the
  * process. The module is removed, like one that throws in its `put`, and every node keeps running.
  */
+import { pathToFileURL } from 'node:url'
 import type { Instant } from '../../stack/base/time.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -12,7 +13,7 @@ const QUIET_US = 60_000_000
 /** A module file of a node. */
 interface Loaded {
   readonly runtime: Runtime
-  /** Names of the file in stack traces: its import URL and its path. */
+  /** The URL of its import, which differs after an edit, and its real path. */
   readonly names: readonly string[]
   /** The modules that the file exports. */
   readonly modules: readonly AnyModule[]
@@ -38,10 +39,10 @@ export function answersFor(runtime: Runtime, names: readonly string[], modules: 
  * @returns whether it came from a module
  */
 export function blameModules(error: unknown, isRejection: boolean): boolean {
+  const urls = importUrlsOf(error)
   const frames = framesOf(error)
-  const named = [...loaded].filter(({ names }) =>
-    names.some(name => frames.some(frame => frame.includes(`${name}:`))),
-  )
+  const exact = [...loaded].filter(({ names }) => urls.includes(names[0]!))
+  const named = exact.length > 0 ? exact : [...loaded].filter(file => isNamedIn(frames, file))
   // A rejected Node call that was not awaited has no caller in its stack trace. Putnext awaits its own calls, so
   // suspect all modules.
   const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? [...loaded] : named
@@ -56,6 +57,30 @@ export function blameModules(error: unknown, isRejection: boolean): boolean {
   }
   return suspects.length > 0
 }
+
+/**
+ * A stack trace names all versions of a file alike, but a timer of a replaced version must not remove the new one. V8's
+ * call sites have the URL of the import. They are offered only once, when `stack` is first read.
+ * @returns nothing if the stack was read before
+ */
+function importUrlsOf(error: unknown): (string | null | undefined)[] {
+  const format = Error.prepareStackTrace
+  let urls: (string | null | undefined)[] = []
+  if (!(error instanceof Error) || format === undefined) return urls
+  Error.prepareStackTrace = (thrown, sites) => {
+    urls = sites.map(site => site.getFileName())
+    return format(thrown, sites)
+  }
+  try {
+    void error.stack
+  } finally {
+    Error.prepareStackTrace = format
+  }
+  return urls
+}
+
+const isNamedIn = (frames: readonly string[], { names }: Loaded): boolean =>
+  [...names, pathToFileURL(names.at(-1)!).href].some(name => frames.some(frame => frame.includes(`${name}:`)))
 
 function framesOf(error: unknown): string[] {
   const stack = error instanceof Error ? (error.stack ?? '') : ''
@@ -78,7 +103,7 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   const last = reportedAt.get(runtime)
   if (last !== undefined && now - last < QUIET_US) return
   reportedAt.set(runtime, now)
-  const names = files.flatMap(({ modules }) => modules.map(({ name }) => name))
+  const names = [...new Set(files.flatMap(({ modules }) => modules.map(({ name }) => name)))]
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
   runtime.event('error', 'stream.module-fault', `${who} did not catch an error: ${text}`)

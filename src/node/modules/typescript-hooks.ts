@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { LoadHook } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type { Transpiler } from '../base/code-source.ts'
+import { withScriptName } from './script-name.ts'
 import { transpilers } from './transpilers.ts'
 
 let strip: Transpiler | null = null
@@ -17,5 +18,6 @@ export const load: LoadHook = (url, context, nextLoad) => {
   // Signed code has its own hooks, and must not be read from the disk again.
   if (strip === null || !/^file:[^?]*\.m?ts(?:\?(?!signed=)|$)/.test(url)) return nextLoad(url, context)
   const path = fileURLToPath(url)
-  return { format: 'module', shortCircuit: true, source: strip(readFileSync(path, 'utf8'), path) }
+  const source = withScriptName(strip(readFileSync(path, 'utf8'), path), url)
+  return { format: 'module', shortCircuit: true, source }
 }

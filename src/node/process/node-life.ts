@@ -3,7 +3,9 @@
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { removeSocketFile } from '../../stack/host/socket-file.ts'
 import type { EventLog } from '../base/event-log.ts'
+import { threadPortPath } from '../base/state-dir.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { ControlPort } from '../control/control.ts'
 import { blameModules } from '../modules/stray-faults.ts'
@@ -78,6 +80,11 @@ export async function runLife(
   node.loop.hold()
   const end = new Ending(given.signal, faults)
   let port: ControlPort | null = null
+  // For an end without an orderly shutdown: a second signal, or one for a stalled node.
+  const removeSockets = (): void => {
+    for (const path of [port?.path, ...portPaths(node)]) if (path !== undefined) removeSocketFile(path)
+  }
+  process.once('exit', removeSockets)
   try {
     port = control === null ? null : await ControlPort.open(node, { path: control, onShutdown: end.ask })
     tune?.()
@@ -96,6 +103,7 @@ export async function runLife(
     } finally {
       // Only now: closing aborts sockets, and one without an error listener would hide the first fault.
       faults.forget()
+      process.off('exit', removeSockets)
     }
   }
   const { arenaWhole, arena } = await node.close()
@@ -103,6 +111,13 @@ export async function runLife(
   const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
   const leak = `${left} blocks were not freed: ${arena.holders.join('; ')}`
   return { name: node.name, uptimeSeconds: node.uptimeSeconds, arenaWhole, fault, leak }
+}
+
+/** The sockets of a node's IPC port: one for each thread. */
+function portPaths({ ipc, processors }: Node): string[] {
+  if (ipc === null) return []
+  const length = processors?.count ?? 1
+  return Array.from({ length }, (_, index) => (index === 0 ? ipc.path : threadPortPath(ipc.path, index)))
 }
 
 /** The causes that end a node: a signal, a request, or an uncaught error that does not belong to a module. */

@@ -1,5 +1,6 @@
 /** Gives each processor a port for programs of other processes, and spreads the instances of a program over them. */
 import type { SharePlaces } from '../../stack/ipc/node/port.ts'
+import { threadPortPath } from '../base/state-dir.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import { OPEN_PORT, SHARE_ENDED } from './program-tasks.ts'
 
@@ -33,8 +34,6 @@ export class ShareCounts {
   }
 }
 
-const pathOf = (first: string, index: number): string => `${first}.${index}`
-
 /** @param path - of this processor's port */
 export function sharePlaces(processors: Processors, path: string): SharePlaces {
   if (processors.index > 0)
@@ -44,7 +43,7 @@ export function sharePlaces(processors: Processors, path: string): SharePlaces {
   return {
     place(name) {
       const index = counts.add(name)
-      return index === 0 ? null : pathOf(path, index)
+      return index === 0 ? null : threadPortPath(path, index)
     },
     ended: name => counts.remove(name, 0),
   }
@@ -54,5 +53,5 @@ export function sharePlaces(processors: Processors, path: string): SharePlaces {
 export async function openOtherPorts(processors: Processors, path: string): Promise<void> {
   if (processors.index > 0) return
   for (let index = 1; index < processors.count; index++)
-    await processors.call(index, OPEN_PORT, pathOf(path, index))
+    await processors.call(index, OPEN_PORT, threadPortPath(path, index))
 }

@@ -5,9 +5,9 @@ import { hasTcpTable, socketOwner } from '../../stack/host/proc-tcp.ts'
 
 const ROOT = 0
 const LOGIN_USER = '/proc/self/loginuid'
+const FORBIDDEN = 'HTTP/1.1 403 Forbidden\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n'
 const REFUSAL =
-  'HTTP/1.1 403 Forbidden\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n' +
-  'Only the user who started this web UI may open it. To share it, repeat the command with --ticket.\n'
+  'Only the user who started this web UI may open it. To share it, repeat the command with --ticket.'
 /** Longest time for which a refused client may keep its connection, in ms. */
 const LINGER_MS = 2_000
 
@@ -32,10 +32,10 @@ function isOfOwnUser({ remoteAddress, remotePort = 0, localAddress, localPort = 
 }
 
 /** Answers a client of another user with an error. Only Linux can name the user. @returns false if it was refused */
-export function admitOwnUser(socket: Socket): boolean {
+export function admitOwnUser(socket: Socket, refusal = REFUSAL): boolean {
   if (!hasTcpTable() || isOfOwnUser(socket)) return true
   socket.on('error', () => {})
-  socket.resume().end(REFUSAL)
+  socket.resume().end(`${FORBIDDEN}${refusal}\n`)
   setTimeout(() => socket.destroy(), LINGER_MS).unref()
   return false
 }

@@ -55,7 +55,7 @@ If \`ok\` is false, the document has an \`error\`. [Errors](errors.md) explains 
 
 ## Signals
 
-SIGINT (Ctrl-C) or SIGTERM shuts a command down gracefully. A second signal ends the command immediately.`
+SIGINT (Ctrl-C) or SIGTERM shuts a command down gracefully. A second signal ends the command immediately. One signal is enough for a command that is [stuck in a module](node-config.md#when-a-module-never-returns).`
 
 /** An argument or option is described once for its page if at least this many of the page's commands have it. */
 const SHARED_FROM = 3

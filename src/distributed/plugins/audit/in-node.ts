@@ -3,6 +3,7 @@
 import type { Node } from '../../../node/node.ts'
 import type { NodePlugin } from '../../../node/plugin.ts'
 import type { StartContext } from '../../../node/steps.ts'
+import { barInspector } from '../../../stack/host/process/inspector-bar.ts'
 import { credentialsOf } from '../trust/in-node.ts'
 import type { NodeAudit } from './node-audit.ts'
 
@@ -14,6 +15,8 @@ declare module '../../../node/node.ts' {
 }
 
 async function openLog(node: Node, { directory, modules }: StartContext): Promise<void> {
+  if (node.config.audit!.requireSigned)
+    barInspector(`${node.name} accepts only signed changes (audit.requireSigned)`)
   const { NodeAudit } = await import('./node-audit.ts')
   node.audit = await NodeAudit.start(node, node.config.audit!, credentialsOf(node.runtime)!, directory)
   await modules.recordLoads()

@@ -3,6 +3,7 @@
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
 import { labFailureHint, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { machineLines } from '../../../lab/inspect/machine-status.ts'
+import { inprocSilence } from '../../../lab/inspect/silence.ts'
 import {
   differenceLines,
   impairmentText,
@@ -20,6 +21,7 @@ import { labNameOf } from '../../../lab/state/targets.ts'
 import { isSpread } from '../../../lab/topology/placement.ts'
 import { isInOneProcess, type Topology } from '../../../lab/topology/topology.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
+import type { StackError } from '../../../stack/base/errors.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
@@ -48,6 +50,7 @@ function statusText(status: LabStatus, out: Output): string {
     tableText([['NODE', 'KIND', ...machine, 'STATE', 'PID', 'NAMESPACE', 'ADDRESSES'], ...nodes]),
   ]
   for (const { name, problem } of status.nodes) if (problem !== undefined) parts.push(`${name}: ${problem}`)
+  if (status.cableProblem !== undefined) parts.push(status.cableProblem)
   if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
   if (status.machines !== undefined) parts.push(...machineLines(status.machines))
   if (status.partition !== null)
@@ -62,8 +65,13 @@ function statusText(status: LabStatus, out: Output): string {
   return [...parts, ...(status.queueFaults ?? []), ...differenceLines(status)].join('\n')
 }
 
-async function statusOf(directory: LabDirectory, topology: Topology, out: Output): Promise<LabStatus> {
-  if (isInOneProcess(topology)) return await inprocStatus(directory, topology)
+/** @returns null if the lab runs in one process, which does not answer */
+async function statusOf(directory: LabDirectory, topology: Topology, out: Output): Promise<LabStatus | null> {
+  if (isInOneProcess(topology))
+    return await inprocStatus(directory, topology).catch((error: StackError) => {
+      if (error.code === 'ERR_TIMED_OUT') return null
+      throw error
+    })
   if (isSpread(topology))
     return await (await import('../../../lab/inspect/spread.ts')).spreadStatus(directory, topology)
   if (topology.machines !== undefined) out.note(`${topology.name} also has nodes on other machines`)
@@ -91,6 +99,12 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
     }
     const asked = statusOf(directory, topology, out)
     const status = await reportIfSlow(text => out.note(text), `the nodes of ${name} to answer`, asked)
+    if (status === null) {
+      labs.push({ name, condition, problem: inprocSilence(name) })
+      texts.push(`${out.style('bold', name)} ${inprocSilence(name)}`)
+      healthy = false
+      continue
+    }
     healthy &&= isHealthy(status)
     labs.push({ condition, ...status })
     texts.push(statusText(status, out))

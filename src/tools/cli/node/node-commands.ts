@@ -95,6 +95,37 @@ const nodeStatus: CommandSpec = {
   load: async () => (await import('./node-status.ts')).nodeStatus,
 }
 
+const nodeInspect: CommandSpec = {
+  name: 'node inspect',
+  summary: 'let a debugger attach to a running node',
+  description:
+    'Opens an inspector port on 127.0.0.1 until you press Ctrl-C. Attach to it with VS Code, ' +
+    'chrome://inspect or "node inspect", and set breakpoints in your modules by file and line. They ' +
+    'still hold after "putnext plumb NODE reload". At a breakpoint the whole process stands still, so ' +
+    'its peers may time out. When the debugger or this command ends, the node goes on.\n\n' +
+    "The port belongs to this command, so it also works for a node in a lab's namespace, and the lab's " +
+    'network cannot reach it. On Linux, only you and root can attach. A debugger can run any code, so ' +
+    'a node refuses if its process has a node with modules.trusted or audit.requireSigned.',
+  arguments: [NODE],
+  options: {
+    port: {
+      type: 'integer',
+      value: 'PORT',
+      min: 0,
+      max: 65_535,
+      summary: 'port on 127.0.0.1 for the debugger; 0 chooses a free one',
+      fallback: '9229',
+    },
+  },
+  examples: [
+    { command: 'node inspect inetd/n1', text: 'Let a debugger attach to a node of a lab, at 127.0.0.1:9229' },
+    { command: 'node inspect n2 --port 9230', text: 'Debug a second node at the same time' },
+  ],
+  streams: true,
+  isLight: true,
+  load: async () => (await import('./node-inspect.ts')).nodeInspect,
+}
+
 const plumb: CommandSpec = {
   name: 'plumb',
   summary: 'show and change the modules of a running node',
@@ -403,6 +434,7 @@ export const NODE_COMMANDS: readonly CommandSpec[] = [
   nodeRun,
   nodeStatus,
   nodeStop,
+  nodeInspect,
   plumb,
   capture,
   inject,

@@ -1,7 +1,8 @@
 /** `putnext plumb NODE reload FILE`: replaces a running module with its edited version, once or after each change. */
-import { statSync } from 'node:fs'
-import { basename, resolve } from 'node:path'
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { findModuleFile } from '../../../node/modules/module-path.ts'
 import type { Reloaded } from '../../../node/modules/reload.ts'
@@ -107,9 +108,13 @@ class Faults {
   /** Summarizes a fault: its message, and the first stack frame in the module's file. */
   private relevantLines(text: string): string[] {
     const [what, ...stack] = text.split('\n')
-    const name = `/${basename(this.file)}?changed=`
-    const at = stack.find(line => line.includes(name))
-    const line = at?.slice(at.indexOf(name) + name.length).match(/^\d+:(\d+)/)?.[1]
+    const real = existsSync(this.file) ? realpathSync(this.file) : this.file
+    // Signed files, and those on nodes of earlier releases, have a query in their names.
+    const frames = stack.join('\n').replaceAll(pathToFileURL(real).href, real)
+    const line = frames
+      .replaceAll(/\?(?:changed|signed)=\w+/g, '')
+      .split(`${real}:`)[1]
+      ?.match(/^\d+/)?.[0]
     return line === undefined ? [] : [`${what}\n  at ${this.file}:${line}`]
   }
 }

@@ -8,6 +8,9 @@ export type PageAccess = 'local' | 'gate' | { readonly ticket: string }
 
 const LOCAL_HOST = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?$/i
 
+/** @param host - the header `Host` */
+export const isLocalHost = (host = ''): boolean => LOCAL_HOST.test(host)
+
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
 
 export const isTicket = (given: string, ticket: string): boolean =>
@@ -39,7 +42,7 @@ export function admit(access: PageAccess, headers: IncomingHttpHeaders, isFile: 
     throw new StackError('ERR_ACCESS', message, { hint })
   }
   // A site could otherwise point its own name at this machine, and then read the answers.
-  if (access === 'local' && !LOCAL_HOST.test(headers.host ?? ''))
+  if (access === 'local' && !isLocalHost(headers.host))
     refuse(
       'this web UI accepts only browsers on the same machine',
       'open it as localhost, or give it an address',

@@ -1,0 +1,80 @@
+/**
+ * Gives a user's file its plain URL as its name in V8, so that breakpoints bind by file and stack traces are plain. The
+ * URL of its import has a query, which makes Node load an edited file again. Before Node 22.15, this file also runs in
+ * the loader's thread.
+ */
+import * as nodeModule from 'node:module'
+import { pathToFileURL } from 'node:url'
+import { CODE_URL, distFile, IS_BUNDLED } from '../../stack/host/package-path.ts'
+import { stripQuietly } from '../../stack/host/strip-types.ts'
+import { isTypeScript } from './module-path.ts'
+
+const VERSION_QUERY = /\?changed=\d+$/
+
+interface Loaded {
+  readonly format?: string | null | undefined
+  readonly source?: string | ArrayBuffer | NodeJS.TypedArray | undefined
+}
+
+type LoadHook = (url: string, context: object, next: (url: string, context: object) => Loaded) => Loaded
+
+/** Exists in Node 22.15 and later; our type definitions are for an earlier version. */
+const { registerHooks } = nodeModule as {
+  registerHooks?: (hooks: { load: LoadHook }) => { deregister(): void }
+}
+
+/** A bundle has no file for the loader's thread. If this file runs as TypeScript, a test runner loads the modules. */
+const hasNodesLoader = (): boolean => !IS_BUNDLED && !isTypeScript(CODE_URL)
+
+/** Appends the name, so that no line moves. */
+export const withScriptName = (code: string, url: string): string =>
+  VERSION_QUERY.test(url) ? `${code}\n//# sourceURL=${url.replace(VERSION_QUERY, '')}\n` : code
+
+function named(url: string, loaded: Loaded): Loaded {
+  const { format, source } = loaded
+  // CommonJS is named by its path already.
+  if (!source || (format !== 'module' && format !== 'module-typescript')) return loaded
+  const text = typeof source === 'string' ? source : new TextDecoder().decode(source)
+  // If Node stripped the types itself, it would append the whole URL as the name.
+  const code = format === 'module' ? text : stripQuietly(text, url.replace(VERSION_QUERY, ''))
+  return code === null ? loaded : { ...loaded, format: 'module', source: withScriptName(code, url) }
+}
+
+/** Node's asynchronous load hook. */
+export async function load(
+  url: string,
+  context: object,
+  next: (url: string, context: object) => Promise<Loaded>,
+): Promise<Loaded> {
+  const loaded = await next(url, context)
+  return VERSION_QUERY.test(url) ? named(url, loaded) : loaded
+}
+
+let hasThread = false
+
+/** Before Node 22.15 a hook needs a thread, which slows every later import. Only protocol modules are worth that. */
+export function nameScriptsOnOldNode(): void {
+  if (hasThread || registerHooks !== undefined || !hasNodesLoader()) return
+  hasThread = true
+  try {
+    nodeModule.register(pathToFileURL(distFile('node/script-name.js')))
+  } catch {
+    // Node's permissions may forbid threads. The module still runs, under the URL of its import.
+  }
+}
+
+/** @param query - `?changed=NUMBER` */
+export async function importNamed(path: string, query: string): Promise<Record<string, unknown>> {
+  const load: LoadHook = (url, context, next) => {
+    if (!url.endsWith(query)) return next(url, context)
+    // The file's own imports load as they would without Putnext.
+    hooks?.deregister()
+    return named(url, next(url, context))
+  }
+  const hooks = hasNodesLoader() ? registerHooks?.({ load }) : undefined
+  try {
+    return await import(`${pathToFileURL(path).href}${query}`)
+  } finally {
+    hooks?.deregister()
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Examines and ends a main thread that does not return to its event loop. V8's inspector interrupts running JavaScript
+ * to evaluate an expression. These sessions stay within the process, and open no port.
+ */
+import { constants } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { PACKAGE_ROOT } from '../package-path.ts'
+
+/** Longest wait for the main thread, in ms. It cannot be interrupted in a system call. */
+const ANSWER_MS = 2_000
+/** A shell reports death by signal as this value plus the signal number. */
+const SIGNAL_EXIT = 128
+
+const STACK = `{
+  const limit = Error.stackTraceLimit
+  Error.stackTraceLimit = 200
+  const { stack } = new Error()
+  Error.stackTraceLimit = limit
+  stack
+}`
+
+type Session = import('node:inspector/promises').Session
+
+/** @returns undefined if the main thread does not answer in time, or this Node has no inspector */
+async function ask<Answer>(question: (session: Session) => Promise<Answer>): Promise<Answer | undefined> {
+  if (!process.features.inspector) return undefined
+  const session = new (await import('node:inspector/promises')).Session()
+  session.connectToMainThread()
+  try {
+    return await Promise.race([question(session).catch(() => undefined), delay(ANSWER_MS, undefined)])
+  } finally {
+    session.disconnect()
+  }
+}
+
+const evaluate = (expression: string): Promise<unknown> =>
+  ask(async session => (await session.post('Runtime.evaluate', { expression, silent: true })).result.value)
+
+/** The innermost `FILE:LINE` of a user's code that the main thread runs; null if it runs none, or does not say. */
+export async function placeInUsersCode(): Promise<string | null> {
+  const frames = String(await evaluate(STACK)).matchAll(
+    /^ +at (?:.*?\()?((?:file:)?\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm,
+  )
+  for (const [, name, line] of frames) {
+    const file = name!.startsWith('file:') ? fileURLToPath(name!) : name!
+    if (!file.startsWith(`${PACKAGE_ROOT}dist/`)) return `${file}:${line}`
+  }
+  return null
+}
+
+/** Whether a debugger has paused the main thread. V8 reports that to a new session before it answers. */
+export async function isAtBreakpoint(): Promise<boolean> {
+  const answer = await ask(async session => {
+    let isPaused = false
+    session.on('Debugger.paused', () => {
+      isPaused = true
+    })
+    await session.post('Debugger.enable')
+    return isPaused
+  })
+  return answer === true
+}
+
+/**
+ * Runs the process's `exit` listeners, which remove its sockets and files, and then lets the signal end it.
+ * `process.exit` would wait for a debugger to disconnect.
+ */
+export async function endBySignal(signal: NodeJS.Signals): Promise<void> {
+  const code = SIGNAL_EXIT + constants.signals[signal]
+  await evaluate(`
+    try { process.emit('exit', ${code}) }
+    finally { process.removeAllListeners('exit').removeAllListeners('${signal}') }`)
+  process.removeAllListeners(signal)
+  process.kill(process.pid, signal)
+  // The first process of a container is immune to its own signals.
+  await evaluate(`process.exit(${code})`)
+  process.kill(process.pid, 'SIGKILL')
+}

@@ -1,0 +1,2 @@
+/** Indexes of the numbers that the main thread shares with the stall monitor. */
+export const SLOT = { beats: 0, handledSignals: 1, reports: 2, isJson: 3 } as const

@@ -1,0 +1,91 @@
+/**
+ * The thread of the stall monitor. It logs where a stalled main thread is, and ends the process for a signal that the
+ * main thread cannot handle. A signal that was handled has begun an orderly shutdown, which may take any time.
+ */
+import { write } from 'node:fs'
+import { createRequire } from 'node:module'
+import { setTimeout as delay } from 'node:timers/promises'
+import { parentPort, workerData } from 'node:worker_threads'
+import { endBySignal, isAtBreakpoint, placeInUsersCode } from './interrupt-main.ts'
+import { type LogLevel, logLine } from './process-log.ts'
+import { BEAT_MS, type MonitorData } from './stall-monitor.ts'
+import { SLOT } from './stall-slots.ts'
+
+/** Checks without a heartbeat that make a stall. They are counted, so that the time of a SIGSTOP is not. */
+const STALL_CHECKS = 5
+/** Time in ms for the main thread to handle a signal that has just arrived, and for a line to be written. */
+const GRACE_MS = 250
+const STDERR = 2
+
+const { shared, signals } = workerData as MonitorData
+const read = (slot: number): number => Atomics.load(shared, slot)
+
+let listened: readonly NodeJS.Signals[] = []
+let receivedSignals = 0
+let lastSignal: NodeJS.Signals = 'SIGTERM'
+let missedBeats = 0
+/** What the log has said of the current stall. */
+let reported: 'nothing' | 'place' | 'second-signal' = 'nothing'
+
+function onSignal(name: NodeJS.Signals): void {
+  receivedSignals++
+  lastSignal = name
+}
+
+function listenFor(names: readonly NodeJS.Signals[]): void {
+  for (const name of listened) if (!names.includes(name)) process.off(name, onSignal)
+  for (const name of names) if (!listened.includes(name)) process.on(name, onSignal)
+  listened = names
+}
+
+/** A full pipe must not stop this thread too. */
+function log(level: LogLevel, name: string, text: string): Promise<unknown> {
+  const line = logLine(level, name, text, read(SLOT.isJson) === 1)
+  return Promise.race([new Promise(resolve => write(STDERR, line, resolve)), delay(GRACE_MS)])
+}
+
+async function reportPlace(place: string): Promise<void> {
+  reported = 'place'
+  if (await isAtBreakpoint())
+    await log('info', 'node.stalled', `a debugger has paused the process at ${place}`)
+  else await log('error', 'node.stalled', `the process is stuck at ${place}, probably in an endless loop`)
+}
+
+async function checkStall(): Promise<void> {
+  const [beats, signalsBefore] = [read(SLOT.beats), receivedSignals]
+  const isSignalled = (): boolean => signalsBefore > read(SLOT.handledSignals)
+  if (!isSignalled() && (reported === 'place' || read(SLOT.reports) === 0)) return
+  if (isSignalled()) await delay(GRACE_MS)
+  const place = await placeInUsersCode()
+  if (read(SLOT.beats) !== beats) return
+  if (place !== null && reported !== 'place') await reportPlace(place)
+  if (!isSignalled()) return
+  // Putnext's own work and system calls come to an end, and the signal is handled then.
+  if (place !== null || signalsBefore > 1) {
+    await log('error', 'node.aborted', `${lastSignal} ends the stalled process without an orderly shutdown`)
+    await endBySignal(lastSignal)
+  } else if (reported === 'nothing') {
+    reported = 'second-signal'
+    await log('warn', 'node.stalled', 'the process is too busy to shut down; a second signal ends it at once')
+  }
+}
+
+// Node connects `process.on` to signals only on the main thread, with these two functions.
+const { startListeningIfSignal, stopListeningIfSignal } = createRequire(import.meta.url)(
+  'internal/process/signal',
+)
+;(process as NodeJS.EventEmitter)
+  .on('newListener', startListeningIfSignal)
+  .on('removeListener', stopListeningIfSignal)
+listenFor(signals)
+parentPort!.on('message', listenFor).postMessage('listening')
+
+for (let beats = read(SLOT.beats); ; beats = read(SLOT.beats)) {
+  await delay(BEAT_MS)
+
+  if (read(SLOT.beats) === beats && ++missedBeats >= STALL_CHECKS) await checkStall()
+  if (read(SLOT.beats) === beats) continue
+  missedBeats = 0
+  if (reported !== 'nothing') await log('info', 'node.resumed', 'the process answers again')
+  reported = 'nothing'
+}
