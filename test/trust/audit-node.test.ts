@@ -129,6 +129,7 @@ describe('audit log of a node', () => {
       '/serve': { directory: folder },
       '/iperf': { role: 'server' },
       '/programs': { path: join(folder, 'programs.sock') },
+      '/inspector': { path: join(folder, 'n1.dbg') },
       '/faults': { link: 'w' },
       '/routes': { op: 'add', route: { to: 'default', link: 'w' } },
       '/filter': { commands: '' },
@@ -145,6 +146,8 @@ describe('audit log of a node', () => {
         await expect(client.json(method, path, bodies[path] ?? {}), path).rejects.toThrow(refused)
     await expect(client.datagrams({})).rejects.toThrow(refused)
     await expect(client.openStream({ accept: 1 })).rejects.toThrow(refused)
+    // Even a signed request opens no inspector, whose commands would have no signature.
+    expect((await alice('node inspect n1 --port 0')).stderr).toContain('opens no inspector')
   })
 
   it('has the signature of a command that names an address', async () => {
