@@ -52,6 +52,8 @@ const SUBJECTS: readonly Subject[] = [
     source: example('cipher.mjs'),
     options: [{ secret: 'only a test' }, { secret: 'only a test' }],
   },
+  { name: 'pace', source: example('templates/plain.ts') },
+  { name: 'pace', source: example('templates/plain.ts'), isOnConnection: true },
   { name: 'framing', source: read('test/module/mutants/framing.mjs') },
   { name: 'queueing', source: queueing },
   { name: 'queueing', source: queueing, isOnConnection: true },
