@@ -24,7 +24,7 @@ describe.skipIf(reason !== '')(titled('the code that is loaded', reason), { time
     const { files, bytes, sources } = await loadedCode(['node', 'run', file])
     expect(sources).toContain(STACK)
     expect(sources.some(path => path.includes('node_modules/yaml/'))).toBe(true)
-    expect(bytes).toBeLessThan(1_750_000)
+    expect(bytes).toBeLessThan(1_830_000)
     expect(files).toBeLessThan(50)
   })
 

@@ -42,7 +42,12 @@ const ROWS = {
   connections: ['`putnext exec`, new connections', 'exec / turns / putnext / connections/s', '/s', RELAYS],
   hosts: ['Starting a lab of 100 Linux hosts', 'labs / segment / linux / up, s', ' s', MININET],
   stacks: ['Starting a lab of 100 Putnext stacks', 'labs / segment / stack / up, s', ' s', MININET],
-  module: ['One more module in the path', 'modules / modules / each module / nanoseconds', ' ns', {}],
+  module: [
+    'One more built-in module in the path',
+    'modules / modules / each module / nanoseconds',
+    ' ns',
+    {},
+  ],
   rpc: ['RPC round trip', 'rpc / turns / stack / p50 µs', ' µs', { libtirpc: 'libtirpc', grpc: 'grpc-js' }],
   store: [
     'Replicated store, commits of 1 client',

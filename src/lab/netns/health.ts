@@ -2,6 +2,8 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { failureText } from '../../node/base/failed-module.ts'
+import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { request } from '../../stack/host/node-http.ts'
@@ -16,6 +18,7 @@ import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
  */
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
+const FAILURE_POLL_MS = 2_000
 /** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
 export const CONTROL_TIMEOUT_MS = 10_000
 
@@ -64,13 +67,23 @@ export async function untilHealthy(
   // Skip the address check on an Ethernet, where the namespace's kernel cannot reach the node.
   if (place.topology.ethernet === true) return
   const path = netnsPath(namespaceName(place.topology.name, node.name), place.site.directory)
+  const stopped = new AbortController()
+  const watch = setInterval(async () => {
+    const failures = await new ControlClient(place.directory.socket(node.name))
+      .failedModules()
+      .catch(() => [])
+    const failure = failures.find(({ isStopped }) => isStopped)
+    if (failure !== undefined)
+      stopped.abort(nodeFailure(place, node, `is not reachable: ${failureText(failure)}`))
+  }, FAILURE_POLL_MS)
+  const either = signal === undefined ? stopped.signal : AbortSignal.any([signal, stopped.signal])
   const missing = await findUnreachable(
     place.site.shim,
     path,
     node.addresses.map(cidrAddress),
     Math.max(1_000, deadline - performance.now()),
-    signal,
-  )
-  signal?.throwIfAborted()
+    either,
+  ).finally(() => clearInterval(watch))
+  either.throwIfAborted()
   if (missing.length > 0) throw nodeFailure(place, node, `is not reachable at ${missing.join(', ')}`)
 }

@@ -3,16 +3,19 @@ import { StackError } from '../../stack/base/errors.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
-import { drain, heldBytes, isByteStream } from '../../stack/streams/drain.ts'
+import { drain, isByteStream } from '../../stack/streams/drain.ts'
+import { heldBytes, keptBytes } from '../../stack/streams/held-data.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { isHighPriority, M_IOCTL } from '../../stack/streams/mblk/types.ts'
 import type { AnyQueue, ModuleInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { canputnext, getq, putq, type Queue } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 import { DRAIN_MS } from '../base/drain-time.ts'
 
 const POLL_MS = 10
+const GATE = 'drain-gate'
 
 interface Gate {
   isOpen: boolean
@@ -23,34 +26,55 @@ function holdBack(q: Queue<Gate>, mp: Mblk): void {
   else putq(q, mp)
 }
 
+function letOneThrough(q: AnyQueue): boolean {
+  if (q.first === null || !canputnext(q)) return false
+  putnext(q, getq(q)!)
+  return true
+}
+
 function letThrough(q: Queue<Gate>): void {
-  while (q.state.isOpen && q.first !== null && canputnext(q)) putnext(q, getq(q)!)
+  while (q.state.isOpen && letOneThrough(q));
+}
+
+/** The program may close the stream while the command waits. */
+function letAllThrough(read: Queue<Gate>): void {
+  for (const q of [read, read.other]) while (q.first !== null) putnext(q, getq(q)!)
 }
 
 /** A temporary module that keeps new data of one direction away from its neighbour. */
 const gateModule = (side: 'read' | 'write', gate: Gate): ModuleInfo<Gate> =>
   builtIn({
-    name: 'gate',
+    name: GATE,
     hiwat: 1,
     lowat: 1,
     packets: 'none',
     open: () => gate,
-    close() {},
+    close: letAllThrough,
     read: { put: putnext },
     write: { put: putnext },
     [side]: { put: holdBack, service: letThrough },
   })
 
-/** @returns a function that removes the gates again */
-function closeGates(read: AnyQueue): () => void {
-  const { stream } = read
-  const gate = { isOpen: false }
-  stream.insert(gateModule('write', gate), undefined, read.next!)
-  stream.insert(gateModule('read', gate), undefined, read)
-  return () => {
-    gate.isOpen = true
-    for (const { queue } of stream.instances()) if (queue.state === gate) stream.remove(queue)
-  }
+function insertGates(read: AnyQueue, gate: Gate): void {
+  read.stream.insert(gateModule('write', gate), undefined, read.next!)
+  read.stream.insert(gateModule('read', gate), undefined, read)
+}
+
+const gatesOn = (stream: Stream, gate: Gate): AnyQueue[] =>
+  stream.instances().flatMap(({ queue }) => (queue.state === gate ? queue : []))
+
+/** An instance that keeps messages and has no timer may need the rest of a record. */
+function feed(read: AnyQueue): void {
+  if (read.keeper?.awaitsTimer || keptBytes(read) === 0) return
+  for (const q of [read.next!.other, read.other.next!.other]) if (q.info.name === GATE) letOneThrough(q)
+}
+
+/** @throws StackError `ERR_BUSY` while another command waits for a module of the stream */
+export function mustNotWait(stream: Stream): void {
+  if (stream.modules.includes(GATE))
+    throw new StackError('ERR_BUSY', `another change waits for a module on ${stream.name}`, {
+      hint: `try again in ${DRAIN_MS / 1_000} s`,
+    })
 }
 
 const isOnConnection = ({ removed, next, other, stream }: AnyQueue): boolean =>
@@ -60,12 +84,11 @@ const isOnConnection = ({ removed, next, other, stream }: AnyQueue): boolean =>
 export function holdsData(read: AnyQueue): number {
   if (!isOnConnection(read)) return 0
   drain(read, true)
-  const { queued, kept } = heldBytes(read)
-  return queued + kept
+  return heldBytes(read)
 }
 
 /** @returns the bytes of a connection that an instance keeps outside its queues, which a new version would not get */
-export const keepsData = (read: AnyQueue): number => (isOnConnection(read) ? heldBytes(read).kept : 0)
+export const keepsData = (read: AnyQueue): number => (isOnConnection(read) ? keptBytes(read) : 0)
 
 /** Ends early if the stack does. */
 function pause(runtime: Runtime): Promise<void> {
@@ -101,7 +124,8 @@ export async function whenDrained<Result>(
   act: () => Result,
   late: 'refuse' | 'go on',
 ): Promise<Result> {
-  const gates = new Map<AnyQueue, () => void>()
+  const gate = { isOpen: false }
+  const gated = new Set<AnyQueue>()
   const deadline = after(runtime.clock.now(), milliseconds(DRAIN_MS))
   try {
     for (;;) {
@@ -109,10 +133,16 @@ export async function whenDrained<Result>(
       const isLate = runtime.clock.now() >= deadline
       if (holding.length === 0 || (isLate && late === 'go on')) return act()
       if (isLate) throw stillHolds(holding[0]!, bytesOf(holding[0]!))
-      for (const read of holding) if (!gates.has(read)) gates.set(read, closeGates(read))
+      for (const read of holding) {
+        const isNew = !gated.has(read)
+        gated.add(read)
+        if (isNew) insertGates(read, gate)
+        else feed(read)
+      }
       await pause(runtime)
     }
   } finally {
-    for (const open of gates.values()) open()
+    gate.isOpen = true
+    for (const { stream } of gated) for (const queue of gatesOn(stream, gate)) stream.remove(queue)
   }
 }

@@ -7,7 +7,7 @@ import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
 import { fallenOn } from '../../stack/streams/fallen.ts'
-import type { AnyModule } from '../../stack/streams/module.ts'
+import { type AnyModule, isDriver } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
@@ -108,6 +108,8 @@ export class OwnModules {
     }
     const reload = (): Reloaded[] => {
       admit()
+      // No instance of these is replaced, so their failures stay.
+      const same = modules.filter(info => !isProtocol(info) && (isDriver(info) || this.isInUse(info)))
       const reloaded = [
         ...replaceInstances(runtime, modules),
         ...controls.map(reloadedControl),
@@ -118,7 +120,9 @@ export class OwnModules {
       const links = [...runtime.streams].flatMap(stream => (fallenOn(stream).length > 0 ? stream.name : []))
       runtime.failures.forget(
         ({ module, stream }) =>
-          !links.includes(stream) && reloaded.some(one => one.module === module && one.kind !== 'queue'),
+          !links.includes(stream) &&
+          !same.some(({ name }) => name === module) &&
+          reloaded.some(one => one.module === module && one.kind !== 'queue'),
       )
       this.note({
         action: 'code.replaced',
@@ -164,6 +168,11 @@ export class OwnModules {
     for (const driver of Object.keys(before.autopush)) registry.setAutopush(driver, [])
     for (const [driver, specs] of Object.entries(autopush)) registry.setAutopush(driver, specs)
     return links
+  }
+
+  private isInUse(info: AnyModule): boolean {
+    const { registry } = this.runtime
+    return registry.has(info.name) && registry.find(info.name) === info
   }
 
   /** Writes to the audit log, which opens only after the first modules were loaded. */

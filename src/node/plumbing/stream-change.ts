@@ -7,7 +7,7 @@ import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { loadLazyModule } from '../modules/builtin-modules.ts'
-import { holdsData, whenDrained } from '../modules/drain-wait.ts'
+import { holdsData, mustNotWait, whenDrained } from '../modules/drain-wait.ts'
 import {
   configureModule,
   describeStream,
@@ -39,6 +39,7 @@ export async function prepareStreamChange(
 ): Promise<PreparedChange<StreamView | Promise<StreamView>>> {
   if (change.op === 'push' || change.op === 'insert') await loadLazyModule(runtime.registry, change.module)
   const stream = findStream(runtime, change.stream)
+  mustNotWait(stream)
   const set = change.op === 'configure' ? stream.find(change.module) : null
   if (change.op === 'configure' && set?.info.name === 'filter') {
     const { LinkFilter } = await import('../../stack/inet/filter/module.ts')

@@ -80,7 +80,8 @@ export class Timers {
   /** Disarms a timer. Does nothing if it is not armed. @see quntimeout(9F) */
   cancel(timer: Timer): void {
     const index = timer.index
-    if (index < 0) return
+    if (index === -1) return
+    if (!(index >= 0)) throw new TypeError('cancel needs the result of runtime.timer')
     timer.index = -1
     const last = this.heap[--this.size]!
     this.heap[this.size] = IDLE

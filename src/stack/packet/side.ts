@@ -86,7 +86,7 @@ export class PacketSide implements PacketOwner {
     const isStrict = policyOf(RD(queue)) === 'stop'
     const outcome = isStrict ? 'the packet is dropped, because onFault is "stop"' : 'the packet has passed'
     const hook = queue.isRead ? 'up' : 'down'
-    warnOfPromise(queue.stream.runtime, queue.info.name, hook, promise, `${outcome}, so ${ADVICE}`)
+    warnOfPromise(queue.stream.runtime, queue.info.name, hook, promise, `${ADVICE}. As it is, ${outcome}`)
     if (isStrict && !access.isOver) access.drop(definePacketModule, 'async-hook')
   }
 

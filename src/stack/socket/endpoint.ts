@@ -5,6 +5,7 @@
 
 import { formatAddress, fromWords, type IpAddress, parseAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
+import { checkSent } from '../streams/checked/ownership.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { canputnext, qenable } from '../streams/queue.ts'
@@ -236,6 +237,7 @@ export class UdpEndpoint {
 
   /** Sends a received indication back to its source, with whatever data now follows it. Otherwise like {@link send}. */
   reply(mp: Mblk): boolean {
+    checkSent(this.reply, mp)
     turnRound(mp)
     return this.stream.putmsg(mp)
   }
@@ -249,6 +251,7 @@ export class UdpEndpoint {
    */
   sendTo(data: Mblk | null, to: Destination | null, options?: SendOptions): boolean {
     const { stream } = this
+    if (data !== null) checkSent(this.sendTo, data)
     if (!stream.isClosed && !canputnext(stream.top.other)) return false
     const mp = allocUnitdata(stream.runtime.arena, UNITDATA_REQ)
     if (mp === null) {

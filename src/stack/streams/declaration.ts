@@ -1,4 +1,6 @@
 /** Checks the shape of a value that is meant to be a `ModuleInfo`. */
+import { StackError } from '../base/errors.ts'
+import type { AnyModule } from './module.ts'
 
 /** Each required member with its type, and an example for the error message. */
 const MEMBERS = [
@@ -37,4 +39,26 @@ export function missingMembers(value: object): string | null {
   if (wrong.length === 0) return null
   const names = wrong.map(([path, type]) => `the ${type} "${path}"`).join(' and ')
   return `lacks ${names}; add, for example: ${wrong.map(([, , example]) => example).join(', ')}`
+}
+
+export function mustBePolicy(policy: unknown, module: string): void {
+  if (policy === undefined || policy === 'remove' || policy === 'stop') return
+  throw new StackError(
+    'ERR_BAD_CONFIG',
+    `${module}: onFault must be "remove" or "stop", not ${String(policy)}`,
+  )
+}
+
+/** Refuses a misspelt `onFault`. If that were ignored, a filter would open its link when it fails. */
+export function mustSpellPolicy(declaration: object, module: string): void {
+  for (const key of Object.keys(declaration)) {
+    if (key === 'onFault' || !/fault|fail|error/i.test(key)) continue
+    if (/^on[-_]?faults?$/i.test(key) || (declaration as Record<string, unknown>)[key] === 'stop')
+      throw new StackError('ERR_BAD_CONFIG', `${module}: there is no setting "${key}"; write onFault`)
+  }
+}
+
+export function checkPolicyOf(info: AnyModule): void {
+  mustBePolicy(info.onFault, info.name)
+  mustSpellPolicy(info, info.name)
 }

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FAILURES_MAX, ModuleFailures } from './failures.ts'
 import { dismissFailures, fallenOn, undoInsert } from './fallen.ts'
+import { openedWith } from './instance.ts'
 import { makeLinkInfo, readLinkInfo } from './link-info.ts'
 import { M_DATA } from './mblk/types.ts'
 import type { AnyModule, FaultPolicy } from './module.ts'
@@ -142,4 +143,20 @@ it('counts the failures of a module in one place together', () => {
   for (const reason of ['first', 'second'])
     failures.note({ module: 'm', stream: 'tcp', reason, place: null, isStopped: false })
   expect(failures.list()).toMatchObject([{ reason: 'second', count: 2 }])
+})
+
+describe('a module that is pushed in place of a failed one', () => {
+  it('replaces only the instance with its options', () => {
+    for (const port of [22, 23]) stream.push(fixed, { port }, 'stop')
+    for (const { queue } of stream.instances().slice(0, 2)) stream.moduleFault(queue, new Error('a bug'))
+    stream.push(fixed, { port: 23 })
+    expect(fallenOn(stream).map(openedWith)).toEqual([{ port: 22 }])
+    expect(test.runtime.failures.list()).toMatchObject([{ module: 'wall', isStopped: true }])
+  })
+})
+
+it.each(['onfault', 'on_fault', 'onFailure', 'onError'])('refuses the misspelt setting %s', key => {
+  expect(() => stream.push({ ...fixed, [key]: 'stop' })).toThrow(
+    `there is no setting "${key}"; write onFault`,
+  )
 })

@@ -1,7 +1,7 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
 import { builtIn } from './built-in.ts'
 import type { ModuleFailure } from './failures.ts'
-import { givenPolicy, notePolicy, policyOf } from './instance.ts'
+import { givenPolicy, notePolicy, openedWith, policyOf } from './instance.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from './link-info.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
@@ -85,25 +85,38 @@ export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean
   if (gone.length === 0) return
   const left = fallenOn(stream).filter(read => !gone.includes(read))
   fallen.set(stream, left)
-  for (const stopper of gone.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
   const has = (queues: readonly AnyQueue[], name: string): boolean => queues.some(q => q.info.name === name)
   if (stream.isNamed)
     stream.runtime.failures.forget(
       ({ module, stream: name }) => name === stream.name && has(gone, module) && !has(left, module),
     )
+  // This comes last, because it sends messages, at which a module may fail again.
+  for (const stopper of gone.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
 }
 
-/** Lets a new instance replace the failed ones of the same name. It keeps the `onFault` of their entry in a file. */
+function optionsText(read: AnyQueue): string | undefined {
+  try {
+    return JSON.stringify(openedWith(read))
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Lets a new instance replace a failed one of the same name, if possible one with the same options. It keeps the
+ * `onFault` of that one's entry in a file.
+ */
 export function replaceFallen(read: AnyQueue): void {
   const { stream, info } = read
   const failed = fallenOn(stream).filter(one => one.info.name === info.name)
   if (failed.length === 0) return
-  notePolicy(read, givenPolicy(read) ?? givenPolicy(failed.at(-1)!))
+  const old = failed.findLast(one => optionsText(one) === optionsText(read)) ?? failed.at(-1)!
+  notePolicy(read, givenPolicy(read) ?? givenPolicy(old))
   const failure = stream.runtime.failures
     .list()
     .find(one => one.module === info.name && one.stream === stream.name)
   if (failure !== undefined) replaced.set(read, failure)
-  forgetFallen(stream, one => failed.includes(one))
+  forgetFallen(stream, one => one === old)
 }
 
 /** Removes an instance that was just inserted. A link that its predecessor had stopped stays stopped. */

@@ -72,6 +72,7 @@ export {
   bcanputnext,
   canput,
   canputnext,
+  deliver,
   enableok,
   flushq,
   getq,
@@ -174,7 +175,7 @@ export {
   type ServiceProcedure,
   type Side,
 } from './module.ts'
-export { DEPTH_MAX, deliver, fault } from './putnext.ts'
+export { DEPTH_MAX, fault } from './putnext.ts'
 export {
   BAND_MAX,
   type Band,

@@ -2,8 +2,8 @@
  * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
  * `checked/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
+import type { Timer } from '../base/timers.ts'
 import { warnOfPromise } from './async-hook.ts'
-import { moduleFiles } from './built-in.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
 import { M_PROTO } from './mblk/types.ts'
@@ -11,23 +11,26 @@ import type { AnyModule, AnyQueue } from './module.ts'
 
 const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
 
+/** Number of an instance's latest timers that are remembered. */
+const TIMERS_MAX = 8
+
 export class ModuleKeeper implements BlockKeeper {
   /** The instance's read queue. */
   readonly queue: AnyQueue
-  readonly party: string
   violation: Error | null = null
   /** True once a fault has removed the instance. Its timers no longer run. */
   hasFailed = false
-  /** Bytes of data that the instance has received, less those that it has passed on, for each direction. */
-  owedUp = 0
-  owedDown = 0
+  /** The last message that arrived. */
+  latest: Mblk | null = null
+  /** The balances of M_DATA and M_PROTO going down, and then of those going up. */
+  private readonly balances = [0, 0, 0, 0]
+  private readonly timers: Timer[] = []
   private readonly name: string
   private readonly arena: Arena
 
   constructor(queue: AnyQueue, info: AnyModule) {
     this.queue = queue
     this.name = info.name
-    this.party = moduleFiles.get(info) ?? ''
     this.arena = queue.stream.runtime.arena
   }
 
@@ -43,14 +46,26 @@ export class ModuleKeeper implements BlockKeeper {
       size += bp.wptr - bp.rptr
     }
     mp.heldChecks = 0
+    this.latest = mp
     this.owe(q, mp, size)
   }
 
   /** @param bytes - negative for a message that leaves */
   owe({ isRead }: AnyQueue, { type }: Mblk, bytes: number): void {
-    if (type > M_PROTO) return
-    if (isRead) this.owedUp += bytes
-    else this.owedDown += bytes
+    if (type <= M_PROTO) this.balances[isRead ? 2 + type : type]! += bytes
+  }
+
+  /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
+  balance({ isRead }: AnyQueue, type: number): number {
+    return this.balances[isRead ? 2 + type : type]!
+  }
+
+  addTimer(timer: Timer): void {
+    if (this.timers.push(timer) > TIMERS_MAX) this.timers.shift()
+  }
+
+  get awaitsTimer(): boolean {
+    return this.timers.some(({ armed }) => armed)
   }
 
   /** Calls the put procedure of one of the instance's queues. @param mp - consumed */

@@ -229,7 +229,7 @@ export class Runtime {
       throw new TypeError(
         'runtime.timer needs a queue and a function, as in runtime.timer(q, () => qenable(q))',
       )
-    return new Timer(now => {
+    const timer = new Timer(now => {
       try {
         if (q.keeper === null) callback(now)
         else if (!q.keeper.hasFailed) q.keeper.run('timer', callback, undefined, now)
@@ -237,6 +237,8 @@ export class Runtime {
         fault(q, null, error)
       }
     })
+    q.keeper?.addTimer(timer)
+    return timer
   }
 
   /** Schedules freeing the messages of a failed module's queues, once its callers have returned. */

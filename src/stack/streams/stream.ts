@@ -8,8 +8,10 @@
  */
 import { StackError } from '../base/errors.ts'
 import { isBuiltIn } from './built-in.ts'
+import { checkSent, handOn } from './checked/ownership.ts'
 import { makeError } from './condition.ts'
-import { drain, moveQueued, resetConnection, watchLoss } from './drain.ts'
+import { checkPolicyOf, mustBePolicy } from './declaration.ts'
+import { drain, moveQueued, resetConnection } from './drain.ts'
 import {
   fallenOn,
   forgetFallen,
@@ -21,6 +23,7 @@ import {
   standingAbove,
   stopperOf,
 } from './fallen.ts'
+import { watchLoss } from './held-data.ts'
 import {
   closeModule,
   dismiss,
@@ -262,12 +265,13 @@ export class Stream {
    * @see putmsg(2)
    */
   putmsg(mp: Mblk): boolean {
+    checkSent(this.putmsg, mp)
     if (this.head.error !== null || this.head.hangup || this.closed || this.lowerInfo !== null) {
       freemsg(mp)
       throw this.downError()
     }
     if (!isHighPriority(mp) && !bcanputnext(this.topNow.other, mp.band)) return false
-    if (mp.keeper !== null) mp.keeper = 'passed'
+    if (mp.keeper !== null) handOn(mp, this.runtime.arena.running)
     putnext(this.topNow.other, mp)
     return true
   }
@@ -453,7 +457,7 @@ export class Stream {
     read.next = above
     read.other.next = above.other.next
     try {
-      mustBePolicy(info.onFault, info.name)
+      checkPolicyOf(info)
       mustBePolicy(onFault, info.name)
       info.checkDriver?.(this.driver.name)
       openInstance(read, options)
@@ -489,7 +493,7 @@ export class Stream {
     read.next = standingAbove(old)
     read.other.next = old.removed ? read.next.other.next : old.other.next
     try {
-      mustBePolicy(info.onFault, info.name)
+      checkPolicyOf(info)
       info.checkDriver?.(this.driver.name)
       const options = openedWith(old)
       const former = old.removed ? undefined : asModule(old, 'handOver', () => old.info.handOver?.(old))
@@ -511,21 +515,9 @@ export class Stream {
     if (old.removed && !hasFallen) return dismiss(read)
     const above = standingAbove(old)
     this.place(read, (hasFallen ? above : old).other.next!.other, above)
-    for (const [from, to] of [
-      [old, read],
-      [old.other, read.other],
-    ] as const) {
-      from.removed = true
-      moveQueued(from, to)
-      // Messages still on their way to the old instance are forwarded.
-      from.next = to
-    }
+    if (closeInFavourOf(old, read, hasFallen))
+      resetConnection(this, `the module ${old.info.name} was replaced while it held data`)
     if (hasFallen) forgetFallen(this, one => one === old)
-    else {
-      const hasLost = watchLoss(old, 'pop')
-      closeModule(old)
-      if (hasLost()) resetConnection(this, `the module ${old.info.name} was replaced while it held data`)
-    }
     this.plumbingChanged()
   }
 
@@ -866,12 +858,28 @@ function shortCutsFrom(start: AnyQueue): void {
   }
 }
 
-function mustBePolicy(policy: unknown, module: string): void {
-  if (policy === undefined || policy === 'remove' || policy === 'stop') return
-  throw new StackError(
-    'ERR_BAD_CONFIG',
-    `${module}: onFault must be "remove" or "stop", not ${String(policy)}`,
-  )
+/** Closes an instance whose successor is in place, and gives that its queued messages. @returns true if data was lost */
+function closeInFavourOf(old: AnyQueue, read: AnyQueue, isClosed: boolean): boolean {
+  const sides = [
+    [old, read],
+    [old.other, read.other],
+  ] as const
+  // What a user's `close` passes on is output. It must go round the successor, and ahead of the queued messages.
+  const maySend = old.keeper !== null && !isClosed
+  for (const [from, to] of sides) {
+    from.removed = true
+    if (!maySend || to.service !== null) moveQueued(from, to)
+    from.next = maySend ? to.next : to
+  }
+  if (isClosed) return false
+  const hasLost = watchLoss(old, 'reload')
+  closeModule(old)
+  for (const [from, to] of sides) {
+    moveQueued(from, to)
+    // Messages still on their way to the old instance are forwarded.
+    from.next = to
+  }
+  return hasLost()
 }
 
 function openInstance(read: AnyQueue, options: unknown, former?: unknown): void {

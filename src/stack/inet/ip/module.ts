@@ -6,6 +6,7 @@
 import { StackError } from '../../base/errors.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { readError } from '../../streams/condition.ts'
+import { isStopper } from '../../streams/fallen.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -182,7 +183,8 @@ function lowerReadPut(ip: Ip, q: Queue<IpInterface>, mp: Mblk): void {
 function linkFailed(ip: Ip, q: Queue<IpInterface>, error: StackError): void {
   // A failed module has been removed, so the link itself may still work.
   const mayWork = error.code === 'ERR_MODULE_FAULT'
-  linkChanged(ip, q.state, `${mayWork ? 'restarts, because' : 'failed:'} ${error.message}`)
+  const outcome = q.stream.instances().some(({ queue }) => isStopper(queue)) ? 'stops' : 'restarts'
+  linkChanged(ip, q.state, `${mayWork ? `${outcome}, because` : 'failed:'} ${error.message}`)
   enableUppers(ip)
   if (mayWork) askLink(ip, q)
 }

@@ -12,7 +12,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   payloadBytes: 'call packet.setPayload(bytes)',
   size: 'call packet.setPayload(bytes)',
 }
-/** Names that users know from scapy and NFQUEUE, with the members to read and to call in their place. */
+/** Names that users know from other libraries, with the members to read and to call in their place. */
 const GUESSES: Readonly<Record<string, readonly [read: string, set: string]>> = {
   payload: ['getPayload()', 'setPayload'],
   ttl: ['hopLimit', 'setHopLimit'],
@@ -20,6 +20,11 @@ const GUESSES: Readonly<Record<string, readonly [read: string, set: string]>> = 
   dst: ['destinationIs(address)', 'setDestination'],
   sport: ['sourcePort', 'setSourcePort'],
   dport: ['destinationPort', 'setDestinationPort'],
+  srcPort: ['sourcePort', 'setSourcePort'],
+  dstPort: ['destinationPort', 'setDestinationPort'],
+  destPort: ['destinationPort', 'setDestinationPort'],
+  sourceAddress: ['sourceIs(address)', 'setSource'],
+  destinationAddress: ['destinationIs(address)', 'setDestination'],
   seq: ['sequence', 'setSequence'],
   ack: ['acknowledgment', 'setAcknowledgment'],
   flags: ['tcpFlags', 'setTcpFlags'],

@@ -7,6 +7,7 @@
  */
 import { StackError } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
+import { checkSent } from '../../streams/checked/ownership.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
@@ -203,6 +204,7 @@ export class TcpConnection implements Program {
    */
   putmsg(mp: Mblk): boolean {
     checkMessage(mp)
+    checkSent(this.putmsg, mp)
     const refusal = this.refusal
     if (refusal !== null) {
       freemsg(mp)

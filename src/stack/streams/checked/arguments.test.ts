@@ -114,7 +114,7 @@ it('exports no unchecked call that takes a size or gives a message away, but tho
   )
   expect(same.map(([name]) => name).sort()).toEqual(
     ['after', 'between', 'isHighPriority', 'microseconds', 'milliseconds', 'readError', 'seconds']
-      .concat('bandOf deliver dropDeferred failIoctls fault isDriver makeCopyCounts makePair'.split(' '))
+      .concat('bandOf dropDeferred failIoctls fault isDriver makeCopyCounts makePair'.split(' '))
       .concat('retire', 'typeName', 'writeText')
       .sort(),
   )

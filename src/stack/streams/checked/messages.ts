@@ -92,13 +92,13 @@ export function freemsg(mp: Mblk): void {
 
 /** Creates a second reference to the bytes of the first block. @returns null if too many exist @see dupb(9F) */
 export function dupb(mp: BorrowedMblk): Mblk | null {
-  checkNotPassed(dupb, mp)
+  noteOriginal(dupb, mp)
   return acquired(alloc.dupb(mp))
 }
 
 /** Creates a message that shares every byte with `mp`. @returns null if too many views exist @see dupmsg(9F) */
 export function dupmsg(mp: BorrowedMblk): Mblk | null {
-  checkNotPassed(dupmsg, mp)
+  noteOriginal(dupmsg, mp)
   return acquired(alloc.dupmsg(mp))
 }
 
@@ -110,9 +110,17 @@ function checkNotPassed(call: Call, borrowed: BorrowedMblk): number {
   return size
 }
 
+/** Once a message has a twin, either may be the one that travels on. So both count as made by their holder. */
+function noteOriginal(call: Call, borrowed: BorrowedMblk): void {
+  checkNotPassed(call, borrowed)
+  const mp = borrowed as Mblk
+  const { running } = mp.dblk.arena
+  if (running !== null && mp.keeper === running && !mp.queued) mp.at = running
+}
+
 /** Returns a private copy of the first block. @param arena - for the copy; the original's by default @see copyb(9F) */
 export function copyb(mp: BorrowedMblk, place: CopyPlace = 'stack', arena?: Arena): UniqueMblk | null {
-  checkNotPassed(copyb, mp)
+  noteOriginal(copyb, mp)
   if (arena !== undefined) mustBeArena(copyb, arena)
   mustBePlace(copyb, mp.dblk.arena, place)
   return acquired(pullup.copyb(mp, place, arena))
@@ -120,7 +128,7 @@ export function copyb(mp: BorrowedMblk, place: CopyPlace = 'stack', arena?: Aren
 
 /** Returns a private copy of a message. @param arena - for the copy; the original's by default @see copymsg(9F) */
 export function copymsg(mp: BorrowedMblk, place: CopyPlace = 'stack', arena?: Arena): UniqueMblk | null {
-  checkNotPassed(copymsg, mp)
+  noteOriginal(copymsg, mp)
   if (arena !== undefined) mustBeArena(copymsg, arena)
   mustBePlace(copymsg, mp.dblk.arena, place)
   return acquired(pullup.copymsg(mp, place, arena))
@@ -322,7 +330,7 @@ export function pullupmsg(mp: Mblk, size: number): Mblk | null {
 
 /** Like {@link pullupmsg}, but it returns a new message, and `mp` stays the caller's. @see msgpullup(9F) */
 export function msgpullup(mp: BorrowedMblk, size: number): Mblk | null {
-  checkNotPassed(msgpullup, mp)
+  noteOriginal(msgpullup, mp)
   mustBeWhole(msgpullup, 'size', size, -Infinity, Infinity)
   return acquired(pullup.msgpullup(mp, size))
 }

@@ -1,6 +1,5 @@
 import { inspect } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { moduleFiles } from '../built-in.ts'
 import * as s from '../index.ts'
 import { RETIRED_MAX } from '../mblk/arena.ts'
 import { chainOf, flat } from '../testing/messages.ts'
@@ -209,17 +208,26 @@ describe('a violation', () => {
     expect(rig.bottom.got.map(packetNumber)).toEqual([3])
   })
 
-  it('includes using a message that a module of another file holds', () => {
+  it('includes freeing a message that has passed through a neighbour to a third module', () => {
     const held: s.Mblk[] = []
-    const other = module('other', { put: (_, mp) => void held.push(mp) })
-    moduleFiles.set(other, '/other.mjs')
-    const far = makeRig(test)
-    insertBetween(far, other, undefined)
-    far.top.send(numberedPacket(test.arena, 1))
-    insert(steps(free, () => s.freemsg(held[0]!)))
+    insert(steps(s.putnext, free))
+    insert(s.putnext, 'neighbour')
+    insert((_, mp) => held.push(mp), 'third')
     send()
     expect(failures()).toEqual([expect.stringMatching(/^mine: freemsg: .* belongs to another part/)])
     s.freemsg(held[0]!)
+  })
+
+  it.each([
+    [free, 'freed'],
+    [s.putnext, 'passed on'],
+  ])('includes sending a message on another stream that is gone, case %#', (first, fate) => {
+    const other = makeRig(test)
+    rig.bottom.blocked = true
+    insert(steps(first, (_, mp) => other.stream.putmsg(mp)))
+    send()
+    expect(failures()).toEqual([expect.stringContaining(`mine: putmsg: the message has been ${fate}`)])
+    expect(other.bottom.got).toEqual([])
   })
 
   it('throws outside the procedures too, as after an await', async () => {

@@ -6,6 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import type { ModuleKeeper } from '../keeper.ts'
 import { freeb } from '../mblk/alloc.ts'
 import { type BlockKeeper, type BorrowedMblk, byProgram, isKeeper, type Mblk } from '../mblk/mblk.ts'
+import type { AnyQueue } from '../module.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 
 /** A longer chain must be a circle: no arena has as many blocks. */
@@ -21,9 +22,16 @@ const LENT =
 const LOAN_OVER =
   'was only lent to you, and has been freed since. To use it later, hold it with keep or dupmsg'
 
+/** Whether the place of a message lies ahead of a module on its stream, so that the message has passed the module. */
+function isAhead(at: Mblk['at'], { queue }: ModuleKeeper): boolean {
+  for (let q: AnyQueue | null = (at as AnyQueue | null)?.isRead ? queue : queue.other; q !== null; q = q.next)
+    if (q.next === at) return at !== null
+  return false
+}
+
 /** Whether a module may use a block whose keeper is not the module itself. */
 function isShared({ keeper, giver, at }: Mblk, caller: BlockKeeper): boolean {
-  if (isKeeper(keeper)) return keeper.party === caller.party && giver !== caller
+  if (isKeeper(keeper)) return giver !== caller && !isAhead(at, caller as ModuleKeeper)
   return at?.isProgram === true && keeper !== 'passed' && giver !== caller
 }
 
@@ -103,6 +111,19 @@ export function checkHeld(call: Call, mp: Mblk, mayBeQueued = false): number {
     bp = bp.cont
   } while (bp !== null)
   return size
+}
+
+/** Checks a message that is sent at a stream's head. Built-in code sends there too, so only certain mistakes count. */
+export function checkSent(call: Call, mp: Mblk): void {
+  if (!mp.live || mp.queued || mp.keeper !== null) checkMarks(call, mp)
+}
+
+function checkMarks(call: Call, mp: Mblk): void {
+  if (mp.live !== true) throw notLive(call, mp, mp)
+  const { running } = mp.dblk.arena
+  if (running !== null && mp.giver === running && mp.keeper !== running && mp.keeper !== 'taken')
+    throw violation(call, mp, mp, PASSED)
+  if (mp.queued) throw violation(call, mp, mp, QUEUED)
 }
 
 /** Notes that a checked message leaves its holder. @param giver - null for a program */

@@ -80,6 +80,14 @@ export function put(q: AnyQueue, mp: Mblk): void {
   send(put, q, q, mp)
 }
 
+/** Calls a queue's put procedure at once, ahead of any deferred messages. @param mp - consumed */
+export function deliver(q: AnyQueue, mp: Mblk): void {
+  const caller = suspend(deliver, q, mp)
+  const { arena } = mp.dblk
+  passing.deliver(q, mp)
+  arena.running = caller
+}
+
 function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueue, mp: Mblk): void {
   const size = checkOutgoing(call, q, mp)
   const caller = mp.dblk.arena.running as ModuleKeeper | null

@@ -42,8 +42,6 @@ const MAKER: Holder = { holderName: 'the program that made it', isProgram: true 
 
 /** The instance of a user's module, as the holder of blocks. See `keeper.ts`. */
 export interface BlockKeeper extends Holder {
-  /** The module's file; empty for the modules of a program. Modules of one party may share the messages they hold. */
-  readonly party: string
   /** The first misuse of a call. It fails the module even if the module catches the error. */
   violation: Error | null
 }

@@ -1,0 +1,131 @@
+/** Tells how much of a connection's data a module holds, and whether a change of the plumbing has lost any. */
+import { isByteStream } from './drain.ts'
+import type { ModuleKeeper } from './keeper.ts'
+import type { Mblk } from './mblk/mblk.ts'
+import { M_DATA, M_PROTO } from './mblk/types.ts'
+import type { AnyQueue } from './module.ts'
+
+/** Bytes of a user's chain, as far as it is intact. */
+function keptSize(mp: Mblk): number {
+  const seen = new Set<Mblk>()
+  for (let bp: Mblk | null = mp; bp?.live && bp.keeper === mp.keeper && !seen.has(bp); bp = bp.cont)
+    seen.add(bp)
+  return [...seen].reduce((sum, { rptr, wptr }) => sum + wptr - rptr, 0)
+}
+
+/** The message that a module is working on, if the module itself makes the change. It can still pass that one on. */
+function inHand(keeper: ModuleKeeper | null): Mblk | null {
+  if (keeper === null || keeper.queue.stream.runtime.arena.running !== keeper) return null
+  const { latest } = keeper
+  return latest?.live && latest.keeper === keeper && !latest.queued && latest.type <= M_PROTO ? latest : null
+}
+
+/** The part of a stream that a change must not lose. */
+class Flow {
+  private readonly queues: readonly AnyQueue[]
+  /** A close sends the end of the data by itself, and discards what was received. */
+  private readonly types: readonly number[]
+  private readonly keeper: ModuleKeeper | null
+  private readonly inHand: Mblk | null
+  private readonly inHandBytes: number
+
+  constructor(read: AnyQueue, isClosing: boolean) {
+    this.queues = isClosing ? [read.other] : [read, read.other]
+    this.types = isClosing ? [M_DATA] : [M_DATA, M_PROTO]
+    this.keeper = read.keeper
+    this.inHand = inHand(read.keeper)
+    this.inHandBytes = this.inHand === null ? 0 : keptSize(this.inHand)
+  }
+
+  get queuedBytes(): number {
+    let bytes = 0
+    for (const { first } of this.queues)
+      for (let mp = first; mp !== null; mp = mp.next)
+        if (this.types.includes(mp.type)) bytes += mp.queuedBytes
+    return bytes
+  }
+
+  private get balances(): number[] {
+    return this.queues.flatMap(q => this.types.map(type => this.keeper?.balance(q, type) ?? 0))
+  }
+
+  /** Falls whenever the module passes data on. */
+  get balance(): number {
+    return this.balances.reduce((sum, bytes) => sum + bytes, 0)
+  }
+
+  get owedBytes(): number {
+    const bytes = this.balances.reduce((sum, one) => sum + Math.max(0, one), 0)
+    return Math.max(0, bytes - this.inHandBytes)
+  }
+
+  /**
+   * Bytes of the stream that a user's module keeps as messages outside its queues. Messages that it has made itself
+   * count only if they are exactly the missing bytes, since they may as well be a history or a template.
+   */
+  get keptBytes(): number {
+    const { keeper, queues, types } = this
+    if (keeper === null) return 0
+    const missing = this.owedBytes - this.queuedBytes
+    const { arena, leaks } = keeper.queue.stream.runtime
+    if (missing <= 0 && !leaks.isNeeded) return 0
+    let [arrived, made] = [0, 0]
+    for (const mp of arena.keptMessages()) {
+      if (mp.keeper !== keeper || mp.queued || mp === this.inHand || !types.includes(mp.type)) continue
+      if (queues.includes(mp.at as AnyQueue)) arrived += keptSize(mp)
+      else if (mp.at !== keeper.queue) made += keptSize(mp)
+    }
+    return arrived + made === missing ? missing : arrived
+  }
+
+  /** Bytes that went into a user's module, and are nowhere to be seen. It has dropped them, or has them in a buffer. */
+  get hiddenBytes(): number {
+    const missing = this.owedBytes - this.queuedBytes
+    return missing <= 0 ? 0 : Math.max(0, missing - this.keptBytes)
+  }
+}
+
+/** Bytes of a connection that an instance keeps as messages outside its queues. */
+export const keptBytes = (read: AnyQueue): number => new Flow(read, false).keptBytes
+
+/** Bytes of a connection that an instance has yet to pass on. Hidden bytes count while it waits for a timer. */
+export function heldBytes(read: AnyQueue): number {
+  const flow = new Flow(read, false)
+  return flow.queuedBytes + flow.keptBytes + (read.keeper?.awaitsTimer ? flow.hiddenBytes : 0)
+}
+
+const NO_LOSS = (): boolean => false
+
+function warnOfHidden({ stream, holderName }: AnyQueue, bytes: number): void {
+  const text = `${holderName} was closed, and had passed on ${bytes} bytes fewer than it received`
+  const remedy = 'If it kept them in a buffer, they are lost: pass them on in "close"'
+  stream.runtime.event('warn', 'stream.bytes-missing', `${text}. ${remedy}`)
+}
+
+/**
+ * Call it before an instance is closed, or before its settings change.
+ * @param change - `close` if the whole stream closes
+ * @returns a function for afterwards, which says whether bytes of a connection were lost
+ */
+export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | 'set'): () => boolean {
+  const { keeper, stream, info } = read
+  // Built-in modules frame their data, so the peer notices if a close cuts it short.
+  if (!isByteStream(stream) || (change === 'close' && keeper === null)) return NO_LOSS
+  const flow = new Flow(read, change === 'close')
+  if (keeper === null) return () => change !== 'set' && flow.queuedBytes > 0
+  const [owed, balance] = [flow.owedBytes, flow.balance]
+  const held = change === 'pop' ? heldBytes(read) : flow.queuedBytes + flow.keptBytes
+  // Many modules send fewer bytes than they get, and must not cause a warning for each connection.
+  const mayHide = { pop: true, reload: info.handOver === undefined, close: keeper.awaitsTimer, set: false }[
+    change
+  ]
+  return () => {
+    if (change !== 'set' && flow.queuedBytes > 0) return true
+    const gone = change === 'set' && held > 0 ? held - flow.queuedBytes - flow.keptBytes : held
+    const sent = owed - flow.owedBytes
+    // A module that converts data may send more or fewer bytes than it held.
+    if (gone > 0 && (held === owed ? sent < gone : flow.balance === balance)) return true
+    if (mayHide && flow.owedBytes > 0) warnOfHidden(read, flow.owedBytes)
+    return false
+  }
+}
