@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { prepareStreamChange } from '../../src/node/plumbing/stream-change.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
+import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import * as s from '../../src/stack/streams/index.ts'
@@ -211,6 +212,18 @@ describe('while a pop waits', () => {
     await complete(pop)
     expect(received()).toBe('one two')
   })
+})
+
+it('a copy of a connection module is popped without a warning', () => {
+  const { stream, write, received, events } = connection()
+  const down = (bytes: Buffer, send: (bytes: Buffer) => void): number => {
+    send(bytes)
+    return bytes.length
+  }
+  stream.push({ ...defineConnectionModule({ name: 'mine', open: () => null, up: down, down }), name: 'copy' })
+  write('hello')
+  stream.pop()
+  expect([received(), events()]).toEqual(['hello', []])
 })
 
 it('a module can remove itself, and then pass on its message', () => {

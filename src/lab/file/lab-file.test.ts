@@ -298,7 +298,11 @@ describe('lab/lab-file: what is refused, with line and column', () => {
       ':4:18: nodes.a.services.ecko: unknown key "ecko"; did you mean "echo"?',
     ],
     ['ports that are none', 'nodes: {a: {services: {echo: {port: 70000}}}}', 'nodes.a.services.echo.port: '],
-    ['modules that are several', 'nodes: {a: {modules: [{x: 1, y: 2}]}}', 'nodes.a.modules: [0]'],
+    [
+      'modules that are several',
+      'nodes: {a: {modules: [{x: 1, y: 2}]}}',
+      'nodes.a.modules[0]: must be one module',
+    ],
     [
       'impairments that are none',
       'nodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {delay: soon}}]',

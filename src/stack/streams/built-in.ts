@@ -2,14 +2,21 @@
 
 /** A module may come from another copy of Putnext than the node's. */
 const BUILT_IN = Symbol.for('putnext.builtIn')
+const DERIVED = Symbol.for('putnext.builtInCode')
 
 /**
  * Declares a module or driver as built in. It must then use the unchecked calls, and not those of `checked/`. A
  * copy of the declaration is not built in, so a user's module that is derived from one of ours is still checked.
  */
 export function builtIn<Info extends object>(info: Info): Info {
-  return Object.defineProperty(info, BUILT_IN, { value: true })
+  return Object.defineProperties(info, {
+    [BUILT_IN]: { value: true },
+    [DERIVED]: { value: true, enumerable: true },
+  })
 }
+
+/** Whether a module is built in, or a copy of such a declaration. Its procedures may then use the unchecked calls. */
+export const hasBuiltInCode = (info: object): boolean => DERIVED in info
 
 export const isBuiltIn = (info: object): boolean => Object.hasOwn(info, BUILT_IN)
 

@@ -73,7 +73,7 @@ class Flow {
     for (const mp of arena.keptMessages()) {
       if (mp.keeper !== keeper || mp.queued || mp === this.inHand || !types.includes(mp.type)) continue
       if (queues.includes(mp.at as AnyQueue)) arrived += keptSize(mp)
-      else if (mp.at !== keeper.queue) made += keptSize(mp)
+      else if (mp.at === keeper || mp.at?.isProgram) made += keptSize(mp)
     }
     return arrived + made === missing ? missing : arrived
   }

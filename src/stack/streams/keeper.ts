@@ -4,6 +4,7 @@
  */
 import type { Timer } from '../base/timers.ts'
 import { warnOfPromise } from './async-hook.ts'
+import { hasBuiltInCode } from './built-in.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
 import { M_PROTO } from './mblk/types.ts'
@@ -57,7 +58,8 @@ export class ModuleKeeper implements BlockKeeper {
 
   /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
   balance({ isRead }: AnyQueue, type: number): number {
-    return this.balances[isRead ? 2 + type : type]!
+    // Unchecked calls leave no trace in the balance.
+    return hasBuiltInCode(this.queue.info) ? 0 : this.balances[isRead ? 2 + type : type]!
   }
 
   addTimer(timer: Timer): void {

@@ -21,8 +21,8 @@ const NO_SERVICE = 'It queues them with putq, but has no "service" procedure tha
 
 /** Messages that wait for flow control, or that built-in code has taken, are no leak. */
 function isIdle({ at, keeper, queued }: Mblk): boolean {
-  const q = at as AnyQueue | null
-  return at === keeper || (q?.keeper === keeper && (!queued || q.service === null))
+  const q = at as AnyQueue
+  return at === keeper || (q.keeper === keeper && (!queued || q.service === null))
 }
 
 /** Whether these messages have at least half of all blocks of some size. */

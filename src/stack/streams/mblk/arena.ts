@@ -355,7 +355,7 @@ export class Arena {
 
   /** The first blocks of the messages that a user's module holds, queued or not. Scans all views. */
   keptMessages(): Mblk[] {
-    const blocks = this.views.filter(mp => mp.live && isKeeper(mp.keeper))
+    const blocks = this.views.filter(mp => mp.live && isKeeper(mp.keeper) && mp.at !== null)
     const later = new Set(blocks.map(({ cont }) => cont))
     return blocks.filter(mp => !later.has(mp))
   }
