@@ -70,7 +70,7 @@ it('module check passes each kind under its name, and reports the rule that a tr
 
 it('JavaScript keeps the comments and the layout', () => {
   expect(read('my-transport/my-transport.mjs')).toContain(
-    '  }\n\n  /** Gives the expected packet to the program. Returns false if it has no room. */\n  function deliver(kind, data) {\n',
+    '  }\n\n  /** Gives the expected packet to the program. Returns false if it has no room, or the peer sends on after its FIN. */\n  function deliver(kind, data) {\n',
   )
 })
 
