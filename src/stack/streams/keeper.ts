@@ -7,7 +7,7 @@ import { warnOfPromise } from './async-hook.ts'
 import { hasBuiltInCode } from './built-in.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
-import { M_PROTO } from './mblk/types.ts'
+import { M_DATA, M_PROTO } from './mblk/types.ts'
 import type { AnyModule, AnyQueue } from './module.ts'
 
 const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
@@ -23,8 +23,10 @@ export class ModuleKeeper implements BlockKeeper {
   hasFailed = false
   /** The last message that arrived. */
   latest: Mblk | null = null
-  /** The balances of M_DATA and M_PROTO going down, and then of those going up. */
-  private readonly balances = [0, 0, 0, 0]
+  private dataUp = 0
+  private dataDown = 0
+  private protoUp = 0
+  private protoDown = 0
   private readonly timers: Timer[] = []
   private readonly name: string
   private readonly arena: Arena
@@ -53,13 +55,23 @@ export class ModuleKeeper implements BlockKeeper {
 
   /** @param bytes - negative for a message that leaves */
   owe({ isRead }: AnyQueue, { type }: Mblk, bytes: number): void {
-    if (type <= M_PROTO) this.balances[isRead ? 2 + type : type]! += bytes
+    if (type === M_DATA) {
+      if (isRead) this.dataUp += bytes
+      else this.dataDown += bytes
+    } else if (type === M_PROTO) this.oweProto(isRead, bytes)
+  }
+
+  private oweProto(isRead: boolean, bytes: number): void {
+    if (isRead) this.protoUp += bytes
+    else this.protoDown += bytes
   }
 
   /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
   balance({ isRead }: AnyQueue, type: number): number {
     // Unchecked calls leave no trace in the balance.
-    return hasBuiltInCode(this.queue.info) ? 0 : this.balances[isRead ? 2 + type : type]!
+    if (hasBuiltInCode(this.queue.info)) return 0
+    if (type === M_DATA) return isRead ? this.dataUp : this.dataDown
+    return isRead ? this.protoUp : this.protoDown
   }
 
   addTimer(timer: Timer): void {

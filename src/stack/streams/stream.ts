@@ -265,7 +265,7 @@ export class Stream {
    * @see putmsg(2)
    */
   putmsg(mp: Mblk): boolean {
-    checkSent(this.putmsg, mp)
+    if (mp.keeper !== null || !mp.live) checkSent(this.putmsg, mp)
     if (this.head.error !== null || this.head.hangup || this.closed || this.lowerInfo !== null) {
       freemsg(mp)
       throw this.downError()
