@@ -229,7 +229,7 @@ export class ConnectionInstance<S> {
     for (let mp = getq(read); mp !== null; mp = getq(read)) putnext(read, mp)
   }
 
-  /** Whether a new version has taken over from the instance of this queue. */
+  /** Returns true if a reload has replaced this queue's instance. */
   private isReloaded(q: AnyQueue): boolean {
     return q.removed && q.next?.state?.progress === this.progress
   }

@@ -1,4 +1,4 @@
-/** What `console.log` shows of a packet. The first line follows tcpdump. */
+/** Formats a packet for `console.log`. The first line is in the style of tcpdump. */
 import { formatAddress, type IpAddress } from '../base/address/address.ts'
 import { formatMac } from '../base/address/mac.ts'
 import * as wire from '../base/wire.ts'

@@ -27,7 +27,7 @@ const answer = new PacketWriter()
 const ipHeaderBytes = ({ family }: PacketWriter): number =>
   family === 4 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE
 
-/** Whether the address at an offset is one host's: neither a group, nor the broadcast address, nor unspecified. */
+/** Returns true if the address at an offset is unicast: not multicast, broadcast or unspecified. */
 function isHost(packet: PacketWriter, at: number): boolean {
   if (packet.family === 4) return packet.u8(at) > 0 && packet.u8(at) < 224
   const bits = packet.i32(at) | packet.i32(at + 4) | packet.i32(at + 8) | packet.i32(at + 12)

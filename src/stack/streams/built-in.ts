@@ -15,7 +15,7 @@ export function builtIn<Info extends object>(info: Info): Info {
   })
 }
 
-/** Whether a module is built in, or a copy of such a declaration. Its procedures may then use the unchecked calls. */
+/** Returns true for a built-in module, and for a copy of one. Both may use the unchecked calls. */
 export const hasBuiltInCode = (info: object): boolean => DERIVED in info
 
 export const isBuiltIn = (info: object): boolean => Object.hasOwn(info, BUILT_IN)

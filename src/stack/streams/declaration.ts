@@ -23,7 +23,7 @@ function wrongMembers(value: object): (typeof MEMBERS)[number][] {
   })
 }
 
-/** Whether a value has most members of a module, but not all. */
+/** Returns true if a value looks like a module, but lacks a few required members. */
 export function isIncompleteModule(value: unknown): value is object {
   if (typeof value !== 'object' || value === null) return false
   const { length } = wrongMembers(value)

@@ -26,7 +26,7 @@ function connectionOf(stream: Stream): ByteStreamEnd | null {
     : null
 }
 
-/** Whether a lost message would be a hole in the stream's data. */
+/** Returns true for a connection, where a lost message would corrupt the data. */
 export const isByteStream = (stream: Stream): boolean => connectionOf(stream) !== null
 
 /**

@@ -49,7 +49,7 @@ export async function placeInUsersCode(): Promise<string | null> {
   return null
 }
 
-/** Whether a debugger has paused the main thread. V8 reports that to a new session before it answers. */
+/** Returns true if a debugger has paused the main thread. V8 tells a new session so before its first reply. */
 export async function isAtBreakpoint(): Promise<boolean> {
   const answer = await ask(async session => {
     let isPaused = false

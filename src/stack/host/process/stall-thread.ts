@@ -24,7 +24,7 @@ let listened: readonly NodeJS.Signals[] = []
 let receivedSignals = 0
 let lastSignal: NodeJS.Signals = 'SIGTERM'
 let missedBeats = 0
-/** What the log has said of the current stall. */
+/** The reports that were already logged for the current stall. */
 let reported: 'nothing' | 'place' | 'second-signal' = 'nothing'
 
 function onSignal(name: NodeJS.Signals): void {

@@ -112,7 +112,7 @@ export class PacketAccess {
     if (mp !== null && this.owns(mp)) mp.dblk.arena.salvage(mp)
   }
 
-  /** Whether the message was neither passed on, nor queued, nor freed since it was opened. */
+  /** True if the message has not been passed on, queued or freed since it was opened. */
   owns({ live, queued, keeper, dblk }: Mblk): boolean {
     return live && !queued && (keeper === this.keeper || (keeper !== null && keeper === dblk.arena.running))
   }

@@ -22,14 +22,14 @@ const LENT =
 const LOAN_OVER =
   'was only lent to you, and has been freed since. To use it later, hold it with keep or dupmsg'
 
-/** Whether the place of a message lies ahead of a module on its stream, so that the message has passed the module. */
+/** Returns true if the queue `at` comes after the module on its stream. A message there has passed the module. */
 function isAhead(at: Mblk['at'], { queue }: ModuleKeeper): boolean {
   for (let q: AnyQueue | null = (at as AnyQueue | null)?.isRead ? queue : queue.other; q !== null; q = q.next)
     if (q.next === at) return at !== null
   return false
 }
 
-/** Whether a module may use a block whose keeper is not the module itself. */
+/** Returns true if a module may use a block that another module, or a program, holds. */
 function isShared({ keeper, giver, at }: Mblk, caller: BlockKeeper): boolean {
   if (isKeeper(keeper)) return giver !== caller && !isAhead(at, caller as ModuleKeeper)
   return at?.isProgram === true && keeper !== 'passed' && giver !== caller
