@@ -77,7 +77,7 @@ it('plumb and node status show the place, the state of the link and the remedy',
     ])
   }
   expect((await run('node status')).stdout).toContain(texts[1])
-  expect((await run('plumb n1 show w0')).stdout).not.toContain('w1')
+  expect((await run('plumb n1 show w0')).stdout).not.toMatch(/\bw1\b/)
 })
 
 it.each(['dismiss w1', 'dismiss w1 wall', 'remove w1 wall'])(
