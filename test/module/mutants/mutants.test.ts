@@ -12,6 +12,7 @@ import { checkNodeConfig } from '../../../src/node/config/config.ts'
 import type { Node } from '../../../src/node/node.ts'
 import { TcpConnection } from '../../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../src/stack/socket/tcp/listener.ts'
+import type { Stream } from '../../../src/stack/streams/stream.ts'
 import { moduleTemplate } from '../../../src/tools/cli/module/module-template.ts'
 import { ROOT } from '../../project/tree.ts'
 import { sized } from '../../support/run-size.ts'
@@ -20,8 +21,15 @@ import { type Mutant, mutantsOf, withLoopGuards } from './mutate.ts'
 
 const DATA = seededBytes(150_000)
 const LOOPS_MAX = 200_000
-const CONSUMING = ['putnext', 'freemsg', 'putq', 'putbq']
-const ENTRIES = { streams: 'streams/index', packet: 'packet/index', connection: 'module/connection' }
+const CONSUMING = ['putnext', 'freemsg', 'putq', 'putbq', 'free', 'push', 'drop']
+const ENTRIES = {
+  congestion: 'transport/congestion/index',
+  connection: 'module/connection',
+  packet: 'packet/index',
+  queue: 'module/queue',
+  streams: 'streams/index',
+  transport: '../entry/transport',
+}
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
 const example = (name: string): string => read(`docs/examples/modules/${name}`)
@@ -35,11 +43,13 @@ export default { name: 'queueing', hiwat: 8192, lowat: 2048, open: () => null, c
 interface Subject {
   readonly name: string
   readonly source: string
-  readonly isOnConnection?: true
+  /** Where it runs. By default it is pushed on the link. */
+  readonly as?: 'connection' | 'transport' | 'queue' | 'congestion'
   /** The options at the node with the mutant, and at its peer, which runs the correct module. */
   readonly options?: readonly [unknown, unknown]
 }
 
+const QUEUE = { queue: 'red:min=2:max=9:weight=0.2' }
 const [NEAR, FAR] = ['10.0.1.1', '10.0.1.2']
 const SUBJECTS: readonly Subject[] = [
   {
@@ -53,10 +63,10 @@ const SUBJECTS: readonly Subject[] = [
     options: [{ secret: 'only a test' }, { secret: 'only a test' }],
   },
   { name: 'pace', source: example('templates/plain.ts') },
-  { name: 'pace', source: example('templates/plain.ts'), isOnConnection: true },
+  { name: 'pace', source: example('templates/plain.ts'), as: 'connection' },
   { name: 'framing', source: read('test/module/mutants/framing.mjs') },
   { name: 'queueing', source: queueing },
-  { name: 'queueing', source: queueing, isOnConnection: true },
+  { name: 'queueing', source: queueing, as: 'connection' },
   {
     name: 'tunnel',
     source: example('tunnel.ts'),
@@ -65,7 +75,19 @@ const SUBJECTS: readonly Subject[] = [
       { local: FAR, remote: NEAR },
     ],
   },
-  { name: 'compress', source: example('compress.ts'), isOnConnection: true },
+  { name: 'compress', source: example('compress.ts'), as: 'connection' },
+  {
+    name: 'nat',
+    source: example('nat.ts'),
+    options: [
+      { inside: NEAR, outside: '10.0.1.99', mss: 1_200 },
+      { inside: FAR, outside: FAR },
+    ],
+  },
+  { name: 'sr', source: example('selective-repeat.ts'), as: 'transport' },
+  { name: 'red', source: example('red.ts'), as: 'queue' },
+  { name: 'vegas', source: example('vegas.ts'), as: 'congestion' },
+  { name: 'dctcp', source: example('dctcp.ts'), as: 'congestion' },
 ]
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-mutants-'))
@@ -118,14 +140,25 @@ async function start(world: World, name: string, links: Record<string, string>):
   return world.start(checkNodeConfig({ version: 1, name, arena: { size: '16MiB' }, links: wires }))
 }
 
-async function connect(world: World, from: Node, to: Node, address: string): Promise<TcpConnection[]> {
-  const listener = TcpListener.open(to.runtime, { port: 7 })
-  const near = TcpConnection.connect(from.runtime, { address, port: 7 })
-  await world.run(10)
-  return [near, listener.accept()!]
+async function connect(
+  world: World,
+  from: Node,
+  to: Node,
+  address: string,
+  how = {},
+): Promise<TcpConnection[]> {
+  const listener = TcpListener.open(to.runtime, { port: 7, ...how })
+  const near = TcpConnection.connect(from.runtime, { address, port: 7, ...how })
+  // A link may lose the handshake, and a wrong module may prevent it.
+  for (let tries = 0; tries < 20; tries++) {
+    await world.run(tries === 0 ? 10 : 500)
+    const far = listener.accept()
+    if (far !== null) return [near, far]
+  }
+  return [near]
 }
 
-async function run({ name, options, isOnConnection }: Subject, correct: string, wrong: string) {
+async function run({ name, options, as }: Subject, correct: string, wrong: string) {
   const events: string[] = []
   const world = new World({
     onEvent: (node, event) => event.level !== 'info' && events.push(`${node} ${event.name} ${event.text}`),
@@ -141,20 +174,28 @@ async function run({ name, options, isOnConnection }: Subject, correct: string, 
   const peer = await start(world, 'b', { ab: FAR })
   const other = await start(world, 'c', { ac: '10.0.2.2' })
   await world.still(Promise.all([node.loadModules(wrong), peer.loadModules(correct)]))
+  let refusal = ''
+  const push = (streams: readonly { stream: Stream }[]): void => {
+    try {
+      for (const at of [1, 0]) streams[at]!.stream.push(name, options?.[at])
+    } catch (error) {
+      refusal = String(error)
+    }
+  }
+  const links = [node, peer].map(({ links }) => links.get('ab')!)
+  if (as === undefined) push(links)
+  // A full queue and some loss reach the code for drops, retransmissions and reduced windows.
+  else if (as !== 'connection')
+    links[0]!.stream.push('impair', { rate: '20mbit', ...(as === 'queue' ? QUEUE : { loss: '2%' }) })
+  const how =
+    as === 'transport' ? { transport: name } : as === 'congestion' ? { settings: { congestion: name } } : {}
   const sockets = [
-    ...(await connect(world, node, peer, FAR)),
     ...(await connect(world, node, other, '10.0.2.2')),
+    // A wrong module may take its link down.
+    ...(await connect(world, node, peer, FAR, how).catch(() => [])),
   ]
   const ends = sockets.map(socket => new End(socket))
-  let refusal = ''
-  try {
-    for (const at of [1, 0]) {
-      const stream = isOnConnection ? sockets[at]!.stream : [node, peer][at]!.links.get('ab')!.stream
-      stream.push(name, options?.[at])
-    }
-  } catch (error) {
-    refusal = String(error)
-  }
+  if (as === 'connection') push(sockets.slice(2))
   for (let i = 0; i < 60 && ends.some(({ got }) => got < DATA.length); i++) {
     for (const end of ends) end.step()
     await world.run(i < 40 ? 5 : 600)
@@ -163,14 +204,18 @@ async function run({ name, options, isOnConnection }: Subject, correct: string, 
   for (const socket of sockets) socket.abort()
   for (const each of ['a', 'b', 'c']) await world.kill(each)
   const { holders } = node.runtime.arena.state()
-  return { events, failures, refusal, isReached, holders, through: ends.slice(0, 2), beside: ends.slice(2) }
+  const [first, second, ...through] = ends.map(({ got, isWrong, error }) => ({ got, isWrong, error }))
+  return { events, failures, refusal, isReached, holders, through, beside: [first, second] }
 }
 
-/** Whether the mistake is certainly one of ownership, once its line has run. */
-const misusesMessage = ({ kind, call }: Mutant): boolean =>
-  CONSUMING.includes(call) && (kind === 'double' || kind === 'drop')
+/**
+ * Whether the mistake is certainly one of ownership, once its line has run. A transport may leave `free` to the end of
+ * its connection.
+ */
+const misusesMessage = ({ kind, call, isRepeatable }: Mutant): boolean =>
+  CONSUMING.includes(call) && ((kind === 'double' && isRepeatable) || (kind === 'drop' && call !== 'free'))
 
-describe.each(SUBJECTS)('$name, on a connection: $isOnConnection', subject => {
+describe.each(SUBJECTS)('$name, as $as', subject => {
   const source = transformSync('module.ts', subject.source).code
   const correct = save(source)
   const all = mutantsOf(source)
@@ -194,14 +239,16 @@ describe.each(SUBJECTS)('$name, on a connection: $isOnConnection', subject => {
     )
     expect(beside).toMatchObject(Array(2).fill({ got: DATA.length, isWrong: false, error: null }))
     const faults = events.filter(event => /^\w+ stream\.(module|close)-fault/.test(event))
-    const ofModule = new RegExp(`^[ab] \\S+ \\S+/${subject.name}\\.(read|write)`)
+    const ofModule = new RegExp(`^[ab] \\S+ (\\S+/${subject.name}\\.(read|write)|${subject.name} threw)`)
     expect(faults.filter(event => !ofModule.test(event))).toEqual([])
     expect(holders.filter(holder => !holder.includes(`/${subject.name}`))).toEqual([])
+    // A message that is never passed on leaves a hole, which only a leak's report can name.
+    if (CONSUMING.includes(mutant.call) && mutant.kind !== 'drop')
+      expect(through.filter(({ isWrong }) => isWrong)).toEqual([])
     if (!misusesMessage(mutant) || !isReached) return
     const named = [...failures.map(({ place }) => place), ...holders, ...faults, refusal].filter(Boolean)
     expect(named).not.toEqual([])
     if (mutant.kind !== 'double') return
     expect([...failures.map(({ place }) => place), ...faults].join()).toContain(file)
-    expect(through.map(({ isWrong }) => isWrong)).toEqual([false, false])
   })
 })

@@ -3,9 +3,11 @@ import { parseAst } from 'rolldown/parseAst'
 
 export interface Mutant {
   readonly kind: 'drop' | 'double' | 'move' | 'no return' | 'size'
-  /** The name of the function that the changed code calls. */
+  /** The name of the function that the changed code calls, or of the member that it assigns. */
   readonly call: string
   readonly line: number
+  /** False if the call's arguments advance a counter, so that a second call has other arguments. */
+  readonly isRepeatable: boolean
   /** It calls the global functions `reached`, where it differs, and `looping`, in each loop. */
   readonly source: string
 }
@@ -26,9 +28,14 @@ const SIZES: Readonly<Record<string, readonly number[]>> = {
   readMessage: [1, 4],
   set16: [0],
   set8: [0],
+  setInt32: [0],
+  setMss: [0],
   subarray: [1],
+  take: [0],
   unprepend: [1],
 }
+/** The sizes that a congestion control assigns. */
+const WINDOWS = ['cwnd', 'ssthresh']
 const WRONG_SIZES = [' + 1', ' + 160', ' + 70000', ' - 70000', ' / 7']
 
 function* walk(node: unknown, parent: Syntax | null = null): Generator<[Syntax, Syntax | null]> {
@@ -39,7 +46,13 @@ function* walk(node: unknown, parent: Syntax | null = null): Generator<[Syntax, 
   }
 }
 
-const nameOf = ({ callee }: Syntax): string => callee.name ?? callee.property?.name ?? ''
+const nameOf = ({ callee, left }: Syntax): string => callee?.name ?? (callee ?? left).property?.name ?? ''
+
+function sizesIn(node: Syntax): Syntax[] {
+  if (node.type === 'AssignmentExpression') return WINDOWS.includes(nameOf(node)) ? [node['right']] : []
+  if (node.type !== 'CallExpression') return []
+  return (SIZES[nameOf(node)] ?? []).flatMap(at => node['arguments'][at] ?? [])
+}
 
 function applied(source: string, edits: readonly Edit[]): string {
   return edits
@@ -67,13 +80,13 @@ export function mutantsOf(source: string): Mutant[] {
   const text = ({ start, end }: Syntax): string => source.slice(start, end)
   const add = (kind: Mutant['kind'], call: Syntax, ...edits: Edit[]): void => {
     const line = source.slice(0, call.start).split('\n').length
-    mutants.push({ kind, call: nameOf(call), line, source: applied(source, edits) })
+    const isRepeatable = ![...walk(call)].some(([{ type }]) => type === 'UpdateExpression')
+    mutants.push({ kind, call: nameOf(call), line, isRepeatable, source: applied(source, edits) })
   }
   for (const [node, parent] of walk(parseAst(source))) {
-    if (node.type === 'CallExpression')
-      for (const size of (SIZES[nameOf(node)] ?? []).flatMap(at => node['arguments'][at] ?? []))
-        for (const change of WRONG_SIZES)
-          add('size', node, [size.start, size.end, `(reached(), (${text(size)})${change})`])
+    for (const size of sizesIn(node))
+      for (const change of WRONG_SIZES)
+        add('size', node, [size.start, size.end, `(reached(), (${text(size)})${change})`])
     const isReturn = node.type === 'ReturnStatement'
     const call = isReturn ? node['argument'] : node.type === 'ExpressionStatement' ? node['expression'] : null
     if (call?.type !== 'CallExpression' || parent?.type === 'Program') continue
