@@ -42,6 +42,31 @@ const bug = async (): Promise<never> => {
   throw new Error('a bug')
 }
 
+it('warns once of a transport that never frees what it takes', async () => {
+  const { runtime, events, wait } = begin()
+  const connection: TransportDefinition['connection'] = c => ({
+    ready() {
+      c.established()
+      while (c.take(1) !== null);
+    },
+    input() {},
+    probe() {},
+    reset() {},
+  })
+  const format = { name: 'mine', over: { ip: 253 }, headerBytes: 4 }
+  defineTransport({ ...format, opens: () => true, refuse: () => false, connection }).install(runtime)
+  const socket = TcpConnection.connect(runtime, { address: '127.0.0.1', port: 7, transport: 'mine' })
+  socket.write(Buffer.alloc(2_047))
+  await wait()
+  expect(events).toEqual([])
+  socket.write(Buffer.alloc(2))
+  await wait()
+  expect(events.splice(0)).toMatchObject([
+    { name: 'module.holds-too-many', text: expect.stringMatching(/^mine holds 2048 messages.*c\.free/) },
+  ])
+  socket.abort()
+})
+
 describe('a transport', () => {
   type Input = (c: TransportConnection, data: s.Mblk, header: DataView) => unknown
 

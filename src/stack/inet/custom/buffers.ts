@@ -6,7 +6,7 @@ import { linkb, messageBytes, unlinkb } from '../../streams/mblk/message.ts'
 import { freeLent } from './checks.ts'
 
 /** Most messages that a protocol holds for each direction of a connection. */
-const HELD_MAX = 2_048
+export const HELD_MAX = 2_048
 /** Most blocks that {@link ConnectionBuffers.take} joins to one payload. */
 const JOINED_MAX = 16
 
@@ -18,6 +18,11 @@ export class ConnectionBuffers {
   pendingBytes = 0
   private readonly taken: Mblk[] = []
   private readonly kept: Mblk[] = []
+
+  /** Whether the protocol holds all the messages that it may, in either direction. */
+  get isAtLimit(): boolean {
+    return this.taken.length >= HELD_MAX || this.kept.length >= HELD_MAX
+  }
 
   /** @param mp - consumed */
   write(mp: Mblk): void {

@@ -18,7 +18,7 @@ import * as tpi from '../../transport/primitives.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS } from '../../transport/settings.ts'
 import type { StateName } from '../../transport/states.ts'
 import { HOP_LIMIT, TRAFFIC_CLASS } from '../../transport/unitdata.ts'
-import { ConnectionBuffers } from './buffers.ts'
+import { ConnectionBuffers, HELD_MAX } from './buffers.ts'
 import { type ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { CheckedConnection } from './checked-connection.ts'
 import type { TransportFraming } from './framing.ts'
@@ -77,6 +77,7 @@ export class CustomConnection implements ConnectionEnd {
   private isOrphan = false
   private isGone = false
   private isResetting = false
+  private hasWarned = false
   private probes = 0
   private softError = 0
 
@@ -204,13 +205,28 @@ export class CustomConnection implements ConnectionEnd {
     const { buffers, q } = this
     const data = buffers.take(maxBytes)
     if (data === null && buffers.unsentBytes > 0) this.wake.set(RETRY_MS)
+    if (data === null) this.warnAtLimit()
     if (q !== null && 2 * buffers.unsentBytes <= this.messageRoom && 2 * buffers.unsent.length <= SEND_BLOCKS)
       releaseq(q.other)
     return data
   }
 
   keep(data: BorrowedMblk): BorrowedMblk | null {
-    return this.buffers.keep(data)
+    const kept = this.buffers.keep(data)
+    if (kept === null) this.warnAtLimit()
+    return kept
+  }
+
+  /** A transport that forgets `free` would otherwise stall without a message. */
+  private warnAtLimit(): void {
+    if (this.hasWarned || !this.buffers.isAtLimit) return
+    this.hasWarned = true
+    const text = `${this.owner.definition.name} holds ${HELD_MAX} messages of one connection, and gets no more`
+    this.runtime.event(
+      'warn',
+      'module.holds-too-many',
+      `${text}: call c.free on each result of take and keep`,
+    )
   }
 
   free(held: BorrowedMblk): boolean {
