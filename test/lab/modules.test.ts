@@ -56,6 +56,19 @@ nodes:
     expect(modules('a')).toEqual(ofA)
   })
 
+  it('lab up names a module that has stopped its link', () => {
+    const path = (name: string): string => join(state.path, name)
+    const module = `import { definePacketModule } from 'putnext/packet'
+export default definePacketModule({ name: 'wall', onFault: 'stop', open: () => null, up() { throw new Error('a bug') } })`
+    writeFileSync(path('wall.mjs'), module)
+    writeFileSync(path('lab.yaml'), 'version: 1\nname: pnstop\nnodes:\n  a: { modules: [./wall.mjs] }\n')
+    const { code, text } = putnext('lab', 'up', path('lab.yaml'))
+    expect(text).toMatch(
+      /a is not reachable: the module wall failed on tun0 at \S*wall.mjs:2, so tun0 is stopped/,
+    )
+    expect(code).toBe(1)
+  })
+
   it('a module shares the classes of its node', () => {
     const path = (name: string): string => join(state.path, name)
     const module = `import { writeFileSync } from 'node:fs'

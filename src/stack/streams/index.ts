@@ -52,6 +52,7 @@ export {
   freeb,
   freemsg,
   hasHeadroom,
+  isHighPriority,
   isUnique,
   linkb,
   messageBytes,
@@ -84,8 +85,10 @@ export {
   putq,
   qenable,
   qreply,
+  RD,
   releaseq,
   rmvq,
+  WR,
 } from './checked/queues.ts'
 export { readError } from './condition.ts'
 export type { ModuleFailure } from './failures.ts'
@@ -147,7 +150,6 @@ export {
   FLUSHR,
   FLUSHRW,
   FLUSHW,
-  isHighPriority,
   M_CTL,
   M_DATA,
   M_ERROR,
@@ -186,8 +188,6 @@ export {
   makePair,
   QUEUE_MESSAGES_MAX,
   Queue,
-  RD,
-  WR,
 } from './queue.ts'
 export { type PushSpec, Registry } from './registry.ts'
 export {

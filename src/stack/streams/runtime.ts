@@ -32,6 +32,8 @@ export interface StackEvent {
   readonly text: string
 }
 
+const EVENT_LEVELS: readonly StackEvent['level'][] = ['info', 'warn', 'error']
+
 /** CPU time that this process has used since it started, in µs. */
 export interface ProcessorUsage {
   readonly user: number
@@ -269,6 +271,10 @@ export class Runtime {
 
   /** Reports an event to the listener. Not for the data path. */
   event(level: StackEvent['level'], name: string, text: string): void {
+    if (!EVENT_LEVELS.includes(level) || typeof name !== 'string' || typeof text !== 'string')
+      throw new TypeError(
+        `runtime.event needs a level (${EVENT_LEVELS.join(', ')}), a name and a text, as in runtime.event('warn', 'mine.full', 'no room')`,
+      )
     this.onEvent({ at: this.clock.now(), level, name, text })
   }
 }

@@ -2,6 +2,7 @@
  * Makes an assignment to a packet's field throw, with the call to use. JavaScript would ignore it in a sloppy-mode
  * file, and would let a guessed name read as undefined, so that a filter never matches.
  */
+import { nearest } from '../../base/text/did-you-mean.ts'
 import { type Call, misuse } from '../../streams/checked/misuse.ts'
 
 const SETTABLE =
@@ -52,9 +53,32 @@ export function refuseAssignments(prototype: object): void {
   }
 }
 
-/** Makes guessed names throw. They are on a prototype of their own, so that they are no members of the class. */
+/** Shorter names are too often near a member by chance, such as a user's own `tag`. */
+const MISSPELT_LETTERS_MIN = 6
+
+const membersOf = (object: object | null): string[] =>
+  object === null || object === Object.prototype
+    ? []
+    : [...Object.getOwnPropertyNames(object), ...membersOf(Object.getPrototypeOf(object))]
+
+/** Ends the chain of prototypes, so only a name that a packet lacks comes here. */
+function readMissing(target: object, name: string | symbol, packet: object): unknown {
+  if (name in target || typeof name !== 'string' || name.length < MISSPELT_LETTERS_MIN)
+    return Reflect.get(target, name, packet)
+  const members = membersOf(Object.getPrototypeOf(packet)).filter(member => !(member in GUESSES))
+  const meant = nearest(name, members)
+  if (meant === null) return undefined
+  const error = new TypeError(`packet.${name}: there is no such field; did you mean packet.${meant}?`)
+  Error.captureStackTrace(error, readMissing)
+  throw error
+}
+
+/**
+ * Makes guessed and misspelt names throw. They are on a prototype of their own, so that they are no members of the
+ * class.
+ */
 export function refuseGuesses(prototype: object): void {
-  const guesses = {}
+  const guesses = Object.create(new Proxy({}, { get: readMissing }))
   for (const [name, [read, set]] of Object.entries(GUESSES)) {
     const refuse = refusal(name, `there is no such field; use packet.${read} and packet.${set}(value)`)
     Object.defineProperty(guesses, name, { get: refuse, set: refuse })

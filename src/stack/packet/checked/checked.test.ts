@@ -82,6 +82,8 @@ describe('arguments', () => {
     ["definePacketModule({ name: 'a', holdLimits: { timeout: 5 } })", 'has no key "timeout"'],
     ["packet.payload = 'x'", 'use packet.getPayload() and packet.setPayload(value)'],
     ['packet.dport === 80', 'use packet.destinationPort'],
+    ['packet.destinatonPort === 80', 'did you mean packet.destinationPort?'],
+    ['packet.tcpflags & 2', 'did you mean packet.tcpFlags?'],
     ['packet.destinationPort = 80', 'call packet.setDestinationPort(value)'],
     ["packet.source = '10.0.0.9'", 'call packet.setSource(value)'],
     ['packet.protocol = 6', 'packet.protocol: an assignment does not change the packet'],

@@ -80,6 +80,11 @@ describe('a wrong argument is refused, and changes nothing', () => {
       () => s.putnext(any(mp), any(q)),
       'putnext: the first argument must be a queue, such as the "q" of put, not a message',
     ],
+    [() => s.isHighPriority(any(mp.type)), 'isHighPriority: a message is needed, not 0'],
+    [() => s.RD(any(mp)), 'RD: the first argument must be a queue'],
+    [() => s.WR(any(undefined)), 'WR: the first argument must be a queue'],
+    [() => test.runtime.event(any('warning'), 'a', 'b'), 'runtime.event needs a level (info, warn, error)'],
+    [() => test.runtime.event('warn', 'no room', any(undefined)), 'runtime.event needs a level'],
     [() => s.putq(q, any(undefined)), 'putq: a message is needed, not undefined'],
     [() => s.rmvq(q, mp), 'rmvq: the message is not on this queue'],
     [() => s.bcanputnext(q, 256), 'bcanputnext: the band must be a whole number from 0 to 255'],
@@ -113,7 +118,7 @@ it('exports no unchecked call that takes a size or gives a message away, but tho
       typeof value === 'function' && /^[a-z]/.test(name) && !(name in { ...control, ...messages, ...queues }),
   )
   expect(same.map(([name]) => name).sort()).toEqual(
-    ['after', 'between', 'isHighPriority', 'microseconds', 'milliseconds', 'readError', 'seconds']
+    ['after', 'between', 'microseconds', 'milliseconds', 'readError', 'seconds']
       .concat('bandOf dropDeferred failIoctls fault isDriver makeCopyCounts makePair'.split(' '))
       .concat('retire', 'typeName', 'writeText')
       .sort(),

@@ -8,6 +8,7 @@ import { type BorrowedMblk, type FreeRoutine, isKeeper, type Mblk, type UniqueMb
 import * as message from '../mblk/message.ts'
 import * as pullup from '../mblk/pullup.ts'
 import * as sum from '../mblk/sum.ts'
+import { QPCTL } from '../mblk/types.ts'
 import {
   type Call,
   misuse,
@@ -333,4 +334,11 @@ export function msgpullup(mp: BorrowedMblk, size: number): Mblk | null {
   noteOriginal(msgpullup, mp)
   mustBeWhole(msgpullup, 'size', size, -Infinity, Infinity)
   return acquired(pullup.msgpullup(mp, size))
+}
+
+/** Whether a message ignores flow control, and overtakes the ordinary ones. */
+export function isHighPriority(mp: { readonly type: number }): boolean {
+  if (typeof mp?.type !== 'number')
+    throw misuse(isHighPriority, null, `a message is needed, not ${shown(mp)}`)
+  return mp.type >= QPCTL
 }

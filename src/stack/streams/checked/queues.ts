@@ -229,3 +229,15 @@ export function releaseq(q: AnyQueue): void {
   mustBeQueue(releaseq, q)
   queue.releaseq(q)
 }
+
+/** The read queue of a pair, from either. @see RD(9F) */
+export function RD<State>(q: queue.Queue<State>): queue.Queue<State> {
+  mustBeQueue(RD, q)
+  return queue.RD(q)
+}
+
+/** The write queue of a pair, from either. @see WR(9F) */
+export function WR<State>(q: queue.Queue<State>): queue.Queue<State> {
+  mustBeQueue(WR, q)
+  return queue.WR(q)
+}

@@ -1,5 +1,5 @@
 /** A failed module in the commands and in a watch, and the ways to replace or dismiss it. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
@@ -12,6 +12,7 @@ import { ControlPort } from '../../../node/control/control.ts'
 import { Node } from '../../../node/node.ts'
 import type { TimelineEntry } from '../../../node/watch/entries.ts'
 import { NodeWatch } from '../../../node/watch/node-watch.ts'
+import { isStopper } from '../../../stack/streams/fallen.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import { put } from '../../../stack/streams/putnext.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
@@ -120,6 +121,25 @@ it('a push replaces the failure, and --on-fault decides the next one', async () 
     expect((await run(`plumb n1 ${words}`)).code, words).toBe(2)
   const request = { op: 'push', stream: 'w0', module: 'wall', onFault: 'close' as never } as const
   await expect(new ControlClient(port.path).change(request)).rejects.toThrow('must be "remove" or "stop"')
+})
+
+it('a stopped link stays stopped if the new instance fails at once', async () => {
+  const failing = WALL.replace('read: { put: putnext }', "read: { put() { throw new Error('another bug') } }")
+  writeFileSync(file, failing)
+  utimesSync(file, 1, 1)
+  await node.reloadModules(file)
+  expect(node.failedModules()).toContainEqual(
+    expect.objectContaining({ stream: 'w1', isStopped: true, reason: 'another bug' }),
+  )
+  expect(node.links.get('w1')!.stream.modules).toEqual(['null', 'wall'])
+})
+
+it('a reload of the unchanged file hides no failure', async () => {
+  await node.reloadModules(file)
+  for (const [name, { stream }] of node.links) {
+    const isRunning = stream.modules.includes('wall') && !isStopper(stream.find('wall'))
+    expect(states().some(state => state.startsWith(name))).toBe(!isRunning)
+  }
 })
 
 it('the client outlasts the four waits of a reload on a node with several threads', async () => {
