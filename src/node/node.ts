@@ -29,15 +29,8 @@ import { processorCount } from './config/processors.ts'
 import { DnsResolver } from './dns/resolver.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { givenAddresses, waitsForAddresses } from './links/given-addresses.ts'
-import {
-  attachLink,
-  isWireguard,
-  loadWireguard,
-  type NodeLink,
-  openLink,
-  servesOthers,
-  withContext,
-} from './links/links.ts'
+import { isWireguard, type NodeLink } from './links/link.ts'
+import { attachLink, loadWireguard, openLink, servesOthers, withContext } from './links/links.ts'
 import { expectsNameServers, nameServersOf } from './links/name-servers.ts'
 import { Wires } from './links/wires.ts'
 import { NodeLoop } from './loop/loop.ts'

@@ -6,7 +6,8 @@ import { forgetFallen, isStopper, undoInsert } from '../../stack/streams/fallen.
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig } from '../config/config.ts'
-import { ETHER, splitAtEther } from './links.ts'
+import { ETHER } from './link.ts'
+import { splitAtEther } from './links.ts'
 
 type Pushes = LinkConfig['modules']
 

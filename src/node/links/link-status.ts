@@ -2,7 +2,7 @@
 
 import { isStopper } from '../../stack/streams/fallen.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
-import type { NodeLink } from './links.ts'
+import type { NodeLink } from './link.ts'
 
 export interface LinkStatus {
   readonly name: string

@@ -3,7 +3,7 @@ import { Ether } from '../../stack/inet/ether/ether.ts'
 import type { NameServers } from '../../stack/inet/ether/link-configurer.ts'
 import { SEARCH_MAX } from '../../stack/inet/wire/domain-names.ts'
 import type { NodeConfig } from '../config/config.ts'
-import type { NodeLink } from './links.ts'
+import type { NodeLink } from './link.ts'
 
 /** Most name servers taken from links, to bound the time of a lookup. */
 const SERVERS_MAX = 8

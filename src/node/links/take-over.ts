@@ -6,7 +6,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { EventLog } from '../base/event-log.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from '../config/config.ts'
 import type { Network } from '../network/network.ts'
-import { type NodeLink, unless } from './links.ts'
+import type { NodeLink } from './link.ts'
+import { unless } from './links.ts'
 
 /** The members of `Node` that a change needs. */
 export interface ChangingNode {

@@ -5,7 +5,7 @@ import { fanOut, openPacketSocket } from '../../stack/host/packet.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { openTun } from '../../stack/host/tun.ts'
 import type { LinkConfig } from '../config/config.ts'
-import type { NodeLink } from '../links/links.ts'
+import type { NodeLink } from '../links/link.ts'
 
 /** @returns descriptors, which the caller owns @throws StackError; none stays open then */
 export function openQueues(shim: Shim | null, { config, stream }: NodeLink, count: number): number[] {
