@@ -27,6 +27,7 @@ export {
   loadTraces,
   type NodeConfig,
   type NodeConfigInput,
+  type OwnLinkConfig,
   parseNodeConfig,
   type RouteConfig,
   readConfigText,

@@ -24,6 +24,7 @@ export {
 } from '../lab/sim/share/compare.ts'
 export { congestionCompliance } from '../lab/sim/share/compliance.ts'
 export { type FlowsOptions, type MeasuredFlow, runFlows } from '../lab/sim/share/flows.ts'
+export { type LinkComplianceOptions, linkCompliance } from '../lab/sim/testing/link-compliance.ts'
 export { queueCompliance } from '../lab/sim/testing/queue-compliance.ts'
 export { transportCompliance } from '../lab/sim/testing/transport-compliance.ts'
 export { type ComplianceCase, moduleCompliance } from '../stack/streams/testing/compliance.ts'

@@ -25,12 +25,13 @@ import type { FailedModule, FailureChoice } from './base/failed-module.ts'
 import { checkedConfig } from './config/checked.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
+import { upperOf } from './config/own-link.ts'
 import { processorCount } from './config/processors.ts'
 import { DnsResolver } from './dns/resolver.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { givenAddresses, waitsForAddresses } from './links/given-addresses.ts'
-import { isWireguard, type NodeLink } from './links/link.ts'
-import { attachLink, loadWireguard, openLink, servesOthers, withContext } from './links/links.ts'
+import type { NodeLink } from './links/link.ts'
+import { attachLink, loadDrivers, needsLoading, openLink, servesOthers, withContext } from './links/links.ts'
 import { expectsNameServers, nameServersOf } from './links/name-servers.ts'
 import { Wires } from './links/wires.ts'
 import { NodeLoop } from './loop/loop.ts'
@@ -174,7 +175,7 @@ export class Node {
     if (follows !== undefined) await follows(this).then(() => this.joinProcessors())
     // A virtual clock would not wait for a later import.
     if (machine.still !== undefined || expectsNameServers(config)) await this.resolver.load()
-    if (config.links.some(isWireguard)) await loadWireguard()
+    if (config.links.some(needsLoading)) await loadDrivers(config.links)
     const links = await this.own.setUp(config, directory)
     if (config.tcp.congestion !== undefined) this.network.configure?.({ ...config, tcp: {} }, config)
     const count = processorCount(config, machine)
@@ -308,13 +309,22 @@ export class Node {
   addLink(config: LinkConfig, queue?: number, isSetUp = false): void {
     if (this.open.has(config.name))
       throw new StackError('ERR_ALREADY', `there is a link named ${config.name}`)
-    const { loop, wires, directory } = this
+    const { loop, wires, directory, links } = this
     const { name } = config
     let link: NodeLink | null = null
     const descriptor = queue ?? this.guard?.claim(config)
     const multiQueue = this.processors !== null
     try {
-      link = openLink(config, { loop, wires, directory, node: this.config, descriptor, multiQueue, isSetUp })
+      link = openLink(config, {
+        loop,
+        wires,
+        directory,
+        links,
+        node: this.config,
+        descriptor,
+        multiQueue,
+        isSetUp,
+      })
       attachLink(this.network, link, this.threads)
     } catch (error) {
       this.guard?.release(name)
@@ -333,7 +343,7 @@ export class Node {
     this.open.delete(name)
     this.threads?.removeLink(name)
     this.guard?.release(name)
-    this.network.detach(name)
+    if (upperOf(link.config) === undefined) this.network.detach(name)
     link.close()
   }
 
@@ -459,7 +469,7 @@ export class Node {
     // Otherwise the next turn would give each open socket an error, which ends a program that has no listener for it.
     for (const stream of [...runtime.streams]) if (transports.includes(stream.driver.name)) stream.close()
     // The resets of open connections still wait in the queues of the devices.
-    if (this.loop.shim !== null || this.config.links.some(isWireguard)) this.loop.run()
+    if (this.loop.shim !== null || this.config.links.some(needsLoading)) this.loop.run()
     const guardGone = this.guard?.close()
     for (const link of this.open.values()) link.close()
     this.open.clear()

@@ -23,6 +23,7 @@ const KINDS = {
   ],
   congestion: ['vegas.ts', 'congestion.md', 'give a node `tcp: { congestion: %NAME% }`'],
   queue: ['red.ts', 'queues.md', 'give a link `impair: { rate: 10mbit, queue: %NAME% }`'],
+  driver: ['bond.ts', 'drivers.md', 'give a link `driver: %NAME%` and `lower: [LINK, LINK]`'],
 }
 
 /** @param {string} file @param {string} page @param {string} use */

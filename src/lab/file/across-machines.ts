@@ -60,6 +60,11 @@ function sharedRateReasons(topology: Topology, link: LabLink): string[] {
   ]
 }
 
+function driverReasons(topology: Topology, { name, driver, ends }: LabLink): string[] {
+  if (driver === undefined || new Set(ends.map(({ node }) => machineOf(topology, node))).size < 2) return []
+  return [`the link ${name} has a "driver", and its ends are on two machines: give both the same "machine"`]
+}
+
 /** A bridge would drop the longest frames at the TAP device of a tunnel. */
 function mtuReasons(topology: Topology, { kind, name, mtu, ends }: LabLink): string[] {
   if (kind !== 'segment' || mtu <= TAP_MTU_MAX) return []
@@ -92,6 +97,7 @@ export function refuseAcrossMachines(topology: Topology): void {
       ? []
       : [
           ...nodes.flatMap(node => nodeReasons(topology, node)),
+          ...links.flatMap(link => driverReasons(topology, link)),
           ...links.flatMap(link => mtuReasons(topology, link)),
           ...[...links, ...impairedByEvents(topology)].flatMap(link => sharedRateReasons(topology, link)),
         ]

@@ -6,6 +6,7 @@
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { asHostRoute } from '../topology/addressing.ts'
+import { hasCable } from '../topology/stacked-links.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import { macOfEnd } from './end-mac.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
@@ -13,6 +14,7 @@ import { hostsOf } from './hosts.ts'
 import { stackImpairment } from './impairments.ts'
 import { ETHER, modulesAtEnd } from './link-modules.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
+import { driverKeys } from './own-links.ts'
 import { stackRoutes } from './routes/routes.ts'
 import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
 
@@ -21,10 +23,11 @@ import { hasStackBetween, UPLINK_OF_STACK } from './stack-uplink.ts'
  * @param hasEther - the link has the "ether" module, so "impair" goes below it to affect neighbour discovery too
  */
 export function endModules(topology: Topology, node: LabNode, link: LabLink, hasEther: boolean): LabModule[] {
-  const { above, below } = modulesAtEnd(link, node.name, node.modules)
+  // The node's own modules go on the link above a lower link, so that no packet passes them twice.
+  const { above, below } = modulesAtEnd(link, node.name, link.upper === undefined ? node.modules : [])
   const impair = stackImpairment(topology, link, node.name)
   if (impair !== null) below.push({ impair })
-  return [...above, ...(hasEther && below.length > 0 ? [ETHER] : []), ...below]
+  return [...above, ...(hasEther && link.upper === undefined && below.length > 0 ? [ETHER] : []), ...below]
 }
 
 export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: NodeSockets): NodeConfigInput {
@@ -34,12 +37,13 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     const mac = macOfEnd(end)
     return {
       name: end.interface,
-      driver: 'ethernet',
-      device: end.interface,
-      mtu: link.mtu,
-      ...offload,
+      ...(hasCable(link)
+        ? { driver: 'ethernet', device: end.interface, mtu: link.mtu, ...offload }
+        : { ...driverKeys(topology, link, node.name), ethernet: true }),
       ...(mac === null ? {} : { mac }),
-      ...(node.kind === 'switch' ? {} : { addresses: [...end.addresses], eager: true }),
+      ...(node.kind === 'switch' || link.upper !== undefined
+        ? {}
+        : { addresses: [...end.addresses], eager: true }),
       modules: endModules(topology, node, link, node.kind !== 'switch'),
     }
   })

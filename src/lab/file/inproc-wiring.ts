@@ -7,14 +7,16 @@ import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { asHostRoute } from '../topology/addressing.ts'
+import { hasCable } from '../topology/stacked-links.ts'
 import type { LabLink, LabNode, Topology } from '../topology/topology.ts'
 import { endModules } from './ethernet.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
 import { impairSteps } from './impairments.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
+import { driverKeys } from './own-links.ts'
 import { carriesFrames, type WireFinder, wireRoutes } from './routes/wire-routes.ts'
 
-/** A planned wire between two nodes. */
+/** A planned wire between two nodes. For a link with a user's driver it only names the two ends. */
 export interface PlannedWire {
   readonly name: string
   readonly link: LabLink
@@ -98,12 +100,12 @@ export function inprocConfigOf(
     const { addresses, mac } = wire.link.ends.find(end => end.node === node.name)!
     return {
       name: wireLinkName(own, wire, node.name),
-      driver: 'wire' as const,
-      wire: wire.name,
-      mtu: wire.link.mtu,
+      ...(hasCable(wire.link)
+        ? { driver: 'wire' as const, wire: wire.name, mtu: wire.link.mtu }
+        : driverKeys(topology, wire.link, node.name)),
       ethernet: carriesFrames(topology, wire.link),
       ...(mac === undefined ? {} : { mac }),
-      eager: true,
+      eager: wire.link.upper === undefined,
       // A segment member has one address for all its wires, but it can be assigned to only one of them.
       addresses: wire.link.kind === 'pair' ? [...addresses] : first ? addresses.map(asHostRoute) : [],
       modules: endModules(

@@ -63,7 +63,7 @@ export const KEY_SUPPORT = {
     ['autopush', usedDriver],
   ),
   link: table(
-    ['name endpoints segment members from at'],
+    ['name endpoints segment members from at driver lower'],
     ...Object.entries(LINK_KEYS).map(([key, { modes }]): KeyRow => [key, inModes(modes)]),
   ),
   node: table(

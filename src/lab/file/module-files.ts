@@ -2,10 +2,12 @@
 
 import { isAbsolute } from 'node:path'
 import { pushSpecOf } from '../../node/config/module-entry.ts'
+import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
+import type { DriverUse } from '../../node/links/own-driver.ts'
 import { checkModules } from '../../node/modules/check-modules.ts'
 import { importFile, prepareFile, trialCode } from '../../node/modules/module-loader.ts'
 import { endsHere, nodesHere } from '../topology/placement.ts'
-import type { LabLink, LabModule, LabNode, Topology } from '../topology/topology.ts'
+import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
 import { serviceFiles } from './service-places.ts'
 
 const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: string): LabModule[] => [
@@ -13,6 +15,14 @@ const pushedAtEnd = ({ modules = [], modulesFrom, modulesAt }: LabLink, node: st
   ...(modulesFrom?.[node] ?? []),
   ...(modulesAt?.[node] ?? []),
 ]
+
+/** The users' drivers that a node runs, keyed by their place. */
+const driversAt = (topology: Topology, node: string): Record<string, DriverUse> =>
+  Object.fromEntries(
+    linksOf(topology, node).flatMap(({ name, driver }) =>
+      driver ? [[`link ${name}`, { ...driverOf(driver.at[node] as DriverEntry), lower: driver.lower }]] : [],
+    ),
+  )
 
 const pushedInNode = ({ modules, autopush = {} }: LabNode): LabModule[] => [
   ...modules,
@@ -31,6 +41,7 @@ export function moduleFilesOf(topology: Topology): string[] {
   const names = [
     ...(topology.code?.load ?? []),
     ...nodes.flatMap(node => [...(node.load ?? []), ...serviceFiles(node)]),
+    ...nodes.flatMap(node => Object.values(driversAt(topology, node.name)).map(({ module }) => module)),
     ...pushed.map(push => pushSpecOf(push).module),
   ]
   return [...new Set(names.filter(isAbsolute))]
@@ -61,6 +72,7 @@ export async function checkModuleFiles(topology: Topology, nodes: readonly LabNo
         '/',
         node.signing,
         node.processors,
+        driversAt(topology, node.name),
       )
     // To load the program of `app` would run it.
     const imported = serviceFiles({ ...node, services: { ...node.services, app: false } })

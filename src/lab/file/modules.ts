@@ -3,6 +3,7 @@
 import { resolve } from 'node:path'
 import { signatures } from '../../node/base/code-source.ts'
 import { pushSpecOf } from '../../node/config/module-entry.ts'
+import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
 import { fromPlugins } from '../../node/given-plugins.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
 import { noModuleFile } from '../../node/modules/module-loader.ts'
@@ -57,11 +58,20 @@ export function placeLinkModules(
   const loads = filesOf(input).length > 0
   const links = input.links.map((link, i) => {
     if (typeof link === 'string') return link
-    const place = <T extends Pick<typeof link, 'modules'>>(owner: T, ...path: string[]): T => {
+    const place = <T extends Pick<typeof link, 'modules'> & { driver?: DriverEntry | undefined }>(
+      owner: T,
+      ...path: string[]
+    ): T => {
+      const { driver } = owner
+      const find = (): DriverEntry => placedDriver(driver!, directory, loads)
       const modules = owner.modules?.map((push, at) =>
         attempt(['links', i, ...path, 'modules', at], () => placed(push, directory, loads), push),
       )
-      return { ...owner, modules }
+      return {
+        ...owner,
+        modules,
+        ...(driver && { driver: attempt(['links', i, ...path, 'driver'], find, driver) }),
+      }
     }
     const ends = (key: 'from' | 'at'): typeof link.from =>
       link[key] &&
@@ -143,6 +153,15 @@ function fileOf(name: string, directory: string): string {
   const file = findModuleFile(name, directory)
   if (file === null) throw noModuleFile(name, directory)
   return file
+}
+
+function placedDriver(entry: DriverEntry, directory: string, loads: boolean): DriverEntry {
+  const { module: name, options = {} } = driverOf(entry)
+  const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
+  if (file !== null || loads) return { [file ?? name]: options }
+  throw new StackError('ERR_NOT_FOUND', `no driver named "${name}"`, {
+    hint: 'name its file, or list that under "modules"',
+  })
 }
 
 /** @param loads - whether the node loads files that could define a module of any name */

@@ -13,6 +13,7 @@ import { checkPartition, groupOf, type Partition } from '../file/events/partitio
 import { impairOf, impairSteps, rateOf, SegmentRates, withImpairment } from '../file/impairments.ts'
 import { type PlannedWire, wireLinkName } from '../file/inproc-wiring.ts'
 import type { ImpairInput } from '../topology/schema.ts'
+import { withStackedCuts } from '../topology/stacked-links.ts'
 import type { LabLink, Topology } from '../topology/topology.ts'
 import { impairInFlight } from './in-flight.ts'
 
@@ -119,12 +120,16 @@ export class WireFaults {
 
   /** Applies the current faults to all wire ends, including those of a node that has just started. */
   apply(wires = this.wires): void {
+    const cut = withStackedCuts(
+      this.topology,
+      [...this.down].flatMap(([name, from]) => (from === null ? name : [])),
+    )
     for (const wire of wires) {
       const [one, two] = wire.nodes.map(name => groupOf(this.partition, name))
       const down = this.down.get(wire.link.name)
       for (const name of wire.nodes) {
         const impair = impairOf(this.link(wire.link.name), name)
-        const isCut = one !== two || down === null || down === name
+        const isCut = one !== two || cut.has(wire.link.name) || down === name
         this.applyTo(wire, name, isCut ? { ...impair, partition: true } : impair)
       }
     }

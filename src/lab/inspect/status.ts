@@ -25,6 +25,7 @@ import { type JournalSummary, readJournal, summarize } from '../state/journal.ts
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { endsHere, farDevice, isFarPair, machineOf, nodesHere } from '../topology/placement.ts'
+import { hasCable, withStackedCuts } from '../topology/stacked-links.ts'
 import {
   type LabLink,
   type LabMode,
@@ -142,6 +143,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
 /** Whether a link exists yet. It may not while a changed file is being applied. */
 const isMade = (topology: Topology, link: LabLink, { pieces }: JournalSummary): boolean => {
   const { name, kind } = link
+  if (!hasCable(link)) return true
   if (isFarPair(topology, link)) return pieces.has(`port ${farDevice(topology, link)}`)
   if (kind === 'pair') return pieces.has(`pair ${name}`)
   const members = [...pieces.values()].filter(piece => piece.kind === 'port' && piece.bridge === name)
@@ -159,7 +161,13 @@ async function statusOf(
   const { name, mode } = topology
   const { cuts, partition } = state
   const live = await liveAddressesOf(nodes)
-  const faults = { down: new Set(cuts.map(({ link }) => link)), partition }
+  const faults = {
+    down: withStackedCuts(
+      topology,
+      cuts.map(({ link }) => link),
+    ),
+    partition,
+  }
   const links = topology.links.flatMap((link, i): LinkStatus | [] => {
     if (topology.machines !== undefined && endsHere(topology, link).length === 0) return []
     const { impair, impairFrom = {} } = state.links[i]!

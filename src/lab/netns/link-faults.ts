@@ -9,6 +9,7 @@ import { portName } from '../file/pieces.ts'
 import type { JournalSummary } from '../state/journal.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { endsHere, farDevice, isFarPair, isHere } from '../topology/placement.ts'
+import { cablesOf, hasCable, withStackedCuts } from '../topology/stacked-links.ts'
 import { FABRIC, type LabLink, type LabNode } from '../topology/topology.ts'
 import { bridgeName } from './bridge-name.ts'
 import { eachPossible, isOfKernel, setEnd } from './kernel-routes.ts'
@@ -32,6 +33,24 @@ export function linkFaults(summary: JournalSummary): LinkFaults {
     .map(([what]) => what.slice(LINK_FAULT.length))
   const partition = (summary.faults.get(PARTITION_FAULT) ?? null) as Partition | null
   return { down: new Set(down), partition }
+}
+
+/** As {@link linkFaults}, with the lower links of a cut link, and the links whose lower links are all cut. */
+function allFaults(lab: RunningLab, summary = lab.summary()): LinkFaults {
+  const { down, partition } = linkFaults(summary)
+  return { down: withStackedCuts(lab.topology, down), partition }
+}
+
+/** A link with a user's driver is cut by its lower links. */
+function refuseUncut(lab: RunningLab, link: LabLink, isOneWay = false): void {
+  if (hasCable(link) || (cablesOf(lab.topology, link).length > 0 && !isOneWay)) return
+  throw new StackError(
+    'ERR_NOT_SUPPORTED',
+    `${link.name} has a driver of your own, and no cable that could be cut${isOneWay ? ' one way' : ''}`,
+    {
+      hint: `impair it with loss=100%${isOneWay ? ', or cut its lower links' : ''}`,
+    },
+  )
 }
 
 /** @param value - of a link's fault in the journal @returns the node whose packets alone are lost, if there is one */
@@ -61,12 +80,13 @@ export function setLink(lab: RunningLab, name: string, state: 'up' | 'down', fro
     })
   const us = hostNowUs()
   const sender = state === 'down' ? from : undefined
+  if (state === 'down') refuseUncut(lab, link, sender !== undefined)
   if (sender !== undefined) refuseChangedMac(lab, link)
   // A kernel may refuse this, and then the journal must not have it.
-  if (link.kind === 'pair') setOneWay(lab, link, sender)
+  if (link.kind === 'pair' && hasCable(link)) setOneWay(lab, link, sender)
   const value = sender === undefined ? state : { from: sender }
   lab.record(journal => journal.write({ kind: 'fault', what: `${LINK_FAULT}${link.name}`, value, us }))
-  applyLinkFaults(lab, [link])
+  applyLinkFaults(lab, cablesOf(lab.topology, link))
 }
 
 /** The other machine pins the MAC address of the lab file. With a wrong one, a one-way cut would block both ways. */
@@ -124,6 +144,7 @@ export function setPartition(lab: RunningLab, groups: Partition | null): void {
   const partitions = [linkFaults(lab.summary()).partition, groups]
   const isCrossed = ({ ends }: LabLink): boolean =>
     partitions.some(partition => new Set(ends.map(({ node }) => groupOf(partition, node))).size > 1)
+  for (const link of lab.topology.links.filter(isCrossed)) refuseUncut(lab, link)
   lab.record(journal =>
     journal.write({ kind: 'fault', what: PARTITION_FAULT, value: groups, us: hostNowUs() }),
   )
@@ -151,8 +172,8 @@ function setEnds(lab: RunningLab, link: LabLink, isUp: boolean): void {
 /** Applies the journal's link faults to these links, and touches no other. Idempotent, and safe to call at any time. */
 export function applyLinkFaults(lab: RunningLab, links = lab.topology.links): void {
   const summary = lab.summary()
-  const faults = linkFaults(summary)
-  for (const link of links) {
+  const faults = allFaults(lab, summary)
+  for (const link of links.filter(hasCable)) {
     const up = !isDown(link, faults)
     if (link.kind === 'segment') splitSegment(lab, link, faults.partition)
     const owners = endsHere(lab.topology, link).map(({ node }) => node)
@@ -170,10 +191,10 @@ export async function startDespiteCuts<T>(
   nodes: readonly LabNode[],
   start: () => Promise<T>,
 ): Promise<T> {
-  const faults = linkFaults(lab.summary())
+  const faults = allFaults(lab)
   const stacks = nodes.filter(node => !isOfKernel(lab.topology, node)).map(({ name }) => name)
   const cut = lab.topology.links.filter(
-    link => isDown(link, faults) && link.ends.some(({ node }) => stacks.includes(node)),
+    link => hasCable(link) && isDown(link, faults) && link.ends.some(({ node }) => stacks.includes(node)),
   )
   for (const end of cut.flatMap(({ ends }) => ends)) if (stacks.includes(end.node)) setEnd(lab, end, true)
   return await start().finally(() => applyLinkFaults(lab, cut))

@@ -5,6 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { checkModuleFiles } from '../file/module-files.ts'
 import { Journal, readJournal } from '../state/journal.ts'
 import { isAlive, isPaused, recordOf } from '../state/marks.ts'
+import { hasCable } from '../topology/stacked-links.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { cableState } from './cable.ts'
 import {
@@ -98,6 +99,8 @@ function wholeReason(before: Topology, after: Topology, { summary, difference }:
     if (before[key] !== after[key]) return `"${key}" differs`
   if (before.uplinkVia !== after.uplinkVia || before.uplinkSubnet !== after.uplinkSubnet)
     return '"uplink" differs'
+  const driven = ({ links }: Topology): unknown => links.filter(link => !hasCable(link))
+  if (!isDeepStrictEqual(driven(before), driven(after))) return 'a link with a "driver" differs'
   if (summary.version === 1 || summary.pieces.size === 0) return 'an earlier version of Putnext made this lab'
   const { name, uplink } = after
   if (uplink !== undefined && !difference.stay.has(`namespace ${namespaceName(name, uplink)}`))

@@ -6,6 +6,7 @@ import { type CableEnd, type LabPiece, portName } from '../file/pieces.ts'
 import { asHostRoute } from '../topology/addressing.ts'
 import { cableValues, deviceValues } from '../topology/link-keys.ts'
 import { endsHere, farDevice, isFarPair, needsFabric, nodesHere } from '../topology/placement.ts'
+import { hasCable } from '../topology/stacked-links.ts'
 import {
   FABRIC,
   type LabLink,
@@ -46,7 +47,7 @@ export function piecesOf(topology: Topology): LabPiece[] {
     isSilent: isSilent(end),
     isHost: kinds.get(end.node) === 'linux',
   })
-  const cables = links.flatMap((link): LabPiece[] => {
+  const cables = links.filter(hasCable).flatMap((link): LabPiece[] => {
     const { name } = link
     const cable = { ...deviceValues(link), ...cableValues(link), modules: link.modules ?? null }
     const ends = endsHere(topology, link)

@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { filterSchema } from '../../node/config/filter.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
+import { driverEntrySchema, lowerSchema } from '../../node/config/own-link.ts'
 import { dnsSchema, macSchema, processorsSchema, tcpSchema, withKeys } from '../../node/config/schema.ts'
 import type { KeySet } from '../../node/plugin.ts'
 import { byName } from '../../node/services/options.ts'
@@ -206,10 +207,19 @@ const directionKeys = {
     ),
   ),
   at: v.pipe(
-    v.optional(byName(v.string(), v.strictObject({ modules: endModules, mac: v.optional(macSchema) }))),
+    v.optional(
+      byName(
+        v.string(),
+        v.strictObject({
+          modules: endModules,
+          mac: v.optional(macSchema),
+          driver: v.optional(driverEntrySchema),
+        }),
+      ),
+    ),
     v.description(
-      'Settings for one end of the link, keyed by node. They set the MAC address or add modules that see ' +
-        'both directions',
+      'Settings for one end of the link, keyed by node. They set the MAC address or the driver, or add ' +
+        'modules that see both directions',
     ),
   ),
 }
@@ -224,6 +234,8 @@ const longLink = v.strictObject({
     v.description('The two ends, as n1 or n1:eth1'),
   ),
   name: v.optional(name),
+  driver: v.optional(driverEntrySchema),
+  lower: v.optional(lowerSchema),
   ...linkEntries,
   ...directionKeys,
 })

@@ -101,6 +101,16 @@ export interface LinkEnd {
   readonly mac?: string
 }
 
+/** The user's driver of a lab's link. */
+export interface LinkDriver {
+  /** By node: the driver's name or the absolute path of its file, optionally as `{name: {options}}`. */
+  readonly at: Readonly<Record<string, LabModule>>
+  /** The names of the links that it uses. */
+  readonly lower: readonly string[]
+  /** The MTU from the file, in bytes; absent if the driver chooses it. */
+  readonly mtu?: number
+}
+
 /** A link of a lab. It also has a field for each key of `LINK_KEYS`, such as `mtu`. */
 export interface LabLink extends LinkValues {
   /** The name in the file, or else `n1--n2`. */
@@ -114,6 +124,10 @@ export interface LabLink extends LinkValues {
   readonly subnets: readonly string[]
   /** The value of the key `impair`, with the data of its trace. */
   readonly impair: ImpairInput | null
+  /** Present if the stacks at its ends run a user's driver. The lab then makes no cable for it. */
+  readonly driver?: LinkDriver
+  /** Present for a lower link: the name of the link whose driver uses it. It then has no addresses. */
+  readonly upper?: string
   /** By sender: the whole impairment of a direction that does not have the link's. */
   readonly impairFrom?: Readonly<Record<string, ImpairInput | null>>
   /** By node: modules on its end that see only the packets that it sends. */

@@ -28,7 +28,7 @@ export const failureName = ({ module, stream }: ModuleFailure): string => `${mod
 
 export function failureText(failure: FailedModule): string {
   const { module, stream, place, count, reason, isOpen, isStopped } = failure
-  const what = `the module ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
+  const what = `the ${failure.kind === 'driver' ? 'driver' : 'module'} ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
   const outcome = isStopped
     ? `, so ${stream} is stopped`
     : isOpen
@@ -41,6 +41,7 @@ export function failureText(failure: FailedModule): string {
 export function failureHint({ module, stream, isStopped, kind }: FailedModule, node: string): string {
   if (kind === 'queue')
     return `fix the queue, run "putnext plumb ${node} reload FILE", and set the impairment of ${stream} again`
+  if (kind === 'driver') return `fix the driver or its device, then run "putnext plumb ${node} reload FILE"`
   const effect = isStopped ? `opens ${stream} without the module` : 'forgets the failure'
   return `fix the module, then run "putnext plumb ${node} reload FILE"; "putnext plumb ${node} dismiss ${stream} ${module}" ${effect}`
 }

@@ -16,6 +16,7 @@ export type {
   LinkConfig,
   NodeConfig,
   NodeConfigInput,
+  OwnLinkConfig,
   RouteConfig,
   TapLinkConfig,
   TunLinkConfig,

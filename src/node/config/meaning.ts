@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
 import { nodePlugins, securityProvider } from '../plugin.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
+import { checkOwnLinks, upperOf } from './own-link.ts'
 import { checkProcessors } from './processors.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
 import { configured, type ServiceName, servicePlaces } from './services.ts'
@@ -26,9 +27,13 @@ export function contradictions(config: NodeConfig): Contradiction[] {
       reportError(['links', i, 'leaseFile'], 'this needs {dhcp: true}')
     if (link.driver === 'tun' && link.joinDatagrams === true && link.offload === 'off')
       reportError(['links', i, 'joinDatagrams'], 'this needs {offload: auto}')
-    if (link.driver === 'wire' && !link.ethernet) {
+    if ('ethernet' in link && !link.ethernet) {
       for (const key of ['mac', 'dhcp', 'slaac'] as const)
-        if (link[key]) reportError(['links', i, key], 'this needs a wire with {ethernet: true}')
+        if (link[key])
+          reportError(
+            ['links', i, key],
+            `this needs a ${'wire' in link ? 'wire' : 'link'} with {ethernet: true}`,
+          )
     }
   }
   for (const [i, route] of config.routes.entries()) {
@@ -46,6 +51,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     )
       reportError(['routes', i, 'via'], `${route.via} is not in the same address family as ${route.to}`)
   }
+  checkOwnLinks(config, reportError)
   checkNetwork(config, reportError)
   checkProcessors(config, reportError)
   for (const plugin of nodePlugins()) plugin.check?.(config, reportError)
@@ -57,7 +63,7 @@ function switchLinks(config: NodeConfig): Contradiction[] {
   if (config.kind !== 'switch') return []
   const found: Contradiction[] = []
   for (const [i, link] of config.links.entries()) {
-    if (!hasFrames(link))
+    if (!hasFrames(link) && upperOf(link) === undefined)
       found.push({ path: ['links', i], message: 'a switch needs links that carry Ethernet frames' })
     const isGiven = 'dhcp' in link && (link.dhcp || link.slaac)
     if (link.addresses.length > 0 || isGiven)

@@ -17,6 +17,7 @@ import { ADDRESSES_MAX, addressFault } from '../../stack/inet/ip/addresses/addre
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { MODULES_MAX } from '../../stack/streams/stream.ts'
+import { upperOf } from './own-link.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './schema.ts'
 
 export type ConfigPath = readonly (string | number)[]
@@ -35,7 +36,9 @@ const LOOPBACK_SUBNETS: readonly Subnet[] = ['127.0.0.0/8', '::1/128'].map(text 
 const LINK_LOCAL = parsePrefix('fe80::/64')!
 
 export const hasFrames = (link: LinkConfig): boolean =>
-  link.driver === 'wire' ? link.ethernet : link.driver === 'tap' || link.driver === 'ethernet'
+  'ethernet' in link ? link.ethernet : link.driver === 'tap' || link.driver === 'ethernet'
+
+export const driverName = (link: LinkConfig): string => (link.driver === 'own' ? link.module : link.driver)
 
 export function checkNetwork(config: NodeConfig, reportError: ReportError): void {
   checkLinks(config, reportError)
@@ -59,7 +62,7 @@ function checkLinks({ autopush, kind, links }: NodeConfig, reportError: ReportEr
     } else if (link.driver === 'ethernet') {
       if (link.memory !== undefined && link.memory.in === link.memory.out)
         reportError(at('memory'), 'in and out must be different files')
-    } else if (link.driver !== 'wireguard') {
+    } else if (link.driver !== 'wireguard' && link.driver !== 'own') {
       const device = link.device ?? link.name
       // Skip a link with a duplicate name, which gets its own error.
       if (count(`link ${link.name}`) === 1 && count(`device ${link.netns} ${device}`) > 1)
@@ -71,10 +74,10 @@ function checkLinks({ autopush, kind, links }: NodeConfig, reportError: ReportEr
       if (ipv6 >= 0 && link.mtu < IPV6_MTU_MIN)
         reportError(at('kernel', 'addresses', ipv6), `IPv6 needs an mtu of ${IPV6_MTU_MIN} or more`)
     }
-    const hasEther = kind === 'host' && hasFrames(link)
+    const hasEther = kind === 'host' && hasFrames(link) && upperOf(link) === undefined
     const written = link.modules.filter(({ module }) => !hasEther || module !== 'ether').length
     const own = Number(hasEther) + Number('memory' in link && link.memory !== undefined)
-    const modules = written + own + (autopush[link.driver]?.length ?? 0)
+    const modules = written + own + (autopush[driverName(link)]?.length ?? 0)
     if (modules > MODULES_MAX)
       reportError(at('modules'), `the link needs ${modules} modules, but the limit is ${MODULES_MAX}`)
     checkImpair(link.modules, at('modules'), reportError)
@@ -120,7 +123,7 @@ function checkAddresses({ links }: NodeConfig, reportError: ReportError): Subnet
     for (const [j, text] of link.addresses.entries()) add(text, ['links', i, 'addresses', j])
     // An Ethernet link generates a link-local address if the address table has room.
     const hasLinkLocal = link.addresses.some(text => prefixContains(LINK_LOCAL, parsePrefix(text)!.address))
-    if (hasFrames(link) && !hasLinkLocal && count < ADDRESSES_MAX) {
+    if (hasFrames(link) && upperOf(link) === undefined && !hasLinkLocal && count < ADDRESSES_MAX) {
       count++
       connect(LINK_LOCAL)
     }

@@ -51,6 +51,7 @@ export function checkProcessors(
   for (const { name, info } of configured(config.services))
     if (info.needsOneProcessor !== undefined) refuse(['services', name], info.needsOneProcessor)
   for (const [i, { driver, wire }] of config.links.entries())
-    if (driver === 'wireguard' || (driver === 'wire' && !wire?.startsWith(ADDRESS_WIRE)))
+    if (driver === 'own') refuse(['links', i, 'driver'], 'a driver of your own runs in one thread')
+    else if (driver === 'wireguard' || (driver === 'wire' && !wire?.startsWith(ADDRESS_WIRE)))
       refuse(['links', i, 'driver'], `a link of the driver ${driver} has one queue`)
 }

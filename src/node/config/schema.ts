@@ -15,6 +15,7 @@ import { byName, nodeName as name, size } from '../services/options.ts'
 import { filterSchema } from './filter.ts'
 import { moduleEntrySchema, pushSpecOf } from './module-entry.ts'
 import { modulesSchema, splitModules } from './modules.ts'
+import { driverEntrySchema, driverOf, lowerSchema, withUppers } from './own-link.ts'
 import { processorsSchema } from './processors.ts'
 import { servicesSchema } from './services.ts'
 import { tcpSchema } from './tcp.ts'
@@ -276,6 +277,18 @@ const wireguardLink = v.strictObject({
   ),
 })
 
+const ownLink = v.pipe(
+  v.strictObject({
+    ...linkEntries,
+    driver: driverEntrySchema,
+    lower: v.optional(lowerSchema, []),
+    mtu: v.optional(integer(MTU_MIN, MTU_MAX, 'Largest IP packet in bytes. The driver chooses the default')),
+    ethernet: v.pipe(v.optional(v.boolean(), false), described('The driver carries Ethernet frames')),
+    ...ethernetEntries,
+  }),
+  v.transform(({ driver, ...link }) => ({ ...link, driver: 'own' as const, ...driverOf(driver) })),
+)
+
 export const routeSchema = v.strictObject({
   to: destination,
   via: v.pipe(
@@ -410,7 +423,7 @@ const keysBeforeServices = {
   links: v.pipe(
     v.optional(
       v.pipe(
-        v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink, wireguardLink])),
+        v.array(v.variant('driver', [tunLink, tapLink, ethernetLink, wireLink, wireguardLink, ownLink])),
         v.maxLength(LINKS_MAX),
       ),
       [],
@@ -488,7 +501,9 @@ export const nodeSchema = fromPlugins(() => {
     v.strictObject(withPluginKeys({ ...keysBeforeServices, services, ...keysAfterServices })),
     v.title('Putnext node'),
     v.description('One node: its links, routes, services and limits'),
-    v.transform(({ modules, ...config }) => completed({ ...config, ...splitModules(modules, config.name) })),
+    v.transform(({ modules, ...config }) =>
+      completed({ ...config, links: withUppers(config.links), ...splitModules(modules, config.name) }),
+    ),
   )
 })
 
@@ -505,5 +520,7 @@ export type DeviceLinkConfig = TunLinkConfig | TapLinkConfig
 export type EthernetLinkConfig = Extract<LinkConfig, { driver: 'ethernet' }>
 export type WireLinkConfig = Extract<LinkConfig, { driver: 'wire' }>
 export type WireguardLinkConfig = Extract<LinkConfig, { driver: 'wireguard' }>
+/** A link with a user's driver, whose name or file is in `module`. */
+export type OwnLinkConfig = Extract<LinkConfig, { driver: 'own' }>
 /** An entry of `routes` in a node's validated configuration. */
 export type RouteConfig = NodeConfig['routes'][number]

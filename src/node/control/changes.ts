@@ -6,8 +6,7 @@
 import type { Duplex } from 'node:stream'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
-import { isWireguard } from '../links/link.ts'
-import { loadWireguard } from '../links/links.ts'
+import { loadDrivers, needsLoading } from '../links/links.ts'
 import { takeOver } from '../links/take-over.ts'
 import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
@@ -94,7 +93,7 @@ async function postConfig({ node, body }: ControlContext): Promise<unknown> {
   const { config, reopen } = body as ConfigRequest
   // Only the wording of mistakes needs the YAML parser, which a lab's node does not load otherwise.
   const checked = validNodeConfig(config) ?? (await import('../config/config.ts')).checkNodeConfig(config)
-  if (checked.links.some(isWireguard)) await loadWireguard()
+  if (checked.links.some(needsLoading)) await loadDrivers(checked.links)
   const taken = node.agent?.applyFile(node, config as Record<string, unknown>, reopen)
   if (taken === undefined) takeOver(node, await withModuleNames(node, checked, reopen), reopen)
   else await taken

@@ -16,6 +16,7 @@ import type { StackView } from '../../stack/inet/stack.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
 import type { LinkConfig, NodeConfig } from '../config/config.ts'
+import { upperOf } from '../config/own-link.ts'
 import { claimedNames, deviceSetup } from '../links/device-links.ts'
 import type { NodeLink } from '../links/link.ts'
 import type { Network } from '../network/network.ts'
@@ -137,6 +138,7 @@ export class NodeGuard {
     const links = [...this.node.links.values()].filter(
       link =>
         this.claims.get(link.config.name)?.length &&
+        upperOf(link.config) === undefined &&
         link.stream.modules.every(name => TRANSPARENT.includes(name)),
     )
     if (this.resources === null && links.length === 0) return

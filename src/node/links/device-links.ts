@@ -46,7 +46,8 @@ function deviceOptions(config: DeviceLinkConfig | EthernetLinkConfig) {
  * kernel-side subnet of each family, or else the link's first address.
  */
 export function claimedNames(config: LinkConfig, node: string): { namespace: string; names: string[] } {
-  if (config.driver === 'wire' || isWireguard(config)) return { namespace: '', names: [] }
+  if (config.driver === 'wire' || config.driver === 'own' || isWireguard(config))
+    return { namespace: '', names: [] }
   const { device, namespace } = deviceOptions(config)
   const isShared = config.driver === 'ethernet'
   const place = isShared ? `${device}/${config.mac ?? node}` : device

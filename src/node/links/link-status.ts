@@ -1,6 +1,9 @@
 /** The state of a link, as `putnext node status` shows it. */
 
 import { isStopper } from '../../stack/streams/fallen.ts'
+import { hostedDrivers } from '../../stack/streams/hosted-driver.ts'
+import { driverName } from '../config/network.ts'
+import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
 import type { NodeLink } from './link.ts'
 
@@ -12,6 +15,8 @@ export interface LinkStatus {
   readonly modules: readonly string[]
   /** `up`, or the reason the link went down. */
   readonly state: string
+  /** Present for a lower link: the name of the link that uses it. */
+  readonly upper?: string
   /** False for a wire whose other end is not attached. */
   readonly joined: boolean
 }
@@ -20,19 +25,26 @@ export interface LinkStatus {
 export function linkState({ stream }: NodeLink): string {
   const stopper = stream.instances().find(({ queue }) => isStopper(queue))
   if (stopper !== undefined) return `stopped by the failed module ${stopper.queue.info.name}`
+  const own = hostedDrivers.get(stream)
+  if (own?.hasFailed) return `stopped by the failed driver ${own.info.name}`
+  if (own !== undefined && !own.hasCarrier()) return 'no carrier'
   const { error, hangup } = stream.poll()
-  const described = stream.bottom.info.describe?.(stream.bottom.state) as { gone?: unknown } | undefined
+  const described = (own ? undefined : stream.bottom.info.describe?.(stream.bottom.state)) as
+    | { gone?: unknown }
+    | undefined
   return described?.gone === true ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up'
 }
 
 export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
   const { config, stream, isJoined } = link
+  const upper = upperOf(config)
   return {
     name: config.name,
-    driver: config.driver,
+    driver: driverName(config),
     addresses: liveAddresses(network, config.name),
     modules: stream.modules,
     state: linkState(link),
     joined: isJoined(),
+    ...(upper !== undefined && { upper }),
   }
 }

@@ -31,6 +31,8 @@ export interface LinkSurroundings {
   readonly directory: string
   readonly wires: Wires
   readonly node: Pick<NodeConfig, 'kind' | 'name'>
+  /** The node's open links, among which a multiplexor finds its lower links. */
+  readonly links?: ReadonlyMap<string, NodeLink>
   /** True if the node has several processors, each with a queue of the device. */
   readonly multiQueue?: boolean
   /** The link's device, if a dead node's guard or the first processor has handed it over. The link then owns it. */

@@ -9,6 +9,7 @@ import type { DriverInfo } from '../../stack/streams/module.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig, NodeConfig, WireLinkConfig } from '../config/config.ts'
 import { hasFrames } from '../config/network.ts'
+import { upperOf } from '../config/own-link.ts'
 import type { WireguardLinkConfig } from '../config/schema.ts'
 import type { Network } from '../network/network.ts'
 import { openDeviceLink, openEthernetLink } from './device-links.ts'
@@ -17,9 +18,21 @@ import { always, ETHER, isWireguard, type LinkSurroundings, type NodeLink, pushE
 
 let wireguard: typeof import('./wireguard-link.ts') | null = null
 
-/** Loads the driver "wireguard", which most nodes never need. */
-export async function loadWireguard(): Promise<void> {
-  wireguard = await import('./wireguard-link.ts')
+let ownLinks: typeof import('./own-link.ts') | null = null
+
+export const needsLoading = (link: LinkConfig): boolean => isWireguard(link) || link.driver === 'own'
+
+/** Loads the code for WireGuard and for users' drivers, which most nodes never need. */
+export async function loadDrivers(links: readonly LinkConfig[]): Promise<void> {
+  if (links.some(isWireguard)) wireguard = await import('./wireguard-link.ts')
+  if (links.some(({ driver }) => driver === 'own')) ownLinks = await import('./own-link.ts')
+}
+
+function loadedOwnLinks(): NonNullable<typeof ownLinks> {
+  if (ownLinks !== null) return ownLinks
+  throw new StackError('ERR_NOT_SUPPORTED', "the code for users' drivers is not loaded", {
+    hint: 'list a link with such a driver in the configuration that the node starts with',
+  })
 }
 
 /** Puts an open link below the network, with its addresses and routes, on all processors. Cleans up on failure. */
@@ -30,6 +43,7 @@ export function attachLink(
 ): void {
   const { config, stream, imported } = link
   const { name, silent } = config
+  if (upperOf(config) !== undefined) return
   const addresses = [...new Set([...config.addresses, ...(imported?.addresses ?? [])])]
   network.attach(stream, { name, addresses, silent, isTunnel: isWireguard(config) })
   try {
@@ -56,16 +70,19 @@ export function unless(code: ErrorCode, act: () => void): void {
  */
 export function openLink(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
   try {
-    const link = openDriver(config, surroundings)
+    const upper = upperOf(config)
+    // Like the port of a switch, a lower link has no "ether", and receives the frames for all addresses.
+    const node = upper === undefined ? surroundings.node : { ...surroundings.node, kind: 'switch' as const }
+    const link = openDriver(config, { ...surroundings, node })
     try {
       pushModules(link.stream, config.modules)
       if ('dhcp' in config && config.leaseFile !== undefined && !surroundings.loop.machine.isDryRun)
         keepLease(link.stream, resolve(surroundings.directory, config.leaseFile), surroundings.loop.runtime)
+      return upper === undefined ? link : loadedOwnLinks().asLowerLink(link, upper, surroundings)
     } catch (error) {
       link.close()
       throw error
     }
-    return link
   } catch (error) {
     throw withContext(`link ${config.name}`, error)
   }
@@ -92,6 +109,7 @@ function pushModules(stream: Stream, modules: LinkConfig['modules']): void {
 }
 
 function openDriver(config: LinkConfig, surroundings: LinkSurroundings): NodeLink {
+  if (config.driver === 'own') return loadedOwnLinks().openOwnLink(config, surroundings)
   if (surroundings.loop.machine.isDryRun && config.driver !== 'wire') return openStandIn(config, surroundings)
   switch (config.driver) {
     case 'wire':
@@ -121,7 +139,8 @@ export function withContext(where: string, error: unknown): StackError {
 
 /** Whether a node forwards traffic from outside this process. */
 export const servesOthers = ({ forwarding, kind, links }: NodeConfig): boolean =>
-  (forwarding || kind === 'switch') && links.some(({ driver }) => driver !== 'wire')
+  (forwarding || kind === 'switch') &&
+  links.some(link => (link.driver === 'own' ? link.lower.length === 0 : link.driver !== 'wire'))
 
 /** Derives a MAC address that is stable across restarts, so that the neighbour need not relearn it. */
 function wireMac({ name, wire }: WireLinkConfig, node: string): string {

@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { EventLog } from '../base/event-log.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from '../config/config.ts'
+import { upperOf } from '../config/own-link.ts'
 import type { Network } from '../network/network.ts'
 import type { NodeLink } from './link.ts'
 import { unless } from './links.ts'
@@ -33,6 +34,9 @@ export function takeOver(node: ChangingNode, config: NodeConfig, reopen: readonl
       // The route may already have been removed with its link.
       unless('ERR_NOT_FOUND', () => node.network.removeRoute(route))
   const stay = new Set(links.map(({ name }) => name).filter(name => !reopen.includes(name)))
+  // A link opens in another way, once it has become a lower link or has ceased to be one.
+  for (const link of links)
+    if (upperOf(link) !== upperOf(node.links.get(link.name)?.config ?? link)) stay.delete(link.name)
   for (const name of [...node.links.keys()]) if (!stay.has(name)) node.removeLink(name)
   for (const link of links) if (!node.links.has(link.name)) node.addLink(link)
   for (const route of routes) unless('ERR_ALREADY', () => node.addRoute(route))

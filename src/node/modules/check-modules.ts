@@ -11,9 +11,11 @@ import { CONGESTION_NAMES, congestionNamed } from '../../stack/transport/congest
 import { isProtocol, needsOneProcessor } from '../../stack/transport/custom.ts'
 import type { SigningConfig } from '../base/code-source.ts'
 import type { Contradiction } from '../config/meaning.ts'
+import { withContext } from '../links/links.ts'
+import type { DriverUse } from '../links/own-driver.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
-import { nameModules } from './module-names.ts'
+import { nameModules, nameOfModule } from './module-names.ts'
 
 /** Modules that the stack and the loop of a running node register. */
 const OF_RUNNING_NODE = ['ether', 'bypass']
@@ -21,6 +23,7 @@ const OF_RUNNING_NODE = ['ether', 'bypass']
 /**
  * @param files - the node's `modules`
  * @param pushes - the modules to push, keyed by a location for messages, such as `link w0`
+ * @param drivers - the users' drivers of links, keyed likewise
  * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as starting the node would
  */
 export async function checkModules(
@@ -29,6 +32,7 @@ export async function checkModules(
   directory: string,
   signing?: SigningConfig,
   processors: number | 'auto' = 1,
+  drivers: Readonly<Record<string, DriverUse>> = {},
 ): Promise<void> {
   const code = await trialCode(signing, directory)
   const registry = new Registry()
@@ -46,6 +50,14 @@ export async function checkModules(
     return modules.map(({ name }) => name)
   }
   for (const file of files) await load(file)
+  for (const [place, use] of Object.entries(drivers)) {
+    const { findDriver } = await import('../links/own-driver.ts')
+    try {
+      findDriver(registry, { ...use, module: await nameOfModule(use.module, { registry, directory, load }) })
+    } catch (error) {
+      throw withContext(place, error)
+    }
+  }
   const toName = Object.entries(pushes).map(
     ([place, specs]) =>
       [

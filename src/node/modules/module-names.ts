@@ -36,7 +36,10 @@ export async function nameModules({ links, autopush }: Pushing, source: ModuleSo
   const drivers: NodeConfig['autopush'] = {}
   for (const [driver, specs] of Object.entries(autopush)) drivers[driver] = await named(specs)
   const own: NodeConfig['links'] = []
-  for (const link of links) own.push({ ...link, modules: await named(link.modules) })
+  for (const link of links) {
+    const driven = link.driver === 'own' ? (await named([link]))[0]! : link
+    own.push({ ...driven, modules: await named(link.modules) })
+  }
   return { links: own, autopush: drivers }
 }
 

@@ -2,8 +2,9 @@
 
 import { StackError } from '../../stack/base/errors.ts'
 import { fallenOn, isStopper } from '../../stack/streams/fallen.ts'
+import { type HostedDriver, hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { dismiss } from '../../stack/streams/instance.ts'
-import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
+import type { AnyDriver, AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { checkInstall, isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 
@@ -37,12 +38,44 @@ interface Change {
   readonly fresh: AnyQueue
 }
 
+/** The links whose drivers have the names of these modules. */
+function driversOf(
+  runtime: Runtime,
+  modules: readonly AnyModule[],
+): { host: HostedDriver; info: AnyDriver }[] {
+  return [...runtime.streams].flatMap(stream => {
+    const host = hostedDrivers.get(stream)
+    const info = host && modules.find(({ name }) => name === host.info.name)
+    return info ? { host, info: info as AnyDriver } : []
+  })
+}
+
+/**
+ * Restarts the drivers that are outdated or have failed. If one does not open, all return to their old versions.
+ * @returns the links' drivers, each with the field of {@link Reloaded} that counts it
+ */
+function restartDrivers(runtime: Runtime, modules: readonly AnyModule[]) {
+  const drivers = driversOf(runtime, modules).map(({ host, info }) => {
+    const field = host.hasFailed ? 'restored' : host.info === info ? 'current' : 'instances'
+    return { host, info, old: host.info, field }
+  })
+  try {
+    for (const { host, info, field } of drivers) if (field !== 'current') host.restart(info)
+  } catch (error) {
+    for (const { host, old, field } of drivers)
+      if (field === 'instances' && host.info !== old) host.restart(old)
+    throw error
+  }
+  return drivers
+}
+
 /** Opens a new instance for each one of another version. @returns also the instances that have this version */
 function openSuccessors(
   runtime: Runtime,
   modules: readonly AnyModule[],
 ): { changes: Change[]; current: AnyQueue[] } {
   for (const info of modules) if (isProtocol(info)) checkInstall(runtime, info.definition)
+  for (const { host, info } of driversOf(runtime, modules)) host.check(info)
   const byName = new Map(modules.map(info => [info.name, info]))
   const changes: Change[] = []
   const current: AnyQueue[] = []
@@ -81,6 +114,9 @@ export function trySuccessors(runtime: Runtime, modules: readonly AnyModule[]): 
  * @throws StackError if an instance's `open` throws; all old instances keep running
  */
 export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]): Reloaded[] {
+  // Drivers come before the successors open, which would otherwise send to a closed driver.
+  if (driversOf(runtime, modules).length > 0) trySuccessors(runtime, modules)
+  const drivers = restartDrivers(runtime, modules)
   const { changes, current } = openSuccessors(runtime, modules)
   const [fallen, running] = [
     changes.filter(({ old }) => old.removed),
@@ -93,12 +129,14 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
     // A user's protocol has one instance, which its installation replaces.
     const protocols = host?.installed.has(name) === true ? 1 : 0
     const own = ({ info }: AnyQueue): boolean => info.name === name
+    const links = (field: string): number =>
+      drivers.filter(one => one.info === module && one.field === field).length
     return {
       module: name,
       ...(host !== undefined && isProtocol(module) ? { kind: 'protocol' } : {}),
-      instances: protocols + running.filter(({ old }) => own(old)).length,
-      current: current.filter(one => own(one) && !one.removed).length,
-      restored: fallen.filter(({ old }) => own(old)).length,
+      instances: protocols + links('instances') + running.filter(({ old }) => own(old)).length,
+      current: links('current') + current.filter(one => own(one) && !one.removed).length,
+      restored: links('restored') + fallen.filter(({ old }) => own(old)).length,
       fallen: current.filter(one => own(one) && one.removed).length,
     }
   })

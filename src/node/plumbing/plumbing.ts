@@ -11,6 +11,7 @@ import { builtIn } from '../../stack/streams/built-in.ts'
 import { resetConnection } from '../../stack/streams/drain.ts'
 import { isStopper } from '../../stack/streams/fallen.ts'
 import { watchLoss } from '../../stack/streams/held-data.ts'
+import { framedStreams } from '../../stack/streams/hosted-driver.ts'
 import { noteOptions } from '../../stack/streams/instance.ts'
 import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
 import { asModule } from '../../stack/streams/keeper.ts'
@@ -52,6 +53,8 @@ export interface StreamView {
   readonly name: string
   /** The multiplexor that the stream is linked under; null if none. */
   readonly under: string | null
+  /** Present for a lower link that carries Ethernet frames up to a user's multiplexor. */
+  readonly hasFrames?: true
   /** The stream's error, if any. */
   readonly error: string | null
   /** The stream's instances, from top to bottom. */
@@ -107,6 +110,7 @@ function viewOf(stream: Stream, above: ReadonlyMap<Stream, string>, isBrief = fa
   return {
     name: stream.name,
     under: above.get(stream) ?? null,
+    ...(framedStreams.has(stream) && { hasFrames: true }),
     error: error === null ? null : `${error.code}: ${error.message}`,
     instances: [
       instanceView(HEAD, stream.topNow as AnyQueue, 'head'),
@@ -137,8 +141,8 @@ export function describeStreams(
 export const UNNAMED_SHOWN_MAX = 256
 
 /** Whether Ethernet frames pass right below an instance, and not packets. */
-export function hasFramesBelow({ under, instances }: StreamView, label: string): boolean {
-  if (under === 'switch') return true
+export function hasFramesBelow({ under, instances, hasFrames }: StreamView, label: string): boolean {
+  if (under === 'switch' || hasFrames) return true
   const ether = instances.findIndex(({ module }) => module === 'ether')
   return ether >= 0 && instances.findIndex(one => one.label === label) >= ether
 }

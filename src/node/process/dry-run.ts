@@ -17,7 +17,10 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
     ...config.links.map(({ name, modules }) => [`link ${name}`, modules] as const),
   ])
   if (config.filter !== undefined) await checkFilter(config.filter, directory)
-  await checkModules(config.modules, pushes, directory, config.signing, config.processors)
+  const drivers = Object.fromEntries(
+    config.links.flatMap(link => (link.driver === 'own' ? [[`link ${link.name}`, link]] : [])),
+  )
+  await checkModules(config.modules, pushes, directory, config.signing, config.processors, drivers)
   const [unknown] = await checkCongestion(config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
   const warnings = [...(securityProvider()?.warnings(config) ?? [])]

@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { startFilter } from '../config/filter.ts'
-import { isWireguard, type NodeLink } from '../links/link.ts'
+import type { NodeLink } from '../links/link.ts'
 import { changeModules, isSameButModules } from '../links/link-modules.ts'
-import { loadWireguard, withContext } from '../links/links.ts'
+import { loadDrivers, needsLoading, withContext } from '../links/links.ts'
 import type { OwnModules } from '../modules/own-modules.ts'
 import type { Network } from '../network/network.ts'
 import type { RunningServices } from './running-services.ts'
@@ -41,7 +41,7 @@ export async function applySettings(
   let { links } = config
   if (hasKey(keys, 'modules', 'links', 'autopush', 'filter'))
     await parts.services.still(async () => {
-      if (links.some(isWireguard)) await loadWireguard()
+      if (links.some(needsLoading)) await loadDrivers(links)
       if (hasKey(keys, 'filter')) await startFilter(node.network, config.filter ?? {}, parts.directory)
       links = await parts.modules.change(before, config, parts.directory)
     })

@@ -1,4 +1,6 @@
 /** Describes the streams of one stack for the page, in a time that does not depend on their number. */
+
+import { isLinkStream } from '../../stack/streams/hosted-driver.ts'
 import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
@@ -50,7 +52,7 @@ export function lookAtPlumbing(runtime: Runtime, links: readonly Stream[], meter
         copied: meter.copiedBy(read),
       }
     })
-    return { ...view, over: driver.lower === undefined ? null : driver.name, instances }
+    return { ...view, over: isLinkStream(shown[index]!) ? null : driver.name, instances }
   })
   const copied = Object.entries(runtime.arena.copies).map(([place, { bytes }]) => [place, bytes] as const)
   return {

@@ -39,6 +39,8 @@ export {
   type PcapngStatistics,
   readPcapng,
 } from '../module/capture/pcapng-reader.ts'
+export { defineDriver } from '../module/driver/define.ts'
+export type { DriverDefinition, DriverLink, LowerLink } from '../module/driver/definition.ts'
 export { Impair, ImpairLine, impairModule, mustBeLink } from '../module/impair/impair.ts'
 export {
   actsByChance,

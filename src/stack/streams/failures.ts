@@ -15,8 +15,8 @@ export interface ModuleFailure {
   readonly isStopped: boolean
   /** Number of failures there, such as one for each connection. */
   readonly count: number
-  /** Present for a link's queue, whose failure lasts until the link gets another queue. */
-  readonly kind?: 'queue'
+  /** Present for a link's queue, whose failure lasts until the link gets another queue, and for its driver. */
+  readonly kind?: 'queue' | 'driver'
 }
 
 export class ModuleFailures {

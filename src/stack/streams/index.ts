@@ -171,6 +171,7 @@ export {
   type DriverInfo,
   type FaultPolicy,
   isDriver,
+  type LinkSettings,
   type LowerInfo,
   type ModuleInfo,
   type PutProcedure,

@@ -21,6 +21,8 @@ export class ModuleKeeper implements BlockKeeper {
   violation: Error | null = null
   /** True once a fault has removed the instance. Its timers no longer run. */
   hasFailed = false
+  /** Handles the exceptions of a link's driver, also those of its lower side. */
+  onFault: ((q: AnyQueue, error: unknown) => void) | null = null
   /** The last message that arrived. */
   latest: Mblk | null = null
   private dataUp = 0

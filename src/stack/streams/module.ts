@@ -77,11 +77,25 @@ export interface ModuleInfo<S = unknown> {
   describe?(state: S): unknown
 }
 
+/** The settings of a node's link that concern its driver. */
+export interface LinkSettings {
+  /** The link's `mtu` in bytes, if its entry has one. */
+  readonly mtu: number | undefined
+  /** True if the link has `ethernet: true`, and so carries frames. */
+  readonly hasFrames: boolean
+  /** The lower links. After `open`, each is linked below the driver with the options `{ name }`. */
+  readonly lower: readonly { readonly name: string; readonly hasFrames: boolean }[]
+}
+
 /**
  * The bottom end of a stream: its write side receives downstream messages, and its read side originates upstream ones.
  */
 export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   readonly driver: true
+  /** As {@link ModuleInfo.open}. @param link - present if a node opens the driver for a link */
+  open(q: Queue<S>, options?: unknown, former?: unknown, link?: LinkSettings): S
+  /** Refuses a link's options as `open` would, but opens nothing. Dry runs and reloads call it. */
+  checkOptions?(options: unknown): void
   /** The name of a stream that was opened without one; called on demand. */
   streamName?(state: S): string
   /**

@@ -49,10 +49,11 @@ import {
   type DriverInfo,
   type FaultPolicy,
   isDriver,
+  type LinkSettings,
   type LowerInfo,
 } from './module.ts'
 import { locateOpenError } from './open-error.ts'
-import { put, putnext } from './putnext.ts'
+import { fault, put, putnext } from './putnext.ts'
 import { bcanputnext, canputnext, getq, makePair, putbq, type Queue, qenable, setKeeper } from './queue.ts'
 import type { Runtime } from './runtime.ts'
 import { Callbacks, failIoctls, Head, headInfo, IOCTLS_MAX, NOBODY, type Program } from './stream-head.ts'
@@ -579,7 +580,48 @@ export class Stream {
   }
 
   private plumbingChanged(): void {
-    this.lowerInfo?.changed?.(this.top as AnyQueue)
+    const info = this.lowerInfo
+    if (info?.changed === undefined) return
+    const q = this.top as AnyQueue
+    if (q.keeper === null) return info.changed(q)
+    try {
+      q.keeper.run('changed', info.changed, info, q)
+    } catch (error) {
+      fault(q, null, error)
+    }
+  }
+
+  /**
+   * Not for programs: opens another driver at the bottom, and closes the old one. No stream may be linked below.
+   * @throws if `open` throws; the stream is unchanged then
+   */
+  setDriver(
+    info: AnyDriver,
+    options?: unknown,
+    link?: LinkSettings,
+    onFault?: ModuleKeeper['onFault'],
+  ): void {
+    const old = this.bottom
+    const read = makePair<unknown>(this, info, undefined)
+    read.next = old.next
+    try {
+      setState(
+        read,
+        asModule(read, 'open', () => info.open(read, options, undefined, link)),
+      )
+    } catch (error) {
+      retire(read)
+      throw error
+    }
+    if (onFault) read.keeper!.onFault = onFault
+    Object.assign(this, { driver: info, driverQueue: read })
+    this.join(read, old.next!)
+    // A timer or a listener that the old driver has left behind must reach nothing.
+    old.next = null
+    dismiss(old)
+    this.runtime.verifier?.cover(read)
+    if (read.other.back !== null) qenable(read.other.back)
+    this.plumbingChanged()
   }
 
   /**
@@ -590,6 +632,7 @@ export class Stream {
    */
   moduleFault(q: AnyQueue, error: unknown): void {
     const read = q.isRead ? q : q.other
+    if (q.keeper?.onFault) return q.keeper.onFault(q, error)
     // Calls that were in progress when the module failed may fail too.
     if (q.removed && q.keeper?.hasFailed) return
     const isModule = read !== this.top && read !== this.bottom
@@ -653,6 +696,7 @@ export class Stream {
     const q = lower.top as AnyQueue
     lower.become(info)
     if (!isBuiltIn(this.driver)) setKeeper(q, new ModuleKeeper(q, this.driver))
+    if (q.keeper !== null) q.keeper.onFault = this.bottom.keeper?.onFault ?? null
     try {
       setState(
         q,
@@ -665,7 +709,7 @@ export class Stream {
     const id = this.nextLink++
     this.links ??= new Map()
     this.links.set(id, { lower, queue: q })
-    info.changed?.(q)
+    lower.plumbingChanged()
     // Pass the messages queued at the head to the multiplexor. Limit the loop to their current count, since it may
     // queue them again.
     for (let left = q.zero.messages; left > 0 && q.first !== null; left--) put(q, getq(q)!)

@@ -4,8 +4,10 @@
  * first has the time of sending, and the frames that the link then loses.
  * @see packet(7)
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { RunningLab } from '../../lab/netns/running-lab.ts'
+import { hasCable } from '../../lab/topology/stacked-links.ts'
 import { cableAlias, linksOf } from '../../lab/topology/topology.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
@@ -57,7 +59,9 @@ export class LinkFrames {
       throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
         hint: shimHint(),
       })
-    const ends = linksOf(lab.topology, node).flatMap(link => link.ends.filter(end => end.node === node))
+    const ends = linksOf(lab.topology, node)
+      .filter(hasCable)
+      .flatMap(link => link.ends.filter(end => end.node === node))
     this.lab = lab
     this.shim = shim
     this.node = node

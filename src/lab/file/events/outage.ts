@@ -1,5 +1,6 @@
 /** The part of a lab that still works during faults. */
 import { isDeepStrictEqual } from 'node:util'
+import { withStackedCuts } from '../../topology/stacked-links.ts'
 import type { LabLink, LabOutage, Topology } from '../../topology/topology.ts'
 import { groupOf } from './partition.ts'
 
@@ -12,7 +13,8 @@ const made = new WeakMap<Topology, Topology>()
 export function surviving(lab: Topology): Topology {
   if (lab.outage === undefined) return lab
   if (made.has(lab)) return made.get(lab)!
-  const { down, partition, dead } = lab.outage
+  const { partition, dead } = lab.outage
+  const down = withStackedCuts(lab, lab.outage.down)
   const switches = lab.nodes.flatMap(({ name, kind }) =>
     kind === 'switch' && dead.includes(name) ? name : [],
   )
@@ -24,7 +26,7 @@ export function surviving(lab: Topology): Topology {
       ends: ends.filter(({ node }) => groupOf(partition, node) === group),
     }))
   }
-  const links = lab.links.filter(({ name }) => !down.includes(name)).flatMap(split)
+  const links = lab.links.filter(({ name }) => !down.has(name)).flatMap(split)
   const nodes = lab.nodes.map(node => (dead.includes(node.name) ? { ...node, forward: false } : node))
   made.set(lab, { ...lab, nodes, links: links.filter(({ ends }) => ends.length > 1) })
   return made.get(lab)!

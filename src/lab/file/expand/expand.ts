@@ -32,6 +32,7 @@ import { dependencyCircle } from '../dependencies.ts'
 import { readEvent } from '../events/events.ts'
 import { placeAddresses } from './chosen-addresses.ts'
 import { checkDirections } from './directions.ts'
+import { withDrivers } from './drivers.ts'
 import { expandLinks, linkSubnets, poolOf, poolsOf, subnet24 } from './links.ts'
 import { ownAddresses } from './own-addresses.ts'
 import { expandRoutes } from './routes.ts'
@@ -67,7 +68,7 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
   const nodes = Object.entries(input.nodes).map(([name, node]) =>
     expandNode(input, name, node ?? EMPTY, numbers.give('nodes', [name], 1), complain),
   )
-  const written = expandLinks(input, nodes, numbers, complain)
+  const written = withDrivers(expandLinks(input, nodes, numbers, complain), input, nodes, mode, complain)
   const places = joinSwitched(
     written,
     nodes,

@@ -50,6 +50,7 @@ export function poolsOf(input: LabInput): string[] {
 interface RawLink extends WrittenValues {
   readonly name: string | null
   readonly segment?: string
+  readonly lower?: readonly string[] | undefined
   readonly endpoints: readonly string[]
 }
 
@@ -124,7 +125,8 @@ export function expandLinks(
         complain,
       ),
       subnets,
-      ...linkValues(raw, input.defaults?.link),
+      // The lower links have the defaults, which must not impair a packet twice.
+      ...linkValues(raw, raw.lower?.length ? {} : input.defaults?.link),
     }
     links.set(withDirections(link, one, path, complain), i)
   }

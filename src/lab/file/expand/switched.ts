@@ -100,12 +100,14 @@ export function joinSwitched(
 
 const made = new WeakMap<Topology, Topology>()
 
-/** The lab as IP sees it: each group of connected switches is replaced by one segment. */
+/** The lab as IP sees it: each group of connected switches is replaced by one segment, and lower links are gone. */
 export function asRouted(topology: Topology): Topology {
   let routed = made.get(topology)
   if (routed === undefined) {
     const switches = topology.nodes.filter(isSwitch).map(({ name }) => name)
-    routed = switches.length === 0 ? topology : withoutSwitches(topology, switches)
+    const links = topology.links.filter(({ upper }) => upper === undefined)
+    routed = links.length === topology.links.length ? topology : { ...topology, links }
+    if (switches.length > 0) routed = withoutSwitches(routed, switches)
     made.set(topology, routed)
   }
   return routed

@@ -20,6 +20,7 @@ import type { Instant } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { flushAsAsked } from '../../streams/flush.ts'
+import { isLinkStream } from '../../streams/hosted-driver.ts'
 import { instanceName } from '../../streams/instance.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -46,7 +47,7 @@ import {
   M_FLUSH,
   M_IOCTL,
 } from '../../streams/mblk/types.ts'
-import type { AnyDriver, ModuleInfo } from '../../streams/module.ts'
+import type { ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { bcanputnext, getq, putbq, type Queue } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -222,8 +223,8 @@ export const impairModule: ModuleInfo<Impair> = builtIn({
  * unnoticed.
  */
 export function mustBeLink({ stream }: Queue<Impair>): void {
-  const { name, lower } = stream.bottom.info as AnyDriver
-  if (lower === undefined) return
+  if (isLinkStream(stream)) return
+  const { name } = stream.driver
   throw new StackError('ERR_PLUMBING', `impair is for links: stream ${stream.name} ends in ${name}`, {
     hint: 'push it on the stream of the link below, for all packets or with match for those of one address',
   })

@@ -3,6 +3,7 @@
  * wrong one. It wraps put procedures, so the data path of other stacks has no test for it.
  */
 import { seconds } from '../../base/time.ts'
+import { isLinkStream } from '../../streams/hosted-driver.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -51,7 +52,7 @@ export class LinkVerifier implements StreamVerifier {
 
   cover(read: AnyQueue): void {
     const { stream } = read
-    if (stream.driver.lower !== undefined) return
+    if (!isLinkStream(stream)) return
     this.wrapped.delete(read)
     for (const q of [read, read.other, stream.bottom.other]) if (!this.wrapped.has(q)) this.wrap(q)
   }

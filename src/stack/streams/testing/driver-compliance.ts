@@ -31,6 +31,8 @@ import { makeTestRuntime, type TestRuntime } from './runtime.ts'
 /** A driver under test, with its fixture. */
 export interface DriverUnderTest {
   readonly info: AnyDriver
+  /** Called when its stream is open, for example to link streams below it. */
+  opened?(stream: Stream): void
   /** Consumes what the driver has sent, so that it can keep sending. Called while a case waits for room. */
   drain?(): void
   /** Undoes what was set up, after the stream was closed. */
@@ -89,6 +91,7 @@ function runCheck(
   const test = makeTestRuntime({ arenaOptions: { sizeBytes: 32 * 1024 * 1024 } })
   const under = make(test)
   const stream = Stream.open(test.runtime, under.info, { options: options.open })
+  under.opened?.(stream)
   const probe = pushProbe(stream)
   const settle = (): void => test.advance(options.patience ?? (0 as Duration))
   check({ test, stream, probe, under, write: stream.bottom.other, settle })

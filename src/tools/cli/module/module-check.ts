@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { congestionCompliance } from '../../../lab/sim/share/compliance.ts'
+import { type LinkComplianceOptions, linkCompliance } from '../../../lab/sim/testing/link-compliance.ts'
 import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
@@ -12,13 +13,14 @@ import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
-import { type AnyModule, isDriver } from '../../../stack/streams/module.ts'
+import { type AnyDriver, type AnyModule, isDriver } from '../../../stack/streams/module.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/streams/testing/compliance-bench.ts'
 import { connectionRules } from '../../../stack/streams/testing/compliance-connection.ts'
 import { packetRules } from '../../../stack/streams/testing/compliance-packets.ts'
 import { connectionDefinition } from '../../../stack/streams/testing/compliance-peer.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
+import { isProtocol } from '../../../stack/transport/custom.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { type CaseResult, printResults } from './check-report.ts'
@@ -35,7 +37,9 @@ const KNOWN: readonly string[] = [
   'addresses',
   'ports',
   'source',
-] satisfies (keyof ComplianceOptions)[]
+  'lower',
+  'ethernet',
+] satisfies (keyof (ComplianceOptions & LinkComplianceOptions))[]
 
 /** Allowances that a module may lack. A rule that holds with one of them gets its hint; the narrower one comes first. */
 const ALLOWANCES: readonly (readonly [ComplianceOptions, string])[] = [
@@ -69,7 +73,7 @@ const isTransport = (info: AnyModule): info is CustomTransport =>
 /** Whether a file exports anything that a suite checks. */
 export const hasRules = (exported: Readonly<Record<string, unknown>>): boolean =>
   controlsOf(exported).length + queuesOf(exported).length > 0 ||
-  modulesOf(exported).some(info => isTransport(info) || !isDriver(info))
+  modulesOf(exported).some(info => isTransport(info) || !isProtocol(info))
 
 /** Runs the suite on each module that a file exports, and prints the results. */
 export function checkExports(
@@ -92,6 +96,9 @@ export function checkExports(
     ...modulesOf(exported)
       .filter(isTransport)
       .flatMap(one => checkRules(invocation, one.name, transportCompliance(one))),
+    ...modulesOf(exported).flatMap(info =>
+      isDriver(info) && !isProtocol(info) ? checkDriver(invocation, info, options) : [],
+    ),
     ...controlsOf(exported).flatMap(one => checkRules(invocation, one.name, congestionCompliance(one))),
     ...queuesOf(exported).flatMap(one =>
       checkRules(invocation, one.name, queueCompliance(one, options.open ?? {})),
@@ -105,9 +112,10 @@ export const moduleCheck: CommandRun = async invocation => {
   await tryImport(invocation, file)
   const { exported, names } = await loadModuleFile(file)
   if (!hasRules(exported))
-    throw new StackError('ERR_NOT_SUPPORTED', `${file} exports drivers only; the suite is for modules`, {
-      hint: 'a protocol without connections counts as a driver',
-    })
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `${file} exports only protocols without connections, for which there are no rules`,
+    )
   const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
   const broken = results.filter(({ ok }) => !ok).length
   const verdict =
@@ -129,6 +137,12 @@ function checkModule(invocation: Invocation, info: AnyModule, options: Complianc
   const rules = moduleCompliance(() => info, options)
   const usualMs = connectionDefinition(info) === null ? RULE_MS : TRANSFER_RULE_MS
   return checkRules(invocation, info.name, rules, hintFor, usualMs)
+}
+
+function checkDriver(invocation: Invocation, info: AnyDriver, options: ComplianceOptions): CaseResult[] {
+  const hintFor = (_rule: number, error: unknown): string =>
+    error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : ''
+  return checkRules(invocation, info.name, linkCompliance(info, options), hintFor, RULE_MS)
 }
 
 function checkRules(

@@ -20,7 +20,7 @@ const moduleNew: CommandSpec = {
     kind: {
       type: 'string',
       value: 'KIND',
-      choices: ['packet', 'connection', 'transport', 'congestion', 'queue'],
+      choices: ['packet', 'connection', 'transport', 'congestion', 'queue', 'driver'],
       summary: 'kind of module to create',
       fallback: 'a plain STREAMS module',
     },

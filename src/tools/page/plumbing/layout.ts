@@ -115,8 +115,9 @@ class Sheet {
     this.undrawn = new Set(streams)
     const all = new Set(streams.flatMap(({ under, over }) => [under ?? [], over ?? []].flat()))
     this.undrawnMultiplexors = new Set(all)
+    // A link whose driver is a multiplexor stays among the links. Its lower links are drawn beside them.
     const isLowest = (name: string): boolean =>
-      !streams.some(stream => stream.under === name && all.has(driverOf(stream).module))
+      !streams.some(({ under, over }) => under === name && over !== null)
     for (const name of [...all].filter(isLowest)) this.addLowest(name)
     for (const column of columnsOf([...this.undrawn], UPPER_MAX, chosen)) {
       const x = this.takeColumn()

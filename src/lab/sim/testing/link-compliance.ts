@@ -1,0 +1,214 @@
+/** The rules for a user's driver as a node's link. A multiplexor gets wires as its lower links. */
+import { assert } from '../../../stack/base/assert.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { type Duration, milliseconds } from '../../../stack/base/time.ts'
+import { textOf } from '../../../stack/base/user-code.ts'
+import { makeWire } from '../../../stack/driver/wire.ts'
+import { CTL_LINK_INFO, controlCode, makeLinkQuery, readLinkInfo } from '../../../stack/streams/link-info.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
+import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import type { AnyDriver, LinkSettings } from '../../../stack/streams/module.ts'
+import { placeOfError } from '../../../stack/streams/open-error.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
+import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
+import { type DriverUnderTest, driverCompliance } from '../../../stack/streams/testing/driver-compliance.ts'
+import { flat } from '../../../stack/streams/testing/messages.ts'
+import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
+import { numberedPacket } from '../../../stack/streams/testing/packets.ts'
+import { type Probe, pushProbe } from '../../../stack/streams/testing/probe.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../stack/streams/testing/runtime.ts'
+
+export interface LinkComplianceOptions {
+  /** The driver's options in every rule. */
+  readonly open?: unknown
+  /** Options that it must refuse with `ERR_BAD_CONFIG`. */
+  readonly bad?: readonly unknown[]
+  /** Longest time for which it holds a packet, in µs. */
+  readonly patience?: Duration
+  /** False for a multiplexor that changes, reorders, repeats or drops packets on purpose. */
+  readonly transparent?: boolean
+  /** Number of a multiplexor's lower links. Default: 2. */
+  readonly lower?: number
+  /** True if the link and its lower links carry Ethernet frames. */
+  readonly ethernet?: boolean
+}
+
+const PACKETS = 50
+/** This rule needs a device that makes room, and Node's event loop does not run during a rule. */
+const NEEDS_DEVICE = 'back-enabled'
+
+/** Opens the driver as a node does, and remembers its first exception. */
+class LinkBench {
+  mistake: ModuleMistake | null = null
+  /** The driver, with the link's settings. */
+  readonly opening: AnyDriver
+  readonly options: LinkComplianceOptions
+  private readonly info: AnyDriver
+  private readonly settings: LinkSettings
+
+  constructor(info: AnyDriver, options: LinkComplianceOptions) {
+    const hasFrames = options.ethernet ?? false
+    const length = info.lower === undefined ? 0 : (options.lower ?? 2)
+    const lower = Array.from({ length }, (_, i) => ({ name: `lower${i}`, hasFrames }))
+    this.info = info
+    this.options = options
+    this.settings = { mtu: undefined, hasFrames, lower }
+    this.opening = {
+      ...info,
+      open: (q, given) => {
+        q.keeper!.onFault = (_q, error) => this.note(ModuleMistake, error)
+        try {
+          return info.open(q, given, undefined, this.settings)
+        } catch (error) {
+          if (given === options.open) this.note(OpenMistake, error)
+          throw error
+        }
+      },
+    }
+  }
+
+  private note(Mistake: typeof ModuleMistake, error: unknown): void {
+    this.mistake ??= new Mistake(textOf(error), { place: placeOfError(this.info, error) })
+  }
+
+  /** Links a wire below the stream for each lower link. @returns their far ends */
+  wire(stream: Stream): Stream[] {
+    return this.settings.lower.map(({ name, hasFrames }) => {
+      const [near, far] = makeWire({ capabilities: 0, frames: hasFrames }).map(end =>
+        Stream.open(stream.runtime, end),
+      )
+      stream.link(near!, { name })
+      return far!
+    })
+  }
+
+  /** The fixture of the rules for all drivers. */
+  underTest(test: TestRuntime): DriverUnderTest {
+    let far: Stream[] = []
+    const drain = (): void => {
+      for (const end of far) while (end.poll().readable) freemsg(end.getmsg()!)
+    }
+    const opened = (stream: Stream): void => {
+      far = this.wire(stream)
+      test.settle()
+    }
+    return { info: this.opening, drain, opened }
+  }
+
+  /** Runs a rule with one instance, and the far ends of its lower links. */
+  run(check: (rig: LinkRig) => void): void {
+    const test = makeTestRuntime()
+    const open = (): Stream => Stream.open(test.runtime, this.opening, { options: this.options.open })
+    const stream = open()
+    const far = this.wire(stream)
+    const settle = (): void => test.advance(this.options.patience ?? milliseconds(1))
+    const probe = pushProbe(stream)
+    settle()
+    try {
+      check({ test, stream, probe, far, open, settle })
+    } finally {
+      for (const one of [...test.runtime.streams]) if (one.driver === this.opening) one.close()
+    }
+    test.finish()
+  }
+}
+
+interface LinkRig {
+  readonly test: TestRuntime
+  readonly stream: Stream
+  readonly probe: Probe
+  readonly far: readonly Stream[]
+  /** Opens another instance. */
+  open(): Stream
+  settle(): void
+}
+
+function isUp({ test, probe, settle }: LinkRig): boolean {
+  probe.discard()
+  probe.send(makeLinkQuery(test.arena)!)
+  settle()
+  const answer = probe.got.findLast(mp => controlCode(mp) === CTL_LINK_INFO)
+  return answer !== undefined && readLinkInfo(answer)?.up === true
+}
+
+const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComplianceOptions) => void>> = {
+  'two instances carry packets to each other': ({ test, probe, far, open, settle }, { transparent }) => {
+    const peer = open()
+    for (const [i, end] of far.entries()) peer.link(end, { name: `lower${i}` })
+    const other = pushProbe(peer)
+    settle()
+    const sent = Array.from({ length: PACKETS }, (_, i) => {
+      const mp = numberedPacket(test.arena, i, 4 + 25 * i)
+      const bytes = flat(mp).join()
+      probe.send(mp)
+      settle()
+      return bytes
+    })
+    const got = other.got.filter(({ type }) => type === M_DATA).map(mp => flat(mp).join())
+    assert(got.length > 0, 'no packet arrived')
+    const text = `${PACKETS} packets were sent, and ${got.length} arrived, but not the same ones in the same order`
+    const hint = 'if that is intended, add: export const compliance = { transparent: false }'
+    assert(transparent === false || got.join(' ') === sent.join(' '), `${text}; ${hint}`)
+  },
+
+  'arbitrary bytes from a lower link do no harm': ({ test, probe, far, settle }) => {
+    for (const size of [1, 2, 13, 14, 15, 19, 20, 64, 1_500])
+      for (const end of far) {
+        const bytes = Uint8Array.from({ length: size }, () => test.runtime.random.int32())
+        end.putmsg(messageFrom(test.arena, bytes, 0, size, 'edge')!)
+        settle()
+        probe.discard()
+      }
+  },
+
+  'the link is up with its lower links, and down once they have hung up': rig => {
+    assert(isUp(rig), 'the link is down, although its lower links are up')
+    for (const end of rig.far) {
+      end.close()
+      rig.settle()
+      rig.probe.send(numberedPacket(rig.test.arena, 0))
+    }
+    assert(!isUp(rig), 'the link is still up')
+  },
+
+  'lower links may be unlinked while packets flow': ({ test, stream, probe, settle }) => {
+    for (const id of [...stream.linked.keys()]) {
+      probe.send(numberedPacket(test.arena, 0))
+      stream.unlink(id)
+      probe.send(numberedPacket(test.arena, 1))
+      settle()
+    }
+  },
+}
+
+/** The rules of `putnext module check` for a driver or multiplexor that a link names. */
+export function linkCompliance(info: AnyDriver, options: LinkComplianceOptions = {}): ComplianceCase[] {
+  const { lower = 2 } = options
+  if (!Number.isInteger(lower) || lower < 1)
+    throw new StackError('ERR_BAD_CONFIG', '"lower" of "compliance" must be a number of links')
+  const bench = new LinkBench(info, options)
+  const isMultiplexor = info.lower !== undefined
+  const rules: ComplianceCase[] = [
+    ...driverCompliance(test => bench.underTest(test), options).filter(
+      ({ name }) => isMultiplexor || !name.includes(NEEDS_DEVICE),
+    ),
+    ...Object.entries(isMultiplexor ? multiplexorRules : {}).map(([name, check]) => ({
+      name,
+      run: () => bench.run(rig => check(rig, options)),
+    })),
+  ]
+  // The driver's own exception explains more than the symptoms that follow it.
+  return rules.map(({ name, run }) => ({
+    name,
+    run() {
+      bench.mistake = null
+      try {
+        run()
+      } catch (error) {
+        throw bench.mistake ?? error
+      }
+      if (bench.mistake !== null) throw bench.mistake
+    },
+  }))
+}

@@ -1,0 +1,44 @@
+/** Finds the driver that a link names, and checks that it suits the link. Opens nothing. */
+import { StackError } from '../../stack/base/errors.ts'
+import { suggestion } from '../../stack/base/text/did-you-mean.ts'
+import { isBuiltIn } from '../../stack/streams/built-in.ts'
+import { type AnyDriver, type AnyModule, isDriver } from '../../stack/streams/module.ts'
+import type { Registry } from '../../stack/streams/registry.ts'
+import { isProtocol } from '../../stack/transport/custom.ts'
+import { BUILT_IN_DRIVERS } from '../config/own-link.ts'
+
+/** The keys of a link that concern its driver. */
+export interface DriverUse {
+  readonly module: string
+  readonly options?: unknown
+  readonly lower: readonly string[]
+}
+
+const isOwnDriver = (info: AnyModule): boolean => isDriver(info) && !isBuiltIn(info) && !isProtocol(info)
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+export function checkDriverFits({ options, lower }: DriverUse, info: AnyModule): asserts info is AnyDriver {
+  const refuse = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `${info.name} ${text}`)
+  }
+  if (!isDriver(info)) return refuse('is a module, not a driver: list it under "modules" of a link')
+  if (!isOwnDriver(info)) refuse('is no driver for links')
+  if (info.lower === undefined && lower.length > 0)
+    refuse('is no multiplexor, so it has no lower links: remove "lower"')
+  if (info.lower !== undefined && lower.length === 0)
+    refuse('is a multiplexor: name the links that it uses, as in "lower: [eth0, eth1]"')
+  info.checkOptions?.(options)
+}
+
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
+export function findDriver(registry: Registry, use: DriverUse): AnyDriver {
+  if (!registry.has(use.module)) {
+    const known = [...BUILT_IN_DRIVERS, ...registry.names().filter(name => isOwnDriver(registry.find(name)))]
+    throw new StackError('ERR_NOT_FOUND', `no driver named "${use.module}"${suggestion(use.module, known)}`, {
+      hint: `known: ${known.join(', ')}; list the file of another one under "modules"`,
+    })
+  }
+  const info = registry.find(use.module)
+  checkDriverFits(use, info)
+  return info
+}

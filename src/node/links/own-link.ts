@@ -1,0 +1,240 @@
+/**
+ * A link with a user's driver. Its stream outlives the driver's instances, so that a failure or a reload keeps the
+ * link's addresses, routes and modules. Only nodes with such a link load this file.
+ */
+import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { textOf } from '../../stack/base/user-code.ts'
+import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/streams/hosted-driver.ts'
+import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { AnyDriver, AnyQueue, LinkSettings } from '../../stack/streams/module.ts'
+import { errorLocators, placeOfError } from '../../stack/streams/open-error.ts'
+import { putnext } from '../../stack/streams/putnext.ts'
+import { Stream } from '../../stack/streams/stream.ts'
+import { hasFrames } from '../config/network.ts'
+import type { OwnLinkConfig } from '../config/schema.ts'
+import { always, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
+import { checkDriverFits, findDriver } from './own-driver.ts'
+import { stoppedDriver } from './stopped-driver.ts'
+
+class OwnLink implements HostedDriver {
+  info: AnyDriver
+  hasFailed = false
+  readonly stream: Stream
+  private readonly config: OwnLinkConfig
+  private readonly settings: LinkSettings
+  /** The open lower links by name. */
+  private readonly lower = new Map<string, Stream>()
+
+  constructor(config: OwnLinkConfig, info: AnyDriver, lower: readonly NodeLink[], stream: Stream) {
+    this.config = config
+    this.info = info
+    this.stream = stream
+    this.settings = {
+      mtu: config.mtu,
+      hasFrames: config.ethernet,
+      lower: lower.map(link => ({ name: link.config.name, hasFrames: hasFrames(link.config) })),
+    }
+    for (const link of lower) this.lower.set(link.config.name, link.stream)
+  }
+
+  hasCarrier(): boolean {
+    const { info, state } = this.stream.bottom
+    try {
+      return (info.describe?.(state) as { up?: unknown } | null | undefined)?.up !== false
+    } catch {
+      // The plumbing's report logs this mistake.
+      return true
+    }
+  }
+
+  check(info: AnyDriver): void {
+    checkDriverFits(this.config, info)
+  }
+
+  restart(info: AnyDriver): void {
+    const { runtime, name } = this.stream
+    const { hasFailed } = this
+    const failure = runtime.failures.list().find(one => one.kind === 'driver' && one.stream === name)
+    runtime.failures.forget(one => one === failure)
+    try {
+      this.start(info)
+    } catch (error) {
+      if (!hasFailed) this.resume()
+      else this.stop(textOf(error))
+      if (failure !== undefined) runtime.failures.note(failure)
+      throw error
+    }
+  }
+
+  private resume(): void {
+    try {
+      this.start(this.info)
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  start(info: AnyDriver): void {
+    const { stream, config } = this
+    const former = this.info
+    // The old instance closes first, because a device may allow only one user.
+    this.stop(null)
+    this.unlinkAll()
+    this.info = info
+    try {
+      stream.setDriver(info, config.options, this.settings, (q, error) => this.onFault(q, error))
+      this.linkAll()
+    } catch (cause) {
+      this.info = former
+      const place = errorLocators.get(info)?.(cause)
+      const text = `${textOf(cause)} (opening the driver ${info.name}${place ? `, at ${place}` : ''})`
+      const known = cause instanceof StackError ? cause : undefined
+      throw new StackError(known?.code ?? 'ERR_MODULE_FAULT', text, {
+        cause,
+        ...(known?.hint && { hint: known.hint }),
+      })
+    }
+  }
+
+  /** @param reason - null unless the driver has failed */
+  private stop(reason: string | null): void {
+    this.hasFailed = reason !== null
+    this.unlinkAll()
+    this.stream.setDriver(stoppedDriver(this.info, reason))
+    this.linkAll()
+  }
+
+  private onFault(q: AnyQueue, error: unknown): void {
+    // Calls that were in progress when the driver failed or closed may fail too.
+    if (this.hasFailed || this.stream.isClosed || q.removed) return
+    for (const each of [this.stream.bottom, ...[...this.stream.linked.values()].map(({ top }) => top)]) {
+      each.keeper!.hasFailed = true
+      this.stream.runtime.reclaimLater(each as AnyQueue)
+    }
+    this.fail(error)
+  }
+
+  private fail(error: unknown): void {
+    const { runtime, name } = this.stream
+    const module = this.info.name
+    const reason = textOf(error)
+    const place = placeOfError(this.info, error)
+    const text = (error instanceof Error && error.stack) || reason
+    runtime.counters['module-faults']++
+    runtime.event('error', 'stream.module-fault', `${name}/${module} threw, so ${name} is down: ${text}`)
+    runtime.failures.note({ module, stream: name, reason, place, isStopped: true, kind: 'driver' })
+    this.stop(reason)
+  }
+
+  /** A driver that fails meanwhile has all of them linked below its stand-in. */
+  private linkAll(): void {
+    for (const [name, lower] of this.lower)
+      if (![...this.stream.linked.values()].includes(lower)) this.stream.link(lower, { name })
+  }
+
+  private unlinkAll(only?: Stream): void {
+    const { stream } = this
+    for (const [id, lower] of stream.linked)
+      try {
+        if (lower === (only ?? lower)) stream.unlink(id)
+      } catch (error) {
+        if (!this.hasFailed)
+          stream.runtime.event('error', 'stream.close-fault', `${stream.name}: ${textOf(error)}`)
+      }
+  }
+
+  /** @param lower - null for a link that is about to close */
+  setLower(name: string, lower: Stream | null): void {
+    if (this.lower.has(name)) this.unlinkAll(this.lower.get(name))
+    if (lower === null) this.lower.delete(name)
+    else this.lower.set(name, lower)
+    try {
+      if (!this.stream.isClosed) this.linkAll()
+    } catch (error) {
+      this.onFault(this.stream.bottom, error)
+    }
+  }
+
+  close(): void {
+    this.unlinkAll()
+    this.lower.clear()
+    this.stream.close()
+  }
+}
+
+/** Refuses a driver that ignores the link's `mtu` or `ethernet`. */
+function checkAnswer(stream: Stream, { mtu, ethernet, module }: OwnLinkConfig): void {
+  let answer = null as LinkInfo | null
+  stream.onControl = mp => {
+    answer = readLinkInfo(mp) ?? answer
+    freemsg(mp)
+  }
+  const query = makeLinkQuery(stream.runtime.arena)
+  if (query !== null) putnext(stream.top.other, query)
+  stream.onControl = null
+  if (hostedDrivers.get(stream)!.hasFailed) return
+  if (answer === null) {
+    const text = `${stream.name} is down until the driver ${module} answers the link query (CTL_LINK_QUERY)`
+    return stream.runtime.event('warn', 'link.no-answer', text)
+  }
+  const refuse = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `the driver ${module} ${text}`)
+  }
+  if (((answer.capabilities & LINK_FRAMES) !== 0) !== ethernet)
+    refuse(ethernet ? 'carries IP packets: remove "ethernet"' : 'carries frames: add "ethernet: true"')
+  // Modules from `autopush` may have lowered the MTU.
+  if (mtu !== undefined && (answer.mtu > mtu || (answer.mtu < mtu && stream.modules.length === 0)))
+    refuse(`has an MTU of ${answer.mtu}, not ${mtu}: change or remove "mtu"`)
+}
+
+export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSurroundings): NodeLink {
+  const { runtime, machine } = loop
+  const { name } = config
+  const info = findDriver(runtime.registry, config)
+  const lower = config.lower.map(other => {
+    const link = links?.get(other)
+    if (link === undefined) throw new StackError('ERR_NOT_FOUND', `its lower link ${other} is not open`)
+    return link
+  })
+  const stream = Stream.open(runtime, stoppedDriver(info, null), { name })
+  const own = new OwnLink(config, info, lower, stream)
+  hostedDrivers.set(stream, own)
+  try {
+    // In a dry run, only a multiplexor opens: any other driver would open its device.
+    if (!machine.isDryRun || lower.length > 0) {
+      own.start(info)
+      checkAnswer(stream, config)
+    }
+    if (config.ethernet && node.kind === 'host') {
+      const { high, low } = macOfName(JSON.stringify([node.name, name, config.addresses]))
+      pushEther(stream, config, config.mac ?? formatMac(high, low), node.name)
+    }
+  } catch (error) {
+    own.close()
+    throw error
+  }
+  return { config, stream, isJoined: always, close: () => own.close() }
+}
+
+/** Makes an open link follow the link that uses it. Either may close and open again while the other stays. */
+export function asLowerLink(link: NodeLink, upper: string, { links }: LinkSurroundings): NodeLink {
+  const { stream, config } = link
+  const user = (): OwnLink | undefined => {
+    const above = links?.get(upper)
+    const isUsed = above?.config.driver === 'own' && above.config.lower.includes(config.name)
+    return isUsed ? (hostedDrivers.get(above.stream) as OwnLink) : undefined
+  }
+  if (hasFrames(config)) framedStreams.add(stream)
+  // While no driver is above, packets would wait at the head, and be stale when one comes.
+  stream.onReadable = () => {
+    while (stream.poll().readable) freemsg(stream.getmsg()!)
+  }
+  user()?.setLower(config.name, stream)
+  const close = (): void => {
+    user()?.setLower(config.name, null)
+    link.close()
+  }
+  return { ...link, close }
+}

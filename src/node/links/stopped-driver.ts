@@ -1,0 +1,41 @@
+/** Stands in for a user's driver that has failed, or is not open yet. Its link is down, and all packets are dropped. */
+import { MTU_DEFAULT } from '../../stack/base/wire.ts'
+import { driverControl } from '../../stack/driver/driver-control.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
+import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
+import { M_DATA } from '../../stack/streams/mblk/types.ts'
+import type { AnyDriver, AnyQueue, LowerInfo } from '../../stack/streams/module.ts'
+import { putnext } from '../../stack/streams/putnext.ts'
+
+const DOWN = { mtu: MTU_DEFAULT, capabilities: 0, up: false }
+
+/** @param reason - null unless the driver has failed */
+export function stoppedDriver({ name, lower }: AnyDriver, reason: string | null): AnyDriver {
+  const counters = { 'dropped-module-fault': 0 }
+  const drop = (_q: AnyQueue, mp: Mblk): void => {
+    if (mp.type === M_DATA) counters['dropped-module-fault']++
+    freemsg(mp)
+  }
+  const marks = { hiwat: 1, lowat: 0 }
+  const below: LowerInfo<null> = {
+    ...marks,
+    read: { put: drop },
+    write: { put: putnext },
+    link: () => null,
+    unlink() {},
+  }
+  return builtIn<AnyDriver>({
+    ...marks,
+    driver: true,
+    name,
+    packets: 'ip',
+    open: () => null,
+    close() {},
+    read: { put: putnext },
+    write: { put: (q, mp) => (mp.type === M_DATA ? drop(q, mp) : driverControl(q, mp, DOWN)) },
+    counters: () => counters,
+    describe: () => (reason === null ? null : { failed: reason }),
+    ...(lower && { lower: below }),
+  })
+}

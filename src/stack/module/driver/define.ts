@@ -1,0 +1,218 @@
+/** Makes a `DriverInfo` of a few functions. It handles link queries, flushes, requests and flow control for them. */
+import { StackError } from '../../base/errors.ts'
+import { didYouMean } from '../../base/text/did-you-mean.ts'
+import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
+import { PacketModuleOptions } from '../../packet/options.ts'
+import { isPromise } from '../../streams/async-hook.ts'
+import {
+  driverFlush,
+  headFlush,
+  makeLinkInfo,
+  makeLinkQuery,
+  nakIoctl,
+} from '../../streams/checked/control.ts'
+import { freemsg } from '../../streams/checked/messages.ts'
+import { getq, putnext, putq, qreply } from '../../streams/checked/queues.ts'
+import { readIoctl } from '../../streams/ioctl.ts'
+import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
+import { M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL } from '../../streams/mblk/types.ts'
+import type { AnyDriver, AnyQueue, DriverInfo, LinkSettings, LowerInfo } from '../../streams/module.ts'
+import { canput, canputnext, type Queue } from '../../streams/queue.ts'
+import type { DriverDefinition } from './definition.ts'
+import { DriverInstance, type LowerEnd } from './instance.ts'
+
+type Definition = DriverDefinition<unknown, unknown>
+
+const MARKS = { hiwat: 256 * 1024, lowat: 64 * 1024 }
+const HOOKS = ['settings', 'open', 'send', 'receive', 'changed', 'close', 'describe'] as const
+const KEYS: readonly string[] = ['name', 'mtu', 'overhead', ...HOOKS]
+/** The link of a driver that a program opens with `Stream.open`. */
+const PLAIN_LINK: LinkSettings = { mtu: undefined, hasFrames: false, lower: [] }
+const NO_WAITING = 'Putnext does not wait for it. To act later, use link.callback or link.every'
+
+function checkDefinition(definition: Definition): void {
+  const refuse = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `defineDriver: ${text}`)
+  }
+  if (typeof definition?.name !== 'string') refuse('the driver needs a "name"')
+  for (const key of Object.keys(definition))
+    if (!KEYS.includes(key)) refuse(`there is no setting "${key}"; ${didYouMean(key, KEYS)}`)
+  for (const hook of HOOKS) {
+    const work = definition[hook]
+    if (work === undefined && hook !== 'open' && hook !== 'send') continue
+    if (typeof work !== 'function') refuse(`"${hook}" must be a function`)
+    if (work!.constructor.name === 'AsyncFunction') refuse(`remove "async" from "${hook}": ${NO_WAITING}`)
+  }
+  const { mtu = MTU_MIN, overhead = 0, receive, changed } = definition
+  if (!Number.isInteger(mtu) || mtu < MTU_MIN || mtu > MTU_MAX)
+    refuse(`"mtu" must be ${MTU_MIN} to ${MTU_MAX}`)
+  if (!Number.isInteger(overhead) || overhead < 0) refuse('"overhead" must be a number of bytes')
+  if (receive === undefined && (overhead > 0 || changed !== undefined))
+    refuse('"overhead" and "changed" are for a multiplexor, which has "receive"')
+}
+
+function settingsOf(definition: Definition, given: unknown): unknown {
+  const options = new PacketModuleOptions(definition.name, given)
+  const settings = definition.settings?.(options)
+  options.refuseUnknown()
+  return settings
+}
+
+function open(definition: Definition, q: AnyQueue, options: unknown, link: LinkSettings): DriverInstance {
+  const instance = new DriverInstance(q, definition, link)
+  try {
+    instance.state = definition.open(instance, settingsOf(definition, options))
+    if (isPromise(instance.state))
+      throw new StackError('ERR_MODULE_FAULT', `"open" returned a Promise. ${NO_WAITING}`)
+  } catch (error) {
+    instance.end()
+    throw error
+  }
+  return instance
+}
+
+/** Without a carrier nothing waits, because those packets would be stale when it returns. */
+const mustWait = ({ up, isPaused, waitsFor }: DriverInstance): boolean =>
+  up && (isPaused || waitsFor !== null)
+
+function transmit(definition: Definition, link: DriverInstance, mp: Mblk): void {
+  const size = messageBytes(mp)
+  if (!link.up) return link.discard(mp, 'dropped-no-carrier')
+  if (size === 0 || size > link.bytesMax) return link.discard(mp, 'dropped-size')
+  link.counters['tx-packets']!++
+  link.counters['tx-bytes']! += size
+  return definition.send(mp, link.state, link)
+}
+
+function writePut(definition: Definition, q: Queue<DriverInstance>, mp: Mblk): void {
+  const link = q.state
+  if (mp.type === M_DATA) {
+    if (q.first === null && !mustWait(link)) return transmit(definition, link, mp)
+    // Some senders, such as ARP, do not ask for room first.
+    return canput(q) || q.bytes < 2 * q.hiwat ? putq(q, mp) : link.discard(mp, 'dropped-full')
+  }
+  if (mp.type === M_FLUSH) return driverFlush(q, mp)
+  if (mp.type === M_IOCTL)
+    return nakIoctl(
+      q,
+      mp,
+      new StackError('ERR_IOCTL', `${definition.name} knows no request "${readIoctl(mp).command}"`),
+    )
+  const isQuery = controlCode(mp) === CTL_LINK_QUERY
+  freemsg(mp)
+  const answer = isQuery ? makeLinkInfo(link.runtime.arena, link.info) : null
+  if (answer !== null) qreply(q, answer)
+}
+
+function writeService(definition: Definition, q: Queue<DriverInstance>): void {
+  while (!mustWait(q.state)) {
+    const mp = getq(q)
+    if (mp === null) return
+    transmit(definition, q.state, mp)
+  }
+}
+
+/** @returns true once the queue is empty */
+function passQueued(q: AnyQueue): boolean {
+  while (q.first === null || canputnext(q)) {
+    const mp = getq(q)
+    if (mp === null) return true
+    putnext(q, mp)
+  }
+  return false
+}
+
+function askLower(q: Queue<LowerEnd>): void {
+  const query = makeLinkQuery(q.stream.runtime.arena)
+  if (query !== null) putnext(q.other, query)
+}
+
+function setLower(definition: Definition, lower: LowerEnd, up: boolean, mtu = lower.mtu): void {
+  if (up === lower.up && mtu === lower.mtu) return
+  lower.up = up
+  lower.mtu = mtu
+  const result = definition.changed?.(lower.owner.state, lower.owner)
+  lower.owner.update()
+  return result
+}
+
+function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
+  const lower = q.state
+  const { type } = mp
+  if (type === M_DATA) {
+    const link = lower.owner
+    const wasReceiving = link.isReceiving
+    link.isReceiving = true
+    const result = definition.receive!(mp, lower, link.state, link)
+    link.isReceiving = wasReceiving
+    return result
+  }
+  if (type === M_FLUSH) return headFlush(q, mp)
+  const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
+  freemsg(mp)
+  if (info !== null) setLower(definition, lower, info.up, info.mtu)
+  // After an error the link may still work, because a module that fails is removed.
+  else if (type === M_ERROR) askLower(q)
+  else if (type === M_HANGUP) setLower(definition, lower, false)
+}
+
+function lowerSide(definition: Definition): LowerInfo<LowerEnd> {
+  return {
+    ...MARKS,
+    read: { put: (q, mp) => lowerPut(definition, q, mp) },
+    write: {
+      put: putnext,
+      service(q) {
+        if (passQueued(q) && q.state.owner.waitsFor === q.state) q.state.owner.retry()
+      },
+    },
+    link(upper: Queue<DriverInstance>, q, options) {
+      const lower = upper.state.lower.find(
+        ({ name }) => name === (options as { name?: string } | undefined)?.name,
+      )
+      if (lower === undefined)
+        throw new StackError(
+          'ERR_PLUMBING',
+          `${definition.name} takes only the links that its key "lower" names`,
+        )
+      lower.write = q.other
+      return lower
+    },
+    unlink({ state, keeper }) {
+      state.write = null
+      if (!keeper?.hasFailed) setLower(definition, state, false)
+    },
+    changed: askLower,
+  }
+}
+
+/**
+ * Defines a driver for links. With `receive` it is a multiplexor, which uses other links.
+ * @throws StackError `ERR_BAD_CONFIG` for a wrong definition
+ */
+export function defineDriver<State, Settings = undefined>(
+  given: DriverDefinition<State, Settings>,
+): AnyDriver {
+  const definition = given as Definition
+  checkDefinition(definition)
+  const driver: DriverInfo<DriverInstance> = {
+    ...MARKS,
+    driver: true,
+    name: definition.name,
+    packets: 'ip',
+    checkOptions: options => void settingsOf(definition, options),
+    open: (q, options, _former, link = PLAIN_LINK) => open(definition, q, options, link),
+    close({ state: link }) {
+      link.end()
+      definition.close?.(link.state)
+    },
+    read: { put: putnext, service: q => void passQueued(q) },
+    write: { put: (q, mp) => writePut(definition, q, mp), service: q => writeService(definition, q) },
+    counters: ({ counters }) => counters,
+    describe: ({ state, mtu, up }) => ({ ...definition.describe?.(state), mtu, up }),
+    ...(definition.receive && { lower: lowerSide(definition) }),
+  }
+  return driver
+}

@@ -1,0 +1,234 @@
+/** One open instance of a defined driver: its link's state, its flow control, and the calls that the user makes. */
+import { StackError } from '../../base/errors.ts'
+import { after, milliseconds } from '../../base/time.ts'
+import type { Timer } from '../../base/timers.ts'
+import { ETHERNET_HEADER_SIZE, MTU_DEFAULT, MTU_MAX } from '../../base/wire.ts'
+import { makeLinkInfo } from '../../streams/checked/control.ts'
+import { freemsg, messageFrom, readMessage } from '../../streams/checked/messages.ts'
+import { type Call, misuse, mustBeWhole, shown } from '../../streams/checked/misuse.ts'
+import { checkHeld } from '../../streams/checked/ownership.ts'
+import { putnext, putq } from '../../streams/checked/queues.ts'
+import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { AnyQueue, LinkSettings } from '../../streams/module.ts'
+import { fault } from '../../streams/putnext.ts'
+import { canput, canputnext, qenable } from '../../streams/queue.ts'
+import type { Runtime } from '../../streams/runtime.ts'
+import type { DriverDefinition, DriverLink, LowerLink } from './definition.ts'
+
+/** Most counters of one instance. Names that come from packets would otherwise fill the memory. */
+const COUNTERS_MAX = 64
+const TIMERS_MAX = 64
+/** An Ethernet header with two VLAN tags. */
+const FRAME_BYTES = ETHERNET_HEADER_SIZE + 8
+
+export class LowerEnd implements LowerLink {
+  readonly name: string
+  readonly index: number
+  readonly hasFrames: boolean
+  up = false
+  mtu = MTU_MAX
+  /** The write queue at the top of the lower link; null while that is not linked. */
+  write: AnyQueue | null = null
+  readonly owner: DriverInstance
+
+  constructor(owner: DriverInstance, { name, hasFrames }: LinkSettings['lower'][number], index: number) {
+    this.owner = owner
+    this.name = name
+    this.index = index
+    this.hasFrames = hasFrames
+  }
+
+  send(packet: Mblk | Uint8Array): void {
+    const { owner, write } = this
+    const mp = owner.messageOf(this.send, packet)
+    if (mp === null) return
+    if (write === null || !this.up) return owner.discard(mp, 'dropped-lower-down')
+    if (write.first === null && canputnext(write)) return putnext(write, mp)
+    owner.waitsFor = this
+    if (canput(write)) putq(write, mp)
+    else owner.discard(mp, 'dropped-lower-full')
+  }
+}
+
+export class DriverInstance implements DriverLink {
+  readonly name: string
+  readonly runtime: Runtime
+  readonly hasFrames: boolean
+  readonly lower: readonly LowerEnd[]
+  readonly counters: Record<string, number> = {
+    'rx-packets': 0,
+    'rx-bytes': 0,
+    'tx-packets': 0,
+    'tx-bytes': 0,
+  }
+  mtu: number
+  up: boolean
+  state: unknown
+  /** The full lower link that holds up the write queue. */
+  waitsFor: LowerEnd | null = null
+  isPaused = false
+  /** True during a call from the stack. Any other input waits for the run queue, which wakes the node. */
+  isReceiving = false
+  private hasCarrier = true
+  private isClosed = false
+  private readonly read: AnyQueue
+  private readonly wantedMtu: number
+  private readonly overhead: number
+  private readonly timers: Timer[] = []
+
+  constructor(
+    read: AnyQueue,
+    definition: Pick<DriverDefinition<unknown>, 'mtu' | 'overhead'>,
+    link: LinkSettings,
+  ) {
+    this.read = read
+    this.name = read.stream.name
+    this.runtime = read.stream.runtime
+    this.hasFrames = link.hasFrames
+    this.lower = link.lower.map((one, index) => new LowerEnd(this, one, index))
+    this.up = this.lower.length === 0
+    this.wantedMtu = link.mtu ?? definition.mtu ?? (this.up ? MTU_DEFAULT : MTU_MAX)
+    this.mtu = this.wantedMtu
+    this.overhead = definition.overhead ?? 0
+  }
+
+  get info(): LinkInfo {
+    return { mtu: this.mtu, capabilities: this.hasFrames ? LINK_FRAMES : 0, up: this.up }
+  }
+
+  /** Size of the largest message, in bytes. */
+  get bytesMax(): number {
+    return this.hasFrames ? this.mtu + FRAME_BYTES : this.mtu
+  }
+
+  /** Recomputes carrier and MTU, and reports a change upstream. */
+  update(): void {
+    const up = this.hasCarrier && (this.lower.length === 0 || this.lower.some(one => one.up))
+    const mtu = Math.max(0, Math.min(this.wantedMtu, ...this.lower.map(one => one.mtu - this.overhead)))
+    this.retry()
+    if (up === this.up && mtu === this.mtu) return
+    this.up = up
+    this.mtu = mtu
+    // During `open`, no report is needed: a query follows.
+    const mp = this.isClosed || this.read.state !== this ? null : makeLinkInfo(this.runtime.arena, this.info)
+    if (mp !== null) putnext(this.read, mp)
+  }
+
+  /** Offers the next waiting packet to the driver, which may choose another lower link by now. */
+  retry(): void {
+    this.waitsFor = null
+    if (this.read.other.first !== null) qenable(this.read.other)
+  }
+
+  /** Checks a message, or makes one of bytes. @returns null if there is none to send */
+  messageOf(call: Call, packet: Mblk | Uint8Array): Mblk | null {
+    if (!ArrayBuffer.isView(packet)) {
+      checkHeld(call, packet)
+      return packet
+    }
+    const { length } = packet
+    const fits = length > 0 && length <= MTU_MAX
+    const mp = fits ? messageFrom(this.runtime.arena, packet, 0, length, 'edge') : null
+    if (mp === null) this.count(fits ? 'dropped-no-buffers' : 'dropped-size')
+    return mp
+  }
+
+  deliver(packet: Mblk | Uint8Array): void {
+    const { read, counters } = this
+    const mp = this.messageOf(this.deliver, packet)
+    if (mp === null) return
+    const size = checkHeld(this.deliver, mp)
+    const goesOn = this.isReceiving && read.first === null && canputnext(read)
+    if (this.isClosed || !(goesOn || canput(read))) return this.discard(mp, 'dropped-full')
+    counters['rx-packets']!++
+    counters['rx-bytes']! += size
+    if (goesOn) putnext(read, mp)
+    else putq(read, mp)
+  }
+
+  takeBytes(mp: Mblk): Uint8Array {
+    const bytes = new Uint8Array(checkHeld(this.takeBytes, mp))
+    readMessage(mp, 0, bytes, 0, bytes.length, 'edge')
+    freemsg(mp)
+    return bytes
+  }
+
+  drop(mp: Mblk, reason: string): void {
+    checkHeld(this.drop, mp)
+    if (typeof reason !== 'string')
+      throw misuse(this.drop, null, `the reason must be text, not ${shown(reason)}`)
+    this.discard(mp, `dropped-${reason}`)
+  }
+
+  discard(mp: Mblk, counter: string): void {
+    freemsg(mp)
+    this.count(counter)
+  }
+
+  count(name: string): void {
+    const { counters } = this
+    if (typeof name !== 'string') throw misuse(this.count, null, `the name must be text, not ${shown(name)}`)
+    if (Object.hasOwn(counters, name)) counters[name]!++
+    else if (Object.keys(counters).length < COUNTERS_MAX) counters[name] = 1
+    else counters['other'] = (counters['other'] ?? 0) + 1
+  }
+
+  setCarrier(hasCarrier: boolean): void {
+    if (typeof hasCarrier !== 'boolean')
+      throw misuse(this.setCarrier, null, `the argument must be true or false, not ${shown(hasCarrier)}`)
+    this.hasCarrier = hasCarrier
+    this.update()
+  }
+
+  pause(): void {
+    this.isPaused = true
+  }
+
+  resume(): void {
+    this.isPaused = false
+    this.retry()
+  }
+
+  every(intervalMs: number, work: () => void): void {
+    const { runtime, timers } = this
+    mustBeWhole(this.every, 'the interval in ms', intervalMs, 1, 2 ** 31)
+    mustBeFunction(this.every, work)
+    if (timers.length === TIMERS_MAX)
+      throw new StackError(
+        'ERR_MODULE_FAULT',
+        `every: ${TIMERS_MAX} timers repeat already; call it once, in "open"`,
+      )
+    if (this.isClosed) return
+    const arm = (): void => runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(intervalMs)))
+    const timer = runtime.timer(this.read, () => {
+      arm()
+      this.retry()
+      return work()
+    })
+    timers.push(timer)
+    arm()
+  }
+
+  callback<Argument>(work: (argument: Argument) => void): (argument: Argument) => void {
+    mustBeFunction(this.callback, work)
+    return argument => {
+      if (this.isClosed) return
+      this.runtime.refresh()
+      try {
+        this.read.keeper!.run('callback', work, undefined, argument)
+      } catch (error) {
+        fault(this.read, null, error)
+      }
+    }
+  }
+
+  end(): void {
+    this.isClosed = true
+    for (const timer of this.timers) this.runtime.timers.cancel(timer)
+  }
+}
+
+function mustBeFunction(call: Call, work: unknown): void {
+  if (typeof work !== 'function') throw misuse(call, null, `a function is needed, not ${shown(work)}`)
+}
