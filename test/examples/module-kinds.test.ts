@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 
-const KINDS = ['packet', 'connection', 'transport', 'congestion', 'queue']
+const KINDS = ['packet', 'connection', 'transport', 'congestion', 'queue', 'driver']
 const project = mkdtempSync(join(tmpdir(), 'putnext-kinds-'))
 const read = (path: string): string => readFileSync(join(project, path), 'utf8')
 
@@ -38,12 +38,12 @@ beforeAll(() => {
 
 afterAll(() => rmSync(project, { recursive: true }))
 
-it('all eleven pass their tests', () => {
+it('all thirteen pass their tests', () => {
   const said = run(
     'node_modules/vitest/vitest.mjs',
     'run --no-isolate --maxWorkers=1 --config packet/vitest.config.mjs',
   )
-  expect(said).toMatch(/Test Files +11 passed \(11\)/)
+  expect(said).toMatch(/Test Files +13 passed \(13\)/)
 })
 
 it('those in TypeScript pass tsc --strict', () => {

@@ -3,8 +3,8 @@
 import { type DriverLink, defineDriver, type LowerLink } from 'putnext/driver'
 import { freemsg, type Mblk, messageBytes, readMessage } from 'putnext/streams'
 
-/** A broadcast frame with the EtherType for experiments, 0x88b5. One byte follows: 1 if we hear the other end. */
-const HELLO = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 0, 0x88, 0xb5]
+/** A broadcast frame with an EtherType for experiments, 0x88b6. One byte follows: 1 if we hear the other end. */
+const HELLO = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 0, 0x88, 0xb6]
 const MISSED_MAX = 3
 const head = new Uint8Array(HELLO.length + 1)
 

@@ -22,17 +22,23 @@ export interface LinkStatus {
 }
 
 /** `up`, or the reason why the link went down. */
-export function linkState({ stream }: NodeLink): string {
+export function linkState({ stream }: Pick<NodeLink, 'stream'>): string {
   const stopper = stream.instances().find(({ queue }) => isStopper(queue))
   if (stopper !== undefined) return `stopped by the failed module ${stopper.queue.info.name}`
   const own = hostedDrivers.get(stream)
   if (own?.hasFailed) return `stopped by the failed driver ${own.info.name}`
-  if (own !== undefined && !own.hasCarrier()) return 'no carrier'
   const { error, hangup } = stream.poll()
   const described = (own ? undefined : stream.bottom.info.describe?.(stream.bottom.state)) as
     | { gone?: unknown }
     | undefined
   return described?.gone === true ? 'device gone' : error !== null ? error.message : hangup ? 'hung up' : 'up'
+}
+
+/** A link with a user's driver is down if IP, or else the driver's description, says so. */
+function lacksCarrier({ config, stream }: NodeLink, { interfaces }: InterfacesView): boolean {
+  const own = hostedDrivers.get(stream)
+  const seen = interfaces.find(({ name }) => name === config.name) as { up?: boolean } | undefined
+  return own !== undefined && linkState({ stream }) === 'up' && !(seen?.up ?? own.hasCarrier())
 }
 
 export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
@@ -45,6 +51,7 @@ export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus 
     modules: stream.modules,
     state: linkState(link),
     joined: isJoined(),
+    ...(lacksCarrier(link, network) && { state: 'no carrier' }),
     ...(upper !== undefined && { upper }),
   }
 }
