@@ -78,12 +78,16 @@ export const servicePlaces = (
   )
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. */
-export function servicesText(services: ServicesConfig): string {
+export function servicesText(services: ServicesConfig, transport = 'tcp'): string {
   const texts = new Map<string, string[]>()
   for (const { service, protocol, port } of servicePlaces(services)) {
     const kernel = kernelAddressOf(services[service])
     const key = `${service} ${kernel === null ? '' : `on the kernel's ${kernel} port `}${port}`
-    texts.set(key, [...(texts.get(key) ?? []), protocol])
+    const isRpc = declaredServices().some(([name, { rpcPort }]) => name === service && rpcPort !== undefined)
+    texts.set(key, [
+      ...(texts.get(key) ?? []),
+      isRpc && protocol === 'tcp' && kernel === null ? transport : protocol,
+    ])
   }
   const listening = [...texts].map(([key, protocols]) => `${key}/${protocols.toSorted().join('+')}`)
   const described = configured(services).flatMap(({ info, options }) => info.describe?.(options) ?? [])

@@ -14,7 +14,12 @@ export async function getFilter({ node, url: { searchParams } }: ControlContext)
   return filter.list(searchParams.has('handles'), await node.whole?.filterTallies(link))
 }
 
-export async function postFilter({ node, body }: ControlContext): Promise<Pick<FilterListing, 'chains'>> {
+export interface ChangedFilter extends Pick<FilterListing, 'chains'> {
+  /** Set if the rules treat the node's `transport` otherwise than TCP. */
+  readonly warning?: string | undefined
+}
+
+export async function postFilter({ node, body }: ControlContext): Promise<ChangedFilter> {
   const request = body as FilterRequest
   const { commands, source, replace, link } = request
   const filter = await findFilter(node, link)
@@ -22,7 +27,7 @@ export async function postFilter({ node, body }: ControlContext): Promise<Pick<F
   else await node.whole.changeFilter(request)
   const what = commands.length <= 200 && !commands.includes('\n') ? commands : `the commands of ${source}`
   node.events.add('info', 'filter.changed', link === undefined ? what : `${link}: ${what}`)
-  return { chains: filter.chains() }
+  return { chains: filter.chains(), warning: filter.gap()?.text }
 }
 
 export async function postFilterTrace({ node, body, response, signal }: ControlContext): Promise<void> {

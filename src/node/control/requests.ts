@@ -53,9 +53,11 @@ export const tcpRequest = v.union(
       timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000))),
       trust: v.optional(v.literal('1')),
       serverName: v.optional(v.pipe(text, v.maxLength(254))),
+      /** A user's transport, in place of TCP. */
+      transport: v.optional(text),
     }),
   ],
-  'must be {to, toPort, port, address, timeoutMs, trust, serverName} or {accept}',
+  'must be {to, toPort, port, address, timeoutMs, trust, serverName, transport} or {accept}',
 )
 
 /** POST /tcp/listen */

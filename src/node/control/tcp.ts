@@ -93,6 +93,7 @@ async function connect(
         localPort: port,
         isTrusted,
         serverName: request.serverName,
+        transport: request.transport,
         ...(address === undefined ? {} : { localAddress: address }),
       },
       signal,

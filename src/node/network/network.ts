@@ -93,6 +93,8 @@ export interface StreamOptions {
   readonly isTrusted?: boolean
   /** The name that the server's certificate must then contain. Default: the address. */
   readonly serverName?: string | undefined
+  /** A user's transport, in place of TCP. */
+  readonly transport?: string | undefined
 }
 
 /** The protocol layer of a node, available as `node.network`. It attaches links, holds the routes and opens sockets. */

@@ -23,12 +23,12 @@ export function openStreamSocket(
   options: StreamOptions,
   signal?: AbortSignal,
 ): Promise<Socket> {
-  const { address, port, localAddress, localPort, isTrusted = false } = options
+  const { address, port, localAddress, localPort, transport, isTrusted = false } = options
   checkAddress(address)
   checkAddress(localAddress)
   return new Promise((resolve, reject) => {
     const socket = connect(
-      { runtime, service: isTrusted ? 'control' : null },
+      { runtime, transport, service: isTrusted ? 'control' : null },
       {
         host: address,
         serverName: options.serverName,

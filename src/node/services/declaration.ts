@@ -181,6 +181,8 @@ export interface ServiceInfo<
   readonly inLab?: Readonly<Record<string, LabMeaning>>
   /** Whether the service forwards packets. If so, a lab enables forwarding on its node. */
   readonly forwards?: boolean
+  /** The default port of a service whose connections carry RPC, and so use the node's `transport`. */
+  readonly rpcPort?: number
   /** Whether the service opens its TCP ports on UDP too. If so, `kernel: true` applies to both. */
   readonly usesUdpToo?: boolean
   /** Whether the service needs the host's files or streams. Labs in virtual time then leave it out. */

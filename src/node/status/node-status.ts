@@ -28,6 +28,8 @@ export interface ProcessorStatus {
 }
 
 export interface NodeStatus {
+  /** The user's transport that carries the node's RPC; left out for TCP. */
+  readonly transport?: string
   readonly name: string
   readonly version: string
   readonly pid: number

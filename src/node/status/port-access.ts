@@ -2,6 +2,7 @@
 
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import { protocolHosts } from '../../stack/transport/custom.ts'
 import { isDatagramEnd } from '../../stack/transport/datagram-end.ts'
 import type { ListeningEnd } from '../../stack/transport/ends.ts'
 import { sealedListeners } from '../../stack/transport/gate.ts'
@@ -11,6 +12,8 @@ export interface PortAccess {
   readonly service: string
   readonly protocol: 'tcp' | 'udp'
   readonly port: number
+  /** The user's transport that takes the place of TCP; left out for none. */
+  readonly transport?: string
   /** The kernel's address, for a service with `kernel: true`; otherwise null. */
   readonly kernel: string | null
   /** `sealed`: TLS. `open`: plain text. `forwarded`: a balancer passes the packets on, and its backends decide. */
@@ -36,7 +39,9 @@ function openPorts(stream: Stream): PortAccess[] {
       : [{ ...open, protocol: 'udp', port: local.port, kernel: isKernels ? local.address : null }]
   }
   if (typeof end !== 'object' || end === null || !('hasNext' in end)) return []
-  const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port } as const
+  const { name } = stream.driver
+  const own = protocolHosts.get(stream.runtime)?.installed.has(name) ? { transport: name } : {}
+  const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port, ...own } as const
   const sealed = sealedListeners
     .get(stream)
     ?.map((service): PortAccess => ({ ...open, ...place, service, state: 'sealed', callers: [] }))

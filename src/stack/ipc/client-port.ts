@@ -54,6 +54,8 @@ export interface Welcome {
   readonly mapped: MappedText | null
   /** Whether the node resolves names. Absent if it does not. */
   readonly findsNames?: boolean
+  /** The user's transport that carries the node's RPC. Absent for TCP. */
+  readonly rpcTransport?: string | undefined
   /** For a client with a share: the port of another processor, to attach to instead. */
   readonly movesTo?: string
 }

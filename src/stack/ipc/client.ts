@@ -6,6 +6,7 @@ import { mapSharedMemory } from '../host/shared-memory.ts'
 import { loadShim, type Shim } from '../host/shim.ts'
 import { Arena } from '../streams/mblk/arena.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
+import { rpcTransports } from '../transport/rpc-transport.ts'
 import type { Channel } from './channel.ts'
 import { openChannelStream, seat } from './channel-stream.ts'
 import { ClientLoop } from './client-loop.ts'
@@ -47,7 +48,7 @@ class Client implements IpcClient, Leaver {
     port: ClientPort,
     channel: Channel,
     mapped: boolean,
-    { findsNames, name, nodeVersion, pid }: Welcome,
+    { findsNames, name, nodeVersion, pid, rpcTransport }: Welcome,
   ) {
     this.loop = loop
     this.runtime = loop.runtime
@@ -55,6 +56,7 @@ class Client implements IpcClient, Leaver {
     this.channel = channel
     this.mapped = mapped
     this.node = { name, version: nodeVersion, pid }
+    if (rpcTransport !== undefined) rpcTransports.set(loop.runtime, rpcTransport)
     if (findsNames === true)
       this.findName = (name, family = 0) => port.names.ask({ name, family }, this.keepalive)
     port.onAnswer = null

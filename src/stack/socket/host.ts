@@ -1,6 +1,7 @@
 /** The interface that a socket needs from the owner of the stack. */
 import type { LookupFunction } from 'node:net'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
+import { rpcTransports } from '../transport/rpc-transport.ts'
 
 export type { Keepalive } from '../streams/runtime.ts'
 
@@ -59,9 +60,17 @@ export const keepaliveOf = ({ keepalive, runtime }: SocketHost): Keepalive | nul
 export const onTransportOf = <T extends object>({ transport }: SocketHost, options: T): T =>
   transport === undefined ? options : { transport, ...options }
 
+/** The transport of a host's RPC: its own, else the one that its node's file names. Undefined for TCP by default. */
+export const rpcTransportOf = ({ transport, runtime }: SocketHost): string | undefined =>
+  transport ?? rpcTransports.get(runtime)
+
+/** The host for RPC with other systems, such as NFS, which stays on TCP whatever the node's file names. */
+export const forOtherSystems = (host: SocketHost): SocketHost =>
+  host.transport === undefined && rpcTransports.has(host.runtime) ? withTransport(host, 'tcp') : host
+
 /** The same stack, with a user's transport in place of TCP. */
 export function withTransport(host: SocketHost, transport: string): SocketHost {
-  const { runtime, service, keepalive, hosts } = host
+  const { runtime, service, keepalive, hosts, program } = host
   const names = { hosts, findName: host.findName?.bind(host), lookup: host.lookup }
-  return { runtime, service, keepalive, ...names, transport } as SocketHost
+  return { runtime, service, keepalive, program, ...names, transport } as SocketHost
 }

@@ -4,6 +4,7 @@ import type { LabPlugin } from '../../../lab/plugin.ts'
 import { rpcmod } from '../../rpc/channel/rpcmod.ts'
 import { rpcbind } from '../../service/rpcbind/declaration.ts'
 import { RPC_EVENTS } from './events.ts'
+import { transportHooks } from './transport-key.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -12,10 +13,12 @@ declare module '../../../node/config/services.ts' {
 }
 
 export type * from './events.ts'
+export type * from './transport-key.ts'
 
 export const rpcPlugin: LabPlugin = {
   name: 'rpc',
   order: 30,
+  ...transportHooks,
   builtinModules: [rpcmod],
   services: { rpcbind },
   routes: [

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { SocketHost } from '../../../stack/socket/host.ts'
+import { forOtherSystems, rpcTransportOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { type OpaqueAuth, sysAuth } from '../../rpc/auth.ts'
 import { checkedClient } from '../../rpc/client/checked-client.ts'
 import { RpcClient } from '../../rpc/client/client.ts'
@@ -49,6 +49,9 @@ const SERVER_RULES = new Map([
   [0x20706e11, 'centre-nodes'],
 ])
 
+/** RFC 5531 §8.3: lower numbers are assigned to standard programs, such as NFS. */
+const FIRST_UNASSIGNED_PROGRAM = 0x2000_0000
+
 /** The outcome of one call. */
 export type RpcCallLine = { readonly store?: FoundStore } & (
   | {
@@ -80,12 +83,13 @@ export type RpcCallLine = { readonly store?: FoundStore } & (
  * @throws StackError if the server cannot be found or reached; a failed call is reported, not thrown
  */
 export async function rpcCalls(
-  host: SocketHost,
+  given: SocketHost,
   request: RpcCallsRequest,
   signal: AbortSignal,
   report: (line: RpcCallLine) => void,
 ): Promise<void> {
   const { address, port, transport, program, version, timeoutMs } = request
+  const host = program < FIRST_UNASSIGNED_PROGRAM ? forOtherSystems(given) : given
   const credentials = credentialsOf(request)
   const place = port === undefined ? { lookup: rpcbindLookup(host, { address, timeoutMs }) } : { port }
   const serverRule = SERVER_RULES.get(program)
@@ -116,7 +120,9 @@ export async function rpcCalls(
   try {
     await client.ready().catch(error => {
       // A store that failed the check is reported with the call, which the closed client refuses.
-      if (!signal.aborted && found.store === undefined) throw withPlace(error, request)
+      if (signal.aborted || found.store !== undefined) return
+      const isOnTcpOrUdp = transport === 'udp' || (rpcTransportOf(host) ?? 'tcp') === 'tcp'
+      throw isOnTcpOrUdp ? withPlace(error, request) : error
     })
     const args = Buffer.from(request.args, 'base64')
     const procedure = rawProcedure(request)

@@ -53,17 +53,24 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
   }
 }
 
-function placesOf(info: ServiceInfo, options: unknown, hasTrust: boolean) {
+function placesOf(info: ServiceInfo, options: unknown, { trust, transport = 'tcp' }: NodeConfig) {
   const address = kernelAddressOf(options)
   // A service that listens again on the kernel's sockets also stays on the node's links.
   const places = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
-  return places.flatMap(kernel => portsOf(info, options, hasTrust).map(port => ({ ...port, kernel })))
+  const carrier = info.rpcPort === undefined || transport === 'tcp' ? {} : { transport }
+  return places.flatMap(kernel =>
+    portsOf(info, options, trust !== undefined).map(port => ({
+      ...port,
+      kernel,
+      ...(kernel === null && port.protocol === 'tcp' ? carrier : {}),
+    })),
+  )
 }
 
 function declaredPorts(config: NodeConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
   return configured(config.services).flatMap(({ name, info, options }) =>
-    placesOf(info, options, hasTrust).flatMap(({ plain = false, ...place }): PortAccess[] => {
+    placesOf(info, options, config).flatMap(({ plain = false, ...place }): PortAccess[] => {
       const callers = hasTrust && info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
       if (hasTrust && place.protocol === 'tcp' && !plain) {
         const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)

@@ -1,7 +1,7 @@
 /** Channels over TCP: a connection with `rpcmod` pushed on it, and the listener that accepts such connections. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { type AddressRace, connectFirst } from '../../../stack/socket/connect-name.ts'
-import { onTransportOf, type SocketHost } from '../../../stack/socket/host.ts'
+import { rpcTransportOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { trustFor } from '../../../stack/socket/trusted.ts'
@@ -70,6 +70,12 @@ export class StreamChannel implements RpcChannel {
       limits,
       false,
     )
+    const { connection } = channel
+    const transport = rpcTransportOf(host)
+    connection.onClosed = (_reason, error) =>
+      channel.ends(
+        error === null || channel.isOpen || channel.seal !== null ? error : namingTransport(error, transport),
+      )
     return channel.secured(target, options.address)
   }
 
@@ -80,7 +86,9 @@ export class StreamChannel implements RpcChannel {
     limits: RpcmodOptions,
     target: ProbeTarget,
   ): Promise<StreamChannel> {
-    const connection = await connectFirst(host.runtime, atOnce(host, race))
+    const connection = await connectFirst(host.runtime, atOnce(host, race)).catch(error => {
+      throw error instanceof StackError ? namingTransport(error, rpcTransportOf(host)) : error
+    })
     return new StreamChannel(connection, limits, true).secured(target, connection.remote.address)
   }
 
@@ -238,10 +246,24 @@ export class ChannelListener {
   }
 }
 
-/** Disables Nagle's algorithm by default. Calls and replies are already batched here, so Nagle would only add delay. */
+/**
+ * Chooses the transport, and disables Nagle's algorithm by default. Calls and replies are already batched here, so
+ * Nagle would only add delay.
+ */
 function atOnce<T extends TcpConnectOptions | TcpListenOptions | AddressRace>(
   host: SocketHost,
   options: T,
 ): T {
-  return { ...onTransportOf(host, options), settings: { noDelay: true, ...options.settings } }
+  const transport = rpcTransportOf(host)
+  const settings = { noDelay: true, ...options.settings }
+  return transport === undefined ? { ...options, settings } : { transport, ...options, settings }
+}
+
+/** Names a user's transport in the error of a connection that never opened. The peer may only lack that transport. */
+function namingTransport(error: StackError, transport = 'tcp'): StackError {
+  if (transport === 'tcp') return error
+  // A server that is not there yet may come, so clients treat this like any refusal.
+  const code = error.code === 'ERR_NOT_SUPPORTED' ? 'ERR_CONN_REFUSED' : error.code
+  const hint = `the server needs the same transport: "transport: ${transport}" in its file`
+  return new StackError(code, `${error.message} (over the transport ${transport})`, { cause: error, hint })
 }

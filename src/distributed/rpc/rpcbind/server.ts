@@ -6,7 +6,7 @@
 
 import { UNSPECIFIED_V4, UNSPECIFIED_V6 } from '../../../stack/base/address/address.ts'
 import { type Duration, seconds } from '../../../stack/base/time.ts'
-import type { SocketHost } from '../../../stack/socket/host.ts'
+import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import type { RpcListening } from '../server/listening.ts'
 import { RpcServer } from '../server/server.ts'
 import type { RpcServerOptions } from '../server/settings.ts'
@@ -86,6 +86,13 @@ export class RpcbindServer {
     const server = new RpcServer(host, { maxConnections: CONNECTIONS_MAX, ...options.server })
     for (const service of services.services()) server.add(service)
     const places = await server.listen({ port, address })
+    if (forOtherSystems(host) !== host)
+      await server
+        .listen({ port: places[0]!.port, address, transports: ['tcp'], isForOtherSystems: true })
+        .catch(async error => {
+          await server.close()
+          throw error
+        })
     for (const place of places) enterOwn(table, place.transport, place.port)
     const now = () => clock.now()
     const here: RegistrationTarget = {

@@ -1,6 +1,7 @@
 /** A server's listening endpoints: a TCP listener, a UDP port, or both on the same port number. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { SocketHost } from '../../../stack/socket/host.ts'
+import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
+import { listenDriver } from '../../../stack/socket/listen-driver.ts'
 import { admitsPlainText } from '../../../stack/socket/trusted.ts'
 import { gateOf, sealedListeners } from '../../../stack/transport/gate.ts'
 import type { ConnectionSettings } from '../../../stack/transport/settings.ts'
@@ -23,6 +24,8 @@ export interface RpcListenOptions {
   readonly transports?: readonly RpcTransport[]
   /** Settings of TCP connections. */
   readonly settings?: Partial<ConnectionSettings>
+  /** Listen on TCP even if the node's file names another `transport`. */
+  readonly isForOtherSystems?: boolean
 }
 
 /** One endpoint on which a server listens. */
@@ -95,7 +98,9 @@ async function openTcp(
 ): Promise<ServerDoor> {
   const { port, address = '::', settings = {} } = options
   // The server begins TLS itself, when a client asks for it.
-  const door = new ChannelListener(host, { port, address, settings, service: null }, records)
+  const isOnKernel = listenDriver(host.runtime, 'tcp', { port, address }) !== null
+  const on = isOnKernel || options.isForOtherSystems ? forOtherSystems(host) : host
+  const door = new ChannelListener(on, { port, address, settings, service: null }, records)
   const { listener } = door
   if (trustOf(host.runtime) !== null) sealedListeners.set(listener.stream, options.rules)
   if (!listener.isOpen) {

@@ -3,7 +3,7 @@
 import type { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import type { SocketHost } from '../../../stack/socket/host.ts'
+import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { sealOrAbort } from '../../../stack/socket/trusted.ts'
 import type { Seal } from '../../../stack/transport/trust.ts'
@@ -61,7 +61,7 @@ async function answersCall(
   place: CheckedPlace,
   timeoutMs: number,
 ): Promise<CheckResult> {
-  const client = await RpcClient.connect(host, { ...place, transport, lazy: true })
+  const client = await RpcClient.connect(forOtherSystems(host), { ...place, transport, lazy: true })
   client.unref()
   try {
     await client.call(nullProcedure(program, version), undefined, { timeoutMs })

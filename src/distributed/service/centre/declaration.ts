@@ -47,6 +47,7 @@ export const centre = declareService({
   usesClusterStore: true,
   precedesCentre: true,
   ports: onTcp,
+  rpcPort: CENTRE_PORT,
   // A command can do all that each of the nodes can.
   underTrust: {
     rules: { [COMMANDS_RULE]: ['group:root'], [NODES_RULE]: ['node:*'], [CENTRE_KEYS_RULE]: ['group:root'] },

@@ -71,6 +71,7 @@ export const election = declareService({
   required: ['members', 'members: {n1: ADDRESS, n2: ADDRESS}'],
   inLab: { directory: 'own-folder' },
   ports: onUdpAndTcp,
+  rpcPort: ELECTION_PORT,
   underTrust: { rules: { election: ['node:*'] } },
   check({ members, name }, node) {
     const self = name ?? node.name

@@ -61,6 +61,7 @@ export const jobs = declareService({
   needs: { member: 'the jobs are those of a cluster: add {member: true}' },
   inLab: { directory: 'own-folder' },
   ports: onTcp,
+  rpcPort: JOBS_PORT,
   // A job can do all that its node can.
   underTrust: { rules: { jobs: ['node:*'] } },
   // Only its port and its directory can fail, and a dry run checks those of every service.

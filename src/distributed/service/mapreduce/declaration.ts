@@ -53,6 +53,7 @@ export const mapreduce = declareService({
   needsRealTime: true,
   workload: 'long-loops',
   ports: onTcp,
+  rpcPort: MAPREDUCE_PORT,
   // A task can do all that its node can.
   underTrust: { rules: { mapreduce: ['node:*'] } },
   start: async (given, context) => (await import('./start.ts')).startMapReduce(given, context),

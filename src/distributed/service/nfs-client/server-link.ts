@@ -2,7 +2,7 @@
 import { callName } from '../../../stack/base/call-name.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { SocketHost } from '../../../stack/socket/host.ts'
+import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import { sysAuth } from '../../rpc/auth.ts'
 import { StreamChannel } from '../../rpc/channel/stream-channel.ts'
 import { RpcClient } from '../../rpc/client/client.ts'
@@ -70,7 +70,7 @@ export class ServerLink {
   private readonly callers = new Map<boolean, Promise<PatientCaller>>()
 
   private constructor(host: SocketHost, address: string, port: number | null, options: FilesOptions) {
-    this.host = host
+    this.host = forOtherSystems(host)
     this.address = address
     this.port = port
     this.options = options

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import type { SocketHost } from '../../../stack/socket/host.ts'
+import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { RpcListening } from '../../rpc/index.ts'
 import { RpcServer } from '../../rpc/server/server.ts'
@@ -99,7 +99,7 @@ export class NfsServer {
       for (const [name, each] of Object.entries(options.exports))
         exports.push(await Exported.open(name, each))
       const hosts = await LockingHosts.read(join(exports[0]!.directory, LOCKS_FILE), host.runtime.wallMs())
-      const server = new NfsServer(host, exports, guard, hosts, options.leaseMs)
+      const server = new NfsServer(forOtherSystems(host), exports, guard, hosts, options.leaseMs)
       try {
         const { port = NFS_PORT, address } = options
         const place = address === undefined ? { port } : { port, address }

@@ -160,6 +160,7 @@ export const store = declareService({
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },
   ports: onTcp,
+  rpcPort: STORE_PORT,
   underTrust: {
     rules: { [RAFT_RULE]: ['node:*'] },
     onlyNodes: given =>

@@ -43,6 +43,7 @@ export const witness = declareService({
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'own-folder' },
   ports: onTcp,
+  rpcPort: WITNESS_PORT,
   underTrust: { rules: { witness: ['node:*'] } },
   usesUdpToo: true,
   check: addressNeedsKernel,

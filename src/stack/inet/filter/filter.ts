@@ -12,6 +12,7 @@ import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { protocolHosts } from '../../transport/custom.ts'
+import { chosenTransports, type FilterGap, packetFilters } from '../../transport/rpc-transport.ts'
 import { MSG_FILTERED, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
 import { type FilterOffer, sharings } from '../ip/sharing.ts'
 import { mayAnswer } from './answer.ts'
@@ -41,6 +42,7 @@ import { type RuleTally, tallyOf } from './rules/tally.ts'
 import { FilterRound, openSets, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
+import { transportGap } from './transport-gap.ts'
 import { VerdictCache } from './verdict-cache.ts'
 
 /** Result of {@link RuleFilter.judge} for a fragment that has to wait for another of its datagram. */
@@ -131,6 +133,7 @@ export class RuleFilter {
     this.verdicts = new VerdictCache(this.tracker, runtime.arena.bytes, this.counters)
     this.fragments = new FragmentVerdicts(runtime.identity, this.counters)
     this.evaluation = new Evaluation(runtime.recent, this.counters, statement => this.log(statement))
+    packetFilters.set(runtime, (packetFilters.get(runtime) ?? new Set()).add(this))
   }
 
   /**
@@ -160,6 +163,14 @@ export class RuleFilter {
     this.forgetVerdicts()
     this.fragments.forgetCounters()
     this.tick()
+    const gap = this.gap()
+    if (gap !== null) this.runtime.event('warn', 'filter.transport', gap.text)
+  }
+
+  /** Compares the rules' verdicts on the node's chosen transport with those on TCP. */
+  gap(): FilterGap | null {
+    const transport = chosenTransports.get(this.runtime)
+    return transport === undefined ? null : transportGap(this.program, transport)
   }
 
   /** @param others - the tallies of the same filter on other processors, which are added */
@@ -197,6 +208,7 @@ export class RuleFilter {
   }
 
   close(): void {
+    packetFilters.get(this.runtime)?.delete(this)
     this.round?.close()
     this.runtime.timers.cancel(this.timer)
     this.fragments.expire(Number.POSITIVE_INFINITY)

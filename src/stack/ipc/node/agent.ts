@@ -10,6 +10,7 @@ import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { congestionNamesOf } from '../../transport/congestion/controls.ts'
 import { openAs, type PortOwner } from '../../transport/port-claims.ts'
+import { rpcTransports } from '../../transport/rpc-transport.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
 import type { TcpConnectOptions } from '../../transport/tcp-options.ts'
 import type { EndpointOptions } from '../../transport/udp-options.ts'
@@ -308,6 +309,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       controls: congestionNamesOf(this.home.runtime),
       mapped: side?.text ?? null,
       findsNames: this.home.findName !== undefined,
+      rpcTransport: rpcTransports.get(this.home.runtime),
       ...(movesTo === null ? {} : { movesTo }),
     })
     if (side !== null && this.channel !== null) this.home.upgrade(this, side)

@@ -3,6 +3,7 @@
 import { text as textOf } from 'node:stream/consumers'
 import { rulesOf } from '../../../node/config/filter.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
+import type { ChangedFilter } from '../../../node/control/filter.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -44,13 +45,14 @@ export const filter: CommandRun = async invocation => {
   const listing = await client.json<FilterListing>('GET', `/filter?${query}`)
   if (action === 'list') return out.report(listing, () => listingText(listing))
   const request = { ...(await changeOf(invocation, action, words, listing.chains)), ...linkOf(invocation) }
-  const { chains } = await client.json<{ chains: Chains }>('POST', '/filter', request)
+  const { chains, warning } = await client.json<ChangedFilter>('POST', '/filter', request)
   const [before, after] = [linesOf(listing.chains), linesOf(chains)]
   const added = [...after].filter(line => !before.has(line))
   const removed = [...before].filter(line => !after.has(line))
   const changes = [...removed.map(line => `removed: ${line}`), ...added.map(line => `added: ${line}`)]
   const isShort = action !== 'load' && changes.length <= 2
   const text = isShort ? changes.join('\n') || 'done' : `done: the filter has ${counted(after.size, 'rule')}`
+  if (warning !== undefined) out.warn(warning)
   out.report({ added, removed, chains }, text)
   if (isShort && added.some(line => !STATEMENT.test(line.replace(/"[^"]*"/g, ''))))
     out.note('this rule only matches, so it has no effect: end it with a statement, as "accept" or "drop"')

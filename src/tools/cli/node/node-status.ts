@@ -49,7 +49,8 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
         `  link ${link} (${driver}): ${state}; ${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
     ),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
-    `  services: ${servicesText(services)}`,
+    `  services: ${servicesText(services, status.transport)}`,
+    ...(status.transport === undefined ? [] : [`  transport of RPC: ${status.transport}`]),
     ...lines,
     ...Object.entries(status.gateway ?? {}).flatMap(([part, counters]) => {
       const counts = Object.entries(nonZero(counters)).map(pair => pair.join(' '))

@@ -28,6 +28,12 @@ export function dialNode(
   return callName(addresses, { attempt, discard, wait }, signal)
 }
 
+/** The part of a query by which a connection uses the transport of the node's RPC. */
+export async function rpcQuery(client: ControlClient): Promise<{ transport?: string }> {
+  const { transport } = await client.status()
+  return transport === undefined ? {} : { transport }
+}
+
 async function connectKernel(host: string, port: number, signal: AbortSignal): Promise<DialedSocket> {
   const socket = connect({ host, port, noDelay: true })
   await once(socket, 'connect', { signal }).catch(error => {
@@ -49,6 +55,7 @@ export const dialKernel = (
  * For a protocol that connects by itself: the address of a name that accepts TCP at `port`, else the first with a route.
  * @param client - null for this machine, whose resolver puts addresses without a route last
  * @param port - null for a protocol without connections
+ * @param isRpc - the port speaks RPC, and so uses the node's `transport`
  * @throws StackError as {@link findHost}
  */
 export async function chooseAddress(
@@ -56,12 +63,16 @@ export async function chooseAddress(
   name: string,
   port: number | null,
   family: 0 | 4 | 6 = 0,
+  isRpc = false,
 ): Promise<string> {
   const { addresses } = await findHost(client, name, family)
   if (addresses.length === 1) return addresses[0]!
   if (port !== null) {
+    const over = isRpc && client !== null ? await rpcQuery(client) : {}
     const attempt = async (to: string, lost: AbortSignal): Promise<string> => {
-      discard(await (client?.openStream({ to, toPort: port }, lost) ?? connectKernel(to, port, lost)))
+      discard(
+        await (client?.openStream({ to, toPort: port, ...over }, lost) ?? connectKernel(to, port, lost)),
+      )
       return to
     }
     const open = await callName(addresses, { attempt, wait }, AbortSignal.timeout(PROBE_MS)).catch(() => null)

@@ -1,6 +1,6 @@
 /** A client's connection to one backend, with the calls pending there. */
 
-import type { SocketHost } from '../../../../stack/socket/host.ts'
+import { forOtherSystems, type SocketHost } from '../../../../stack/socket/host.ts'
 import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { StreamChannel } from '../../../rpc/channel/stream-channel.ts'
@@ -30,7 +30,7 @@ export class RpcUpstream {
   ) {
     this.place = place
     const backend = { address: place.address, port: backendPort(place, port) }
-    this.channel = StreamChannel.connect(host, backend, {}, { isForwarded: true })
+    this.channel = StreamChannel.connect(forOtherSystems(host), backend, {}, { isForwarded: true })
     this.channel.onReadable = this.channel.onWritable = move
     this.channel.onOpen = () => {
       this.wasOpen = true

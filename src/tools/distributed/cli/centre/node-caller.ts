@@ -10,7 +10,7 @@ import type { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { relay } from '../../../../stack/socket/relay.ts'
 import type { Invocation } from '../../../cli/command.ts'
-import { dialNode } from '../../../cli/remote/dial.ts'
+import { dialNode, rpcQuery } from '../../../cli/remote/dial.ts'
 import { findHost } from '../../../cli/remote/host-port.ts'
 import { CALL_MS, type NodeService, throughNode } from '../remote/node-calls.ts'
 import { throughKernel } from '../remote/store-address.ts'
@@ -42,7 +42,7 @@ function asPerson({ signal, host }: Invocation, control: ControlClient, service:
       const { socket: far } = await dialNode(
         control,
         found,
-        { toPort: service.port, timeoutMs: CALL_MS },
+        { toPort: service.port, timeoutMs: CALL_MS, ...(await rpcQuery(control)) },
         signal,
       )
       far.on('error', () => {})

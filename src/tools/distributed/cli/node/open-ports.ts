@@ -133,8 +133,8 @@ function tableOf({ trust, ports, plain }: NodeAccess): string {
   ].join('\n')
 }
 
-const placeOf = ({ protocol, port, kernel }: PortAccess): string =>
-  `${port}/${protocol}${kernel === null ? '' : ` on the kernel's ${kernel}`}`
+const placeOf = ({ protocol, transport, port, kernel }: PortAccess): string =>
+  `${port}/${transport ?? protocol}${kernel === null ? '' : ` on the kernel's ${kernel}`}`
 
 function callersText({ state, callers }: PortAccess): string {
   switch (state) {

@@ -38,7 +38,7 @@ export function throughNode(control: ControlClient, service: NodeService, signal
   return {
     call: async ({ program, version, procedure, argument, result, name }, value) => {
       const request = {
-        address: await chooseAddress(control, service.address ?? HERE, service.port),
+        address: await chooseAddress(control, service.address ?? HERE, service.port, 0, true),
         ...calledName(service.address ?? HERE),
         ...(service.store && { store: `${service.store.cluster}` }),
         port: service.port,

@@ -15,7 +15,7 @@ import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
-import { dialKernel, dialNode } from '../../../cli/remote/dial.ts'
+import { dialKernel, dialNode, rpcQuery } from '../../../cli/remote/dial.ts'
 import { findHost, parsePort } from '../../../cli/remote/host-port.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 
@@ -55,8 +55,10 @@ async function dial(invocation: Invocation, host: string, port: number, timeoutM
   const node = invocation.args.string('node')
   const client = node === undefined ? null : nodeClient(invocation, node)
   const found = await findHost(client, host)
-  if (client !== null)
-    return (await dialNode(client, found, { toPort: port, timeoutMs }, invocation.signal)).socket
+  if (client !== null) {
+    const over = invocation.args.string('rpc') === undefined ? {} : await rpcQuery(client)
+    return (await dialNode(client, found, { toPort: port, timeoutMs, ...over }, invocation.signal)).socket
+  }
   try {
     return (
       await dialKernel(found, port, AbortSignal.any([invocation.signal, AbortSignal.timeout(timeoutMs)]))

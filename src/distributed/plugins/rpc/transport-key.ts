@@ -1,0 +1,86 @@
+/** The key `transport` of node and lab files, which moves all RPC of a node from TCP to a user's transport. */
+import * as v from 'valibot'
+import type { LabPlugin, LabReading } from '../../../lab/plugin.ts'
+import type { LabNode } from '../../../lab/topology/topology.ts'
+
+const transportKey = (text: string) =>
+  v.pipe(
+    v.string('must be the name of a transport'),
+    v.regex(/^[a-z][a-z0-9-]{0,31}$/, 'must be the name of a transport; list its file under "modules"'),
+    v.description(text),
+  )
+
+const ofNode = transportKey(
+  'Name of the transport that carries RPC, and so the store, Raft and the services that use them (tcp). ' +
+    'List its file under modules',
+)
+
+declare module '../../../node/config/schema.ts' {
+  interface PluginKeys {
+    transport: typeof ofNode
+  }
+}
+
+declare module '../../../lab/topology/schema.ts' {
+  interface LabInput {
+    readonly transport?: string | undefined
+  }
+  interface NodeInput {
+    readonly transport?: string | undefined
+  }
+}
+
+declare module '../../../lab/topology/topology.ts' {
+  interface LabNode {
+    /** As in a node file; absent for TCP. */
+    readonly transport?: string
+  }
+}
+
+const FILTERS_FORWARDED_TCP = /^(?=.*\bhook\s+(forward|prerouting|postrouting)\b).*\b(tcp|th)\b/s
+
+function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {
+  const placed = nodes.map(node => {
+    const own = input.nodes[node.name]?.transport
+    if (own !== undefined && node.kind !== 'stack')
+      complain(['nodes', node.name, 'transport'], 'transport is for nodes of kind stack')
+    const transport = own ?? input.transport ?? 'tcp'
+    return node.kind === 'stack' && transport !== 'tcp' ? { ...node, transport } : node
+  })
+  // A node checks its rules only against its own transport.
+  for (const { name, filter, transport, forward } of placed) {
+    const other = placed.find(node => node.transport !== undefined && node.transport !== transport)
+    if (other !== undefined && forward !== false && FILTERS_FORWARDED_TCP.test(filter?.rules ?? ''))
+      complain(
+        ['nodes', name, 'filter'],
+        `these rules for TCP do not match the transport ${other.transport} of ${other.name}: ` +
+          `give ${name} that transport too, and its start prints the rules to add`,
+      )
+  }
+  return placed
+}
+
+export const transportHooks: Partial<LabPlugin> = {
+  keys: { transport: ofNode },
+  keysBefore: 'services',
+  check({ kind, transport = 'tcp' }, reportError) {
+    if (kind === 'switch' && transport !== 'tcp') reportError(['transport'], 'a switch has no transports')
+  },
+  beforeServices(node) {
+    const { transport = 'tcp' } = node.config
+    if (transport === 'tcp') return undefined
+    return node.services.still(async () => (await import('./use-transport.ts')).useTransport(node, transport))
+  },
+  status: ({ config: { transport = 'tcp' } }) => (transport === 'tcp' ? {} : { transport }),
+  labKeys: {
+    keys: { transport: transportKey('The transport that carries RPC on all stacks, as in a node file') },
+    keysBefore: 'addressing',
+  },
+  labNodeKeys: {
+    keys: { transport: transportKey("Replaces the lab's transport on this node") },
+    keysBefore: 'ports',
+    actOn: 'stacks',
+  },
+  placeInLab: placeTransport,
+  inNodeFile: ({ transport }) => (transport === undefined ? undefined : { transport }),
+}

@@ -1,0 +1,36 @@
+/** Makes a node's RPC use the transport that its file names. */
+import { declaredServices } from '../../../node/config/services.ts'
+import type { Node } from '../../../node/node.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
+import { protocolHosts } from '../../../stack/transport/custom.ts'
+import { type ChosenTransport, chooseTransport } from '../../../stack/transport/rpc-transport.ts'
+
+/** The ports that the node's services and commands may call: the usual ones, and those that its file names. */
+function calledPorts({ config }: Node): number[] {
+  const ports = declaredServices().flatMap(([name, { rpcPort }]) =>
+    rpcPort === undefined ? [] : [rpcPort, (config.services[name] as { port?: number } | null)?.port],
+  )
+  return [...new Set([config.cluster?.port, ...ports])].filter(port => port !== undefined)
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` if the node lacks the transport, or it would get around a rule of a filter */
+export function useTransport(node: Node, name: string): void {
+  const installed = [...(protocolHosts.get(node.runtime)?.installed.values() ?? [])]
+  const reliable = installed.filter(({ driver }) => driver !== undefined).map(one => one.definition)
+  const found = reliable.find(definition => definition.name === name)
+  if (found === undefined) {
+    const known = ['tcp', ...reliable.map(definition => definition.name)]
+    const text = `transport: no reliable transport is named "${name}"${suggestion(name, known)}`
+    throw new StackError('ERR_BAD_CONFIG', text, {
+      hint: `list a file with defineTransport under "modules"; this node has ${known.join(', ')}`,
+    })
+  }
+  chooseTransport(node.runtime, {
+    name,
+    over: found.over as ChosenTransport['over'],
+    served: new Set(),
+    called: calledPorts(node),
+    forwards: node.config.forwarding,
+  })
+}
