@@ -62,7 +62,7 @@ it.skipIf(reason !== '')(titled("in namespaces, under the kernel's TCP", reason)
     putnext('lab down bond')
     rmSync(directory, { recursive: true, force: true })
   })
-  const status = () => JSON.parse(putnext('lab status bond --json')).result
+  const status = () => JSON.parse(putnext('lab status bond --json')).result.labs[0]
   const n1 = new ControlClient(status().nodes[1].control)
   const inHost = [COMMAND, 'lab', 'exec', 'bond/host', '--']
   const socat = spawn(process.execPath, [...inHost, 'socat', '-', 'TCP4:n2:7'], { env })
