@@ -275,6 +275,12 @@ describe('a node file', () => {
     )
   })
 
+  it('is refused at the start if a lower link has "ether", or the MTU does not fit', async () => {
+    const framed = [wire('w', { ethernet: true, modules: ['ether'] }), own({ ethernet: true })]
+    await expect(open(framed)).rejects.toThrow('remove "ether" from its modules')
+    await expect(open([wire('w'), own({ mtu: 9_000 })])).rejects.toThrow('MTU of 1500, not 9000')
+  })
+
   it('may change while the node runs: a link becomes a lower link, and a plain one again', async () => {
     const bonded = [wire('w'), wire('v'), own({ driver: 'bond', addresses: ['10.0.0.1/24'] })]
     const node = await open(bonded, { modules: [BOND] })

@@ -198,7 +198,7 @@ describe('lab/lab-file: what is refused, with line and column', () => {
 
   it('what a link and a segment both know is listed once', () => {
     expect(complaints(`${HEAD}nodes: {a: , b: }\nlinks: [{endpoints: [a, b], addresses: []}]\n`)).toEqual([
-      'lab.yaml:4:29: links[0].addresses: unknown key "addresses"; known: endpoints, name, cost, mtu, impair, modules, from, at, segment, members',
+      'lab.yaml:4:29: links[0].addresses: unknown key "addresses"; known: endpoints, name, driver, lower, cost, mtu, impair, modules, from, at, segment, members',
     ])
   })
 

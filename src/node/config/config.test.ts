@@ -31,7 +31,7 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
     'an unknown driver',
     `${HEAD}links:\n  - name: a\n    driver: tunn\n`,
     [
-      '5:13: links[0].driver: must be ("tun" | "tap" | "ethernet" | "wire" | "wireguard"), not "tunn"; did you mean "tun"?',
+      '5:13: links[0].driver: must be ("tun" | "tap" | "ethernet" | "wire" | "wireguard" | a driver of your own), not "tunn"; did you mean "tun"?',
     ],
   ],
   [

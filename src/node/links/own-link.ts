@@ -8,13 +8,13 @@ import { textOf } from '../../stack/base/user-code.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
-import type { AnyDriver, AnyQueue, LinkSettings } from '../../stack/streams/module.ts'
+import type { AnyDriver, AnyQueue, DriverLinkSettings } from '../../stack/streams/module.ts'
 import { errorLocators, placeOfError } from '../../stack/streams/open-error.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import { hasFrames } from '../config/network.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
-import { always, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
+import { always, ETHER, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
 import { checkDriverFits, findDriver } from './own-driver.ts'
 import { stoppedDriver } from './stopped-driver.ts'
 
@@ -23,7 +23,7 @@ class OwnLink implements HostedDriver {
   hasFailed = false
   readonly stream: Stream
   private readonly config: OwnLinkConfig
-  private readonly settings: LinkSettings
+  private readonly settings: DriverLinkSettings
   /** The open lower links by name. */
   private readonly lower = new Map<string, Stream>()
 
@@ -220,7 +220,13 @@ export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSu
 
 /** Makes an open link follow the link that uses it. Either may close and open again while the other stays. */
 export function asLowerLink(link: NodeLink, upper: string, { links }: LinkSurroundings): NodeLink {
-  const { stream, config } = link
+  const { stream, config, imported } = link
+  const refuse = (text: string): never => {
+    throw new StackError('ERR_BAD_CONFIG', `IP does not see a lower link of ${upper}: ${text}`)
+  }
+  if (stream.modules.includes(ETHER)) refuse(`remove "${ETHER}" from its modules`)
+  if (imported !== undefined && imported.addresses.length + imported.routes.length > 0)
+    refuse('remove "Address" from its file, and set "Table = off" there')
   const user = (): OwnLink | undefined => {
     const above = links?.get(upper)
     const isUsed = above?.config.driver === 'own' && above.config.lower.includes(config.name)

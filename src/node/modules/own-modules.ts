@@ -15,17 +15,9 @@ import { registerCongestionControl } from '../../stack/transport/congestion/defi
 import { isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import { type CodeGate, type CodeSource, signatures } from '../base/code-source.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { keepsData, whenDrained } from './drain-wait.ts'
 import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
-import {
-  outdatedInstances,
-  type Reloaded,
-  reloadedControl,
-  reloadedQueue,
-  replaceInstances,
-  trySuccessors,
-} from './reload.ts'
+import type { Reloaded } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
@@ -93,6 +85,11 @@ export class OwnModules {
     })
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
+    // A node without modules from files never loads this code.
+    const [versions, { keepsData, whenDrained }] = await Promise.all([
+      import('./reload.ts'),
+      import('./drain-wait.ts'),
+    ])
     const load = (): string[] => {
       answersFor(runtime, names, modules)
       this.register(modules, controls, queues)
@@ -111,9 +108,9 @@ export class OwnModules {
       // No instance of these is replaced, so their failures stay.
       const same = modules.filter(info => !isProtocol(info) && (isDriver(info) || this.isInUse(info)))
       const reloaded = [
-        ...replaceInstances(runtime, modules),
-        ...controls.map(reloadedControl),
-        ...queues.map(reloadedQueue),
+        ...versions.replaceInstances(runtime, modules),
+        ...controls.map(versions.reloadedControl),
+        ...queues.map(versions.reloadedQueue),
       ]
       this.register(modules, controls, queues)
       // A failure on a link lasts until its instance is back, or it gets another queue. Connections that failed are gone.
@@ -132,10 +129,10 @@ export class OwnModules {
     }
     const tryReload = (): void => {
       admit()
-      trySuccessors(runtime, modules)
+      versions.trySuccessors(runtime, modules)
     }
     const whenIdle = <Result>(act: () => Result): Promise<Result> =>
-      whenDrained(runtime, () => outdatedInstances(runtime, modules), keepsData, act, 'refuse')
+      whenDrained(runtime, () => versions.outdatedInstances(runtime, modules), keepsData, act, 'refuse')
     return { version: names[0]!, load, reload, tryReload, whenIdle }
   }
 

@@ -78,7 +78,7 @@ export interface ModuleInfo<S = unknown> {
 }
 
 /** The settings of a node's link that concern its driver. */
-export interface LinkSettings {
+export interface DriverLinkSettings {
   /** The link's `mtu` in bytes, if its entry has one. */
   readonly mtu: number | undefined
   /** True if the link has `ethernet: true`, and so carries frames. */
@@ -93,7 +93,7 @@ export interface LinkSettings {
 export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   readonly driver: true
   /** As {@link ModuleInfo.open}. @param link - present if a node opens the driver for a link */
-  open(q: Queue<S>, options?: unknown, former?: unknown, link?: LinkSettings): S
+  open(q: Queue<S>, options?: unknown, former?: unknown, link?: DriverLinkSettings): S
   /** Refuses a link's options as `open` would, but opens nothing. Dry runs and reloads call it. */
   checkOptions?(options: unknown): void
   /** The name of a stream that was opened without one; called on demand. */

@@ -47,9 +47,9 @@ import {
   type AnyModule,
   type AnyQueue,
   type DriverInfo,
+  type DriverLinkSettings,
   type FaultPolicy,
   isDriver,
-  type LinkSettings,
   type LowerInfo,
 } from './module.ts'
 import { locateOpenError } from './open-error.ts'
@@ -598,7 +598,7 @@ export class Stream {
   setDriver(
     info: AnyDriver,
     options?: unknown,
-    link?: LinkSettings,
+    link?: DriverLinkSettings,
     onFault?: ModuleKeeper['onFault'],
   ): void {
     const old = this.bottom

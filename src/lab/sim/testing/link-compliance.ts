@@ -8,7 +8,7 @@ import { CTL_LINK_INFO, controlCode, makeLinkQuery, readLinkInfo } from '../../.
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { AnyDriver, LinkSettings } from '../../../stack/streams/module.ts'
+import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
 import { placeOfError } from '../../../stack/streams/open-error.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
@@ -45,7 +45,7 @@ class LinkBench {
   readonly opening: AnyDriver
   readonly options: LinkComplianceOptions
   private readonly info: AnyDriver
-  private readonly settings: LinkSettings
+  private readonly settings: DriverLinkSettings
 
   constructor(info: AnyDriver, options: LinkComplianceOptions) {
     const hasFrames = options.ethernet ?? false

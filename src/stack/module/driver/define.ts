@@ -18,7 +18,7 @@ import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL } from '../../streams/mblk/types.ts'
-import type { AnyDriver, AnyQueue, DriverInfo, LinkSettings, LowerInfo } from '../../streams/module.ts'
+import type { AnyDriver, AnyQueue, DriverInfo, DriverLinkSettings, LowerInfo } from '../../streams/module.ts'
 import { canput, canputnext, type Queue } from '../../streams/queue.ts'
 import type { DriverDefinition } from './definition.ts'
 import { DriverInstance, type LowerEnd } from './instance.ts'
@@ -29,7 +29,7 @@ const MARKS = { hiwat: 256 * 1024, lowat: 64 * 1024 }
 const HOOKS = ['settings', 'open', 'send', 'receive', 'changed', 'close', 'describe'] as const
 const KEYS: readonly string[] = ['name', 'mtu', 'overhead', ...HOOKS]
 /** The link of a driver that a program opens with `Stream.open`. */
-const PLAIN_LINK: LinkSettings = { mtu: undefined, hasFrames: false, lower: [] }
+const PLAIN_LINK: DriverLinkSettings = { mtu: undefined, hasFrames: false, lower: [] }
 const NO_WAITING = 'Putnext does not wait for it. To act later, use link.callback or link.every'
 
 function checkDefinition(definition: Definition): void {
@@ -60,7 +60,12 @@ function settingsOf(definition: Definition, given: unknown): unknown {
   return settings
 }
 
-function open(definition: Definition, q: AnyQueue, options: unknown, link: LinkSettings): DriverInstance {
+function open(
+  definition: Definition,
+  q: AnyQueue,
+  options: unknown,
+  link: DriverLinkSettings,
+): DriverInstance {
   const instance = new DriverInstance(q, definition, link)
   try {
     instance.state = definition.open(instance, settingsOf(definition, options))

@@ -10,7 +10,7 @@ import { checkHeld } from '../../streams/checked/ownership.ts'
 import { putnext, putq } from '../../streams/checked/queues.ts'
 import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { AnyQueue, LinkSettings } from '../../streams/module.ts'
+import type { AnyQueue, DriverLinkSettings } from '../../streams/module.ts'
 import { fault } from '../../streams/putnext.ts'
 import { canput, canputnext, qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -32,7 +32,11 @@ export class LowerEnd implements LowerLink {
   write: AnyQueue | null = null
   readonly owner: DriverInstance
 
-  constructor(owner: DriverInstance, { name, hasFrames }: LinkSettings['lower'][number], index: number) {
+  constructor(
+    owner: DriverInstance,
+    { name, hasFrames }: DriverLinkSettings['lower'][number],
+    index: number,
+  ) {
     this.owner = owner
     this.name = name
     this.index = index
@@ -80,7 +84,7 @@ export class DriverInstance implements DriverLink {
   constructor(
     read: AnyQueue,
     definition: Pick<DriverDefinition<unknown>, 'mtu' | 'overhead'>,
-    link: LinkSettings,
+    link: DriverLinkSettings,
   ) {
     this.read = read
     this.name = read.stream.name

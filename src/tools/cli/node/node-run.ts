@@ -15,7 +15,6 @@ import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/me
 import { configured } from '../../../node/config/services.ts'
 import { collectLessOften } from '../../../node/loop/collect-less.ts'
 import { tuneCompiler } from '../../../node/loop/tune-compiler.ts'
-import { checkCongestion } from '../../../node/modules/check-modules.ts'
 import { agentOf, nodePlugins } from '../../../node/plugin.ts'
 import {
   type LifeOutcome,
@@ -53,7 +52,10 @@ export const nodeRun: CommandRun = async invocation => {
     host.env,
   )
   const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
-  mistakes.push(...(await checkCongestion(config, config.modules, dirname(file))))
+  if (config.tcp.congestion !== undefined) {
+    const { checkCongestion } = await import('../../../node/modules/check-modules.ts')
+    mistakes.push(...(await checkCongestion(config, config.modules, dirname(file))))
+  }
   if (mistakes.length > 0) {
     const { ConfigFile } = await import('../../../node/config/yaml-reader.ts')
     new ConfigFile(file, text).refuse(mistakes)

@@ -53,6 +53,15 @@ describe('the layout of the plumbing', () => {
     )
   })
 
+  it("keeps a link whose driver is a user's multiplexor among the links, and draws its lower links beside them", () => {
+    const bond = [{ ...stream('bond0', 'ip', ['bond']), over: null }, stream('eth1', 'bond', ['tun'])]
+    expect(rowsOf(layOutPlumbing([...STACK, ...bond])).slice(-3)).toEqual([
+      'ip, bond',
+      'impair, tun',
+      'loop, wire, bond',
+    ])
+  })
+
   it('collapses many connections, but for the busiest and the chosen one', () => {
     const all = Array.from({ length: 40 }, (_, i) => stream(`c${i}`, null, ['tcp'], i === 30 ? 900 : 1))
     const heads = layOutPlumbing([...STACK, ...all], 'c7').boxes.filter(

@@ -117,7 +117,7 @@ class Sheet {
     this.undrawnMultiplexors = new Set(all)
     // A link whose driver is a multiplexor stays among the links. Its lower links are drawn beside them.
     const isLowest = (name: string): boolean =>
-      !streams.some(({ under, over }) => under === name && over !== null)
+      !streams.some(one => one.under === name && one.over !== null && all.has(driverOf(one).module))
     for (const name of [...all].filter(isLowest)) this.addLowest(name)
     for (const column of columnsOf([...this.undrawn], UPPER_MAX, chosen)) {
       const x = this.takeColumn()
