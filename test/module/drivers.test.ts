@@ -243,7 +243,7 @@ describe('a node file', () => {
     [[wire('w'), own({ dhcp: true })], 'needs a link with {ethernet: true}'],
     [[wire('w'), own()], 'route over up', { routes: [{ to: 'default', link: 'w' }] }],
     [[wire('w'), own()], 'runs in one thread', { processors: 2 }],
-  ])('is refused: %j', (links, text, more = {}) => {
+  ])('is refused: %j', (links, text, more?: object) => {
     expect(() => configOf(links, more)).toThrow(text)
   })
 
@@ -308,7 +308,7 @@ describe('a lab file', () => {
     [BONDED, 'add "ethernet: true"', { ethernet: false }],
     [BONDED, 'b is of kind linux', { nodes: { a: {}, b: { kind: 'linux' } } }],
     [BONDED, 'a needs "processors: 1"', { nodes: { a: { processors: 2 }, b: {} } }],
-  ])('is refused: %j', (links, text, more = {}) => {
+  ])('is refused: %j', (links, text, more?: object) => {
     expect(() => labOf(links, more, 'netns')).toThrow(text)
   })
 

@@ -14,8 +14,8 @@ import { putnext } from '../../stack/streams/putnext.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import { hasFrames } from '../config/network.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
+import { checkDriverFits, findDriver } from '../modules/own-driver.ts'
 import { always, ETHER, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
-import { checkDriverFits, findDriver } from './own-driver.ts'
 import { stoppedDriver } from './stopped-driver.ts'
 
 class OwnLink implements HostedDriver {

@@ -2,6 +2,7 @@
 
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import { textOf } from '../../stack/base/user-code.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { checkQueues } from '../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
@@ -11,11 +12,10 @@ import { CONGESTION_NAMES, congestionNamed } from '../../stack/transport/congest
 import { isProtocol, needsOneProcessor } from '../../stack/transport/custom.ts'
 import type { SigningConfig } from '../base/code-source.ts'
 import type { Contradiction } from '../config/meaning.ts'
-import { withContext } from '../links/links.ts'
-import type { DriverUse } from '../links/own-driver.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
 import { nameModules, nameOfModule } from './module-names.ts'
+import { type DriverUse, findDriver } from './own-driver.ts'
 
 /** Modules that the stack and the loop of a running node register. */
 const OF_RUNNING_NODE = ['ether', 'bypass']
@@ -51,11 +51,12 @@ export async function checkModules(
   }
   for (const file of files) await load(file)
   for (const [place, use] of Object.entries(drivers)) {
-    const { findDriver } = await import('../links/own-driver.ts')
     try {
       findDriver(registry, { ...use, module: await nameOfModule(use.module, { registry, directory, load }) })
     } catch (error) {
-      throw withContext(place, error)
+      const known = error instanceof StackError ? error : undefined
+      const more = { cause: error, ...(known?.hint && { hint: known.hint }) }
+      throw new StackError(known?.code ?? 'ERR_BAD_CONFIG', `${place}: ${textOf(error)}`, more)
     }
   }
   const toName = Object.entries(pushes).map(
