@@ -1,6 +1,9 @@
 /** The examples as a user runs them: by the command, with the kernel's ping and UDP programs. */
 
-import { existsSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
@@ -10,7 +13,7 @@ import { type HostState, hostState, NO_STATE, run, temporaryState } from './host
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const CLI = `${ROOT}dist/cli/main.js`
-const ECHO = `${ROOT}scripts/project/demo/udp-echo.mjs`
+const ECHO = `${ROOT}test/lab/udp-echo.mjs`
 const reason = missing('shim', 'namespaces', 'tun', 'ip') || (existsSync(CLI) ? '' : 'dist is not built')
 const noPing = run('ping', ['-V']).code === 0 ? '' : 'no ping'
 
@@ -78,6 +81,24 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
     it('echo answers kernel sockets, both families', () => {
       expect(echoes('inetd-n1', '10.77.1.2', 100)).toBe(100)
       expect(echoes('inetd-n1', 'fd77:1::2', 100)).toBe(100)
+    })
+
+    it('echo copies no byte in user space, and a capture has its datagrams', async () => {
+      const file = join(state.path, 'n1.pcapng')
+      const args = [CLI, 'capture', 'inetd/n1', '-w', file, '--filter', 'udp', '--count', '6']
+      const capture = spawn(process.execPath, args, {
+        env: { ...process.env, PUTNEXT_STATE_DIR: state.path },
+      })
+      const ended = once(capture, 'close')
+      const copied = () => JSON.parse(putnext('copies', 'inetd/n1', '-c', '1', '--json').text).copiedBytes
+      await once(capture.stderr, 'data')
+      expect(echoes('inetd-n1', '10.77.1.2', 3)).toBe(3)
+      expect(await ended).toEqual([0, null])
+      expect(statSync(file).size).toBeGreaterThan(500)
+      rmSync(file)
+      const before = copied()
+      expect(echoes('inetd-n1', '10.77.1.2', 100)).toBe(100)
+      expect(copied()).toMatchObject({ stack: before.stack, edge: 0 })
     })
 
     it('the device has the MTU of the file, and the addresses of the kernel side', () => {
@@ -158,6 +179,13 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       const { text } = inNamespace('pair-host', 'ping', '-q', '-c2', '-i0.2', '10.77.1.2')
       expect(Number(/= ([\d.]+)\//.exec(text)?.[1])).toBeGreaterThanOrEqual(29)
       expect(putnext('lab', 'fault', 'clear', 'n2--host')).toMatchObject({ code: 0 })
+    })
+
+    it("the kernel's TCP has 8 MiB echoed over a link that loses one packet in a hundred", () => {
+      expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--loss', '1%')).toMatchObject({ code: 0 })
+      const client = `${ROOT}docs/examples/programs/echo-client.mjs`
+      expect(inNamespace('pair-host', process.execPath, client, '10.77.1.2', '7').text).toContain('unchanged')
+      expect(putnext('lab', 'fault', 'clear', 'n1--n2')).toMatchObject({ code: 0 })
     })
 
     it('a cut link, a partition, and their end', () => {

@@ -2,11 +2,13 @@
 import { expect, it } from 'vitest'
 import { drawChange } from './change.ts'
 import { drawLayers } from './layers.mjs'
+import { drawOverview } from './overview.ts'
 import { drawPacket } from './packet.ts'
 import { drawPlumbing } from './plumbing.ts'
 
 it.each([
   ['layers', () => drawLayers('.')],
+  ['overview', drawOverview],
   ['packet', drawPacket],
   ['change', drawChange],
   ['plumbing', drawPlumbing],

@@ -1,11 +1,11 @@
 // How the demo tells what it does: numbered chapters, indented figures, and every claim checked where it is made.
 
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { styleText } from 'node:util'
 
 const CLI = 'dist/cli/main.js'
 const colors = process.stdout.isTTY === true && !process.env['NO_COLOR']
-const start = performance.now()
+const began = performance.now()
 let chapters = 0
 
 /** @param {Parameters<typeof styleText>[0]} style @param {string} text */
@@ -15,7 +15,7 @@ function paint(style, text) {
 
 /** @param {string} title */
 export function chapter(title) {
-  const seconds = ((performance.now() - start) / 1_000).toFixed(1)
+  const seconds = ((performance.now() - began) / 1_000).toFixed(1)
   console.log(`\n${paint('bold', `${++chapters}. ${title}`)}  ${paint('gray', `[${seconds} s]`)}`)
 }
 
@@ -24,9 +24,10 @@ export function tell(text) {
   for (const line of text.split('\n')) console.log(`   ${line}`)
 }
 
-/** Shows a putnext command as the reader would type it. @param {readonly string[]} args */
-export function show(args) {
-  tell(paint('cyan', `$ putnext ${args.join(' ')}`))
+/** Shows a command as the reader would type it. @param {readonly string[]} args */
+export function show(args, program = 'putnext', end = '') {
+  const words = args.map(word => (/^[\w./:=,%-]+$/.test(word) ? word : JSON.stringify(word)))
+  tell(paint('cyan', `$ ${program} ${words.join(' ')}${end}`))
 }
 
 /** A claim that did not hold: the demo fails, saying which. */
@@ -53,12 +54,12 @@ export function endChildren() {
   for (const child of children) child.kill('SIGTERM')
 }
 
-/**
- * Starts a putnext command and does not wait for it.
- * @param {readonly string[]} args
- */
-export function begin(args) {
-  const child = spawn(process.execPath, [CLI, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
+/** @param {string} name @returns {boolean} whether the program is on the PATH */
+export const hasProgram = name => spawnSync(name, ['-V']).error === undefined
+
+/** @param {readonly string[]} args of Node */
+function start(args) {
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   children.add(child)
   const ended = { code: -1, stdout: '', stderr: '' }
   child.stdout.on('data', chunk => {
@@ -75,39 +76,59 @@ export function begin(args) {
       settle({ ...ended, code: code ?? -1 })
     })
   })
-  return { child, end, said: () => ended.stderr }
+  return { child, end, said: () => ended.stderr, printed: () => ended.stdout }
 }
 
-/** Longer than any command of the demo takes to begin, on a machine that is busy with something else. */
-const BEGIN_LIMIT_MS = 60_000
+/** Starts a putnext command in the background. @param {readonly string[]} args */
+export function begin(args) {
+  show(args, 'putnext', ' &')
+  return start([CLI, ...args])
+}
+
+/** Starts a program in the background. @param {readonly string[]} args of Node */
+export function beginNode(args) {
+  show(args, 'node', ' &')
+  return start(args)
+}
+
+/** Longer than any step of the demo takes, on a machine that is busy with something else. */
+const STEP_LIMIT_MS = 60_000
 
 /**
- * Waits until a command that goes on has said something.
- * @param {ReturnType<typeof begin>} command
- * @param {string} words
+ * Waits for something that a command in the background does.
+ * @param {ReturnType<typeof start>} command @param {() => boolean} isDone @param {string} what it must do
  */
-export async function saying(command, words) {
-  const deadline = performance.now() + BEGIN_LIMIT_MS
-  while (!command.said().includes(words)) {
+export async function until(command, isDone, what) {
+  const deadline = performance.now() + STEP_LIMIT_MS
+  while (!isDone()) {
     if (command.child.exitCode !== null || performance.now() > deadline)
-      throw new NotSo(`the command does not say "${words}": ${command.said()}`)
+      throw new NotSo(`the command did not ${what}: ${command.said()}`)
     await new Promise(resolve => setTimeout(resolve, 20))
   }
 }
 
+/** @param {readonly string[]} args of Node @param {boolean} [mayFail] @returns {Promise<Ended>} */
+async function finish(args, mayFail = false) {
+  const ended = await start(args).end
+  if (ended.code !== 0 && !mayFail)
+    throw new NotSo(`node ${args.join(' ')} ended with ${ended.code}:\n${ended.stdout}${ended.stderr}`)
+  return ended
+}
+
+/** Shows and runs a program. @param {readonly string[]} args of Node */
+export function node(args) {
+  show(args, 'node')
+  return finish(args)
+}
+
 /**
- * Runs a putnext command; shows it, so that the reader can do the same.
+ * Shows and runs a putnext command.
  * @param {readonly string[]} args
  * @param {{ quiet?: boolean, mayFail?: boolean }} [options]
- * @returns {Promise<Ended>}
  */
-export async function putnext(args, options = {}) {
+export function putnext(args, options = {}) {
   if (!options.quiet) show(args)
-  const ended = await begin(args).end
-  if (ended.code !== 0 && !options.mayFail) {
-    throw new NotSo(`putnext ${args.join(' ')} ended with ${ended.code}:\n${ended.stdout}${ended.stderr}`)
-  }
-  return ended
+  return finish([CLI, ...args], options.mayFail)
 }
 
 /**

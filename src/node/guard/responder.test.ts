@@ -96,6 +96,16 @@ describe('the guard of a dead node', () => {
     expect(answers(segment(SYN, 0, OWN.address, 4_001))).toEqual([])
   })
 
+  it("refuses the packets of a user's transport, but no ICMP", () => {
+    const { answers } = guardOf()
+    const typesOfAnswers = (protocol: number): number[] => {
+      const frame = segment(SYN)
+      frame[14 + 9] = protocol
+      return answers(frame).map(bytes => readIp(bytes.subarray(14))!.payload.readUInt16BE(0))
+    }
+    expect([253, 17, 1].map(typesOfAnswers)).toEqual([[0x0303], [0x0303], []])
+  })
+
   it('stops answering neighbours that use the node as their router', () => {
     const { answers } = guardOf()
     expect(answers(neighbourRequest(PEER, OWN.address))).toEqual([neighbourReply(OWN, PEER)])

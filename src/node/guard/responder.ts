@@ -14,11 +14,16 @@ import {
   ETHERTYPE_IPV4,
   ETHERTYPE_IPV6,
   FIN,
+  IPPROTO_ICMP,
   IPPROTO_ICMPV6,
   IPPROTO_TCP,
-  IPPROTO_UDP,
   NDP_ADVERTISEMENT,
   NDP_SOLICITATION,
+  NH_DESTINATION,
+  NH_FRAGMENT,
+  NH_HOP_BY_HOP,
+  NH_NONE,
+  NH_ROUTING,
   RST,
   SYN,
 } from '../../stack/base/wire.ts'
@@ -42,6 +47,17 @@ import type { Address, GuardedConnection, GuardPlan, PlannedAddress } from './pl
 
 /** Maximum ICMP errors between two calls of {@link Responder.refill}. */
 export const ERRORS_MAX = 1_000
+
+/** ICMP, and the extension headers that may hide it. Any other protocol may be UDP or a transport of the user. */
+const NEVER_REFUSED = [
+  IPPROTO_ICMP,
+  IPPROTO_ICMPV6,
+  NH_HOP_BY_HOP,
+  NH_ROUTING,
+  NH_FRAGMENT,
+  NH_NONE,
+  NH_DESTINATION,
+]
 
 /** The neighbour by which some peers are reached. */
 interface Hop {
@@ -217,7 +233,7 @@ export class Responder {
     // Do not refuse new clients of a shared address: they will retry and reach the node that takes it over.
     const refuses = !own.shared && !this.replaced
     if (packet.protocol === IPPROTO_TCP) this.tcpIn(link, from, packet, refuses)
-    else if (packet.protocol === IPPROTO_UDP && refuses && this.errorsLeft > 0) {
+    else if (!NEVER_REFUSED.includes(packet.protocol) && refuses && this.errorsLeft > 0) {
       this.errorsLeft--
       this.sendIp(link, from, portUnreachable(packet))
     }

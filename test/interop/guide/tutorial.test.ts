@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { findProgram } from '../../../src/stack/host/privilege.ts'
+import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 import { GuideShell, readerEnvironment } from './shell.ts'
 import { mismatch, type Step, stepsOf } from './text.ts'
@@ -38,25 +40,45 @@ const withAnyUnit = (line: string): string => line.replace(/M(Bytes|bits)/g, '..
 /** Lines whose numbers prove the tutorial's point. In all other lines, any number matches. */
 const EXACT = /\d+ packets transmitted.*|[\d.]+ copies per byte|\{"limit":\d+\}/g
 
+const IN_NAMESPACES = 'Run the lab in network namespaces'
+
+async function follow(steps: readonly Step[]): Promise<void> {
+  const project = makeProject()
+  const shell = new GuideShell(project, readerEnvironment(project))
+  onTestFinished(async () => {
+    await shell.run('putnext lab down first')
+    shell.close()
+    rmSync(project, { recursive: true, force: true })
+  })
+  for (const step of steps) {
+    const printed = await shell.run(typed(step))
+    const context = `$ ${step.command}\n${printed}`
+    const lines = printed.trim() === '' ? [] : printed.trimEnd().split('\n')
+    expect(mismatch(lines, step.expected.map(withAnyUnit)), context).toBe('')
+    for (const exact of step.expected.join('\n').match(EXACT) ?? [])
+      expect(printed, context).toContain(exact.replace(/\.\.\.$/, ''))
+  }
+}
+
 it(
   'each command of the tutorial prints what the page shows',
   async () => {
-    const project = makeProject()
-    const shell = new GuideShell(project, readerEnvironment(project))
-    onTestFinished(() => {
-      shell.close()
-      rmSync(project, { recursive: true, force: true })
-    })
-
-    const steps = stepsOf(TUTORIAL)
+    const steps = stepsOf(TUTORIAL).filter(({ section }) => section !== IN_NAMESPACES)
     expect(new Set(steps.map(({ section }) => section)).size).toBe(5)
-    for (const step of steps) {
-      const printed = await shell.run(typed(step))
-      const context = `$ ${step.command}\n${printed}`
-      expect(mismatch(printed.trimEnd().split('\n'), step.expected.map(withAnyUnit)), context).toBe('')
-      for (const exact of step.expected.join('\n').match(EXACT) ?? [])
-        expect(printed, context).toContain(exact)
-    }
+    await follow(steps)
   },
   4 * HANG_MS,
 )
+
+const reason =
+  missing('shim', 'namespaces', 'tun') || (findProgram(['ping']) === null ? 'there is no ping' : '')
+
+it.skipIf(reason !== '')(titled('so does its last step, in namespaces', reason), async () => {
+  const steps = stepsOf(TUTORIAL).filter(({ section }) => section === IN_NAMESPACES)
+  expect(steps).toHaveLength(6)
+  await follow(steps)
+})
+
+it('its module is the one in the README', () => {
+  expect(TUTORIAL).toContain(readFileSync('docs/examples/modules/mtu.mjs', 'utf8'))
+})

@@ -53,7 +53,11 @@ const SERVER_RULES = new Map([
 const FIRST_UNASSIGNED_PROGRAM = 0x2000_0000
 
 /** The outcome of one call. */
-export type RpcCallLine = { readonly store?: FoundStore } & (
+export type RpcCallLine = {
+  readonly store?: FoundStore
+  /** The user's transport that carried the call in place of TCP. */
+  readonly carrier?: string
+} & (
   | {
       readonly kind: 'answer'
       readonly sequence: number
@@ -90,6 +94,7 @@ export async function rpcCalls(
 ): Promise<void> {
   const { address, port, transport, program, version, timeoutMs } = request
   const host = program < FIRST_UNASSIGNED_PROGRAM ? forOtherSystems(given) : given
+  const carrier = transport === 'udp' ? 'tcp' : (rpcTransportOf(host) ?? 'tcp')
   const credentials = credentialsOf(request)
   const place = port === undefined ? { lookup: rpcbindLookup(host, { address, timeoutMs }) } : { port }
   const serverRule = SERVER_RULES.get(program)
@@ -121,8 +126,7 @@ export async function rpcCalls(
     await client.ready().catch(error => {
       // A store that failed the check is reported with the call, which the closed client refuses.
       if (signal.aborted || found.store !== undefined) return
-      const isOnTcpOrUdp = transport === 'udp' || (rpcTransportOf(host) ?? 'tcp') === 'tcp'
-      throw isOnTcpOrUdp ? withPlace(error, request) : error
+      throw carrier === 'tcp' ? withPlace(error, request) : error
     })
     const args = Buffer.from(request.args, 'base64')
     const procedure = rawProcedure(request)
@@ -130,7 +134,7 @@ export async function rpcCalls(
       const began = performance.now()
       const line = await one(client, procedure, args, sequence, signal)
       if (signal.aborted) return
-      report({ ...line, ...found })
+      report({ ...line, ...found, ...(carrier === 'tcp' ? {} : { carrier }) })
       const rest = request.intervalMs - (performance.now() - began)
       if (sequence < request.count && rest > 0) await delay(rest, undefined, { signal }).catch(() => {})
     }

@@ -11,7 +11,7 @@ import {
   type FilterTable,
   type KeyPart,
 } from './rules/rule-set.ts'
-import type { RuleVerdict, SetElement } from './rules/set-element.ts'
+import type { RuleVerdict, SetElement, ValueRange } from './rules/set-element.ts'
 import { largestOf } from './rules/value-types.ts'
 
 export interface SamplePacket {
@@ -33,6 +33,8 @@ export interface SampleRun {
   readonly taken: readonly PlacedRule[]
 }
 
+type Lookup = Extract<RuleStatement, { kind: 'match' | 'vmap' }>
+
 /** Bits of an address or a link that no rule names. */
 const UNNAMED = 0x6d5a_c3b1_6d5a_c3b1_6d5a_c3b1_c633_6401n
 /** Most elements of one set from which packets are derived. */
@@ -51,8 +53,10 @@ const dependsOnLoad = (table: FilterTable, one: RuleStatement): boolean =>
   'limiter' in one ? one.limiter !== null : one.kind === 'match' && isDynamic(table, one)
 
 export class SampleFilter {
-  /** Number of rules and elements that were compared so far. */
+  /** Work done so far, in units of one rule. */
   work = 0
+  /** Results of lookups by their key, since most samples differ in one field and a set may be large. */
+  private readonly found = new Map<Lookup, Map<string, SetElement | undefined>>()
   private readonly chains: readonly HookedChain[]
 
   /** @param chains - those of one path and family, in their order */
@@ -77,7 +81,7 @@ export class SampleFilter {
         const matchesExcess = one.kind === 'match' ? !one.not : / over /.test(one.text)
         if (packet.excess.includes(one.text) !== matchesExcess) return null
       } else if (one.kind === 'match' || one.kind === 'vmap') {
-        const found = this.find(elementsOf(table, one.set), one.key, packet)
+        const found = this.find(table, one, packet)
         if (one.kind === 'vmap') return found?.verdict ?? null
         if ((found !== undefined) === one.not) return null
       } else if (one.kind === 'verdict') return one.verdict
@@ -128,12 +132,20 @@ export class SampleFilter {
     return null
   }
 
-  private find(elements: readonly SetElement[], key: readonly KeyPart[], packet: SamplePacket) {
-    this.work += elements.length
-    const values = key.map(part => fieldOf(packet, part))
-    return elements.find(({ ranges }) =>
-      ranges.every(([low, high], i) => low <= values[i]! && values[i]! <= high),
-    )
+  private find(table: FilterTable, one: Lookup, packet: SamplePacket): SetElement | undefined {
+    const values = one.key.map(part => fieldOf(packet, part))
+    const known = this.found.get(one) ?? new Map<string, SetElement | undefined>()
+    this.found.set(one, known)
+    if (!known.has(values.join())) {
+      const elements = elementsOf(table, one.set)
+      const holds = ([low, high]: ValueRange, i: number): boolean => low <= values[i]! && values[i]! <= high
+      this.work += elements.length >> 4
+      known.set(
+        values.join(),
+        elements.find(({ ranges }) => ranges.every(holds)),
+      )
+    }
+    return known.get(values.join())
   }
 }
 

@@ -18,8 +18,8 @@ const TRANSPORT_WORDS = [...PORT_WORDS, ...PROTOCOL_WORDS, field.F_TCP_FLAGS]
 const [SYN, ACK] = [0x02, 0x10]
 /** A client's port, and that of a server that takes any free one. */
 const ANY_PORT = 54_321
-/** Most comparisons for one path, port and family. Rule sets of people need thousands. */
-const WORK_MAX = 500_000
+/** Most rules that are tried for one flow. That suffices for a chain of about 100 rules with different addresses. */
+const WORK_MAX = 100_000
 /** Most rules in one message. */
 const RULES_MAX = 8
 
@@ -60,7 +60,7 @@ function segmentOf({ port, isReply, family }: Flow): SamplePacket {
     ...PROTOCOL_WORDS.map(word => [word, IPPROTO_TCP] as const),
     [field.F_SOURCE_PORT, isReply ? port : ANY_PORT],
     [field.F_DESTINATION_PORT, isReply ? ANY_PORT : port],
-    [field.F_TCP_FLAGS, isReply ? SYN | ACK : SYN],
+    [field.F_TCP_FLAGS, isReply ? ACK : SYN],
     [field.F_CT_STATE, isReply ? field.CT_ESTABLISHED : field.CT_NEW],
     [field.F_CT_DIRECTION, Number(isReply)],
   ])
@@ -85,14 +85,17 @@ class FlowCheck {
     this.transport = transport
   }
 
-  *gaps(): Generator<FilterGap> {
+  *gaps(): Generator<FilterGap, void> {
     const segment = segmentOf(this.flow)
     yield* this.compare(segment)
     for (const base of [segment, this.carried(segment)])
-      for (const [{ rule }, { fields, excess }] of this.filter.samples(base)) {
-        if (this.filter.work > WORK_MAX) return
-        if (rule.statements.some(one => reads(one, TRANSPORT_WORDS)))
-          yield* this.compare({ fields: new Map([...fields, ...segment.fields]), excess })
+      for (const [, { fields, excess }] of this.filter.samples(base)) {
+        if (this.filter.work > WORK_MAX) {
+          const text = `the filter is too large to compare the transport ${this.transport.name} with TCP on all rules`
+          yield { isBypass: false, text: `${text}: check its rules for port ${this.flow.port} by hand` }
+          return
+        }
+        yield* this.compare({ fields: new Map([...fields, ...segment.fields]), excess })
       }
   }
 

@@ -22,7 +22,7 @@ export const rpcPing: CommandRun = async invocation => {
   const version = given ?? (await newest(make, base, program))
   const results: RpcCallLine[] = []
   const statistics = new PingStatistics(base.address)
-  const title = `RPC PING ${base.address}: program ${programText(program)} version ${version} over ${base.transport}`
+  const title = `RPC PING ${base.address}: program ${programText(program)} version ${version}`
   const request = {
     ...base,
     program,
@@ -34,7 +34,7 @@ export const rpcPing: CommandRun = async invocation => {
   }
   try {
     await make(request, line => {
-      if (results.push(line) === 1) out.line(title)
+      if (results.push(line) === 1) out.line(`${title} over ${line.carrier ?? base.transport}`)
       statistics.add(echoOf(line))
       out.line(lineText(line))
     })
@@ -42,7 +42,8 @@ export const rpcPing: CommandRun = async invocation => {
     if (!signal.aborted) throw error
   }
   const summary = statistics.summary()
-  const document = { address: base.address, program, version, transport: base.transport, results, summary }
+  const transport = results[0]?.carrier ?? base.transport
+  const document = { address: base.address, program, version, transport, results, summary }
   out.report(document, `\n${summaryText(summary)}`)
   return summary.received > 0 ? EXIT_DONE : EXIT_FAILED
 }

@@ -1,0 +1,26 @@
+// Commits over the two stores of raft.yaml, as soon as the first is founded. A service has its node's certificate.
+import { setTimeout as delay } from 'node:timers/promises'
+import { transactTogether } from 'putnext/commit'
+import { connectStore } from 'putnext/store'
+
+async function commit(host) {
+  const stores = []
+  try {
+    for (const address of ['10.77.1.2', '10.77.3.2']) stores.push(await connectStore(host, { address }))
+    await transactTogether(stores, (order, payment) => {
+      order.put('order', 'placed')
+      payment.put('order', 'paid')
+    })
+  } finally {
+    for (const store of stores) await store.close()
+  }
+}
+
+export default {
+  start(_, { host }) {
+    const closed = new AbortController()
+    const attempt = () => commit(host).catch(() => delay(200, null, closed).then(attempt, () => {}))
+    void attempt()
+    return { close: () => closed.abort() }
+  },
+}
