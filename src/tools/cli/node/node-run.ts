@@ -11,6 +11,7 @@ import {
   stateDirectory,
 } from '../../../node/base/state-dir.ts'
 import type { LocalFile, NodeConfig } from '../../../node/config/config.ts'
+import type { Contradiction } from '../../../node/config/meaning.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
 import { configured } from '../../../node/config/services.ts'
 import { collectLessOften } from '../../../node/loop/collect-less.ts'
@@ -23,7 +24,6 @@ import {
   type RunNode,
   runLife,
 } from '../../../node/process/node-life.ts'
-import { checkOwnServices } from '../../../node/running/check-own-services.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -51,7 +51,11 @@ export const nodeRun: CommandRun = async invocation => {
     args.flag('ipc-mapped'),
     host.env,
   )
-  const mistakes = await checkOwnServices(config.services, dirname(file), config.signing)
+  const mistakes: Contradiction[] = []
+  if (config.services.own) {
+    const { checkOwnServices } = await import('../../../node/running/check-own-services.ts')
+    mistakes.push(...(await checkOwnServices(config.services, dirname(file), config.signing)))
+  }
   if (config.tcp.congestion !== undefined) {
     const { checkCongestion } = await import('../../../node/modules/check-modules.ts')
     mistakes.push(...(await checkCongestion(config, config.modules, dirname(file))))
