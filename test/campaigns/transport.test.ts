@@ -28,10 +28,10 @@ async function problemsWith(code: string): Promise<string> {
 
 it('finds a transport that alters a byte of a value', async () => {
   // The clients' values are numbers in text, so the messages stay well-formed.
-  const alter = `const bytes = Buffer.from(data.bytes.buffer, data.bytes.byteOffset + data.rptr, data.wptr - data.rptr)
+  const alter = `const { bytes: all, rptr, wptr } = data.cont, bytes = all.subarray(rptr, wptr)
     const at = bytes.findLastIndex((byte, i) => byte >= 48 && byte < 57 && bytes[i - 1] >= 46 && bytes[i - 1] <= 57)
     if (at > 0 && ++count % 5 === 0) bytes[at]++`
-  expect(await problemsWith(alter)).toMatch(/linearizable|never written|nobody wrote/)
+  expect(await problemsWith(alter)).toMatch(/nothing fits behind/)
 })
 
 it('finds a transport that throws, although the clients connect again', async () => {

@@ -1,9 +1,13 @@
 /** The key `transport`: the distributed layer over the example transport, in virtual time. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { describeAccess } from '../../src/distributed/plugins/trust/access.ts'
 import { nullProcedure } from '../../src/distributed/rpc/client/call.ts'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcServer } from '../../src/distributed/rpc/server/server.ts'
+import { Files } from '../../src/distributed/service/nfs-client/files.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { transactTogether } from '../../src/distributed/store/commit/together.ts'
@@ -12,7 +16,8 @@ import '../../src/entry/with-plugins.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { World } from '../../src/lab/sim/world.ts'
-import type { Node } from '../../src/node/node.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { Node } from '../../src/node/node.ts'
 import { type SocketHost, withTransport } from '../../src/stack/socket/host.ts'
 import { EXAMPLE } from './network.ts'
 
@@ -112,6 +117,31 @@ it('rpcbind answers on both, and the store not on TCP', async () => {
     expect(tcpSegments(node(name)) > 0).toBe(name === 'other')
   }
   await expect(done(reach(node('other')))).rejects.toMatchObject({ code: 'ERR_CONN_REFUSED' })
+})
+
+it.each(['workers', 'dying-device', 'three-phase'])('the example lab %s plays without TCP', async name => {
+  const path = resolve(`docs/examples/labs/${name}.yaml`)
+  const text = `${readFileSync(path, 'utf8')}modules: [${EXAMPLE}]\ntransport: sr\n`
+  const simulation = await Simulation.start(parseLab(path, text), { world: new World(), isSilent: true })
+  await simulation.runTo(simulation.lastMs + 1_000)
+  const { nodes } = simulation.world
+  const carried = nodes.flatMap(node => node.plumbing()).filter(({ name }) => /^sr:.*-/.test(name))
+  expect([carried.length > 0, nodes.map(tcpSegments).filter(Boolean)]).toEqual([true, []])
+  await simulation.end()
+})
+
+it('NFS stays on TCP', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-nfs-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const services = { nfs: { exports: { home: { directory } } } }
+  await using node = await Node.start(
+    checkNodeConfig({ version: 1, name: 'n', modules: [EXAMPLE], transport: 'sr', services }),
+  )
+  const files = await Files.connect(node, 'nfs://127.0.0.1:2049/home')
+  const names = node.plumbing().map(({ name }) => name)
+  await files.close()
+  expect(names.filter(name => /^sr:/.test(name))).toEqual([])
+  expect(names).toContainEqual(expect.stringMatching(/^tcp:.*-127.0.0.1:2049$/))
 })
 
 it('refuses a transport that the node lacks', async () => {
