@@ -98,7 +98,7 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       rmSync(file)
       const before = copied()
       expect(echoes('inetd-n1', '10.77.1.2', 100)).toBe(100)
-      expect(copied()).toMatchObject({ stack: before.stack, edge: 0 })
+      expect(copied()).toMatchObject({ stack: before.stack, edge: before.edge })
     })
 
     it('the device has the MTU of the file, and the addresses of the kernel side', () => {

@@ -21,7 +21,7 @@ function prepare(keys: string) {
   const file = join(state.path, 'raft.yaml')
   const text = readFileSync('docs/examples/labs/raft.yaml', 'utf8')
     .replace('../modules', resolve('docs/examples/modules'))
-    .replace('witness:', `own: { commit: { module: ${resolve('test/lab/commit-service.mjs')} } }, witness:`)
+    .replace('witness:', `own: { commit: { module: ${resolve('test/lab/commit-service.ts')} } }, witness:`)
   writeFileSync(file, text + keys)
   const command = [`PUTNEXT_STATE_DIR=${state.path}/state`, process.execPath, CLI]
   const putnext = (line: string): string => {

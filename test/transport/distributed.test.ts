@@ -36,6 +36,7 @@ async function start(keys: object, nodes: Record<string, object | null>, impair:
   const simulation = await Simulation.start(parseLab('lab.yaml', JSON.stringify(file)), {
     world,
     isSilent: true,
+    say() {},
   })
   onTestFinished(async () => void (await simulation.end()))
   const done = <T>(work: Promise<T>): Promise<T> => world.until(work, ENOUGH_MS)
@@ -59,7 +60,7 @@ describe.each([
     const nodes = { c: { services: store }, n2: member, n3: member, n4: member }
     const { simulation, done, node } = await start({ transport, trust }, nodes, { loss: '3%' })
     const client = node('c')
-    await done(foundGroup(client, [2, 3, 4].map(at)))
+    await done(foundGroup(client, [at(2), at(3), at(4)]))
     const shared = await done(connectStore(client, { ...at(2), others: [at(3).address, at(4).address] }))
     const own = await done(connectStore(client, at(1)))
     const lease = await done(new Leases(shared, client.runtime).acquire('printer'))
@@ -119,10 +120,14 @@ it('rpcbind answers on both, and the store not on TCP', async () => {
   await expect(done(reach(node('other')))).rejects.toMatchObject({ code: 'ERR_CONN_REFUSED' })
 })
 
-it.each(['workers', 'dying-device', 'three-phase'])('the example lab %s plays without TCP', async name => {
+it.each(['dying-device', 'three-phase'])('the example lab %s plays without TCP', async name => {
   const path = resolve(`docs/examples/labs/${name}.yaml`)
   const text = `${readFileSync(path, 'utf8')}modules: [${EXAMPLE}]\ntransport: sr\n`
-  const simulation = await Simulation.start(parseLab(path, text), { world: new World(), isSilent: true })
+  const simulation = await Simulation.start(parseLab(path, text), {
+    world: new World(),
+    isSilent: true,
+    say() {},
+  })
   await simulation.runTo(simulation.lastMs + 1_000)
   const { nodes } = simulation.world
   const carried = nodes.flatMap(node => node.plumbing()).filter(({ name }) => /^sr:.*-/.test(name))

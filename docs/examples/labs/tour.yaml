@@ -6,7 +6,6 @@
 #   putnext copies tour/n1 --count 1
 version: 1
 name: tour
-defaults: { node: { ipc: true } }
 
 nodes:
   n1:

@@ -29,21 +29,28 @@ async function copied() {
   return JSON.parse(stdout.split('\n')[0] ?? '').copiedBytes
 }
 
+/** @param {boolean} inNamespaces @param {string} port @returns {Promise<number>} bytes that came back unchanged */
+async function echo(inNamespaces, port) {
+  if (inNamespaces) {
+    const { stdout } = await putnext(['lab', 'exec', 'tour/host', '--', 'node', CLIENT, N1, port])
+    return Number.parseInt(stdout, 10)
+  }
+  const input = 'y\n'.repeat(4 * MIB)
+  tell(`$ yes | head -c 8M | putnext nc tour/host ${N1} ${port} | wc -c`)
+  const { stdout } = await putnext(['nc', 'tour/host', N1, port], { quiet: true, input })
+  return stdout === input ? input.length : 0
+}
+
 /** @param {boolean} inNamespaces */
 async function compareCopies(inNamespaces) {
-  const host = inNamespaces ? ['lab', 'exec', 'tour/host'] : ['run', 'tour/host']
   let before = await copied()
   for (const [port, service, perByte] of /** @type {const} */ ([
     ['7007', 'a net.Socket', 2],
     ['7', 'messages', 0],
   ])) {
-    const { stdout } = await putnext([...host, '--', 'node', CLIENT, N1, port])
+    const sent = await echo(inNamespaces, port)
     const after = await copied()
-    const [sent, edge, stack] = [
-      Number.parseInt(stdout, 10),
-      after.edge - before.edge,
-      after.stack - before.stack,
-    ]
+    const [edge, stack] = [after.edge - before.edge, after.stack - before.stack]
     const mib = (/** @type {number} */ bytes) => `${(bytes / MIB).toFixed(1)} MiB`
     check(
       sent === 8 * MIB && edge === perByte * sent,

@@ -58,8 +58,10 @@ export function endChildren() {
 export const hasProgram = name => spawnSync(name, ['-V']).error === undefined
 
 /** @param {readonly string[]} args of Node */
-function start(args) {
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+function start(args, input = '') {
+  const child = spawn(process.execPath, args)
+  // A command that ends early says why by its exit code.
+  child.stdin.on('error', () => {}).end(input)
   children.add(child)
   const ended = { code: -1, stdout: '', stderr: '' }
   child.stdout.on('data', chunk => {
@@ -108,8 +110,8 @@ export async function until(command, isDone, what) {
 }
 
 /** @param {readonly string[]} args of Node @param {boolean} [mayFail] @returns {Promise<Ended>} */
-async function finish(args, mayFail = false) {
-  const ended = await start(args).end
+async function finish(args, mayFail = false, input = '') {
+  const ended = await start(args, input).end
   if (ended.code !== 0 && !mayFail)
     throw new NotSo(`node ${args.join(' ')} ended with ${ended.code}:\n${ended.stdout}${ended.stderr}`)
   return ended
@@ -124,11 +126,11 @@ export function node(args) {
 /**
  * Shows and runs a putnext command.
  * @param {readonly string[]} args
- * @param {{ quiet?: boolean, mayFail?: boolean }} [options]
+ * @param {{ quiet?: boolean, mayFail?: boolean, input?: string }} [options]
  */
 export function putnext(args, options = {}) {
   if (!options.quiet) show(args)
-  return finish([CLI, ...args], options.mayFail)
+  return finish([CLI, ...args], options.mayFail, options.input)
 }
 
 /**

@@ -1,13 +1,14 @@
 // Commits over the two stores of raft.yaml, as soon as the first is founded. A service has its node's certificate.
 import { setTimeout as delay } from 'node:timers/promises'
 import { transactTogether } from 'putnext/commit'
-import { connectStore } from 'putnext/store'
+import type { SocketHost } from 'putnext/rpc'
+import { connectStore, type StoreClient } from 'putnext/store'
 
-async function commit(host) {
-  const stores = []
+async function commit(host: SocketHost): Promise<void> {
+  const stores: StoreClient[] = []
   try {
     for (const address of ['10.77.1.2', '10.77.3.2']) stores.push(await connectStore(host, { address }))
-    await transactTogether(stores, (order, payment) => {
+    await transactTogether([stores[0]!, stores[1]!], (order, payment) => {
       order.put('order', 'placed')
       payment.put('order', 'paid')
     })
@@ -17,9 +18,10 @@ async function commit(host) {
 }
 
 export default {
-  start(_, { host }) {
+  start(_: unknown, { host }: { host: SocketHost }) {
     const closed = new AbortController()
-    const attempt = () => commit(host).catch(() => delay(200, null, closed).then(attempt, () => {}))
+    const attempt = (): Promise<void> =>
+      commit(host).catch(() => delay(200, null, closed).then(attempt, () => {}))
     void attempt()
     return { close: () => closed.abort() }
   },
