@@ -10,6 +10,12 @@ import type { Listener } from './open/listener.ts'
 import type { Paths } from './paths.ts'
 import type { Tcb } from './tcb.ts'
 
+/** Confines an exception to one connection, so that the others are still served. A host without `faulted` gets it thrown. */
+export function failConnection(host: TcpHost, tcb: Tcb, error: unknown): void {
+  if (host.faulted === undefined) throw error
+  host.faulted(tcb, error)
+}
+
 export interface TcpHost {
   /**
    * Sends a segment. The message is an UNITDATA_REQ of `transport/unitdata.ts` (addresses, traffic class), followed by
@@ -56,6 +62,8 @@ export interface TcpHost {
   readonly paths: Paths
   /** A congestion control has failed on one connection. @param place - its file and line, if they are known */
   controlFailed?(name: string, reason: string, place: string | null): void
+  /** The core has thrown while it worked for this connection. The host must end it, and may call back for that. */
+  faulted?(tcb: Tcb, error: unknown): void
   /** Logs an event for the operator. Not for use on the data path. */
   event(level: 'info' | 'warn', name: string, text: string): void
 }

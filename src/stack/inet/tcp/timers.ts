@@ -3,6 +3,7 @@
 import { ACK } from '../../base/wire.ts'
 import { CLOSED, ESTABLISHED, FIN_WAIT_2 } from '../../transport/states.ts'
 import { finish } from './close/close.ts'
+import { failConnection } from './host.ts'
 import { halfOpenTimer } from './open/handshake.ts'
 import { delayedAckFired } from './receive/ack-policy.ts'
 import { expireIntakes, nextLook } from './receive/intake-turns.ts'
@@ -42,7 +43,15 @@ export function expire(tcp: Tcp): void {
   turning = null
 }
 
-const onWheel = (tcb: Tcb): void => fire(turning!, tcb)
+function onWheel(tcb: Tcb): void {
+  const tcp = turning!
+  try {
+    fire(tcp, tcb)
+  } catch (error) {
+    failConnection(tcp.host, tcb, error)
+  }
+}
+
 const onHalfOpen = (index: number): void => halfOpenTimer(turning!, index)
 
 /** When {@link expire} is to be called next, int32 ms on the clock of `Tcp.nowMs`; null: nothing waits. May be early, never late. */

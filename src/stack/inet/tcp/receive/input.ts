@@ -36,6 +36,7 @@ import { addressSum4, ipv4TypeOfService } from '../../wire/ipv4.ts'
 import { ACKNOWLEDGMENT, TCP_HEADER_MAX, tcpHeaderBytes, tcpPseudoHeaderSum, URGENT } from '../../wire/tcp.ts'
 import { timeWaitIn } from '../close/input-time-wait.ts'
 import type { TcpCounter } from '../counters.ts'
+import { failConnection } from '../host.ts'
 import { halfOpenIn, listenIn } from '../open/handshake.ts'
 import { synSentIn } from '../open/input-syn-sent.ts'
 import { readOptions } from '../options.ts'
@@ -186,8 +187,12 @@ function dispatch(tcp: Tcp, seg: Segment): void {
   const { words, at, ports } = seg
   const tcb = tcp.connections.find(words, at, ports)
   if (tcb !== null) {
-    if (tcb.state === SYN_SENT) synSentIn(tcp, tcb, seg)
-    else synchronizedIn(tcp, tcb, seg)
+    try {
+      if (tcb.state === SYN_SENT) synSentIn(tcp, tcb, seg)
+      else synchronizedIn(tcp, tcb, seg)
+    } catch (error) {
+      failConnection(tcp.host, tcb, error)
+    }
     return
   }
   const half = tcp.halfOpen.find(words, at, ports)

@@ -2,6 +2,7 @@
 
 import { ESTABLISHED, SYN_RECEIVED } from '../../../transport/states.ts'
 import { congestionIdle } from '../congestion/control.ts'
+import { failConnection } from '../host.ts'
 import { timerAfterSending } from '../recover/loss-timer.ts'
 import { pipe } from '../recover/pipe.ts'
 import { LINK_FULL, NO_BUFFERS, retransmitLost, SENT_ALL } from '../recover/retransmit.ts'
@@ -54,7 +55,11 @@ export function flush(tcp: Tcp): void {
     tcp.flushing = next !== null
     // In SYN-RECEIVED, only ACKs can be due.
     if (tcb.state >= SYN_RECEIVED) {
-      output(tcp, tcb)
+      try {
+        output(tcp, tcb)
+      } catch (error) {
+        failConnection(tcp.host, tcb, error)
+      }
       if ((tcb.flags & (F_ACK_NOW | F_LINK_BLOCKED)) === F_ACK_NOW) {
         if (!tcp.host.hasRoom()) waitForLink(tcp, tcb)
         else if (!emitAck(tcp, tcb)) acknowledgeLater(tcp, tcb)

@@ -179,7 +179,8 @@ export class SendQueue {
         if (length === 0) break
       }
       bp = bp!.cont
-      offset = bp!.rptr
+      if (bp === null) throw missingBytes(first)
+      offset = bp.rptr
     }
     this.placeBlock = bp
     this.placeOffset = offset
@@ -254,6 +255,14 @@ export class SendQueue {
     if (head !== null) freemsg(head)
     return held
   }
+}
+
+/** @param views - consumed */
+function missingBytes(views: Mblk | null): Error {
+  if (views !== null) freemsg(views)
+  return new Error(
+    'bytes are missing from the data to send. A module may have changed a message after putnext',
+  )
 }
 
 function isLoose(bp: Mblk, length: number): boolean {

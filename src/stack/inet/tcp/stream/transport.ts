@@ -6,10 +6,11 @@
 import type { IpAddress } from '../../../base/address/address.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { Timer } from '../../../base/timers.ts'
+import { noteFailure, reportFault } from '../../../streams/fallen.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../../streams/module.ts'
-import { fault, putnext } from '../../../streams/putnext.ts'
+import { putnext } from '../../../streams/putnext.ts'
 import { canputnext, qenable } from '../../../streams/queue.ts'
 import { QueuePool } from '../../../streams/queue-pool.ts'
 import type { Runtime } from '../../../streams/runtime.ts'
@@ -21,6 +22,7 @@ import { readConnectionSettings } from '../../../transport/setting-ranges.ts'
 import type { ConnectionSettings, TcpSettings } from '../../../transport/settings.ts'
 import type { Ip, SegmentTaker } from '../../ip/ip.ts'
 import type { StraightPath } from '../../ip/straight-path.ts'
+import { abort } from '../close/close.ts'
 import type { TcpHost } from '../host.ts'
 import { localName, remoteName } from '../names.ts'
 import type { Listener } from '../open/listener.ts'
@@ -126,6 +128,16 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     this.runtime.failures.note({ module, stream: 'tcp', reason, place, isStopped: false })
   }
 
+  faulted(tcb: Tcb, error: unknown): void {
+    const q = streamOf(tcb)?.q
+    if (q !== undefined) q.stream.moduleFault(q, error)
+    else if (this.flusher !== null) {
+      const cause = reportFault(this.flusher, error, false)
+      noteFailure(this.flusher, cause, false)
+    }
+    abort(this.tcp, tcb)
+  }
+
   /** Updates the core's clock. Call it before every call into the core. */
   touch(): void {
     const { runtime } = this
@@ -176,7 +188,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     try {
       establishedIn(this.tcp, tcb, mp, length)
     } catch (error) {
-      fault(q, null, error)
+      this.faulted(tcb, error)
     }
     this.receiving = false
     return true
