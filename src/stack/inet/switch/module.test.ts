@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { TestLink } from '../../../../test/support/inet/test-link.ts'
+import { putnext } from '../../streams/index.ts'
 import { LINK_FRAMES } from '../../streams/link-info.ts'
 import { Stream } from '../../streams/stream.ts'
 import { makeTestRuntime } from '../../streams/testing/runtime.ts'
@@ -25,6 +26,23 @@ describe('switch', () => {
     expect(pass(2, frame(1, 9, 10, 1_500))).toEqual([[frame(1, 9, 10, 1_500)], [], []])
     expect(pass(2, frame(1, 9, 20))).toEqual([[], [frame(1, 9, 20)], []])
     expect(pass(2, frame(1, 9, 20, 1_501))).toEqual([[], [], []])
+    for (const id of ids) control.unlink(id)
+    test.finish()
+  })
+
+  it('a port stays up when a module on its link fails', () => {
+    const test = makeTestRuntime()
+    const control = Stream.open(test.runtime, switchDriver(test.runtime))
+    const ports = [0, 1].map(() => new TestLink(test.runtime, { capabilities: LINK_FRAMES }))
+    const ids = ports.map(({ stream }, i) => control.link(stream, { name: `p${i}` }))
+    const { stream } = ports[1]!
+    const side = { put: putnext }
+    stream.push({ name: 'mine', hiwat: 1, lowat: 0, open: () => null, close() {}, read: side, write: side })
+    stream.moduleFault(stream.find('mine'), new Error('a bug'))
+    test.settle()
+    ports[0]!.bring(frame(9, 1, 10))
+    test.settle()
+    expect(ports[1]!.take()).toEqual([frame(9, 1, 10)])
     for (const id of ids) control.unlink(id)
     test.finish()
   })

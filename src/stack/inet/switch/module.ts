@@ -9,6 +9,7 @@ import { StackError } from '../../base/errors.ts'
 import { vlanOf } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
+import { readError } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -149,10 +150,7 @@ function lowerOf(state: Switch): LowerInfo<Port> {
       state.ports[q.state.number] = null
       state.table.forget(q.state.number)
     },
-    changed: q => {
-      const query = makeLinkQuery(state.runtime.arena)
-      if (query !== null) putnext(q.other, query)
-    },
+    changed: q => askLink(state, q),
   }
 }
 
@@ -179,12 +177,21 @@ function lowerPut(state: Switch, q: Queue<Port>, mp: Mblk): void {
       learnLink(state, q.state, mp)
       return freemsg(mp)
     case M_ERROR:
+      setUp(state, q.state, false)
+      // A failed module has been removed, so the link itself may still work.
+      if (readError(mp).code === 'ERR_MODULE_FAULT') askLink(state, q)
+      return freemsg(mp)
     case M_HANGUP:
       setUp(state, q.state, false)
       return freemsg(mp)
     default:
       return freemsg(mp)
   }
+}
+
+function askLink(state: Switch, q: Queue<Port>): void {
+  const query = makeLinkQuery(state.runtime.arena)
+  if (query !== null) putnext(q.other, query)
 }
 
 function learnLink(state: Switch, port: Port, mp: Mblk): void {
