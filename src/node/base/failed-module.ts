@@ -6,7 +6,7 @@ import type { ModuleFailure } from '../../stack/streams/failures.ts'
 export interface FailedModule extends ModuleFailure {
   /** True if data passes its position on a link, or on another named stream, without it. */
   readonly isOpen: boolean
-  /** Label of the instance above its position; null unless it was on a named stream. */
+  /** Label of the instance above its position; null unless it was on a named stream or a datagram socket. */
   readonly below: string | null
 }
 

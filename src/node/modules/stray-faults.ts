@@ -4,11 +4,17 @@
  */
 import { pathToFileURL } from 'node:url'
 import type { Instant } from '../../stack/base/time.ts'
+import { textOf } from '../../stack/base/user-code.ts'
+import { isOutdated } from '../../stack/streams/fallen.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
+import { placeOfError } from '../../stack/streams/open-error.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 
 /** Minimum interval between events for errors that remove no module, in µs. */
 const QUIET_US = 60_000_000
+
+/** The stream under which a failure is listed if the module has no instance left. */
+const NO_STREAM = 'no-stream'
 
 /** A module file of a node. */
 interface Loaded {
@@ -52,6 +58,7 @@ export function blameModules(error: unknown, isRejection: boolean): boolean {
     const running = isSure ? own.flatMap(instancesOf) : []
     runtime.refresh()
     for (const q of running) q.stream.moduleFault(q, error)
+    if (running.length === 0 && isSure) listFailures(own, error)
     if (running.length === 0) reportFault(runtime, own, error)
     else reportedAt.set(runtime, runtime.clock.now())
   }
@@ -95,6 +102,19 @@ function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
     ...(modules.includes(stream.driver) ? [stream.bottom] : []),
   ])
   return queues.filter(({ info }) => modules.includes(info as AnyModule))
+}
+
+/** Lists modules whose instances are all closed. The error may have cost the last of them some data. */
+function listFailures(files: readonly Loaded[], error: unknown): void {
+  for (const { runtime, modules } of files)
+    for (const info of modules) {
+      const { failures } = runtime
+      // Further errors usually follow from the fault that has removed the module.
+      const isListed = failures.list().some(one => one.module === info.name && one.stream !== NO_STREAM)
+      if (isListed || isOutdated(runtime, info)) continue
+      const cause = { reason: textOf(error), place: placeOfError(info, error) }
+      failures.note({ module: info.name, stream: NO_STREAM, ...cause, isStopped: false })
+    }
 }
 
 /** Reports an error without removing a module: the module is already removed, or it could be any of several. */

@@ -1,20 +1,34 @@
 /** Reads and dismisses the failed modules of a stack. Every report of them begins here. */
-import { dismissFailures, fallenOn, standingAbove } from '../../stack/streams/fallen.ts'
+import {
+  dismissFailures,
+  fallenOn,
+  listedName,
+  standingAbove,
+  stopperOf,
+} from '../../stack/streams/fallen.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+import { isListener, outlivesModules } from '../../stack/streams/stream-kinds.ts'
 import { type FailedModule, type FailureChoice, failureName, isOnLink } from '../base/failed-module.ts'
 
 /** Longest reason in a report, in characters. The node's log has all of it. */
 const REASON_MAX = 1_000
 
+/** True if data may still flow on a stream after one of its modules has failed. */
+const carriesOn = (stream: Stream): boolean =>
+  stream.isNamed || (outlivesModules(stream) && !isListener(stream))
+
 /** The failures of one stack, oldest first. */
 export function failedModulesOf(runtime: Runtime): FailedModule[] {
   const failures = runtime.failures.list()
   if (failures.length === 0) return []
-  const fallen = [...runtime.streams].flatMap(stream => (stream.isNamed ? fallenOn(stream) : []))
+  const fallen = [...runtime.streams].flatMap(fallenOn).filter(({ stream }) => carriesOn(stream))
   return failures.map(failure => {
     const read = fallen.findLast(
-      ({ info, stream }) => info.name === failure.module && stream.name === failure.stream,
+      ({ info, stream }) => info.name === failure.module && listedName(stream) === failure.stream,
     )
+    // The list does not know whether a socket without a name is still open.
+    const isStopped = failure.isStopped || (read !== undefined && stopperOf(read) !== null)
     const above = read && standingAbove(read)
     const instances = read?.stream.instances()
     // A failed module leads to its stopper, which has its position.
@@ -22,8 +36,9 @@ export function failedModulesOf(runtime: Runtime): FailedModule[] {
     return {
       ...failure,
       reason: failure.reason.slice(0, REASON_MAX),
-      isOpen: read !== undefined && !failure.isStopped,
-      below: instances === undefined ? null : (instances[at - Number(failure.isStopped)]?.label ?? 'head'),
+      isStopped,
+      isOpen: read !== undefined && !isStopped,
+      below: instances === undefined ? null : (instances[at - Number(isStopped)]?.label ?? 'head'),
     }
   })
 }

@@ -3,7 +3,7 @@ import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, makeLinkInfo, readLinkInfo } 
 import type { AnyModule } from '../streams/module.ts'
 import { insertBetween, makeRig } from '../streams/testing/probe.ts'
 import { makeTestRuntime } from '../streams/testing/runtime.ts'
-import { buildMessage, definePacketModule } from './index.ts'
+import { buildMessage, definePacketModule, type Packet } from './index.ts'
 
 const UDP = { source: '10.0.0.1', destination: '10.0.0.2', udp: {} }
 const block: AnyModule = definePacketModule({
@@ -56,4 +56,28 @@ it.each([false, true])('leaks nothing if a function throws after a change (split
   top.send(buildMessage(arena, { ...UDP, payload: 9, gsoSize: 3 }, [5]))
   test.settle()
   expect(test.runtime.counters['module-faults']).toBe(1)
+})
+
+it.each<[object, string]>([
+  [{ Up() {} }, 'wall: there is no hook "Up"; write up'],
+  [{ *down() {} }, 'wall: "down" is a generator'],
+])('refuses a hook that would never run: %o', (hooks, text) => {
+  expect(() => definePacketModule({ name: 'wall', ...hooks })).toThrow(text)
+})
+
+it.each<[object, string]>([
+  [{ filter() {} }, 'never calls "filter"'],
+  [{ down() {}, inbound() {}, helper() {} }, 'never calls "inbound"'],
+  [{ down: (packet: Packet) => packet.take() }, 'has called packet.take() and kept the message'],
+])('warns once of %o', (hooks, text) => {
+  const { arena, top, test } = rigOf(definePacketModule({ name: 'wall', ...hooks }))
+  for (let i = 0; i < 2; i++) top.send(buildMessage(arena, UDP))
+  expect(test.events.map(event => event.text)).toEqual([expect.stringContaining(text)])
+  for (const mp of arena.keptMessages()) arena.salvage(mp)
+})
+
+it('fails a module whose overhead is no number', () => {
+  const { arena, bottom, test } = rigOf(definePacketModule({ name: 'wall', overhead: () => '8' as never }))
+  bottom.send(makeLinkInfo(arena, { mtu: 1500, capabilities: 0, up: true })!)
+  expect(test.runtime.failures.list()).toMatchObject([{ reason: expect.stringContaining('"overhead" must') }])
 })

@@ -1,7 +1,8 @@
 /** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
-import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
+import { isFirstWarning, isPromise, warnOfPromise } from '../streams/async-hook.ts'
 import { putnext } from '../streams/checked/queues.ts'
 import { policyOf } from '../streams/instance.ts'
+import { lastPassed } from '../streams/last-passed.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -66,8 +67,19 @@ export class PacketSide implements PacketOwner {
     access.isOver = true
     access.mustOwn(definePacketModule)
     const mp = access.cursor.take()
-    if (mp === null) this.tally.countDrop(access.cursor.dropped)
-    else putnext(this.queue, mp)
+    if (mp !== null) return putnext(this.queue, mp)
+    this.tally.countDrop(access.cursor.dropped)
+    if (access.isTakenAndKept) this.warnOfTake()
+  }
+
+  /** It is no fault, because the module may pass the message on or free it later. */
+  private warnOfTake(): void {
+    const { info, stream } = this.queue
+    if (!isFirstWarning(stream.runtime, info.name, 'take')) return
+    const text =
+      'has called packet.take() and kept the message, so the packet does not pass, and the module must free it. ' +
+      'To let it pass, do not call take(). To decide later, use packet.hold()'
+    stream.runtime.event('warn', 'module.leak', `${info.name} ${text}`)
   }
 
   /** Frees the packet of a hook that has failed. Its first block may be new, so the runtime cannot do that. */
@@ -138,6 +150,8 @@ export class PacketSide implements PacketOwner {
       putnext(q, mp)
     } finally {
       arena.running = caller
+      // No procedure may be about to return, and the module has no reference to the message.
+      lastPassed.mp = null
     }
   }
 }

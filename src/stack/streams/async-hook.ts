@@ -1,14 +1,22 @@
-/** Warns of a user's function that returns a Promise, since the stack never waits for one. */
+/** Warnings that a module gets once, such as for a function that returns a Promise. The stack never waits for one. */
 
 interface EventSink {
   event(level: 'warn', name: string, text: string): void
 }
 
-/** The hooks that were reported on each stack, by module. */
+/** The topics that were reported on each stack, by module. */
 const warned = new WeakMap<EventSink, Map<string, Set<string>>>()
 
 export const isPromise = (value: unknown): value is PromiseLike<unknown> =>
   typeof value === 'object' && typeof (value as PromiseLike<unknown> | null)?.then === 'function'
+
+/** Returns true once for each topic of a module on a stack. */
+export function isFirstWarning(runtime: EventSink, module: string, topic: string): boolean {
+  if (warned.get(runtime)?.get(module)?.has(topic)) return false
+  const modules = warned.get(runtime) ?? new Map<string, Set<string>>()
+  warned.set(runtime, modules.set(module, (modules.get(module) ?? new Set<string>()).add(topic)))
+  return true
+}
 
 /**
  * Logs `module.async-hook` if `result` is a Promise, once for each hook of a module on a stack.
@@ -21,9 +29,7 @@ export function warnOfPromise(
   result: unknown,
   advice: string,
 ): void {
-  if (!isPromise(result) || warned.get(runtime)?.get(module)?.has(hook)) return
-  const modules = warned.get(runtime) ?? new Map<string, Set<string>>()
-  warned.set(runtime, modules.set(module, (modules.get(module) ?? new Set<string>()).add(hook)))
+  if (!isPromise(result) || !isFirstWarning(runtime, module, hook)) return
   const text = `${module}: "${hook}" returned a Promise, but Putnext does not wait for it; ${advice}`
   runtime.event('warn', 'module.async-hook', text)
 }

@@ -58,7 +58,15 @@ export function mustSpellPolicy(declaration: object, module: string): void {
   }
 }
 
+export const isGenerator = (value: unknown): boolean =>
+  Object.prototype.toString.call(value).endsWith('GeneratorFunction]')
+
 export function checkPolicyOf(info: AnyModule): void {
+  if ([info.read, info.write].some(({ put, service }) => isGenerator(put) || isGenerator(service)))
+    throw new StackError(
+      'ERR_BAD_CONFIG',
+      `${info.name}: a procedure is a generator, so it would never run; remove the *`,
+    )
   mustBePolicy(info.onFault, info.name)
   mustSpellPolicy(info, info.name)
 }

@@ -2,6 +2,7 @@
 import { textOf } from '../base/user-code.ts'
 import { makeError } from './condition.ts'
 import { noteFailure } from './fallen.ts'
+import { lastPassed } from './last-passed.ts'
 import { M_DATA } from './mblk/types.ts'
 import type { AnyQueue } from './module.ts'
 import { placeOfError } from './open-error.ts'
@@ -90,6 +91,8 @@ function serveRegardless(q: AnyQueue): void {
  * @param isForced - on a connection, flow control does not stop it
  */
 export function drain(read: AnyQueue, isForced: boolean): void {
+  // A module may change the plumbing right after its `putnext`.
+  lastPassed.mp = null
   for (const q of [read, read.other]) {
     serve(q)
     if (isForced && isByteStream(q.stream)) serveRegardless(q)

@@ -74,9 +74,31 @@ export function noteFailure(
   cause: Pick<ModuleFailure, 'reason' | 'place'>,
   isStopped: boolean,
 ): void {
-  const { isNamed } = stream
-  const name = isNamed ? stream.name : stream.driver.name
-  stream.runtime.failures.note({ module: info.name, stream: name, ...cause, isStopped: isStopped && isNamed })
+  const failure = { module: info.name, stream: listedName(stream), ...cause }
+  stream.runtime.failures.note({ ...failure, isStopped: isStopped && stream.isNamed })
+}
+
+/** The name under which the failures on a stream are listed. */
+export const listedName = (stream: Stream): string => (stream.isNamed ? stream.name : stream.driver.name)
+
+/** True if a reload has replaced this version of a module. Its failures are then no news. */
+export const isOutdated = ({ registry }: Stream['runtime'], info: AnyModule): boolean =>
+  registry.has(info.name) && registry.find(info.name) !== info
+
+/** Lists the failure of an instance that was removed or closed before. It may have lost data all the same. */
+export function noteLateFailure(read: AnyQueue, cause: Pick<ModuleFailure, 'reason' | 'place'>): void {
+  if (read.keeper !== null && !isOutdated(read.stream.runtime, read.info)) noteFailure(read, cause, false)
+}
+
+/** Forgets the failures of some modules on a named stream, unless they last on another socket of that name. */
+export function forgetFailures(stream: Stream, isGone: (module: string) => boolean): void {
+  const { runtime, name } = stream
+  const lastsOn = (other: Stream, module: string): boolean =>
+    other !== stream && fallenOn(other).some(({ info }) => info.name === module) && listedName(other) === name
+  runtime.failures.forget(
+    ({ module, stream: listed }) =>
+      listed === name && isGone(module) && ![...runtime.streams].some(other => lastsOn(other, module)),
+  )
 }
 
 /** Forgets failed modules that were replaced or dismissed. Data passes their positions again. */
@@ -86,10 +108,7 @@ export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean
   const left = fallenOn(stream).filter(read => !gone.includes(read))
   fallen.set(stream, left)
   const has = (queues: readonly AnyQueue[], name: string): boolean => queues.some(q => q.info.name === name)
-  if (stream.isNamed)
-    stream.runtime.failures.forget(
-      ({ module, stream: name }) => name === stream.name && has(gone, module) && !has(left, module),
-    )
+  if (stream.isNamed) forgetFailures(stream, module => has(gone, module) && !has(left, module))
   // This comes last, because it sends messages, at which a module may fail again.
   for (const stopper of gone.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
 }
@@ -136,9 +155,9 @@ export function dismissFailures(
   isChosen: (failure: ModuleFailure) => boolean,
 ): ModuleFailure[] {
   const chosen = runtime.failures.list().filter(isChosen)
-  for (const stream of [...runtime.streams].filter(({ isNamed }) => isNamed))
+  for (const stream of [...runtime.streams])
     forgetFallen(stream, ({ info }) =>
-      chosen.some(one => one.module === info.name && one.stream === stream.name),
+      chosen.some(one => one.module === info.name && one.stream === listedName(stream)),
     )
   runtime.failures.forget(one => chosen.includes(one))
   return chosen

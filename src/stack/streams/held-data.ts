@@ -29,12 +29,14 @@ class Flow {
   private readonly inHand: Mblk | null
   private readonly inHandBytes: number
 
-  constructor(read: AnyQueue, isClosing: boolean) {
-    this.queues = isClosing ? [read.other] : [read, read.other]
-    this.types = isClosing ? [M_DATA] : [M_DATA, M_PROTO]
-    this.keeper = read.keeper
-    this.inHand = inHand(read.keeper)
-    this.inHandBytes = this.inHand === null ? 0 : keptSize(this.inHand)
+  /** @param isEnding - only the data in the direction of `q` counts */
+  constructor(q: AnyQueue, isEnding: boolean) {
+    this.queues = isEnding ? [q] : [q, q.other]
+    this.types = isEnding ? [M_DATA] : [M_DATA, M_PROTO]
+    this.keeper = q.keeper
+    this.inHand = inHand(q.keeper)
+    this.inHandBytes =
+      this.inHand !== null && this.types.includes(this.inHand.type) ? keptSize(this.inHand) : 0
   }
 
   get queuedBytes(): number {
@@ -94,6 +96,13 @@ export function heldBytes(read: AnyQueue): number {
   return flow.queuedBytes + flow.keptBytes + (read.keeper?.awaitsTimer ? flow.hiddenBytes : 0)
 }
 
+/** Bytes of a connection that a user's module has yet to pass on in the direction of `q`, on the queue and elsewhere. */
+export function pendingBytes(q: AnyQueue): { readonly queued: number; readonly kept: number } {
+  const flow = new Flow(q, true)
+  // If all bytes have passed, the rest is a copy.
+  return flow.balance === 0 ? { queued: 0, kept: 0 } : { queued: flow.queuedBytes, kept: flow.keptBytes }
+}
+
 const NO_LOSS = (): boolean => false
 
 function warnOfHidden({ stream, holderName }: AnyQueue, bytes: number): void {
@@ -111,7 +120,7 @@ export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | '
   const { keeper, stream, info } = read
   // Built-in modules frame their data, so the peer notices if a close cuts it short.
   if (!isByteStream(stream) || (change === 'close' && keeper === null)) return NO_LOSS
-  const flow = new Flow(read, change === 'close')
+  const flow = change === 'close' ? new Flow(read.other, true) : new Flow(read, false)
   if (keeper === null) return () => change !== 'set' && flow.queuedBytes > 0
   const [owed, balance] = [flow.owedBytes, flow.balance]
   const held = change === 'pop' ? heldBytes(read) : flow.queuedBytes + flow.keptBytes

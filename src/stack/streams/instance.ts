@@ -2,6 +2,7 @@
 import type { StackError } from '../base/errors.ts'
 import type { AnyQueue, FaultPolicy } from './module.ts'
 import { dropDeferred, FLUSHALL, flushq, getq } from './queue.ts'
+import { isListener } from './stream-kinds.ts'
 
 /** Open options by instance, kept so that a new version can be opened with them. Few instances have any. */
 const optionsOf = new WeakMap<AnyQueue, unknown>()
@@ -35,7 +36,9 @@ export function notePolicy(read: AnyQueue, policy: FaultPolicy | undefined): voi
   if (policy !== undefined) policies.set(read, policy)
 }
 
-export const policyOf = (read: AnyQueue): FaultPolicy => policies.get(read) ?? read.info.onFault ?? 'remove'
+/** A listener is never stopped: it carries no data, and its clients would connect and then wait for ever. */
+export const policyOf = (read: AnyQueue): FaultPolicy =>
+  isListener(read.stream) ? 'remove' : (policies.get(read) ?? read.info.onFault ?? 'remove')
 
 const places = new WeakMap<AnyQueue, number>()
 

@@ -3,8 +3,9 @@
  * `checked/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
 import type { Timer } from '../base/timers.ts'
-import { warnOfPromise } from './async-hook.ts'
+import { isPromise, warnOfPromise } from './async-hook.ts'
 import { hasBuiltInCode } from './built-in.ts'
+import { lastPassed } from './last-passed.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
 import { M_DATA, M_PROTO } from './mblk/types.ts'
@@ -12,17 +13,28 @@ import type { AnyModule, AnyQueue } from './module.ts'
 
 const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
 
+/** The functions whose results Putnext does not use. */
+const PROCEDURES = ['put', 'service', 'timer']
+
 /** Number of an instance's latest timers that are remembered. */
 const TIMERS_MAX = 8
 
 export class ModuleKeeper implements BlockKeeper {
   /** The instance's read queue. */
   readonly queue: AnyQueue
+  /** False for a copy of a built-in module. */
+  readonly usesCheckedCalls: boolean
   violation: Error | null = null
   /** True once a fault has removed the instance. Its timers no longer run. */
   hasFailed = false
   /** The last message that arrived. */
   latest: Mblk | null = null
+  /** The directions in which the end of a connection's data has passed kept data: 1 for up, and 2 for down. */
+  endedSides = 0
+  /** The last M_PROTO that `getq` took off one of the instance's queues. */
+  dequeuedProto: Mblk | null = null
+  /** True once a procedure has returned a Promise. */
+  isAsync = false
   private dataUp = 0
   private dataDown = 0
   private protoUp = 0
@@ -34,6 +46,7 @@ export class ModuleKeeper implements BlockKeeper {
   constructor(queue: AnyQueue, info: AnyModule) {
     this.queue = queue
     this.name = info.name
+    this.usesCheckedCalls = !hasBuiltInCode(info)
     this.arena = queue.stream.runtime.arena
   }
 
@@ -89,12 +102,14 @@ export class ModuleKeeper implements BlockKeeper {
     let result: unknown
     this.receive(q, mp)
     arena.running = this
+    lastPassed.mp = null
     try {
       result = q.put(q, mp)
     } catch (error) {
       throw this.takeViolation() ?? error
     } finally {
       arena.running = outer
+      lastPassed.check(this)
     }
     if (mp.keeper === this && mp.live) q.stream.runtime.leaks.isNeeded = true
     if (result !== undefined || this.violation !== null) this.review('put', result)
@@ -111,12 +126,14 @@ export class ModuleKeeper implements BlockKeeper {
     const outer = arena.running
     let result: Result
     arena.running = this
+    lastPassed.mp = null
     try {
       result = work.call(self, argument)
     } catch (error) {
       throw this.takeViolation() ?? error
     } finally {
       arena.running = outer
+      lastPassed.check(this)
     }
     if (result !== undefined || this.violation !== null) this.review(hook, result)
     return result
@@ -129,8 +146,22 @@ export class ModuleKeeper implements BlockKeeper {
   }
 
   private review(hook: string, result: unknown): void {
+    if (isPromise(result) && PROCEDURES.includes(hook)) this.follow(result)
     if (this.violation !== null) throw this.takeViolation()
     warnOfPromise(this.queue.stream.runtime, this.name, hook, result, ADVICE)
+  }
+
+  /** The process would hear of a rejection too, but could not tell the instance, which may be closed by then. */
+  private follow(promise: PromiseLike<unknown>): void {
+    this.isAsync = true
+    promise.then(undefined, error => this.fail(error))
+  }
+
+  /** Makes the instance fail outside its procedures. */
+  fail(error: unknown): void {
+    const { queue } = this
+    queue.stream.runtime.refresh()
+    queue.stream.moduleFault(queue, error)
   }
 }
 

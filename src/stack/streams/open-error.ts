@@ -1,6 +1,8 @@
 /** Adds the place to an error from the `open` of a user's module. Commands and labs show only an error's message. */
 import { StackError } from '../base/errors.ts'
+import { isBuiltIn } from './built-in.ts'
 import type { AnyModule } from './module.ts'
+import { placeInStack } from './stack-frames.ts'
 
 /** For each module and queue's `init` from a file, a function that finds the file and line of an error. */
 export const errorLocators = new WeakMap<object, (error: unknown) => string>()
@@ -19,6 +21,9 @@ export function locateOpenError(info: AnyModule, stream: string, cause: unknown)
 export function placeOfError(info: object, error: unknown): string | null {
   const located = errorLocators.get(info)?.(error)
   if (located !== undefined || !(error instanceof Error)) return located ?? null
+  // The error may come from deep in a call that the user's module has made.
+  const place = isBuiltIn(info) ? null : placeInStack(error.stack)
+  if (place !== null) return place
   return (
     /^ +at (?:.*?\()?(?:file:\/\/)?(\/.*?)(?:\?\S*)?(:\d+):\d+\)?$/m
       .exec(error.stack ?? '')

@@ -15,6 +15,8 @@ export const DEPTH_MAX = 96
 /** Number of put procedures on the call stack. A field is faster than a variable of the module. */
 const nesting = { depth: 0 }
 
+export const isInPut = (): boolean => nesting.depth > 0
+
 /**
  * Hands a message to the next queue of the stream.
  * @param q - the queue whose procedure calls

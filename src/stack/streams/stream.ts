@@ -9,20 +9,22 @@
 import { StackError } from '../base/errors.ts'
 import { isBuiltIn } from './built-in.ts'
 import { checkSent, handOn } from './checked/ownership.ts'
-import { makeError } from './condition.ts'
 import { checkPolicyOf, mustBePolicy } from './declaration.ts'
-import { drain, moveQueued, resetConnection } from './drain.ts'
+import { drain, isByteStream, moveQueued, resetConnection } from './drain.ts'
 import {
   fallenOn,
+  forgetFailures,
   forgetFallen,
   makeStopper,
   noteFailure,
   noteFallen,
+  noteLateFailure,
   replaceFallen,
   reportFault,
   standingAbove,
   stopperOf,
 } from './fallen.ts'
+import { announceFault } from './fault-notice.ts'
 import { watchLoss } from './held-data.ts'
 import {
   closeModule,
@@ -391,7 +393,7 @@ export class Stream {
     retire(this.top)
     if (this.head.pending !== null)
       failIoctls(this.head, new StackError('ERR_STREAM_CLOSED', `stream ${this.name} was closed`))
-    if (this.isNamed) this.runtime.failures.forget(({ stream }) => stream === this.name)
+    if (this.isNamed) forgetFailures(this, () => true)
     this.runtime.streams.delete(this)
   }
 
@@ -583,10 +585,8 @@ export class Stream {
   }
 
   /**
-   * Handles an exception from a procedure on this stream. A module is removed, and the head is notified. A driver
-   * cannot be removed, so the head is only notified. A fault in a head or in a multiplexor's lower side goes to the
-   * runtime's listener. The module's messages are lost, which leaves a hole in a byte stream, so TCP resets the
-   * affected connection.
+   * Handles an exception from a procedure on this stream. A module is removed, and a driver stays. A fault in a head
+   * or in a multiplexor's lower side goes only to the runtime's listener.
    */
   moduleFault(q: AnyQueue, error: unknown): void {
     const read = q.isRead ? q : q.other
@@ -594,17 +594,15 @@ export class Stream {
     if (q.removed && q.keeper?.hasFailed) return
     const isModule = read !== this.top && read !== this.bottom
     const { reason, place } = reportFault(q, error, isModule)
+    if (q.removed && isModule) noteLateFailure(read, { reason, place })
     // Do not notify the queue that just failed: it would fail again.
     if (q.removed || this.closed || read === this.top) return
     const above = read.next!
     if (isModule) {
       this.runtime.siblings?.onFault(read, reason, place)
       this.takeOff(read, reason, place)
-    } else if (read.keeper !== null) noteFailure(read, { reason, place }, false)
-    const mp = makeError(this.runtime.arena, 'ERR_MODULE_FAULT', `module ${q.info.name} failed: ${reason}`)
-    if (mp !== null) put(above, mp)
-    // A module above may have swallowed the error, and a connection that is not accepted yet has no program.
-    if (isModule) resetConnection(this, null)
+    } else if (read.keeper !== null || isByteStream(this)) noteFailure(read, { reason, place }, false)
+    announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule)
   }
 
   /**

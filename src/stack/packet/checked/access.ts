@@ -79,6 +79,11 @@ export class PacketAccess {
     return this.owns(mp) ? this.handOut(mp) : mp
   }
 
+  /** True if the user has taken the message, and has neither passed it on nor freed it. */
+  get isTakenAndKept(): boolean {
+    return this.cursor.dropped === null && this.borrowed !== null && this.owns(this.borrowed as Mblk)
+  }
+
   /** Makes the caller the holder of a message that was made from the open one. */
   handOut(mp: Mblk): Mblk {
     if (mp.dblk.arena.running !== null || this.keeper === null) return acquired(mp)

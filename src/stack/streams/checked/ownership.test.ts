@@ -422,3 +422,46 @@ it('prints a message, a queue and what they refer to in a few lines', () => {
   s.freemsg(mp)
   expect(inspect(mp)).toBe('Mblk { freed }')
 })
+
+describe('mistakes that would otherwise go unnoticed', () => {
+  it.each<[string, Put, RegExp]>([
+    ['put for putnext', s.put, /^mine: put: .* to itself again and again/],
+    ['a change after putnext', steps(s.putnext, (_, mp) => mp.rptr++), /^mine: mp.rptr was changed after/],
+    ['putq on a queue that nothing serves', (q, mp) => s.putq(q.stream.top, mp), /^mine: putq: .* putnext/],
+  ])('%s fails the module', (_, put, reason) => {
+    insert(put)
+    rig.stream.top.service = null
+    send()
+    test.settle()
+    expect(failures()).toEqual([expect.stringMatching(reason)])
+  })
+
+  it('a module may give each of many messages to itself, and a long one many times', () => {
+    insert((q, mp) => (s.msgdsize(mp) > 1 && s.adjmsg(mp, 1) ? s.put(q, mp) : s.freemsg(mp)))
+    for (const size of [2_000, ...new Array<number>(1_100).fill(2)]) {
+      rig.top.send(s.messageFrom(test.arena, Buffer.alloc(size), 0, size, 'edge')!)
+      test.settle()
+    }
+    expect(failures()).toEqual([])
+  })
+
+  it("putq on a built-in neighbour's queue gets one warning", () => {
+    insert((q, mp) => s.putq(q.next!, mp))
+    for (const index of [1, 2]) send(index)
+    expect(warnings()).toEqual([expect.stringMatching(/^mine skips a put procedure.*call putnext/)])
+  })
+
+  it('a put procedure that is a generator is refused', () => {
+    expect(() => insert(function* () {})).toThrow('mine: a procedure is a generator')
+  })
+
+  it.each<[string, Put]>([
+    ['pullupmsg', (_, mp) => s.pullupmsg(mp, 999)],
+    ['arm', ({ stream: { runtime } }) => runtime.timers.arm(null as never, Number.NaN as s.Instant)],
+    ['timer', q => q.stream.runtime.timer(null as never, null as never)],
+  ])('an error from deep in %s has the line of the module', (_, put) => {
+    insert(put)
+    send()
+    expect(test.runtime.failures.list()[0]!.place).toMatch(/ownership\.test\.ts:\d+$/)
+  })
+})

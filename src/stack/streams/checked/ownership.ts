@@ -4,6 +4,7 @@
  */
 import { StackError } from '../../base/errors.ts'
 import type { ModuleKeeper } from '../keeper.ts'
+import { lastPassed } from '../last-passed.ts'
 import { freeb } from '../mblk/alloc.ts'
 import { type BlockKeeper, type BorrowedMblk, byProgram, isKeeper, type Mblk } from '../mblk/mblk.ts'
 import type { AnyQueue } from '../module.ts'
@@ -128,6 +129,9 @@ function checkMarks(call: Call, mp: Mblk): void {
 
 /** Notes that a checked message leaves its holder. @param giver - null for a program */
 export function handOn(mp: Mblk, giver: BlockKeeper | null): void {
+  // The code that gets this message may change the previous one, as TCP does when it links the two.
+  const { running } = mp.dblk.arena
+  if (running !== null) lastPassed.check(running)
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
     bp.giver = giver
     bp.keeper = 'passed'

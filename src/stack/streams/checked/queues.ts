@@ -1,6 +1,8 @@
 /** The calls on queues as users get them: each checks its arguments, and then calls the built-in one. */
+import { isFirstWarning } from '../async-hook.ts'
 import { resetConnection } from '../drain.ts'
 import type { ModuleKeeper } from '../keeper.ts'
+import { lastPassed } from '../last-passed.ts'
 import { freemsg } from '../mblk/alloc.ts'
 import { isKeeper, type Mblk, OFFLOAD_GSO, toProgram } from '../mblk/mblk.ts'
 import { M_PROTO } from '../mblk/types.ts'
@@ -9,6 +11,10 @@ import * as passing from '../putnext.ts'
 import * as queue from '../queue.ts'
 import { type Call, misuse, mustBeQueue, mustBeWhole } from './misuse.ts'
 import { acquired, checkBlock, checkHeld, handOn } from './ownership.ts'
+import { orderMistake } from './stream-end.ts'
+
+/** Most times in a row that a put procedure may give a message of the same size to itself. */
+const SELF_PUTS_MAX = 1_000
 
 const BYTE_FIELDS = ['type', 'band'] as const
 const OFFSET_FIELDS = ['offload', 'csumStart', 'csumOffset', 'gsoSize'] as const
@@ -56,16 +62,34 @@ export function suspend(call: Call, q: AnyQueue, mp: Mblk): ModuleKeeper | null 
   return caller
 }
 
-function send(call: Call, q: AnyQueue, to: AnyQueue | null, mp: Mblk): void {
+function send(call: Call, q: AnyQueue, to: AnyQueue | null, mp: Mblk, selfPuts = 0): void {
   const caller = suspend(call, q, mp)
   const { arena } = mp.dblk
+  mp.selfPuts = selfPuts
   if (to === null) freemsg(mp)
   else passing.put(to, mp)
   arena.running = caller
+  // A copy of a built-in module also sends with unchecked calls, which may change the message.
+  if (caller?.usesCheckedCalls) lastPassed.note(mp, caller)
+}
+
+/** Fails a module that lets the end of a connection overtake its data. @returns true if `mp` is consumed */
+function breaksOrder(q: AnyQueue, mp: Mblk): boolean {
+  if (mp.type > M_PROTO || mp.at !== q || mp.keeper !== q.keeper || !mp.live || mp.queued) return false
+  const error = orderMistake(putnext, q, mp)
+  if (error === null) return false
+  const { arena } = mp.dblk
+  if (arena.running !== null) throw error
+  // An exception from a callback of Node's would end the process, or fail all instances.
+  arena.salvage(mp)
+  q.keeper!.fail(error)
+  return true
 }
 
 /** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
 export function putnext(q: AnyQueue, mp: Mblk): void {
+  const keeper = q?.keeper
+  if (keeper && mp && (mp.type === M_PROTO || keeper.endedSides !== 0) && breaksOrder(q, mp)) return
   send(putnext, q, q?.next, mp)
 }
 
@@ -77,7 +101,34 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
 
 /** Hands a message to a queue's put procedure. @param mp - consumed @see put(9F) */
 export function put(q: AnyQueue, mp: Mblk): void {
-  send(put, q, q, mp)
+  send(put, q, q, mp, countSelfPuts(q, mp))
+}
+
+/** Refuses a message that goes round for ever. The run queue takes over deep calls, so the stack would not overflow. */
+function countSelfPuts(q: AnyQueue, mp: Mblk): number {
+  if (mp?.at !== q || !q?.keeper || q.keeper !== mp.dblk.arena.running || !passing.isInPut()) return 0
+  const size = checkHeld(put, mp)
+  const count = size === mp.queuedBytes ? mp.selfPuts + 1 : 1
+  // The field is free, since the message is on no queue.
+  mp.queuedBytes = size
+  if (count <= SELF_PUTS_MAX) return count
+  const text =
+    'the put procedure gives the same message to itself again and again. To pass it on, call putnext'
+  throw misuse(put, mp.dblk.arena, text, 'ERR_MODULE_FAULT')
+}
+
+/** A built-in neighbour expects its messages in its put procedure. Its service procedure may still pass them on. */
+function checkNeighbour(call: Call, q: AnyQueue, caller: ModuleKeeper): void {
+  const { stream, info } = caller.queue
+  if (q.stream !== stream) return
+  const text = `the queue belongs to ${q.info.name}. To pass a message on, call putnext(q, mp)`
+  if (q.service === null) throw misuse(call, stream.runtime.arena, text, 'ERR_MODULE_FAULT')
+  if (isFirstWarning(stream.runtime, info.name, 'putq'))
+    stream.runtime.event(
+      'warn',
+      'module.foreign-queue',
+      `${info.name} skips a put procedure with putq: ${text}`,
+    )
 }
 
 /** Calls a queue's put procedure at once, ahead of any deferred messages. @param mp - consumed */
@@ -99,6 +150,7 @@ function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueu
     if (isData) resetConnection(q.stream, `the module ${q.info.name} queued data after it was removed`)
     return
   }
+  if (q.keeper === null && caller !== null) checkNeighbour(call, q, caller)
   if (q.keeper === null || q.keeper !== mp.keeper || (caller !== null && caller !== q.keeper)) {
     const giver = caller ?? (isKeeper(mp.keeper) ? (mp.keeper as ModuleKeeper) : null)
     giver?.owe(q, mp, -size)
@@ -136,6 +188,7 @@ function dequeued(q: AnyQueue, mp: Mblk): Mblk {
 export function getq(q: AnyQueue): Mblk | null {
   mustBeQueue(getq, q)
   const mp = queue.getq(q)
+  if (mp?.type === M_PROTO && q.keeper !== null) q.keeper.dequeuedProto = mp
   return mp === null ? null : dequeued(q, mp)
 }
 

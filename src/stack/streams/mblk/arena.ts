@@ -3,7 +3,9 @@
  * the next block is warm in the cache. The slab never grows: when a size runs out, `allocb` returns `null` and a
  * counter is incremented.
  */
+
 import { AssertionError, assert } from '../../base/assert.ts'
+import { lastPassed } from '../last-passed.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import {
   type BlockKeeper,
@@ -323,7 +325,7 @@ export class Arena {
     successor.dblk = dblk
     successor.bytes = dblk.bytes
     successor.giver = null
-    successor.heldChecks = 0
+    successor.heldChecks = successor.selfPuts = 0
     if (dblk.own === mp) dblk.own = successor
     return successor
   }
@@ -491,6 +493,7 @@ export class Arena {
       lender.violation ??= error as Error
     }
     this.running = running
+    lastPassed.mp = null
   }
 
   private checkPoison(dblk: Dblk): void {

@@ -103,6 +103,8 @@ export class Mblk implements BorrowedMblk {
   giver: BlockKeeper | null = null
   /** Number of checks for leaks at which the same module has held the message. */
   heldChecks = 0
+  /** Number of times in a row that a user's put procedure has given the message to itself. */
+  selfPuts = 0
 
   constructor(dblk: Dblk, bytes: ReadonlyBytes) {
     this.dblk = dblk

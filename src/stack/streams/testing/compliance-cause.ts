@@ -5,9 +5,9 @@ import type { ModuleKeeper } from '../keeper.ts'
 import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, typeName } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
+import { placeInStack } from '../stack-frames.ts'
 import type { Bench } from './compliance-bench.ts'
 import { ModuleMistake } from './mistake.ts'
-import { placeInStack } from './places.ts'
 import type { TestRuntime } from './runtime.ts'
 
 /** Time in which a module that delays messages is assumed to have released them. */

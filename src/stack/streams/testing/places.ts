@@ -1,37 +1,11 @@
 /** Finds lines of a user's module: in stack traces, in its source, and by tracing its use of messages. */
 import type { Arena } from '../mblk/arena.ts'
 import type { Dblk, Mblk } from '../mblk/mblk.ts'
+import { framesOf, placeInStack } from '../stack-frames.ts'
 import type { Clue } from './mistake.ts'
 
-const FRAME = /^ +at (?:(.*?) \()?(?:file:\/\/)?(\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm
-/** Putnext's files, compiled or not. The module may import another copy of Putnext than the suite's. */
-const OWN_FILE =
-  /\/dist\/(chunks\/|streams\/|packet\/|connection\.js|testing\.js)|\/src\/stack\/(base|streams|packet|module|transport)\/(?!.*\.test\.ts)/
-/** The callers of a module's code. Frames beyond them belong to the test. */
-const CALLER = /^(ModuleKeeper\.run|runAttempt)/
 /** Most uses that a trace keeps for each block. */
 const USES_MAX = 256
-
-interface Frame {
-  readonly name: string
-  /** File and line; null for Putnext's own code. */
-  readonly place: string | null
-}
-
-function framesOf(stack: string): Frame[] {
-  const frames = [...stack.matchAll(FRAME)].map(([frame, name = '', file = '', line]) => ({
-    name,
-    place: OWN_FILE.test(file)
-      ? null
-      : `${frame.includes('file://') ? decodeURIComponent(file) : file}:${line}`,
-  }))
-  const end = frames.findIndex(({ name }) => CALLER.test(name))
-  return end < 0 ? frames : frames.slice(0, end)
-}
-
-/** @returns the file and line of the innermost call in the user's code */
-export const placeInStack = (stack = ''): string | null =>
-  framesOf(stack).find(({ place }) => place !== null)?.place ?? null
 
 /** @returns the line on which the function is defined; null unless there is exactly one such line */
 export function lineOfFunction(source: string, name: string): number | null {
