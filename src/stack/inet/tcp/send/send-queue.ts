@@ -160,9 +160,10 @@ export class SendQueue {
     let last: Mblk | null = null
     let bp = block
     while (length > 0) {
-      const have = bp!.wptr - offset
+      if (bp === null) throw missingBytes(first)
+      const have = bp.wptr - offset
       if (have > 0) {
-        const view = dupToSend(bp!)
+        const view = dupToSend(bp)
         if (view === null) {
           if (first !== null) freemsg(first)
           return null
@@ -178,9 +179,8 @@ export class SendQueue {
         offset += part
         if (length === 0) break
       }
-      bp = bp!.cont
-      if (bp === null) throw missingBytes(first)
-      offset = bp.rptr
+      bp = bp.cont
+      if (bp !== null) offset = bp.rptr
     }
     this.placeBlock = bp
     this.placeOffset = offset
