@@ -8,7 +8,7 @@
  */
 import { StackError } from '../base/errors.ts'
 import { isBuiltIn } from './built-in.ts'
-import { checkSent, handOn } from './checked/ownership.ts'
+import { checkSent, handOn } from './checked/sent.ts'
 import { checkPolicyOf, mustBePolicy } from './declaration.ts'
 import { drain, isByteStream, moveQueued, resetConnection } from './drain.ts'
 import {

@@ -7,7 +7,7 @@
  */
 import { StackError } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
-import { checkSent } from '../../streams/checked/ownership.ts'
+import { checkSent } from '../../streams/checked/sent.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'

@@ -9,17 +9,8 @@ import * as message from '../mblk/message.ts'
 import * as pullup from '../mblk/pullup.ts'
 import * as sum from '../mblk/sum.ts'
 import { QPCTL } from '../mblk/types.ts'
-import {
-  type Call,
-  misuse,
-  mustBeArena,
-  mustBeBytes,
-  mustBePlace,
-  mustBeWhole,
-  mustFit,
-  mustStayInBlock,
-  shown,
-} from './misuse.ts'
+import { mustBeArena, mustBeBytes, mustBePlace, mustBeWhole, mustFit, mustStayInBlock } from './arguments.ts'
+import { type Call, misuse, shown } from './misuse.ts'
 import { acquired, checkBlock, checkBorrowed, checkHeld, release } from './ownership.ts'
 
 /**

@@ -9,8 +9,10 @@ import { M_PROTO } from '../mblk/types.ts'
 import type { AnyQueue } from '../module.ts'
 import * as passing from '../putnext.ts'
 import * as queue from '../queue.ts'
-import { type Call, misuse, mustBeQueue, mustBeWhole } from './misuse.ts'
-import { acquired, checkBlock, checkHeld, handOn } from './ownership.ts'
+import { mustBeQueue, mustBeWhole } from './arguments.ts'
+import { type Call, misuse } from './misuse.ts'
+import { acquired, checkBlock, checkHeld } from './ownership.ts'
+import { handOn } from './sent.ts'
 import { orderMistake } from './stream-end.ts'
 
 /** Most times in a row that a put procedure may give a message of the same size to itself. */
