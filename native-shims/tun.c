@@ -15,6 +15,7 @@
 #define SHIM_TUNSETOFFLOAD _IOW('T', 208, unsigned int)
 #define SHIM_TUNGETIFF _IOR('T', 210, unsigned int)
 #define SHIM_TUNSETSNDBUF _IOW('T', 212, int)
+#define SHIM_TUNGETVNETHDRSZ _IOR('T', 215, int)
 #define SHIM_TUNSETVNETHDRSZ _IOW('T', 216, int)
 
 static int open_device(const char *name, int32_t flags) {
@@ -77,6 +78,14 @@ static napi_value call_tun_vnet_hdr_size(napi_env env, napi_callback_info info) 
   return control_pointer(env, info, SHIM_TUNSETVNETHDRSZ);
 }
 
+/* tunGetVnetHdrSize(fd) -> bytes, or -errno */
+static napi_value call_tun_get_vnet_hdr_size(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int fd = arg_int(&a), bytes = 0;
+  if (a.failed) return NULL;
+  return result_int(&a, ioctl(fd, SHIM_TUNGETVNETHDRSZ, &bytes) < 0 ? -errno : bytes);
+}
+
 /* tunSndbuf(fd, bytes): bytes that may be in flight before a write gives EAGAIN */
 static napi_value call_tun_sndbuf(napi_env env, napi_callback_info info) {
   return control_pointer(env, info, SHIM_TUNSETSNDBUF);
@@ -106,7 +115,7 @@ static napi_value call_tun_name(napi_env env, napi_callback_info info) {
 static const struct method methods[] = {
     {"tunOpen", call_tun_open},           {"tunOffload", call_tun_offload}, {"tunVnetHdrSize", call_tun_vnet_hdr_size},
     {"tunFeatures", call_tun_features},   {"tunName", call_tun_name},       {"tunSndbuf", call_tun_sndbuf},
-    {"tunPersist", call_tun_persist},
+    {"tunPersist", call_tun_persist},     {"tunGetVnetHdrSize", call_tun_get_vnet_hdr_size},
 };
 
 bool define_tun(napi_env env, napi_value exports, struct shim *shim) {

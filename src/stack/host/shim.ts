@@ -96,6 +96,8 @@ export interface ShimTun {
   tunOpen(namespace: string, name: string, flags: number): number
   tunOffload(fd: number, bits: number): number
   tunVnetHdrSize(fd: number, bytes: number): number
+  /** Absent in an older addon. */
+  tunGetVnetHdrSize?(fd: number): number
   tunFeatures(fd: number): number
   tunName(fd: number): string | number
   tunSndbuf(fd: number, bytes: number): number
