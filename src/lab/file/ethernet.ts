@@ -37,6 +37,8 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
       driver: 'ethernet',
       device: end.interface,
       mtu: link.mtu,
+      // A cut loses frames and changes no route, as in the modes whose wires have no carrier.
+      ignoreDown: true,
       ...offload,
       ...(mac === null ? {} : { mac }),
       ...(node.kind === 'switch' ? {} : { addresses: [...end.addresses], eager: true }),

@@ -3,6 +3,7 @@
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
 import { nodePlugins, securityProvider } from '../plugin.ts'
+import { markDefaultMtus } from './link-mtu.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
 import { checkProcessors } from './processors.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
@@ -116,6 +117,7 @@ const ownFiles = new WeakMap<NodeConfig, NodeFile>()
 /** Remembers a node's file as it was written, so that other values can be merged with it, without its defaults. */
 export function withOwnFile(config: NodeConfig, file: unknown): NodeConfig {
   ownFiles.set(config, file as NodeFile)
+  markDefaultMtus(config.links, file)
   return config
 }
 

@@ -116,7 +116,7 @@ const linkEntries = {
   ),
   mtu: v.pipe(
     v.optional(integer(MTU_MIN, MTU_MAX, 'Largest IP packet in bytes'), 1_500),
-    described('Largest IP packet in bytes'),
+    described('Largest IP packet in bytes. Without this key, a device that exists already keeps its MTU'),
   ),
 }
 
@@ -224,6 +224,10 @@ const ethernetLink = v.strictObject({
   ),
   netns: deviceEntries.netns,
   offload: deviceEntries.offload,
+  ignoreDown: v.pipe(
+    v.optional(v.boolean()),
+    described("Keep using the link's routes while the interface is down or has no carrier; false by default"),
+  ),
   memory: v.pipe(
     v.optional(
       v.strictObject({

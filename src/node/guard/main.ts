@@ -3,6 +3,7 @@
  * on them until the node is back.
  */
 import { existsSync, writevSync } from 'node:fs'
+import { returnDevice } from '../../stack/host/device-loan.ts'
 import {
   DESC_HEAD_CAPACITY,
   DESC_RX_BASE,
@@ -57,6 +58,8 @@ class Guard {
   private readonly ports = new Map<number, number>()
   private readonly responder: Responder
   private isLeaving = false
+  /** Whether a node has taken the devices, and with them the duty to return those that are borrowed. */
+  private hasSuccessor = false
   private isGraceOver = false
   private isScheduled = false
 
@@ -124,7 +127,9 @@ class Guard {
     if (fd < 0) return
     const peer = new Int32Array(2)
     const obeys = shim.unixPeer(fd, peer) === 0 && (peer[1] === 0 || peer[1] === process.geteuid!())
-    if (obeys) {
+    // A node accepts devices only from a guard of its own user.
+    if (obeys && peer[1] === process.geteuid!()) {
+      this.hasSuccessor = true
       shim.sendDescriptor(fd, MEMORY_FD)
       for (const [link, device] of this.devices.entries())
         shim.sendDescriptor(fd, this.ports.has(link) ? device : -1)
@@ -153,6 +158,8 @@ class Guard {
   private close(link: number): void {
     shim.detach(this.ports.get(link)!)
     this.ports.delete(link)
+    const { loan } = this.plan.links[link]!
+    if (loan !== undefined && !this.hasSuccessor) returnDevice(shim, loan)
   }
 
   /** Sends the next SYNs, or ends the process when its work is done. */
@@ -182,5 +189,6 @@ const mapped = shim.memoryMap(MEMORY_FD, MEMORY_BYTES)
 if (typeof mapped !== 'number') {
   const memory = new Uint8Array(mapped)
   const plan = readPlan(memory)
+  for (const loan of plan?.otherLoans ?? []) returnDevice(shim, loan)
   if (plan !== null && plan.links.length > 0) new Guard(plan, memory, descriptors).start()
 }

@@ -15,9 +15,10 @@ import type { Shim } from '../../stack/host/shim.ts'
 import type { StackView } from '../../stack/inet/stack.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
-import type { LinkConfig, NodeConfig } from '../config/config.ts'
+import type { DeviceLinkConfig, LinkConfig, NodeConfig } from '../config/config.ts'
 import { claimedNames, deviceSetup } from '../links/device-links.ts'
 import type { NodeLink } from '../links/link.ts'
+import { endLoan, forgetLoan, inheritedLoans, loanOf } from '../links/loans.ts'
 import type { Network } from '../network/network.ts'
 import { claim, type GuardClaim } from './claims.ts'
 import { addressAt, type GuardPlan, MEMORY_BYTES, type PlannedLink, writePlan } from './plan.ts'
@@ -86,11 +87,15 @@ export class NodeGuard {
     const { shim, node, inherited } = this
     const { namespace, names } = claimedNames(link, node.config.name)
     const multiQueue = Boolean(node.processors)
-    const adoptFd = ({ setup }: PlannedLink, fd: number): void => {
-      const isWanted =
-        setup !== null && [link, ...node.config.links].some(one => deviceSetup(one, multiQueue) === setup)
-      if (isWanted && !inherited.has(setup)) inherited.set(setup, fd)
-      else shim.fdClose(fd)
+    const adoptFd = ({ setup, loan }: PlannedLink, fd: number): void => {
+      // The device may have been renamed since.
+      const fits = (one: LinkConfig): boolean =>
+        deviceSetup(one, multiQueue) === setup &&
+        shim.tunName(fd) === ((one as DeviceLinkConfig).device ?? one.name)
+      if (loan !== undefined) inheritedLoans.set(fd, loan)
+      if (setup !== null && [link, ...node.config.links].some(fits) && !inherited.has(setup))
+        inherited.set(setup, fd)
+      else this.discard(fd)
     }
     this.claims.set(
       link.name,
@@ -100,6 +105,14 @@ export class NodeGuard {
     const descriptor = inherited.get(setup)
     inherited.delete(setup)
     return descriptor
+  }
+
+  /** Closes a device of a dead node that this node does not use. */
+  private discard(fd: number): void {
+    const loan = inheritedLoans.get(fd)
+    inheritedLoans.delete(fd)
+    this.shim.fdClose(fd)
+    if (loan !== undefined) endLoan(this.node.runtime, this.shim, loan)
   }
 
   /** Releases a link's claims. Call it after the node has removed the link from its list, and before closing it. */
@@ -134,25 +147,29 @@ export class NodeGuard {
   update(lingerMs = this.node.config.guard ?? LINGER_MS): void {
     if (this.isOver || lingerMs === false || this.node.config.kind === 'switch') return
     // Guard only claimed links, because without a claim the next node could not end the guard.
-    const links = [...this.node.links.values()].filter(
-      link =>
-        this.claims.get(link.config.name)?.length &&
-        link.stream.modules.every(name => TRANSPARENT.includes(name)),
-    )
-    if (this.resources === null && links.length === 0) return
+    const claimed = this.claimedLinks()
+    const links = claimed.filter(link => link.stream.modules.every(name => TRANSPARENT.includes(name)))
+    const otherLoans = claimed.flatMap(link => (links.includes(link) ? [] : (loanOf(link.stream) ?? [])))
+    const isIdle = links.length + otherLoans.length === 0
+    if (this.resources === null && isIdle) return
     try {
       this.resources ??= this.begin()
       const listeners = [...this.claims.values()].flat().map(({ listener }) => listener)
       this.parkFds(
         this.resources,
-        links.length === 0 ? [] : [...links.map(link => deviceOf(link).device.fd), ...listeners],
+        isIdle ? [] : [...links.map(link => deviceOf(link).device.fd), ...listeners],
       )
-      if (!writePlan(this.resources.memory.bytes, planOf(links, this.resources.view(), lingerMs)))
+      const plan = { ...planOf(links, this.resources.view(), lingerMs), otherLoans }
+      if (!writePlan(this.resources.memory.bytes, plan))
         throw new Error('the node has too many addresses and routes')
     } catch (error) {
       this.warn(error as Error)
       void this.dismiss()
     }
+  }
+
+  private claimedLinks(): NodeLink[] {
+    return [...this.node.links.values()].filter(link => this.claims.get(link.config.name)?.length)
   }
 
   private warn({ message }: Error): void {
@@ -170,7 +187,8 @@ export class NodeGuard {
     const connections = new SharedConnections(memory.bytes, crypto.getRandomValues(new Int32Array(1))[0]!)
     const view = node.network.mirrorTo!(connections, () => this.updateSoon())
     const guard = new WaitingGuard(node.config.name, [mailbox[1]!, memory.fd], error => this.warn(error))
-    if (active.size === 0) process.on('exit', atExit)
+    // First, because it decides whether this process or the guard returns the borrowed devices.
+    if (active.size === 0) process.prependListener('exit', atExit)
     active.add(this)
     return { memory, mailbox, connections, view, guard }
   }
@@ -187,6 +205,7 @@ export class NodeGuard {
   exits(): void {
     if (this.resources?.connections.size === 0 && !this.node.processors) void this.dismiss()
     else this.update(0)
+    if (this.isActive) for (const { stream } of this.claimedLinks()) forgetLoan(stream)
   }
 
   private async dismiss(): Promise<void> {
@@ -208,7 +227,7 @@ export class NodeGuard {
     const gone = this.dismiss()
     this.stopListening()
     for (const link of [...this.claims.keys()]) this.release(link)
-    for (const fd of this.inherited.values()) this.shim.fdClose(fd)
+    for (const fd of this.inherited.values()) this.discard(fd)
     this.inherited.clear()
     return gone
   }
@@ -230,6 +249,7 @@ function planOf(
         : deviceSetup(link.config, deviceOf(link).options.multiQueue === true),
     namespace: absolute(deviceOf(link).options.namespace ?? ''),
     zone: zoneNumber(link.config.name),
+    loan: loanOf(link.stream),
   })
   return {
     links: links.map(planned),

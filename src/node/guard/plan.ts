@@ -4,6 +4,8 @@
  * store.
  */
 
+import type { DeviceLoan } from '../../stack/host/device-loan.ts'
+
 /** An IP address as a 128-bit number. IPv4 is v4-mapped. */
 export type Address = bigint
 
@@ -22,6 +24,8 @@ export interface PlannedLink {
   readonly namespace: string
   /** Zone number, as stored in the second word of link-local addresses in the connection table. */
   readonly zone: number
+  /** Set if the node did not make the device. The last holder of the descriptor returns it. */
+  readonly loan?: DeviceLoan | undefined
 }
 
 export interface PlannedAddress {
@@ -48,6 +52,8 @@ export interface GuardPlan {
   readonly routes: readonly GuardRoute[]
   /** How long new connections are refused, in ms. */
   readonly stayMs: number
+  /** Loans of the devices on which the guard does not answer. It returns those at once. */
+  readonly otherLoans?: readonly DeviceLoan[]
 }
 
 export interface GuardedConnection {

@@ -2,20 +2,18 @@
 
 import { formatPrefix, isLinkLocal, network, parsePrefix } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { borrowDevice, type DeviceLoan } from '../../stack/host/device-loan.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
-import { shimHint } from '../../stack/host/shim.ts'
+import { type Shim, shimHint } from '../../stack/host/shim.ts'
 import { stableMac } from '../../stack/host/stable-mac.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, EthernetLinkConfig, LinkConfig } from '../config/config.ts'
-import {
-  followDevice,
-  refuseOtherDevice,
-  refuseSharedDevice,
-  setUpKernelSide,
-  takenAddresses,
-} from './kernel-side.ts'
+import { mtuLimit, setsMtu } from '../config/link-mtu.ts'
+import { followDevice, isFirstProcessor } from './follow-device.ts'
+import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
 import { always, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
+import { endLoan, inheritedLoans, keepLoan, releaseLoan } from './loans.ts'
 
 /** The path of a namespace named in a configuration, or '' for the current one. */
 function namespacePath(netns: string | undefined): string {
@@ -66,6 +64,7 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
 export function deviceSetup(config: LinkConfig, multiQueue: boolean): string | null {
   if (config.driver !== 'tun' && config.driver !== 'tap') return null
   const setup = [config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen]
+  if (!setsMtu(config)) setup.push('own-mtu')
   return JSON.stringify(multiQueue ? [...setup, 'multi-queue'] : setup)
 }
 
@@ -82,29 +81,58 @@ export function openDeviceLink(
     return { config, stream, isJoined: always, close: () => stream.close() }
   }
   using control = new LinkControl(shim, namespace)
-  refuseOtherDevice(control, device, config.driver)
-  const stream = Stream.open(runtime, config.driver, {
-    name: config.name,
-    options: { ...options, descriptor, multiQueue },
-  })
+  const isFirst = isFirstProcessor(runtime)
+  const loan = isFirst ? checkAndBorrow(shim, control, config, descriptor) : null
+  let stream: Stream | undefined
+  let endWatch: (() => void) | undefined
+  let isClosed = false
+  const close = (): void => {
+    if (isClosed) return
+    isClosed = true
+    endWatch?.()
+    if (stream !== undefined) releaseLoan(stream)
+    stream?.close()
+    if (loan !== null) endLoan(runtime, shim, loan)
+  }
   try {
-    if (multiQueue === true && descriptor === undefined) refuseSharedDevice(control, device)
+    stream = Stream.open(runtime, config.driver, {
+      name: config.name,
+      options: { ...options, descriptor, multiQueue },
+    })
+    if (loan !== null) keepLoan(stream, loan)
+    // Another node may have started at the same time.
+    if (multiQueue === true && descriptor === undefined) refuseSharedDevice(control.find(device), device, 1)
     if (config.driver === 'tap' && node.kind === 'host')
       pushEther(stream, config, config.mac ?? stableMac(namespace, device, node.name), node.name)
-    setUpKernelSide(control, device, config)
+    if (isFirst) setUpKernelSide(control, device, config, loan)
     for (const text of takenAddresses(control, device, config))
       runtime.event('warn', 'tun.subnet-shared', `${config.name}: ${text}`)
-    const watched = { namespace, index: control.get(device).index, arenaId: loop.arenaId }
-    const endWatch = followDevice(shim, watched, stream, config)
-    const close = (): void => {
-      endWatch()
-      stream.close()
-    }
+    endWatch = followDevice(stream, control, config)
     return { config, stream, isJoined: always, close }
   } catch (error) {
-    stream.close()
+    close()
     throw error
   }
+}
+
+/** Refuses a device that the link cannot have. @returns the device's loan; null if a node makes or has made it */
+function checkAndBorrow(
+  shim: Shim,
+  control: LinkControl,
+  config: DeviceLinkConfig,
+  descriptor: number | undefined,
+): DeviceLoan | null {
+  if (descriptor !== undefined) {
+    const inherited = inheritedLoans.get(descriptor) ?? null
+    inheritedLoans.delete(descriptor)
+    return inherited
+  }
+  const { device } = deviceOptions(config)
+  const found = control.find(device)
+  refuseOtherDevice(found, device, config.driver)
+  // Opening a queue would change the offloads of the device's present user.
+  refuseSharedDevice(found, device, 0)
+  return found && borrowDevice(shim, control, found)
 }
 
 /** Shares an interface with the kernel, which keeps its own addresses there. */
@@ -113,7 +141,8 @@ export function openEthernetLink(
   { loop: { runtime, shim }, node, descriptor, multiQueue }: LinkSurroundings,
 ): NodeLink {
   if (shim === null) throw noShim('an Ethernet interface')
-  const { device, namespace, options } = deviceOptions(config)
+  const { device, namespace, options: ofDevice } = deviceOptions(config)
+  const options = { ...ofDevice, mtu: mtuLimit(config) }
   const mac = config.mac ?? stableMac(namespace, device, node.name)
   // A switch sets no MAC address, since it receives the frames for all hosts behind it.
   const receives = node.kind === 'switch' ? options : { ...options, mac, descriptor }
@@ -123,9 +152,15 @@ export function openEthernetLink(
     // Insert "bypass" below all other modules, so that they see whole frames.
     if (config.memory !== undefined && multiQueue !== true)
       stream.insert('bypass', config.memory, stream.bottom.next!)
+    using control = new LinkControl(shim, namespace)
+    const endWatch = followDevice(stream, control, config)
+    const close = (): void => {
+      endWatch()
+      stream.close()
+    }
+    return { config, stream, isJoined: always, close }
   } catch (error) {
     stream.close()
     throw error
   }
-  return { config, stream, isJoined: always, close: () => stream.close() }
 }

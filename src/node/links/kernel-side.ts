@@ -18,14 +18,13 @@ import {
 } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { IPV6_MTU_MIN } from '../../stack/base/wire.ts'
-import { noteDeviceMtu } from '../../stack/driver/tun.ts'
-import { type WatchedLink, watchLink } from '../../stack/host/netlink/link-watch.ts'
-import { LinkControl } from '../../stack/host/netlink/links.ts'
-import type { Shim } from '../../stack/host/shim.ts'
+import type { DeviceLoan, DeviceSettings } from '../../stack/host/device-loan.ts'
+import type { LinkControl } from '../../stack/host/netlink/links.ts'
+import type { KernelLink } from '../../stack/host/netlink/rtnetlink.ts'
 import { TAP_MTU_MAX } from '../../stack/host/tun.ts'
 import { addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
-import type { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, NodeConfig } from '../config/config.ts'
+import { setsMtu } from '../config/link-mtu.ts'
 import { prefixOf } from '../config/network.ts'
 
 /** The loopback, and the names that Linux keeps for its settings (`sysctl_dev_name_is_allowed`). */
@@ -38,11 +37,10 @@ type KernelRoute = DeviceLinkConfig['kernel']['routes'][number]
  * @throws StackError if the name belongs to an interface that is not a TUN or TAP device, such as `eth0`
  */
 export function refuseOtherDevice(
-  control: LinkControl,
+  found: KernelLink | null,
   device: string,
   driver: DeviceLinkConfig['driver'],
 ): void {
-  const found = control.find(device)
   if (found === null || found.kind === 'tun') return
   throw new StackError(
     'ERR_BAD_ARGUMENT',
@@ -55,93 +53,114 @@ export function refuseOtherDevice(
 
 /**
  * The kernel lets any process add a queue to a device that has several, and would divide the packets between two nodes.
- * @throws StackError `ERR_BUSY` if the queue that was just opened is not the only one
+ * @param own - the number of queues that this node has open
+ * @throws StackError `ERR_BUSY` if there are more
  */
-export function refuseSharedDevice(control: LinkControl, device: string): void {
-  if ((control.find(device)?.queues ?? 1) > 1)
+export function refuseSharedDevice(found: KernelLink | null, device: string, own: number): void {
+  if ((found?.queues ?? 0) > own)
     throw new StackError('ERR_BUSY', `the device ${device} is in use`, {
       hint: 'choose another name, or end the process that holds the device',
     })
 }
 
-export function setUpKernelSide(control: LinkControl, device: string, config: DeviceLinkConfig): void {
-  const { txqueuelen } = config
-  control.set(device, {
-    mtu: config.mtu,
-    up: true,
-    ...(txqueuelen === undefined ? {} : { transmitQueueLength: txqueuelen }),
-  })
-  if ('bridge' in config.kernel && config.kernel.bridge !== undefined)
-    joinBridge(control, device, config.kernel.bridge)
-  addAddressesAndRoutes(control, device, config)
+/**
+ * Changes only what differs from the configuration, so that the owner of a prepared device needs no capability.
+ * @param loan - records the changes, if the node did not make the device
+ */
+export function setUpKernelSide(
+  control: LinkControl,
+  device: string,
+  config: DeviceLinkConfig,
+  loan: DeviceLoan | null,
+): void {
+  const link = control.get(device)
+  const record = (settings: DeviceSettings): void => void Object.assign(loan?.changed ?? {}, settings)
+  const set = (settings: DeviceSettings, words: string): void => {
+    orAdvise(control, `link set ${device} ${words}`, () => control.set(device, settings))
+    record(settings)
+  }
+  const { mtu, txqueuelen = link.transmitQueueLength } = config
+  if (setsMtu(config) && mtu !== link.mtu) set({ mtu }, `mtu ${mtu}`)
+  if (txqueuelen !== link.transmitQueueLength)
+    set({ transmitQueueLength: txqueuelen }, `txqueuelen ${txqueuelen}`)
+  if (!link.up) set({ up: true }, 'up')
+  const bridge = 'bridge' in config.kernel ? config.kernel.bridge : undefined
+  if (bridge !== undefined) {
+    const master = control.get(bridge).index
+    if (master !== link.master) {
+      record({ master })
+      orAdvise(control, `link set ${device} master ${bridge}`, () => joinBridge(control, device, bridge))
+    }
+  }
+  addAddressesAndRoutes(control, device, config, loan)
+}
+
+/** If the node may not make a change, the error names the command that makes it. @param words - those after `ip` */
+function orAdvise({ namespace }: LinkControl, words: string, change: () => void): void {
+  try {
+    change()
+  } catch (error) {
+    if (!(error instanceof StackError && error.code === 'ERR_PERMISSION')) throw error
+    const where = namespace === '' ? "the node's namespace" : namespace
+    throw new StackError(error.code, error.message, {
+      cause: error,
+      hint: `run "ip ${words}" as root in ${where}, or give the node CAP_NET_ADMIN`,
+    })
+  }
 }
 
 /**
  * A persistent device, or one that a guard has kept, may have them already. The kernel drops most when it goes down.
  * @returns whether any was missing
  */
-function addAddressesAndRoutes(control: LinkControl, device: string, config: DeviceLinkConfig): boolean {
+export function addAddressesAndRoutes(
+  control: LinkControl,
+  device: string,
+  { kernel }: DeviceLinkConfig,
+  loan: DeviceLoan | null = null,
+): boolean {
   let wasMissing = false
-  const add = (act: () => void, isOurs = (): boolean => true): void => {
+  const present = kernel.addresses.length === 0 ? [] : control.addresses(device)
+  for (const address of prefixesOf(kernel.addresses).map(prefix => formatPrefix(prefix))) {
+    if (present.includes(address)) continue
     try {
-      act()
+      orAdvise(control, `address add ${address} dev ${device}`, () => control.addAddress(device, address))
+      loan?.addedAddresses.push(address)
       wasMissing = true
     } catch (error) {
-      if (!(error instanceof StackError && error.code === 'ERR_ALREADY' && isOurs())) throw error
+      if (!(error instanceof StackError && error.code === 'ERR_ALREADY')) throw error
     }
   }
-  for (const address of config.kernel.addresses) add(() => control.addAddress(device, address))
-  for (const { to, via } of config.kernel.routes) {
-    const route = { to: prefixOf(to, via), device, ...(via === undefined ? {} : { via }) }
-    add(
-      () => control.addRoute(route),
-      () => leadsTo(control, device, route.to),
+  for (const { to: written, via } of kernel.routes) {
+    const to = prefixOf(written, via)
+    if (hasRoute(control, device, to, via)) continue
+    orAdvise(control, `route add ${to}${via === undefined ? '' : ` via ${via}`} dev ${device}`, () =>
+      control.addRoute({ to, device, ...(via === undefined ? {} : { via }) }),
     )
+    loan?.addedRoutes.push({ to, gateway: via })
+    wasMissing = true
   }
   return wasMissing
 }
 
-function leadsTo(control: LinkControl, device: string, to: string): boolean {
+function hasRoute(control: LinkControl, device: string, to: string, via: string | undefined): boolean {
   const plain = (text: string): string =>
     prefixesOf([text])
       .map(prefix => formatPrefix(network(prefix)))
       .join()
-  const statics = control.routes().filter(({ isMain, origin }) => isMain && origin === 'static')
-  return statics.some(route => route.device === device && plain(route.to) === plain(to))
-}
-
-/** Follows what others do to the device: a raised MTU, and down and up. @returns a function that ends this */
-export function followDevice(
-  shim: Shim,
-  watched: WatchedLink,
-  stream: Stream,
-  config: DeviceLinkConfig,
-): () => void {
-  const { runtime } = stream
-  let wasDown = false
-  return watchLink(shim, watched, link => {
-    noteDeviceMtu(stream, link?.mtu ?? Number.POSITIVE_INFINITY)
-    const mayBeBack = link === null || (wasDown && link.up)
-    wasDown = link?.up !== true
-    if (!mayBeBack || (runtime.siblings?.index ?? 0) !== 0) return
-    try {
-      using control = new LinkControl(shim, watched.namespace)
-      const now = link ?? control.list().find(({ index }) => index === watched.index)
-      wasDown = now?.up !== true
-      if (now?.up !== true || (!addAddressesAndRoutes(control, now.name, config) && link === null)) return
-      runtime.event(
-        'info',
-        'tun.restored',
-        `${config.name}: the device was down; the kernel has its addresses and routes again`,
-      )
-    } catch (error) {
-      runtime.event(
-        'warn',
-        'tun.not-restored',
-        `${config.name}: the device was down; ${(error as Error).message}`,
-      )
-    }
-  })
+  const hopOf = (text = ''): string => {
+    const hop = parseAddress(text)
+    return hop === null || isUnspecified(hop) ? '' : formatAddress(hop)
+  }
+  return control
+    .routes()
+    .some(
+      route =>
+        route.isMain &&
+        route.device === device &&
+        plain(route.to) === plain(to) &&
+        hopOf(route.via) === hopOf(via),
+    )
 }
 
 /**

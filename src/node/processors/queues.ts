@@ -5,6 +5,7 @@ import { fanOut, openPacketSocket } from '../../stack/host/packet.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { openTun } from '../../stack/host/tun.ts'
 import type { LinkConfig } from '../config/config.ts'
+import { mtuLimit } from '../config/link-mtu.ts'
 import type { NodeLink } from '../links/link.ts'
 
 /** @returns descriptors, which the caller owns @throws StackError; none stays open then */
@@ -36,6 +37,8 @@ export function followersLink({ config }: NodeLink): LinkConfig {
     ...config,
     addresses: [],
     silent: [],
+    // A message to another thread loses the mark of a default MTU.
+    ...(config.mtu === undefined ? {} : { mtu: mtuLimit(config as { mtu: number }) }),
     ...('kernel' in config ? { kernel: { addresses: [], routes: [] } } : {}),
     ...('dhcp' in config ? { dhcp: false, slaac: false, leaseFile: undefined } : {}),
   } as LinkConfig

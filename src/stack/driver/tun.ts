@@ -48,7 +48,7 @@ export type { DeviceKind }
 import { readVirtioHeader, VIRTIO_DROPS } from './virtio.ts'
 import { restoreTag } from './vlan.ts'
 
-const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENOBUFS, ENOMEM, ENXIO } = ERRNO
+const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENODEV, ENOBUFS, ENOMEM, ENXIO } = ERRNO
 
 /** Packets up to this size in bytes are assumed to be a whole request or reply, or the last part of one. */
 const SHORT_BYTES = 1_400
@@ -93,6 +93,18 @@ export const TUN_COUNTERS = [
 ] as const
 export type TunCounters = Counters<(typeof TUN_COUNTERS)[number]>
 
+/** The kernel's interface, as the driver's owner has last seen it. */
+export interface InterfaceState {
+  readonly name: string
+  /** The reason why the interface carries no packets; null if it does. */
+  readonly down: 'down' | 'no carrier' | null
+  /** Whether the link reports itself as up to the modules above. */
+  readonly isUsable: boolean
+  /** MTU to report, in bytes. The device's own may be larger. */
+  readonly mtu: number
+  readonly deviceMtu: number
+}
+
 /** State of one open TUN or TAP stream. */
 export class Tun {
   readonly host: TunHost
@@ -112,6 +124,11 @@ export class Tun {
   /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
   capabilities = 0
   gone = false
+  /** Null unless the owner follows the interface. */
+  seen: InterfaceState | null = null
+  /** Whether the link's report could not be sent for lack of a block. */
+  owesInfo = false
+  private readonly writeQueue: Queue<Tun>
   /** Packets passed up in this run, as `readCost` counts them. Those beyond the bound wait on the read queue. */
   passed = 0
   /** Whether the event loop has reported the device since the last run. */
@@ -134,6 +151,7 @@ export class Tun {
     this.options = options
     this.mac = parseMac(options.mac ?? '')
     const up = q.isRead ? q : q.other
+    this.writeQueue = WR(q)
     WR(q).level = q.scheduler.devices
     this.nested = new NestedOffload(mp => offer(up, mp))
     this.device = this.openDevice()
@@ -157,6 +175,7 @@ export class Tun {
     this.retry = runtime.timer(q, () => {
       this.waitingToWrite = false
       host.shim.pollStart(this.port, POLL_READABLE)
+      if (this.owesInfo) sendLinkInfo(WR(q))
       qenable(WR(q))
     })
     host.shim.pollStart(port, POLL_READABLE)
@@ -165,6 +184,35 @@ export class Tun {
   setCapabilities(capabilities: number): void {
     this.capabilities = capabilities
     this.batch.splits = capabilities === 0 && this.batch.vnet
+  }
+
+  /** Sets the interface's state before the first exchange, and before any module has asked for it. */
+  beginWith(state: InterfaceState): void {
+    this.note(state)
+    if (this.kind !== 'ethernet' && this.device.offloads === 0)
+      this.batch.expectAtMost(this.linkBytes + state.deviceMtu)
+  }
+
+  /** Reports a change of the interface upstream. Call it from the event loop, since it runs the stack. */
+  follow(state: InterfaceState): void {
+    const hasChanged = state.isUsable !== this.seen?.isUsable || state.mtu !== this.options.mtu
+    this.note(state)
+    if (!hasChanged) return
+    sendLinkInfo(this.writeQueue)
+    this.host.onReady(this.writeQueue)
+  }
+
+  /** As {@link follow}, for an interface that is gone. A packet socket would notice that only at its next write. */
+  removed(): void {
+    this.fail(this.writeQueue, ENODEV)
+    this.host.onReady(this.writeQueue)
+  }
+
+  private note(state: InterfaceState): void {
+    // The kernel sends packets up to the device's MTU, and none of them may be cut.
+    if (state.deviceMtu > Math.min(this.options.mtu, state.mtu)) this.batch.expectLong()
+    this.options.mtu = state.mtu
+    this.seen = state
   }
 
   private openDevice(): TunDevice {
@@ -244,7 +292,7 @@ export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<T
     write: { put: writePut, service },
     counters: tun => tun.counters,
     describe: tun => ({
-      device: tun.device.name,
+      device: tun.seen?.name ?? tun.device.name,
       namespace: tun.options.namespace ?? '',
       mtu: tun.options.mtu,
       capabilities: tun.capabilities,
@@ -257,11 +305,6 @@ export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<T
 export function watchDevice({ bottom: { state } }: Stream): CaptureWatch | null {
   if (!(state instanceof Tun) || state.kind !== 'ethernet') return null
   return watchCaptures(state.host.shim, state.options.namespace ?? '', state.device.fd)
-}
-
-/** Tells a link's driver the MTU of its device, so that no longer packet is cut. */
-export function noteDeviceMtu({ bottom: { state } }: Stream, mtu: number): void {
-  if (state instanceof Tun && mtu > state.options.mtu) state.batch.expectLong()
 }
 
 function writePut(q: Queue<Tun>, mp: Mblk): void {
@@ -292,9 +335,12 @@ function writePut(q: Queue<Tun>, mp: Mblk): void {
 function sendLinkInfo(q: Queue<Tun>): void {
   const tun = q.state
   const capabilities = tun.batch.splits ? LINK_SPLITS : tun.capabilities
-  const info = { mtu: tun.options.mtu, capabilities, up: !tun.gone }
+  const info = { mtu: tun.options.mtu, capabilities, up: !tun.gone && tun.seen?.isUsable !== false }
   const mp = makeLinkInfo(q.stream.runtime.arena, info)
-  if (mp !== null) qreply(q, mp)
+  // IP would never learn that the link is up again, so retry.
+  tun.owesInfo = mp === null
+  if (mp === null) tun.rest(q)
+  else qreply(q, mp)
 }
 
 /** Runs one exchange with the kernel, and re-enables the queue while packets are left to write or read. */
@@ -414,7 +460,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   const mp = tun.batch.takeFirst()
   if (mp === null) return
   tun.counters['tx-errors']++
-  // This is the only way in which a packet socket learns that its interface was removed.
+  // Unless its owner follows the interface, this is how a packet socket learns that the interface was removed.
   if (errno === ENXIO) tun.fail(q, errno)
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
     // Kernels from 6.10.3 on refuse some super-packets. Disable offloads and warn once.

@@ -1,8 +1,8 @@
 /** Reports the changes of a kernel's interface as they happen. @see rtnetlink(7) */
 import { ERRNO, orThrow } from '../host-error.ts'
 import { DESC_WORDS, POLL_READABLE, type PortId, type Shim } from '../shim.ts'
-import { NETLINK_ROUTE, parseMessages } from './netlink.ts'
-import { type KernelLink, parseLink } from './rtnetlink.ts'
+import { LITTLE_ENDIAN, NETLINK_ROUTE, parseMessages } from './netlink.ts'
+import { type KernelLink, parseLink, RTM_DELLINK } from './rtnetlink.ts'
 
 const SOL_NETLINK = 270
 const NETLINK_ADD_MEMBERSHIP = 1
@@ -23,7 +23,8 @@ export interface WatchedLink {
 
 /**
  * The watch does not keep the program running.
- * @param onChange - gets null if the kernel has dropped reports, so that anything may have happened
+ * @param onChange - gets null if the kernel has dropped reports, so that anything may have happened, and if the
+ * interface may have left the namespace
  * @returns a function that ends the watch
  */
 export function watchLink(
@@ -31,16 +32,27 @@ export function watchLink(
   watched: WatchedLink,
   onChange: (link: KernelLink | null) => void,
 ): () => void {
-  return watchLinks(shim, watched, link => {
-    if (link === null || link.index === watched.index) onChange(link)
-  })
+  return watchLinks(
+    shim,
+    watched,
+    link => {
+      if (link === null || link.index === watched.index) onChange(link)
+    },
+    index => {
+      if (index === watched.index) onChange(null)
+    },
+  )
 }
 
-/** Like {@link watchLink}, for all interfaces. `withPeers` adds those of the namespaces to which veths lead. */
+/**
+ * Like {@link watchLink}, for all interfaces. `withPeers` adds those of the namespaces to which veths lead.
+ * @param onDeleted - gets the index of an interface that was removed, or has left the namespace or its bridge
+ */
 export function watchLinks(
   shim: Shim,
   { namespace, arenaId, withPeers }: Omit<WatchedLink, 'index'> & { readonly withPeers?: boolean },
   onChange: (link: KernelLink | null) => void,
+  onDeleted?: (index: number) => void,
 ): () => void {
   const doing = 'watch the interfaces of the kernel'
   const fd = orThrow(shim.netlinkOpen(namespace, NETLINK_ROUTE), doing)
@@ -57,6 +69,7 @@ export function watchLinks(
     for (const message of parseMessages(REPLY.slice(0, Math.max(0, length)))) {
       const link = parseLink(message)
       if (link !== null) onChange(link)
+      else if (message.type === RTM_DELLINK) onDeleted?.(message.body.getInt32(4, LITTLE_ENDIAN))
     }
   }
   const widened = withPeers ? shim.packetOption(fd, SOL_NETLINK, NETLINK_LISTEN_ALL_NSID, 1) : 0

@@ -5,9 +5,11 @@
  */
 
 import { addressText, type IpPrefix } from '../../base/address/address-bytes.ts'
+import { IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR } from '../tun.ts'
 import {
   attributeBytes,
   LITTLE_ENDIAN,
+  type NetlinkAttributes,
   type NetlinkMessage,
   NetlinkWriter,
   NLM_F_ACK,
@@ -25,6 +27,7 @@ export const RTM_NEWLINK = 16
 export const RTM_DELLINK = 17
 export const RTM_GETLINK = 18
 export const RTM_NEWADDR = 20
+const RTM_DELADDR = 21
 export const RTM_GETADDR = 22
 export const RTM_NEWROUTE = 24
 export const RTM_DELROUTE = 25
@@ -38,6 +41,7 @@ export const AF_INET = 2
 export const AF_INET6 = 10
 export const IFF_UP = 0x1
 export const IFF_RUNNING = 0x40
+const IFF_LOWER_UP = 0x1_0000
 
 const IFLA_ADDRESS = 1
 const IFLA_IFNAME = 3
@@ -50,6 +54,7 @@ const IFLA_IFALIAS = 20
 const IFLA_NET_NS_FD = 28
 const IFLA_INFO_KIND = 1
 const IFLA_INFO_DATA = 2
+const [IFLA_TUN_TYPE, IFLA_TUN_PI, IFLA_TUN_VNET_HDR, IFLA_TUN_MULTI_QUEUE] = [3, 4, 5, 7]
 const IFLA_TUN_NUM_QUEUES = 8
 const VETH_INFO_PEER = 1
 
@@ -188,6 +193,20 @@ export interface KernelLink {
   readonly peer: number
   /** Only for a TUN or TAP device with `multi_queue`: the queues that are open. */
   readonly queues?: number
+  /** Only for a TUN or TAP device: the flags of TUNSETIFF that open it without changing it. */
+  readonly tunFlags?: number
+  /** Set if the link is up without a carrier. `running` follows the carrier up to a second later. */
+  readonly noCarrier?: true
+}
+
+function tunFlagsOf(attributes: NetlinkAttributes): number {
+  const byte = (type: number): number => attributes.get(type)?.getUint8(0) ?? 0
+  return (
+    byte(IFLA_TUN_TYPE) |
+    (byte(IFLA_TUN_PI) ? 0 : IFF_NO_PI) |
+    (byte(IFLA_TUN_VNET_HDR) ? IFF_VNET_HDR : 0) |
+    (byte(IFLA_TUN_MULTI_QUEUE) ? IFF_MULTI_QUEUE : 0)
+  )
 }
 
 /** @returns `null` if the message does not describe a link */
@@ -201,7 +220,8 @@ export function parseLink(message: NetlinkMessage): KernelLink | null {
   const details = info === undefined ? undefined : parseAttributes(info, 0)
   const kind = stringOf(details?.get(IFLA_INFO_KIND))
   const tun = kind === 'tun' ? details?.get(IFLA_INFO_DATA) : undefined
-  const queues = tun && parseAttributes(tun, 0).get(IFLA_TUN_NUM_QUEUES)
+  const ofTun = tun && parseAttributes(tun, 0)
+  const queues = ofTun?.get(IFLA_TUN_NUM_QUEUES)
   return {
     index: body.getInt32(4, LITTLE_ENDIAN),
     name: stringOf(attributes.get(IFLA_IFNAME)),
@@ -216,6 +236,8 @@ export function parseLink(message: NetlinkMessage): KernelLink | null {
     master: u32Of(attributes.get(IFLA_MASTER), 0),
     peer: u32Of(attributes.get(IFLA_LINK), 0),
     ...(queues && { queues: u32Of(queues, 0) }),
+    ...(ofTun && { tunFlags: tunFlagsOf(ofTun) }),
+    ...((flags & (IFF_UP | IFF_LOWER_UP)) === IFF_UP && { noCarrier: true }),
   }
 }
 
@@ -241,6 +263,10 @@ function encodeAddress(type: number, flags: number, sequence: number, change: Ad
 
 export function encodeAddressAdd(sequence: number, change: AddressChange): Uint8Array {
   return encodeAddress(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sequence, change)
+}
+
+export function encodeAddressDelete(sequence: number, change: AddressChange): Uint8Array {
+  return encodeAddress(RTM_DELADDR, 0, sequence, change)
 }
 
 export function encodeAddressQuery(sequence: number): Uint8Array {

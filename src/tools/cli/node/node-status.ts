@@ -45,8 +45,8 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
     ]),
     ...status.links.map(
-      ({ name: link, driver, addresses, modules, state }) =>
-        `  link ${link} (${driver}): ${state}; ${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
+      ({ name: link, driver, addresses, modules, state, mtu = 1_500 }) =>
+        `  link ${link} (${driver}): ${state}; ${mtu === 1_500 ? '' : `mtu ${mtu}; `}${addresses.join(', ') || 'no address'}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
     ),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services)}`,

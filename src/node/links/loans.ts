@@ -1,0 +1,49 @@
+/** The persistent devices that this process has borrowed. Each is returned when its link closes, or at exit. */
+
+import type { Tun } from '../../stack/driver/tun.ts'
+import { type DeviceLoan, returnDevice } from '../../stack/host/device-loan.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+
+const open = new Map<Stream, DeviceLoan>()
+
+/** Loans that came from a dead node's guard, by the device's descriptor, until the link opens. */
+export const inheritedLoans = new Map<number, DeviceLoan>()
+
+/** A program may exit without closing its node. */
+function atExit(): void {
+  for (const [stream, loan] of open) {
+    const tun = stream.bottom.state as Tun
+    tun.gone = true
+    tun.host.shim.detach(tun.port)
+    returnDevice(tun.host.shim, loan)
+  }
+}
+
+export function keepLoan(stream: Stream, loan: DeviceLoan): void {
+  if (open.size === 0) process.on('exit', atExit)
+  open.set(stream, loan)
+}
+
+export const loanOf = (stream: Stream): DeviceLoan | undefined => open.get(stream)
+
+/** Call it when the guard is going to return the device. */
+export function forgetLoan(stream: Stream): void {
+  if (open.delete(stream) && open.size === 0) process.off('exit', atExit)
+}
+
+/** Call it before the stream closes. Only its descriptor still reaches a device that has left the namespace. */
+export function releaseLoan(stream: Stream): void {
+  const loan = open.get(stream)
+  if (loan === undefined) return
+  const { gone, host, device } = stream.bottom.state as Tun
+  if (!gone) host.shim.tunOffload(device.fd, loan.offloads)
+  forgetLoan(stream)
+}
+
+/** Returns a closed device, and warns of all that stays changed. */
+export function endLoan(runtime: Runtime, shim: Shim, loan: DeviceLoan): void {
+  for (const failure of returnDevice(shim, loan))
+    runtime.event('warn', 'tun.left-changed', `a device is not as the node found it: ${failure}`)
+}
