@@ -114,7 +114,7 @@ describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reaso
       ip('link set d0 up')
       await echo(100_000)
       expect(status().state).toBe('up')
-      expect(logged('ip.link')).toEqual(['up', 'down', 'up'].map(state => `d0 is ${state}, mtu 1500`))
+      expect(logged('ip.link')).toEqual(['down', 'up'].map(state => `d0 is ${state}, mtu 1500`))
     })
 
     it('keeps the MTU of the interface, and follows it down and up', async () => {
@@ -172,7 +172,7 @@ describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reaso
     await start({ ...prepare('ethernet'), ignoreDown: true })
     ip('link set far down')
     await until(() => status().state === 'no carrier')
-    expect(logged('ip.link')).toEqual(['d0 is up, mtu 1500'])
+    expect(logged('ip.link')).toEqual([])
   })
 
   it('keeps working on a device that moves to another namespace', async () => {
@@ -238,7 +238,7 @@ describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reaso
 
   /** Runs a node in a process of its own, inside the namespace. @returns once it is ready, or has ended */
   async function run(link: object, more: object, prefix: string[] = [], last = 'setInterval(() => {}, 1e6)') {
-    const file = JSON.stringify(fileOf({ ...link, netns: undefined }, more))
+    const file = JSON.stringify(fileOf({ netns: undefined, ...link }, more))
     const program = `const { Node, checkNodeConfig } = await import('putnext/node')
       await Node.start(checkNodeConfig(${file})).then(() => console.log('ready'), e => console.log(e.hint))
       ${last}`
@@ -275,12 +275,12 @@ describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reaso
   })
 
   it.each([
-    ['the same', CHANGES],
-    ['another', {}],
-  ])('after SIGKILL, a node with %s setup returns the device', async (_, link) => {
+    ['the same', CHANGES, netns],
+    ['another', {}, undefined],
+  ])('after SIGKILL, a node with %s setup returns the device', async (_, link, named) => {
     ip('tuntap add d0 mode tun', 'link set d0 mtu 9000')
     const before = snapshot()
-    await (await run(CHANGES, { guard: '1m' })).kill()
+    await (await run({ ...CHANGES, netns: named }, { guard: '1m' })).kill()
     await start(link)
     expect(status().mtu).toBe(link === CHANGES ? 1_400 : 9_000)
     await node!.close()

@@ -8,6 +8,7 @@ import { openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { zoneNumber } from '../../stack/base/address/zone.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
+import { inheritLoan } from '../../stack/host/device-loan.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
 import { WaitingGuard } from '../../stack/host/process/waiting-guard.ts'
 import { makeSharedMemory, type SharedMemory } from '../../stack/host/shared-memory.ts'
@@ -92,7 +93,7 @@ export class NodeGuard {
       const fits = (one: LinkConfig): boolean =>
         deviceSetup(one, multiQueue) === setup &&
         shim.tunName(fd) === ((one as DeviceLinkConfig).device ?? one.name)
-      if (loan !== undefined) inheritedLoans.set(fd, loan)
+      if (loan !== undefined) inheritedLoans.set(fd, inheritLoan(loan, namespace))
       if (setup !== null && [link, ...node.config.links].some(fits) && !inherited.has(setup))
         inherited.set(setup, fd)
       else this.discard(fd)

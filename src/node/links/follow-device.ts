@@ -51,10 +51,7 @@ class DeviceFollower {
     this.namespace = namespace
     this.config = config
     this.last = link
-    const state = this.stateOf(link)
-    this.tun.beginWith(state)
-    // IP reports changes, and a link is down before it first comes up.
-    if (!state.isUsable) this.log('info', 'ip.link', `${config.name} is down, mtu ${state.mtu}`)
+    this.tun.beginWith(this.stateOf(link))
   }
 
   /** @param reported - null if the interface has left the namespace, or if reports were lost */

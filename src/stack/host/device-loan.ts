@@ -2,6 +2,7 @@
  * A loan records how a persistent TUN or TAP device was before a node used it, so that the node or its guard can put
  * that back. Linux resets none of it when the descriptor closes (drivers/net/tun.c).
  */
+import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { prefixBytes } from '../base/address/address-bytes.ts'
 import { activeFeatures } from './ethtool.ts'
@@ -34,6 +35,8 @@ interface DeviceEntries {
 /** Plain data, because the guard gets it as JSON. */
 export interface DeviceLoan {
   readonly namespace: string
+  /** Identifies the namespace, since its path may mean another one in another process, or later. */
+  readonly namespaceInode: number | undefined
   /** The index identifies the device even after it was renamed. */
   readonly index: number
   /** Flags of TUNSETIFF. */
@@ -46,6 +49,18 @@ export interface DeviceLoan {
   readonly addedAddresses: string[]
   readonly addedRoutes: { readonly to: string; readonly gateway: string | undefined }[]
 }
+
+const inodeOf = (namespace: string): number | undefined =>
+  statSync(namespace || '/proc/self/ns/net', { throwIfNoEntry: false })?.ino
+
+/** Adapts the loan of a dead node to this process. @param namespace - where this process found that node's guard */
+export function inheritLoan(loan: DeviceLoan, namespace: string): DeviceLoan {
+  if (inodeOf(namespace) !== loan.namespaceInode) return loan
+  return { ...loan, namespace: absolute(namespace) }
+}
+
+/** The guard has another working directory. */
+const absolute = (namespace: string): string => namespace && resolve(namespace)
 
 function entriesOf(control: LinkControl, name: string): DeviceEntries {
   const routes = control.routes().filter(({ device, origin }) => device === name && origin !== 'connected')
@@ -63,8 +78,8 @@ export function borrowDevice(shim: Shim, control: LinkControl, link: KernelLink)
   shim.fdClose(fd)
   const features = activeFeatures(shim, namespace, name, Object.keys(OFFLOADS))
   return {
-    // The guard has another working directory.
-    namespace: namespace === '' ? '' : resolve(namespace),
+    namespace: absolute(namespace),
+    namespaceInode: inodeOf(namespace),
     index,
     flags,
     offloads: features.reduce((bits, feature) => bits | OFFLOADS[feature]!, 0),
@@ -94,9 +109,13 @@ export function returnDevice(shim: Shim, loan: DeviceLoan): string[] {
     }
   }
   attempt(() => {
+    if (inodeOf(loan.namespace) !== loan.namespaceInode) {
+      if (loan.namespace === '') failures.push('it is in the namespace of a dead node')
+      return
+    }
     using control = new LinkControl(shim, loan.namespace)
     const link = control.list().find(({ index }) => index === loan.index)
-    if (link === undefined) return
+    if (link?.tunFlags === undefined) return
     attempt(() => resetDriver(shim, loan, link.name))
     resetKernelSide(control, loan, link, attempt)
   })

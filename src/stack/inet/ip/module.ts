@@ -189,10 +189,15 @@ function linkFailed(ip: Ip, q: Queue<IpInterface>, error: StackError): void {
   if (mayWork) askLink(ip, q)
 }
 
+const reported = new WeakSet<IpInterface>()
+
 function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
   if (info === null) return
   const { up: wasUp, mtu: oldMtu } = from
+  // The first report only replaces the default MTU.
+  const isKnown = reported.has(from)
+  reported.add(from)
   const isPackets = (info.capabilities & LINK_FRAMES) === 0
   if (info.up && !isPackets)
     ip.runtime.event(
@@ -201,7 +206,7 @@ function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
       `${from.name} carries Ethernet frames: push the module "ether" on it`,
     )
   if (from.learn(info.mtu, info.capabilities, info.up && isPackets)) ip.destinations.invalidate()
-  if (from.up !== wasUp || (from.up && from.mtu !== oldMtu))
+  if (from.up !== wasUp || (isKnown && from.up && from.mtu !== oldMtu))
     ip.runtime.event('info', 'ip.link', `${from.name} is ${from.up ? 'up' : 'down'}, mtu ${from.mtu}`)
 }
 
