@@ -227,6 +227,15 @@ describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reaso
     shim.fdClose(next)
   })
 
+  it('restores IPv4 at once, and IPv6 when the MTU allows it again', async () => {
+    await start(CHANGES)
+    ip('link set d0 down', 'link set d0 mtu 1000 up')
+    await until(() => ip('route').includes('10.99.0.0/16'))
+    ip('link set d0 mtu 1400')
+    await until(() => ip('route show table all').includes('fd99::/64'))
+    expect(logged('tun.not-restored')).toEqual([])
+  })
+
   it('follows the interface on every processor', async () => {
     await start(prepare('ethernet', 9_000), { processors: 2 })
     const echoes = Array.from({ length: 8 }, dial)

@@ -11,7 +11,7 @@ import { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, EthernetLinkConfig, LinkConfig } from '../config/config.ts'
 import { mtuLimit, setsMtu } from '../config/link-mtu.ts'
 import { followDevice, isFirstProcessor } from './follow-device.ts'
-import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-side.ts'
+import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-setup.ts'
 import { always, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
 import { endLoan, inheritedLoans, keepLoan, releaseLoan } from './loans.ts'
 

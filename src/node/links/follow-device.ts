@@ -9,7 +9,7 @@ import type { Runtime, StackEvent } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, EthernetLinkConfig } from '../config/config.ts'
 import { mtuLimit } from '../config/link-mtu.ts'
-import { addAddressesAndRoutes } from './kernel-side.ts'
+import { addAddressesAndRoutes } from './kernel-setup.ts'
 
 /** Each processor follows the interface, but only the first one changes it and logs. */
 export const isFirstProcessor = ({ siblings }: Runtime): boolean => (siblings?.index ?? 0) === 0
@@ -67,7 +67,7 @@ class DeviceFollower {
     if (link.name !== last.name)
       this.log('info', 'tun.renamed', `${config.name}: the interface ${last.name} is now ${link.name}`)
     const isBack = !last.up || (last.mtu < IPV6_MTU_MIN && link.mtu >= IPV6_MTU_MIN)
-    if (link.up && (isBack || reported === null)) this.restore(link.name, isBack)
+    if (link.up && (isBack || reported === null)) this.restore(link, isBack)
     this.tun.follow(this.stateOf(link))
   }
 
@@ -103,13 +103,17 @@ class DeviceFollower {
   }
 
   /** The kernel drops routes and IPv6 addresses when a device goes down, or when its MTU is too small for IPv6. */
-  private restore(device: string, wasDown: boolean): void {
+  private restore({ name, mtu }: KernelLink, wasDown: boolean): void {
     const { config } = this
     if (config.driver === 'ethernet' || !isFirstProcessor(this.stream.runtime)) return
     const prefix = `${config.name}: the device was down;`
+    // IPv6 waits for an MTU that allows it, and must not hold up IPv4.
+    const fits = (text: string): boolean => mtu >= IPV6_MTU_MIN || !text.includes(':')
+    const addresses = config.kernel.addresses.filter(fits)
+    const routes = config.kernel.routes.filter(({ to, via = '' }) => fits(to + via))
     try {
       using control = new LinkControl(this.tun.host.shim, this.namespace)
-      if (addAddressesAndRoutes(control, device, config) || wasDown)
+      if (addAddressesAndRoutes(control, name, { addresses, routes }) || wasDown)
         this.log('info', 'tun.restored', `${prefix} the kernel has its addresses and routes again`)
     } catch (error) {
       const { message, hint } = error as Error & { hint?: string }
