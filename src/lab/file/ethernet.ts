@@ -62,6 +62,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
       driver: 'ethernet',
       device: out.device,
       mtu: node.mtu,
+      ignoreDown: true,
       ...offload,
       addresses: [out.address],
       modules: [],

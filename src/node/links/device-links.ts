@@ -63,7 +63,7 @@ export function claimedNames(config: LinkConfig, node: string): { namespace: str
 /** A key that is equal for links with the same device setup. Null for links without their own device. */
 export function deviceSetup(config: LinkConfig, multiQueue: boolean): string | null {
   if (config.driver !== 'tun' && config.driver !== 'tap') return null
-  const setup = [config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen]
+  const setup: unknown[] = [config.driver, deviceOptions(config).options, config.kernel, config.txqueuelen]
   if (!setsMtu(config)) setup.push('own-mtu')
   return JSON.stringify(multiQueue ? [...setup, 'multi-queue'] : setup)
 }

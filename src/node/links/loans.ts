@@ -2,11 +2,13 @@
 
 import type { Tun } from '../../stack/driver/tun.ts'
 import { type DeviceLoan, returnDevice } from '../../stack/host/device-loan.ts'
+import { onProcessExit } from '../../stack/host/process/exit-hook.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 
 const open = new Map<Stream, DeviceLoan>()
+let cancelAtExit = (): void => {}
 
 /** Loans that came from a dead node's guard, by the device's descriptor, until the link opens. */
 export const inheritedLoans = new Map<number, DeviceLoan>()
@@ -22,7 +24,7 @@ function atExit(): void {
 }
 
 export function keepLoan(stream: Stream, loan: DeviceLoan): void {
-  if (open.size === 0) process.on('exit', atExit)
+  if (open.size === 0) cancelAtExit = onProcessExit(atExit)
   open.set(stream, loan)
 }
 
@@ -30,7 +32,7 @@ export const loanOf = (stream: Stream): DeviceLoan | undefined => open.get(strea
 
 /** Call it when the guard is going to return the device. */
 export function forgetLoan(stream: Stream): void {
-  if (open.delete(stream) && open.size === 0) process.off('exit', atExit)
+  if (open.delete(stream) && open.size === 0) cancelAtExit()
 }
 
 /** Call it before the stream closes. Only its descriptor still reaches a device that has left the namespace. */
