@@ -65,7 +65,9 @@ export function setUpKernelSide(
   const link = control.get(device)
   const record = (settings: DeviceSettings): void => void Object.assign(loan?.changed ?? {}, settings)
   const set = (settings: DeviceSettings, words: string): void => {
-    orAdvise(control, `link set ${device} ${words}`, () => control.set(device, settings))
+    orAdvise(control, `link set ${device} ${words}`, () =>
+      settings.up ? control.setUp(device) : control.set(device, settings),
+    )
     record(settings)
   }
   const { mtu, txqueuelen = link.transmitQueueLength } = config
@@ -146,6 +148,7 @@ function hasRoute(control: LinkControl, device: string, to: string, via: string 
     .some(
       route =>
         route.isMain &&
+        route.origin !== 'connected' &&
         route.device === device &&
         plain(route.to) === plain(to) &&
         hopOf(route.via) === hopOf(via),
