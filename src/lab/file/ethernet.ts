@@ -37,8 +37,9 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     const mac = macOfEnd(end)
     return {
       name: end.interface,
+      // With `ignoreDown`, a cut loses frames and changes no route, as in the modes whose wires have no carrier.
       ...(hasCable(link)
-        ? { driver: 'ethernet', device: end.interface, mtu: link.mtu, ...offload }
+        ? { driver: 'ethernet', device: end.interface, mtu: link.mtu, ignoreDown: true, ...offload }
         : { ...driverKeys(topology, link, node.name), ethernet: true }),
       ...(mac === null ? {} : { mac }),
       ...(node.kind === 'switch' || link.upper !== undefined
@@ -64,6 +65,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
       driver: 'ethernet',
       device: out.device,
       mtu: node.mtu,
+      ignoreDown: true,
       ...offload,
       addresses: [out.address],
       modules: [],

@@ -1,5 +1,6 @@
 /** The state of a link, as `putnext node status` shows it. */
 
+import { Tun } from '../../stack/driver/tun.ts'
 import { isStopper } from '../../stack/streams/fallen.ts'
 import { hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { driverName } from '../config/network.ts'
@@ -17,11 +18,13 @@ export interface LinkStatus {
   readonly state: string
   /** Present for a lower link: the name of the link that uses it. */
   readonly upper?: string
+  /** MTU in bytes, for a link that follows an interface of the kernel. */
+  readonly mtu?: number
   /** False for a wire whose other end is not attached. */
   readonly joined: boolean
 }
 
-/** `up`, or the reason why the link went down. */
+/** `up`, or the reason why the link has failed. An interface that is down for now is no failure of the node. */
 export function linkState({ stream }: Pick<NodeLink, 'stream'>): string {
   const stopper = stream.instances().find(({ queue }) => isStopper(queue))
   if (stopper !== undefined) return `stopped by the failed module ${stopper.queue.info.name}`
@@ -44,12 +47,15 @@ function lacksCarrier({ config, stream }: NodeLink, { interfaces }: InterfacesVi
 export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
   const { config, stream, isJoined } = link
   const upper = upperOf(config)
+  const seen = stream.bottom.state instanceof Tun ? stream.bottom.state.seen : null
+  const state = linkState(link)
   return {
     name: config.name,
     driver: driverName(config),
     addresses: liveAddresses(network, config.name),
     modules: stream.modules,
-    state: linkState(link),
+    state: state === 'up' ? (seen?.down ?? state) : state,
+    ...(seen && { mtu: seen.mtu }),
     joined: isJoined(),
     ...(lacksCarrier(link, network) && { state: 'no carrier' }),
     ...(upper !== undefined && { upper }),
