@@ -14,7 +14,7 @@ import type { AnyModule, AnyQueue } from './module.ts'
 const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
 
 /** The functions whose results Putnext does not use. */
-const PROCEDURES = ['put', 'service', 'timer']
+const PROCEDURES = ['put', 'service', 'timer', 'callback']
 
 /** Number of an instance's latest timers that are remembered. */
 const TIMERS_MAX = 8
