@@ -235,7 +235,7 @@ it.each(['remove', 'stop'] as const)('a listener whose module fails goes on, wit
 })
 
 describe.each(['echo', undefined])('a datagram socket with the name %s, whose module has failed,', name => {
-  function failed(onFault: s.FaultPolicy) {
+  function failed(onFault?: s.FaultPolicy) {
     const net = network()
     const options = { bind: { port: 7 } }
     const socket = s.Stream.open(net.runtime, 'udp', { ...(name && { name }), options })
@@ -247,10 +247,18 @@ describe.each(['echo', undefined])('a datagram socket with the name %s, whose mo
       if (mp !== null) s.freemsg(mp)
       return mp !== null
     }
-    socket.push(plain({ onFault, read: { put: bug } }))
-    isReached()
+    socket.push(plain({ ...(onFault && { onFault }), read: { put: bug } }))
+    client.sendTo(null, null)
+    net.wait()
     return { ...net, socket, isReached }
   }
+
+  it('lets nothing pass by default, and tells a program', () => {
+    const { runtime, socket, isReached } = failed()
+    expect(failedModulesOf(runtime)).toMatchObject([{ isOpen: false, isStopped: true }])
+    if (name === undefined) expect(() => socket.getmsg()).toThrow('module mine failed')
+    else expect(isReached()).toBe(false)
+  })
 
   it('is open without it', () => {
     const { runtime, isReached } = failed('remove')

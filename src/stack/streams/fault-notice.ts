@@ -2,20 +2,24 @@
 import { StackError } from '../base/errors.ts'
 import { makeError } from './condition.ts'
 import { resetConnection } from './drain.ts'
+import { chosenPolicy } from './instance.ts'
 import type { AnyQueue } from './module.ts'
 import { put } from './putnext.ts'
 import { failIoctls, Head } from './stream-head.ts'
-import { announceAgain, outlivesModules } from './stream-kinds.ts'
+import { announceAgain, isDatagramSocket, outlivesModules } from './stream-kinds.ts'
 
 /**
- * An M_ERROR ends a stream for its program, and no reload could undo that. So sockets and listeners get none for a
- * module's fault. Lost messages leave a hole in a byte stream, so a connection is reset.
+ * An M_ERROR ends a stream for its program, and no reload could undo that. So listeners and the sockets of services get
+ * none for a module's fault. A program's datagram socket gets one, unless `onFault` says how it goes on. Lost messages
+ * leave a hole in a byte stream, so a connection is reset.
  * @param above - the read queue above the place of the fault
+ * @param module - the read queue of the module that has failed; null for a driver
  */
-export function announceFault(above: AnyQueue, text: string, isModule: boolean): void {
+export function announceFault(above: AnyQueue, text: string, module: AnyQueue | null): void {
   const { stream } = above
   const head: unknown = stream.top.state
-  if (isModule && head instanceof Head && outlivesModules(stream)) {
+  const endsSocket = module === null || (isDatagramSocket(stream) && !stream.isNamed && !chosenPolicy(module))
+  if (!endsSocket && head instanceof Head && outlivesModules(stream)) {
     // The module may have lost a request.
     failIoctls(head, new StackError('ERR_MODULE_FAULT', text))
     if (!stream.isClosed) announceAgain(stream)

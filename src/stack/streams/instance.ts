@@ -2,7 +2,7 @@
 import type { StackError } from '../base/errors.ts'
 import type { AnyQueue, FaultPolicy } from './module.ts'
 import { dropDeferred, FLUSHALL, flushq, getq } from './queue.ts'
-import { isListener } from './stream-kinds.ts'
+import { isDatagramSocket, isListener } from './stream-kinds.ts'
 
 /** Open options by instance, kept so that a new version can be opened with them. Few instances have any. */
 const optionsOf = new WeakMap<AnyQueue, unknown>()
@@ -36,9 +36,18 @@ export function notePolicy(read: AnyQueue, policy: FaultPolicy | undefined): voi
   if (policy !== undefined) policies.set(read, policy)
 }
 
-/** A listener is never stopped: it carries no data, and its clients would connect and then wait for ever. */
-export const policyOf = (read: AnyQueue): FaultPolicy =>
-  isListener(read.stream) ? 'remove' : (policies.get(read) ?? read.info.onFault ?? 'remove')
+/** The `onFault` of an instance's entry, or else of its module. */
+export const chosenPolicy = (read: AnyQueue): FaultPolicy | undefined =>
+  policies.get(read) ?? read.info.onFault
+
+/**
+ * A listener is never stopped: it carries no data, and its clients would connect and then wait for ever. A datagram
+ * socket is stopped by default, so that nothing gets around a cipher that has failed.
+ */
+export function policyOf(read: AnyQueue): FaultPolicy {
+  if (isListener(read.stream)) return 'remove'
+  return chosenPolicy(read) ?? (isDatagramSocket(read.stream) ? 'stop' : 'remove')
+}
 
 const places = new WeakMap<AnyQueue, number>()
 

@@ -14,6 +14,11 @@ const endOf = (stream: Stream): DriverEnd => stream.driverState ?? {}
 
 export const isListener = (stream: Stream): boolean => endOf(stream).notifyAgain !== undefined
 
+export function isDatagramSocket(stream: Stream): boolean {
+  const { abort, names } = endOf(stream)
+  return abort === undefined && names !== undefined && isBuiltIn(stream.driver) && !isListener(stream)
+}
+
 /** True for a listener, a datagram socket, and a control stream of a protocol. A lost message corrupts none of them. */
 export function outlivesModules(stream: Stream): boolean {
   const { driver } = stream

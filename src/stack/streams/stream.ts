@@ -602,7 +602,7 @@ export class Stream {
       this.runtime.siblings?.onFault(read, reason, place)
       this.takeOff(read, reason, place)
     } else if (read.keeper !== null || isByteStream(this)) noteFailure(read, { reason, place }, false)
-    announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule)
+    announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule ? read : null)
   }
 
   /**
