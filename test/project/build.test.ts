@@ -143,10 +143,10 @@ describe('the names of a chunk', () => {
   const body = 'const text = `\nimport { x } from "./x.js";\nexport { x };\n`;\n'
 
   it('become constants, and all other lines stay', () => {
-    expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e };\n`)).toBe(
-      'import { a as a$in, b as c$in } from "./d.js"; const a = a$in, c = c$in;\n' +
-        `const $chunk = ${RUN_ONCE}((function () { ${body}return { text, e: a }; }), import.meta.url); ` +
-        'const { text: $out0, e: $out1 } = $chunk; export { $out0 as text, $out1 as e };\n',
+    expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e, c };\n`)).toBe(
+      'import { a as $in0, b as $in1 } from "./d.js"; const a = $in0, c = $in1;\n' +
+        `const $chunk = ${RUN_ONCE}((function () { ${body}return { text, e: a, c }; }), import.meta.url); ` +
+        'const { text, e: $out1, c: $out2 } = $chunk; export { text, $out1 as e, $out2 as c };\n',
     )
   })
 

@@ -22,12 +22,15 @@ const pairsOf = list =>
     return [first, second]
   })
 
-/** @param {string} _ @param {string} list @param {string} source */
-function bindImport(_, list, source) {
-  const pairs = pairsOf(list)
-  const names = pairs.map(([outer, inner]) => `${outer} as ${inner}$in`)
-  const constants = pairs.map(([, inner]) => `${inner} = ${inner}$in`)
-  return `import { ${names.join(', ')} } ${source} const ${constants.join(', ')};`
+/** The aliases are numbered, because a node loads thousands of them at its start. @param {string} lines */
+function bindImports(lines) {
+  let count = 0
+  return lines.replace(IMPORT, (_, list, source) => {
+    const pairs = pairsOf(list).map(([outer, inner]) => [outer, inner, `$in${count++}`])
+    const names = pairs.map(([outer, , alias]) => `${outer} as ${alias}`)
+    const constants = pairs.map(([, inner, alias]) => `${inner} = ${alias}`)
+    return `import { ${names.join(', ')} } ${source} const ${constants.join(', ')};`
+  })
 }
 
 /** @param {string} code @param {string | undefined} list */
@@ -39,8 +42,11 @@ function bindExport(code, list) {
   if (variable !== undefined)
     throw new Error(`no importer would see the variable ${variable} change: export a function that reads it`)
   const values = pairs.map(([inner, outer]) => (inner === outer ? inner : `${outer}: ${inner}`)).join(', ')
-  const constants = pairs.map(([, outer], at) => `${outer}: $out${at}`).join(', ')
-  const names = pairs.map(([, outer], at) => `$out${at} as ${outer}`).join(', ')
+  // A name that the function declares is free outside it. Any other needs an alias.
+  const imported = new Set(IMPORTS.exec(code)?.[0].match(/[\w$]+/g))
+  const isFree = pairs.map(([inner, outer]) => inner === outer && !imported.has(inner))
+  const constants = pairs.map(([, outer], at) => (isFree[at] ? outer : `${outer}: $out${at}`)).join(', ')
+  const names = pairs.map(([, outer], at) => (isFree[at] ? outer : `$out${at} as ${outer}`)).join(', ')
   return `return { ${values} }; }), import.meta.url); const { ${constants} } = $chunk; export { ${names} };`
 }
 
@@ -50,8 +56,5 @@ export function bindNames(code) {
   // The parentheses make V8 compile the function at once, and so read it only once.
   return code
     .replace(EXPORT, (_, list) => bindExport(code, list))
-    .replace(
-      IMPORTS,
-      lines => `${lines.replace(IMPORT, bindImport)}const $chunk = ${RUN_ONCE}((function () { `,
-    )
+    .replace(IMPORTS, lines => `${bindImports(lines)}const $chunk = ${RUN_ONCE}((function () { `)
 }
