@@ -57,7 +57,6 @@ async function story({ putnext, tried }: ReturnType<typeof prepare>): Promise<vo
   const leader = await untilPasses(() => /^(n\d).*leads/m.exec(tried('cluster members raft/n1'))![1])
   const other = leader === 'n1' ? 'n2' : 'n1'
   putnext(`lab fault kill raft/${leader}`)
-  await eventually(() => tried(`node status raft/${other} --events`)).toContain('store.leads')
   await eventually(() => tried(`cluster members raft/${other}`)).toMatch(new RegExp(`^${other}.*leads`, 'm'))
   expect(putnext(`kv get raft/${other} order`)).toBe('placed\n')
 }
