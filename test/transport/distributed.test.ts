@@ -8,7 +8,7 @@ import { nullProcedure } from '../../src/distributed/rpc/client/call.ts'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcServer } from '../../src/distributed/rpc/server/server.ts'
 import { Files } from '../../src/distributed/service/nfs-client/files.ts'
-import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { transactTogether } from '../../src/distributed/store/commit/together.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
@@ -108,6 +108,26 @@ it.each([
   expect(tcpSegments(client)).toBe(0)
 })
 
+it('the errors of cluster add and cluster witness name the transport that a peer lacks', async () => {
+  const services = { store: { ...store.store, replicated: true }, witness: { directory: '/votes' } }
+  const { done, node } = await start(
+    { transport: 'sr' },
+    { a: { services }, b: { services, transport: 'tcp' } },
+  )
+  await done(foundGroup(node('a'), [at(1)]))
+  const group = await done(Group.at(node('a'), at(1)))
+  const naming = {
+    message: expect.stringMatching(/over the transport sr$/),
+    hint: expect.stringContaining('"transport: sr"'),
+  }
+  await expect(done(group.add(at(2)))).rejects.toMatchObject({ ...naming, reason: 'member-unreachable' })
+  await expect(done(group.setWitness('10.77.2.2:7382'))).rejects.toMatchObject({
+    ...naming,
+    reason: 'witness-unreachable',
+  })
+  group.close()
+})
+
 it('rpcbind answers on both, and the store not on TCP', async () => {
   const nodes = { s: { services: store }, same: null, other: { transport: 'tcp' } }
   const { done, node } = await start({ transport: 'sr' }, nodes)
@@ -159,7 +179,7 @@ describe('with a filter', () => {
   const rules = (hook: string, ...lines: string[]): string =>
     `table inet t { chain c { type filter hook ${hook} priority 0;\n${lines.join('\n')}\n} }`
   const TCP = 'iifname "eth1" tcp dport 7379 drop'
-  const TWIN = 'meta l4proto 253 th dport 7379 iifname "eth1" drop'
+  const TWIN = 'meta l4proto 253 iifname "eth1" th dport 7379 drop'
   const lab = (server: object) =>
     start({ transport: 'sr' }, { s: { services: store, ...server }, friend: null, foe: null })
 
@@ -179,6 +199,7 @@ describe('with a filter', () => {
     filter.change(rules('input', 'tcp dport 5000 drop'), 'test')
     expect(events.filter(event => event.startsWith('filter.'))).toEqual([])
     await expect(new RpcServer(node('s')).listen({ port: 5000 })).rejects.toThrow('th dport 5000 drop')
+    await expect(new RpcServer(node('s')).listen({ port: 5001 })).resolves.toHaveLength(2)
     filter.change(rules('input', TCP), 'test')
     expect(events.at(-1)).toMatch(new RegExp(`^filter.transport: .*${TWIN}`, 's'))
   })

@@ -129,14 +129,16 @@ async function main() {
 
 restoreRunAtExit()
 let interrupted = false
-for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) {
-  process.on(signal, () => {
-    if (interrupted) return
-    interrupted = true
-    console.error('\ninterrupted: cleaning up')
-    cleanUp().finally(() => process.exit(130))
-  })
+function interrupt() {
+  if (interrupted) return
+  interrupted = true
+  console.error('\ninterrupted: cleaning up')
+  cleanUp().finally(() => process.exit(130))
 }
+process.on('SIGINT', interrupt).on('SIGTERM', interrupt)
+// The reader of a pipe has gone, as with "| head".
+process.stdout.on('error', interrupt)
+process.stderr.on('error', () => {})
 
 try {
   await main()

@@ -3,14 +3,18 @@ import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
-export interface ChosenTransport {
+/** The connections of a transport that pass a stack's filters. */
+export interface TransportUse {
+  /** Ports at which the stack has listened; 0 for any free port. */
+  readonly served: Set<number>
+  /** Ports that it has called, or is likely to. */
+  readonly called: Set<number>
+  readonly forwards: boolean
+}
+
+export interface ChosenTransport extends TransportUse {
   readonly name: string
   readonly over: { readonly ip: number } | { readonly udp: number }
-  /** Ports at which this stack has listened on the transport. */
-  readonly served: Set<number>
-  /** Ports that this stack may call, or whose packets it may forward. */
-  readonly called: readonly number[]
-  readonly forwards: boolean
 }
 
 /** A filter that treats the transport otherwise than TCP. The text has the rules to add. */
@@ -23,12 +27,12 @@ export interface FilterGap {
 /** An attached program knows only the name. */
 export const rpcTransports = sharedTable<Runtime, string>('rpcTransports')
 export const chosenTransports = new WeakMap<Runtime, ChosenTransport>()
-export const packetFilters = new WeakMap<Runtime, Set<{ gap(): FilterGap | null }>>()
+export const packetFilters = new WeakMap<Runtime, Set<{ gap(use: TransportUse): FilterGap | null }>>()
 
-/** @throws StackError `ERR_BAD_CONFIG` if the transport gets around a rule of one of the stack's filters */
-function checkFilters(runtime: Runtime): void {
+/** @throws StackError `ERR_BAD_CONFIG` if this use gets around a rule of one of the stack's filters */
+function checkFilters(runtime: Runtime, use: TransportUse): void {
   for (const filter of packetFilters.get(runtime) ?? []) {
-    const gap = filter.gap()
+    const gap = filter.gap(use)
     if (gap?.isBypass) throw new StackError('ERR_BAD_CONFIG', gap.text)
     if (gap !== null) runtime.event('warn', 'filter.transport', gap.text)
   }
@@ -38,18 +42,20 @@ function checkFilters(runtime: Runtime): void {
 export function chooseTransport(runtime: Runtime, chosen: ChosenTransport): void {
   rpcTransports.set(runtime, chosen.name)
   chosenTransports.set(runtime, chosen)
-  checkFilters(runtime)
+  checkFilters(runtime, chosen)
 }
 
-/** Called before a listener opens on a user's transport. @throws StackError as {@link checkFilters} */
-export function checkServedPort(runtime: Runtime, transport: string, port: number): void {
+/** Checks the first use of each port on the chosen transport. @throws StackError as {@link checkFilters} */
+export function checkPort(
+  runtime: Runtime,
+  transport: string,
+  role: 'served' | 'called',
+  port: number,
+): void {
   const chosen = chosenTransports.get(runtime)
-  if (chosen?.name !== transport || chosen.served.has(port)) return
-  chosen.served.add(port)
-  try {
-    checkFilters(runtime)
-  } catch (error) {
-    chosen.served.delete(port)
-    throw error
-  }
+  if (chosen?.name !== transport || !Number.isInteger(port) || chosen[role].has(port)) return
+  const use = { served: new Set<number>(), called: new Set<number>(), forwards: false }
+  use[role].add(port)
+  checkFilters(runtime, use)
+  chosen[role].add(port)
 }

@@ -37,7 +37,14 @@ declare module '../../../lab/topology/topology.ts' {
   }
 }
 
-const FILTERS_FORWARDED_TCP = /^(?=.*\bhook\s+(forward|prerouting|postrouting)\b).*\b(tcp|th)\b/s
+/** Whether a node may apply rules for TCP to forwarded packets. Parsing them would load the filter into every node. */
+function filtersForwardedTcp({ filter, modules }: LabNode): boolean {
+  const text = filter?.rules ?? ''
+  const chains = /\bhook\s+(forward|prerouting|postrouting)\b/.test(text) ? text.split(/\bchain\s/) : []
+  const onLinks = modules.map(one => JSON.stringify(one)).filter(one => one.includes('"filter"'))
+  const rules = [...chains.filter(chain => !/\bhook\s+(in|out)put\b/.test(chain)), ...onLinks]
+  return rules.some(one => /(\b|\\[nt])(tcp|th)\b/.test(one))
+}
 
 function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {
   const placed = nodes.map(node => {
@@ -48,12 +55,13 @@ function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReadi
     return node.kind === 'stack' && transport !== 'tcp' ? { ...node, transport } : node
   })
   // A node checks its rules only against its own transport.
-  for (const { name, filter, transport, forward } of placed) {
+  for (const router of placed.filter(node => node.kind === 'stack' && filtersForwardedTcp(node))) {
+    const { name, transport, forward } = router
     const other = placed.find(node => node.transport !== undefined && node.transport !== transport)
-    if (other !== undefined && forward !== false && FILTERS_FORWARDED_TCP.test(filter?.rules ?? ''))
+    if (other !== undefined && forward !== false)
       complain(
-        ['nodes', name, 'filter'],
-        `these rules for TCP do not match the transport ${other.transport} of ${other.name}: ` +
+        ['nodes', name],
+        `its filter's rules for TCP do not match the transport ${other.transport} of ${other.name}: ` +
           `give ${name} that transport too, and its start prints the rules to add`,
       )
   }

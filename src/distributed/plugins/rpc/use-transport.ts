@@ -6,12 +6,12 @@ import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import { protocolHosts } from '../../../stack/transport/custom.ts'
 import { type ChosenTransport, chooseTransport } from '../../../stack/transport/rpc-transport.ts'
 
-/** The ports that the node's services and commands may call: the usual ones, and those that its file names. */
-function calledPorts({ config }: Node): number[] {
+/** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
+function calledPorts({ config }: Node): Set<number> {
   const ports = declaredServices().flatMap(([name, { rpcPort }]) =>
     rpcPort === undefined ? [] : [rpcPort, (config.services[name] as { port?: number } | null)?.port],
   )
-  return [...new Set([config.cluster?.port, ...ports])].filter(port => port !== undefined)
+  return new Set([config.cluster?.port, ...ports].filter(port => port !== undefined))
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` if the node lacks the transport, or it would get around a rule of a filter */
@@ -31,6 +31,8 @@ export function useTransport(node: Node, name: string): void {
     over: found.over as ChosenTransport['over'],
     served: new Set(),
     called: calledPorts(node),
-    forwards: node.config.forwarding,
+    get forwards() {
+      return node.config.forwarding
+    },
   })
 }

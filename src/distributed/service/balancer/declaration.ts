@@ -14,6 +14,7 @@ import {
 import { splitHostPort } from '../../../stack/base/address/hosts.ts'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { rpcTransportOf } from '../../../stack/socket/host.ts'
 import { HOPS_MAX } from '../../../stack/transport/next-hops.ts'
 import { locateStore, optionalStore } from '../cluster-options.ts'
 import { names } from '../naming/declaration.ts'
@@ -336,11 +337,20 @@ export const balancer = declareService({
     const message = mistakeIn(farms, node)
     return message === null ? null : { message }
   },
-  async start(given, { host, network, find, store }) {
+  async start(given, { host, network, find, store, warn }) {
     const { BalancerService } = await import('./service.ts')
     const packets = await network.balance?.()
     if (packets === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node cannot balance load')
+    const transport = rpcTransportOf(host)
+    if (
+      transport !== undefined &&
+      given.farms.some(one => one.protocol === 'rpc' || one.check.kind === 'rpc')
+    )
+      warn(
+        'farm.transport',
+        `farms use TCP, and not the transport ${transport}: give the RPC servers of backends withTransport(host, 'tcp')`,
+      )
     const shared =
       given.store && (await store({ store: given.store.addresses, port: given.store.port }, 'farm.no-store'))
     const service = new BalancerService(host, packets, given, find(names)?.running.names ?? null, shared)

@@ -318,11 +318,14 @@ export class StoreRefusal extends StackError {
    * @param mayHaveRun - given by a caller that knows more than the reason says
    */
   constructor(reported: string, mayHaveRun?: boolean) {
-    const [, reason, revision] = /^(.*?)(?: (\d+))?$/s.exec(reported) as unknown as [string, string, string?]
-    const [code, text] = Object.hasOwn(REFUSALS, reason)
+    const [, reason = '', revision, transport] = /^(.*?)(?: (\d+)|-over:([a-z0-9-]+))?$/s.exec(reported)!
+    const [code, plain] = Object.hasOwn(REFUSALS, reason)
       ? REFUSALS[reason as RefusalReason]
       : (['ERR_PROTOCOL', reason] as const)
-    const usual = revision === undefined ? HINTS.get(reason) : `revision ${revision} and later ones are known`
+    const text = transport === undefined ? plain : `${plain} over the transport ${transport}`
+    const known = revision === undefined ? HINTS.get(reason) : `revision ${revision} and later ones are known`
+    const usual =
+      transport === undefined ? known : `that node needs "transport: ${transport}" too; also ${known}`
     const isUnsure = mayHaveRun ?? UNSURE.includes(reason)
     const hint = isUnsure === UNSURE.includes(reason) ? usual : hintFor(isUnsure, usual)
     super(code, isUnsure ? text : text.replace(MAYBE_DONE, ''), {
@@ -343,6 +346,11 @@ export function asAborted(refusal: StoreRefusal): StoreRefusal {
 
 export function refuseIf(condition: boolean, reason: RefusalReason): void {
   if (condition) throw new StoreRefusal(reason)
+}
+
+/** Refuses a change because a peer does not answer, which may lack the leader's transport. */
+export function refuseUnreachable(reason: RefusalReason, transport = 'tcp'): never {
+  throw new StoreRefusal(transport === 'tcp' ? reason : `${reason}-over:${transport}`)
 }
 
 /** @param compacted - the revision before which history is gone */

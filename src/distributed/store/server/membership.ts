@@ -2,10 +2,11 @@
 
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { rpcTransportOf } from '../../../stack/socket/host.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
-import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
+import { type RefusalReason, refuseUnreachable, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type LeaderTold,
   type MemberRequest,
@@ -156,6 +157,7 @@ export class ReplicaMembership implements MembershipService {
     const trouble = await replica.tryDevice(place)
     // A distant device needs about the time of this probe again.
     const waitMs = DEVICE_MS + (clock.now() - began) / 1_000
+    if (trouble === 'witness-unreachable') refuseUnreachable(trouble, rpcTransportOf(this.host))
     if (trouble !== null) refuse(trouble)
     await this.enter(replica, { witness: place })
     // A leader that died before this would leave the others without the device's vote.
@@ -205,7 +207,7 @@ export class ReplicaMembership implements MembershipService {
       })
       return await question(rpc)
     } catch {
-      return refuse('member-unreachable')
+      return refuseUnreachable('member-unreachable', rpcTransportOf(this.host))
     } finally {
       rpc?.close()
     }

@@ -12,7 +12,12 @@ import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { protocolHosts } from '../../transport/custom.ts'
-import { chosenTransports, type FilterGap, packetFilters } from '../../transport/rpc-transport.ts'
+import {
+  chosenTransports,
+  type FilterGap,
+  packetFilters,
+  type TransportUse,
+} from '../../transport/rpc-transport.ts'
 import { MSG_FILTERED, MSG_STATE_SHIFT } from '../ip/filter-hooks.ts'
 import { type FilterOffer, sharings } from '../ip/sharing.ts'
 import { mayAnswer } from './answer.ts'
@@ -168,9 +173,11 @@ export class RuleFilter {
   }
 
   /** Compares the rules' verdicts on the node's chosen transport with those on TCP. */
-  gap(): FilterGap | null {
+  gap(use?: TransportUse): FilterGap | null {
     const transport = chosenTransports.get(this.runtime)
-    return transport === undefined ? null : transportGap(this.program, transport)
+    return transport === undefined
+      ? null
+      : transportGap(this.program, transport, use ?? transport, this.name !== '')
   }
 
   /** @param others - the tallies of the same filter on other processors, which are added */

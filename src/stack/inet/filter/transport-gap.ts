@@ -1,196 +1,335 @@
 /**
  * Finds where a filter treats a node's chosen transport otherwise than TCP. Rules for `tcp` match no other transport,
- * so a switch could open a port that they close. Each sample packet is judged once as TCP, and once as the transport.
+ * so a switch could open a port that they close.
+ *
+ * For each way in which TCP can get a verdict, the transport's packets go through the rules under the same conditions.
+ * A rule protects them only if those conditions include all of its own. So the check errs towards asking for a rule
+ * that is not needed.
  */
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
-import type { ChosenTransport, FilterGap } from '../../transport/rpc-transport.ts'
+import { EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../../transport/ephemeral-ports.ts'
+import type { ChosenTransport, FilterGap, TransportUse } from '../../transport/rpc-transport.ts'
 import { type FilterProgram, PATH_FORWARD, PATH_INPUT, PATH_OUTPUT } from './compile.ts'
 import * as field from './fields.ts'
+import {
+  forAnyProtocol,
+  isLookup,
+  type KnownFields,
+  lookUp,
+  outcomesOf,
+  type RuleOutcome,
+} from './rule-outcomes.ts'
 import { ruleText } from './rules/print.ts'
-import type { FilterRule, KeyPart, RuleStatement } from './rules/rule-set.ts'
+import type { FilterChain, FilterRule, FilterTable, RuleStatement } from './rules/rule-set.ts'
 import { verdictText } from './rules/set-element.ts'
-import { valueText } from './rules/values.ts'
-import { fieldOf, type PlacedRule, SampleFilter, type SamplePacket } from './sample-packets.ts'
 
 const PORT_WORDS = [field.F_SOURCE_PORT, field.F_DESTINATION_PORT]
 const PROTOCOL_WORDS = [field.F_PROTOCOL, field.F_NEXT_HEADER]
-const TRANSPORT_WORDS = [...PORT_WORDS, ...PROTOCOL_WORDS, field.F_TCP_FLAGS]
 const [SYN, ACK] = [0x02, 0x10]
-/** A client's port, and that of a server that takes any free one. */
-const ANY_PORT = 54_321
-/** Most rules that are tried for one flow. That suffices for a chain of about 100 rules with different addresses. */
-const WORK_MAX = 100_000
+/** A router does not know the ports of other nodes' servers. Those below are the standard ones of other protocols. */
+const FORWARDED_PORTS = [1_024, 65_535] as const
 /** Most rules in one message. */
 const RULES_MAX = 8
 
-/** The packets of one direction of the connections to a port, on one path through the node. */
+/** The packets of one direction of the connections to some ports, on one path through the filter. */
 interface Flow {
   readonly path: number
-  readonly port: number
+  readonly ports: readonly [low: number, high: number]
   readonly isReply: boolean
   readonly family: 4 | 6
 }
 
-function* flowsOf({ served, called, forwards }: ChosenTransport): Generator<Flow> {
+/** @param isOnLink - forwarded packets pass this filter's hooks for input and output */
+function* flowsOf({ served, called, forwards }: TransportUse, isOnLink: boolean): Generator<Flow> {
+  const ranges = (ports: Iterable<number>): Flow['ports'][] =>
+    [...ports].map(port => (port === 0 ? [EPHEMERAL_FIRST, EPHEMERAL_LAST] : [port, port]))
+  const forwarded = forwards ? [FORWARDED_PORTS] : []
   const ways = [
-    [served, PATH_INPUT, PATH_OUTPUT],
-    [called, PATH_OUTPUT, PATH_INPUT],
-    [forwards ? called : [], PATH_FORWARD, PATH_FORWARD],
+    [[...ranges(served), ...(isOnLink ? forwarded : [])], PATH_INPUT, PATH_OUTPUT],
+    [[...ranges(called), ...(isOnLink ? forwarded : [])], PATH_OUTPUT, PATH_INPUT],
+    [isOnLink ? [] : forwarded, PATH_FORWARD, PATH_FORWARD],
   ] as const
-  for (const [ports, there, back] of ways)
-    for (const port of ports)
+  for (const [all, there, back] of ways)
+    for (const ports of all)
       for (const family of [4, 6] as const)
-        for (const isReply of [false, true])
-          yield { path: isReply ? back : there, port: port || ANY_PORT, isReply, family }
+        for (const isReply of [false, true]) yield { path: isReply ? back : there, ports, isReply, family }
 }
 
-const withFields = (packet: SamplePacket, values: readonly (readonly [number, number])[]): SamplePacket => ({
-  ...packet,
-  fields: new Map([...packet.fields, ...values.map(([word, value]) => [word, BigInt(value)] as const)]),
-})
-
-/** The first segment of a connection, or an answer. Any other gets through only after these. */
-function segmentOf({ port, isReply, family }: Flow): SamplePacket {
-  return withFields({ fields: new Map(), excess: [] }, [
+/** The first packet of a connection, or an answer. Any other gets through only after these. */
+function fieldsOf({ ports, isReply, family }: Flow, over: ChosenTransport['over']): KnownFields {
+  const protocol = 'ip' in over ? over.ip : IPPROTO_UDP
+  const values = [
     [field.F_NF_PROTOCOL, family === 4 ? field.NF_IPV4 : field.NF_IPV6],
     [field.F_ETHER_TYPE, family === 4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6],
-    [field.F_VERSIONS, 4],
-    [field.F_VERSIONS + 1, 6],
     [field.F_PACKET_TYPE, field.TO_HOST],
-    ...PROTOCOL_WORDS.map(word => [word, IPPROTO_TCP] as const),
-    [field.F_SOURCE_PORT, isReply ? port : ANY_PORT],
-    [field.F_DESTINATION_PORT, isReply ? ANY_PORT : port],
+    ...PROTOCOL_WORDS.map(word => [word, protocol] as const),
     [field.F_TCP_FLAGS, isReply ? ACK : SYN],
     [field.F_CT_STATE, isReply ? field.CT_ESTABLISHED : field.CT_NEW],
     [field.F_CT_DIRECTION, Number(isReply)],
-  ])
+  ] as const
+  const known = new Map<number, Flow['ports']>(values.map(([word, value]) => [word, [value, value]]))
+  return known.set(PORT_WORDS[isReply ? 0 : 1]!, 'udp' in over ? [over.udp, over.udp] : ports)
 }
 
-const keyOf = (one: RuleStatement): readonly KeyPart[] => ('key' in one ? one.key : [])
 const reads = (one: RuleStatement, words: readonly number[]): boolean =>
-  keyOf(one).some(({ word }) => words.includes(word))
+  isLookup(one) && one.key.some(({ word }) => words.includes(word))
 const names = ({ statements }: FilterRule, words: readonly number[]): boolean =>
   statements.some(one => reads(one, words) && !(one.kind === 'match' && one.not))
+const isFinal = ({ verdict }: RuleOutcome): boolean => verdict.kind === 'accept' || verdict.kind === 'drop'
 
-/** Compares TCP and the transport for one flow. */
+interface PlacedChain {
+  readonly table: FilterTable
+  readonly chain: FilterChain
+  /** The rule that leads here, unless it is a base chain. A chain is read again for each such rule. */
+  readonly via?: ReadRule | undefined
+}
+
+/** A rule, as it acts on TCP and on the transport. */
+interface ReadRule extends PlacedChain {
+  readonly rule: FilterRule
+  readonly tcp: readonly RuleOutcome[]
+  readonly own: readonly RuleOutcome[]
+  readonly isAlike: boolean
+}
+
+/** Where neighbouring rules do to the transport exactly what others do to TCP, each pair counts as one rule for both. */
+function joinTwins(rules: readonly ReadRule[]): ReadRule[] {
+  const runs: ReadRule[][] = []
+  for (const read of rules)
+    if (runs.at(-1)?.[0]?.isAlike === read.isAlike) runs.at(-1)!.push(read)
+    else runs.push([read])
+  return runs.flatMap(run => {
+    const [tcp, own] = [run.flatMap(one => one.tcp), run.flatMap(one => one.own)]
+    if (JSON.stringify(tcp) !== JSON.stringify(own)) return run
+    return run.filter(one => one.tcp.length > 0).map(one => ({ ...one, own: one.tcp, isAlike: true }))
+  })
+}
+
+/** One way in which TCP gets a verdict. */
+interface TcpWay {
+  readonly isAccepted: boolean
+  readonly conditions: readonly string[]
+  /** The last rule on the way that acts otherwise on the transport. */
+  readonly onlyTcp: ReadRule | undefined
+  /** The jumps that lead to the verdict, and its rule. */
+  readonly rules: readonly ReadRule[]
+  /** The number of rules that the walk had seen. */
+  readonly position: number
+}
+
+/** `meant`: a rule that names the transport accepts it. `back`: it may leave the chain without a verdict. */
+type Fate = 'dropped' | 'meant' | 'back' | ReadRule
+
 class FlowCheck {
-  private readonly filter: SampleFilter
   private readonly flow: Flow
   private readonly transport: ChosenTransport
+  private readonly tcp: KnownFields
+  private readonly own: KnownFields
+  private readonly port: number[]
+  private readonly chains = new Map<ReadRule | undefined, Map<FilterChain, ReadRule[]>>()
+  /** The order in which TCP's packets first reach the rules. */
+  private readonly positions = new Map<ReadRule, number>()
+  /** The last rule by which only TCP may leave a chain. */
+  private exit: ReadRule | undefined
+  /** The first rule that has sent only the transport elsewhere, in the current run of {@link fateIn}. */
+  private detour: ReadRule | undefined
 
-  constructor(program: FilterProgram, flow: Flow, transport: ChosenTransport) {
-    const chains = [...program.untracked[flow.path]!, ...program.tracked[flow.path]!]
-    this.filter = new SampleFilter(chains.filter(({ family }) => family === 0 || family === flow.family))
+  constructor(flow: Flow, transport: ChosenTransport) {
     this.flow = flow
     this.transport = transport
+    this.tcp = fieldsOf(flow, { ip: IPPROTO_TCP })
+    this.own = fieldsOf(flow, transport.over)
+    this.port = [PORT_WORDS[flow.isReply ? 0 : 1]!]
   }
 
-  *gaps(): Generator<FilterGap, void> {
-    const segment = segmentOf(this.flow)
-    yield* this.compare(segment)
-    for (const base of [segment, this.carried(segment)])
-      for (const [, { fields, excess }] of this.filter.samples(base)) {
-        if (this.filter.work > WORK_MAX) {
-          const text = `the filter is too large to compare the transport ${this.transport.name} with TCP on all rules`
-          yield { isBypass: false, text: `${text}: check its rules for port ${this.flow.port} by hand` }
-          return
+  *gaps(bases: readonly PlacedChain[]): Generator<FilterGap> {
+    for (const base of bases)
+      for (const way of this.waysFrom(base)) {
+        if (way.isAccepted && way.onlyTcp === undefined) continue
+        let detour: ReadRule | undefined
+        const fates = bases.map(one => {
+          this.detour = undefined
+          const fate = this.fateIn(one, way.conditions, one === base && !way.isAccepted ? way : null)
+          if (one === base) detour = this.detour
+          return fate === 'back' && one.chain.policy === 'drop' ? 'dropped' : fate
+        })
+        const fate = fates[bases.indexOf(base)]!
+        if (way.isAccepted) {
+          if (fate === 'dropped') yield { isBypass: false, text: this.text(way.onlyTcp!, false) }
+        } else if (fate !== 'meant' && !fates.includes('dropped')) {
+          const cause = way.onlyTcp ?? (typeof fate === 'object' && !fate.isAlike ? fate : (detour ?? fate))
+          if (typeof cause === 'object') yield { isBypass: true, text: this.text(cause, true) }
         }
-        yield* this.compare({ fields: new Map([...fields, ...segment.fields]), excess })
       }
   }
 
-  /** The packet that the transport sends in place of a segment. */
-  private carried(segment: SamplePacket): SamplePacket {
-    const { over } = this.transport
-    const protocol = 'ip' in over ? over.ip : IPPROTO_UDP
-    return withFields(segment, [
-      ...PROTOCOL_WORDS.map(word => [word, protocol] as const),
-      [field.F_TCP_FLAGS, 0],
-      ...('ip' in over ? [] : [[PORT_WORDS[this.flow.isReply ? 0 : 1]!, over.udp] as const]),
-    ])
-  }
-
-  private *compare(segment: SamplePacket): Generator<FilterGap> {
-    const { filter, transport } = this
-    const packet = this.carried(segment)
-    const [tcp, own] = [filter.run(segment), filter.run(packet)]
-    if (tcp.isAccepted === own.isAccepted) return
-    const onlyTcp = tcp.taken.findLast(({ table, rule }) => filter.verdictOf(table, rule, packet) === null)
-    // A rule that names the transport is the user's decision about it.
-    const needsPort = 'udp' in transport.over || (onlyTcp !== undefined && names(onlyTcp.rule, PORT_WORDS))
-    const isMeant = own.taken.some(
-      ({ table, rule }) =>
-        filter.verdictOf(table, rule, segment) === null &&
-        names(rule, PROTOCOL_WORDS) &&
-        (!needsPort || !own.isAccepted || names(rule, PORT_WORDS)),
-    )
-    if (isMeant || (!own.isAccepted && onlyTcp === undefined)) return
-    yield { isBypass: own.isAccepted, text: this.text(own.isAccepted, segment, onlyTcp, own.taken.at(-1)) }
-  }
-
-  private text(
-    isBypass: boolean,
-    segment: SamplePacket,
-    onlyTcp?: PlacedRule,
-    lastOfOwn?: PlacedRule,
-  ): string {
-    const { name } = this.transport
-    const { table, chain, rule } = (onlyTcp ?? lastOfOwn)!
-    const place = `chain ${chain.name} of table ${table.family} ${table.name}`
-    const traffic = `port ${this.flow.port} runs over the transport ${name}`
-    if (onlyTcp === undefined)
-      return `${traffic}, which "${ruleText(rule)}" accepts although TCP is dropped. Before it in ${place}, add:\n  ${this.match(true)} drop`
-    // The rules before it may make exceptions, which the transport needs too.
-    const samples = new Map([[rule, segment]])
-    for (const [other, sample] of this.filter.samples(segmentOf(this.flow))) {
-      if (samples.size === RULES_MAX || this.filter.work > 2 * WORK_MAX) break
-      const isOnlyTcp =
-        other.chain === chain && !this.filter.verdictOf(table, other.rule, this.carried(sample))
-      if (isOnlyTcp && !samples.has(other.rule) && this.filter.verdictOf(table, other.rule, sample))
-        samples.set(other.rule, sample)
+  private rulesOf({ table, chain, via }: PlacedChain): ReadRule[] {
+    const read = (rule: FilterRule): ReadRule => {
+      // A rule that names only the client's port is about another service.
+      const isForOthers = names(rule, PORT_WORDS) && !names(rule, this.port)
+      const [tcp = [], own = []] = isForOthers
+        ? []
+        : [this.tcp, this.own].map(known => outcomesOf(table, rule, known))
+      return { table, chain, via, rule, tcp, own, isAlike: JSON.stringify(tcp) === JSON.stringify(own) }
     }
-    const twins = chain.rules.flatMap(one =>
-      samples.has(one) ? this.twin({ table, chain, rule: one }, samples.get(one)!) : [],
-    )
+    const chains = this.chains.get(via) ?? new Map<FilterChain, ReadRule[]>()
+    this.chains.set(via, chains)
+    if (!chains.has(chain))
+      chains.set(chain, joinTwins(chain.rules.map(read).filter(one => one.tcp.length + one.own.length > 0)))
+    return chains.get(chain)!
+  }
+
+  /** @param before - the way to this chain, unless it is a base chain */
+  private *waysFrom(
+    place: PlacedChain,
+    before?: Pick<TcpWay, 'conditions' | 'onlyTcp' | 'rules'>,
+  ): Generator<TcpWay> {
+    const { table, chain } = place
+    const { positions } = this
+    let mayHaveLeft = false
+    for (const read of this.rulesOf(place)) {
+      if (this.exit === undefined && !positions.has(read)) positions.set(read, positions.size)
+      for (const outcome of read.tcp) {
+        const { verdict } = outcome
+        const conditions = [...(before?.conditions ?? []), ...outcome.conditions]
+        const rules = [...(before?.rules ?? []), read]
+        const way = { conditions, rules, onlyTcp: read.isAlike ? (before?.onlyTcp ?? this.exit) : read }
+        if ('chain' in verdict)
+          yield* this.waysFrom({ table, chain: table.chains.get(verdict.chain)!, via: read }, way)
+        else if (isFinal(outcome))
+          yield { ...way, isAccepted: verdict.kind === 'accept', position: positions.size }
+        const leaves = verdict.kind === 'return' || verdict.kind === 'goto'
+        mayHaveLeft ||= leaves
+        // TCP then skips rules that the transport meets.
+        if (leaves && !read.isAlike) this.exit = read
+        if (isFinal(outcome) && outcome.conditions.length === 0 && !mayHaveLeft) return
+      }
+    }
+    if (before === undefined && chain.policy === 'drop')
+      yield { isAccepted: false, conditions: [], rules: [], onlyTcp: this.exit, position: positions.size }
+  }
+
+  /** @param way - the way on which TCP is dropped in this base chain, if it is this one */
+  private fateIn(place: PlacedChain, conditions: readonly string[], way: TcpWay | null): Fate {
+    let mayLeave = false
+    for (const read of this.rulesOf(place)) {
+      // TCP has got past this rule, and the transport does so too.
+      const isPassed =
+        way !== null &&
+        read.isAlike &&
+        this.detour === undefined &&
+        (this.positions.get(read) ?? Infinity) < way.position
+      for (const { verdict, conditions: own } of read.own) {
+        if (!read.isAlike && !isFinal({ verdict, conditions }) && verdict.kind !== 'continue')
+          this.detour ??= read
+        const isCertain = own.every(one => conditions.includes(one))
+        const target = 'chain' in verdict && {
+          table: place.table,
+          chain: place.table.chains.get(verdict.chain)!,
+          via: read,
+        }
+        let fate: Fate | null = target ? this.fateIn(target, [...conditions, ...own], way) : null
+        if (verdict.kind === 'drop') fate = 'dropped'
+        else if (verdict.kind === 'accept') fate = isPassed ? null : this.isMeant(read, way) ? 'meant' : read
+        else if (verdict.kind === 'return') fate = 'back'
+        if (
+          fate === null ||
+          (fate === 'back' &&
+            (verdict.kind === 'jump' ||
+              (isPassed && !isCertain && way.rules.some(one => one.via === read.via))))
+        )
+          continue
+        if (typeof fate === 'object' || (fate === 'meant' && way === null)) return fate
+        if (isCertain) return mayLeave ? 'back' : fate
+        mayLeave ||= fate === 'back'
+      }
+    }
+    return 'back'
+  }
+
+  /** A rule that names the transport, and the port if TCP's rule does, is the user's decision about it. */
+  private isMeant({ table, rule, tcp }: ReadRule, way: TcpWay | null): boolean {
+    if (tcp.length > 0) return false
+    if ('ip' in this.transport.over) {
+      const needsPort = way?.onlyTcp !== undefined && names(way.onlyTcp.rule, this.port)
+      return names(rule, PROTOCOL_WORDS) && (!needsPort || names(rule, this.port))
+    }
+    return rule.statements.filter(isLookup).some(one => {
+      const at = one.key.findIndex(({ word }) => this.port.includes(word))
+      const elements = at < 0 ? [] : lookUp(table, one, this.own).elements
+      return elements.some(({ ranges }) => ranges[at]![0] === ranges[at]![1])
+    })
+  }
+
+  /** @param cause - a rule for TCP, or one that accepts only other protocols */
+  private text(cause: ReadRule, isBypass: boolean): string {
+    const { name, over } = this.transport
+    const { table, chain, rule } = cause
+    const [low, high] = this.flow.ports
+    const traffic = `${low === high ? `port ${low} runs` : `ports from ${low} to ${high} may run`} over the transport ${name}`
+    const add = `Before it in chain ${chain.name} of table ${table.family} ${table.name}, add:`
+    if (cause.tcp.length === 0) {
+      const ports = low === high ? low : `${low}-${high}`
+      const own = `${this.match()}${'ip' in over ? ` th ${this.side} ${ports}` : ''} drop`
+      return `${traffic}, which "${ruleText(rule)}" lets pass although TCP is dropped. ${add}\n  ${own}`
+    }
+    // Other rules of the chain may make exceptions, which the transport needs too.
+    const forTcp = this.rulesOf(cause).filter(one => one.tcp.length > 0 && !one.isAlike)
+    const at = forTcp.indexOf(cause)
+    const twins = forTcp.slice(Math.max(0, at + 1 - RULES_MAX), at + 1).flatMap(one => this.twinsOf(one))
     const problem = isBypass ? 'would get around the rule' : 'is dropped, since it does not match the rule'
-    const lines = [`${traffic}, which ${problem} "${ruleText(rule)}". Beside it in ${place}, add:`, ...twins]
-    if (isBypass)
-      lines.push(`or, to admit the transport on purpose: ${this.match(names(rule, PORT_WORDS))} accept`)
+    const lines = [`${traffic}, which ${problem} "${ruleText(rule)}". ${add}`, ...twins]
+    if (isBypass) lines.push('(To admit the transport there on purpose, end the last rule with "accept".)')
+    if ('udp' in over) lines.push(`(A rule for UDP port ${over.udp} applies to all ports of ${name}.)`)
     return lines.join('\n  ')
   }
 
-  /** The expression for the transport's packets of this flow. */
-  private match(hasPort: boolean): string {
-    const { over } = this.transport
-    const side = this.flow.isReply ? 'sport' : 'dport'
-    if ('udp' in over) return `udp ${side} ${over.udp}`
-    return `meta l4proto ${over.ip}${hasPort ? ` th ${side} ${this.flow.port}` : ''}`
+  private get side(): string {
+    return this.flow.isReply ? 'sport' : 'dport'
   }
 
-  /** A TCP rule, written for the transport. */
-  private twin({ table, rule }: PlacedRule, segment: SamplePacket): string {
-    const words = rule.statements.flatMap(one => {
-      if (one.kind === 'reject') return one.rejection === 'reset' ? 'reject' : one.text
-      if (!reads(one, TRANSPORT_WORDS) || !(one.kind === 'match' || one.kind === 'vmap'))
-        return one.text.replace(/\btcp (?=[sd]port)/g, 'th ')
-      const others = one.key.filter(({ word }) => !TRANSPORT_WORDS.includes(word))
-      return [
-        ...others.map(part => `${part.text} ${valueText(fieldOf(segment, part), part.type)}`),
-        reads(one, [field.F_TCP_FLAGS]) && !this.flow.isReply ? 'ct state new' : '',
-        one.kind === 'vmap' ? verdictText(this.filter.verdictOf(table, rule, segment)!) : '',
-      ]
+  private match(): string {
+    const { over } = this.transport
+    return 'udp' in over ? `udp ${this.side} ${over.udp}` : `meta l4proto ${over.ip}`
+  }
+
+  /** A TCP rule, written for the transport. A match that has no equivalent is left out, which only a drop can afford. */
+  private twinsOf({ rule, tcp }: ReadRule): string[] {
+    const lost = [...PROTOCOL_WORDS, field.F_TCP_FLAGS, ...('udp' in this.transport.over ? this.port : [])]
+    const isLost = (one: RuleStatement): boolean => reads(one, lost)
+    const isWider = rule.statements.some(one => isLookup(one) && isLost(one) && one.key.length > 1)
+    const words = rule.statements.map(one => {
+      if (one.kind === 'reject' && one.rejection === 'reset') return 'reject'
+      if (!isLost(one)) return forAnyProtocol(one.text)
+      return reads(one, [field.F_TCP_FLAGS]) && !this.flow.isReply ? 'ct state new' : ''
     })
-    return [this.match(names(rule, PORT_WORDS)), ...words].filter(word => word !== '').join(' ')
+    const start = [this.match(), ...words].filter(word => word !== '').join(' ')
+    const verdicts = tcp.map(({ verdict }) => verdictText(verdict))
+    const isMap = rule.statements.some(one => one.kind === 'vmap' && isLost(one))
+    if (!isMap) return isWider && verdicts.includes('accept') ? [] : [start]
+    const refusals = verdicts.filter(verdict => verdict !== 'accept')
+    return (verdicts.length > 1 || isWider ? refusals : verdicts).map(verdict => `${start} ${verdict}`)
   }
 }
 
 /** @returns the first place where the transport gets around a rule, or else the first where only TCP gets through */
-export function transportGap(program: FilterProgram, transport: ChosenTransport): FilterGap | null {
+export function transportGap(
+  program: FilterProgram,
+  transport: ChosenTransport,
+  use: TransportUse,
+  isOnLink: boolean,
+): FilterGap | null {
   let blocked: FilterGap | null = null
-  for (const flow of program.isEmpty ? [] : flowsOf(transport))
-    for (const gap of new FlowCheck(program, flow, transport).gaps()) {
+  for (const flow of program.isEmpty ? [] : flowsOf(use, isOnLink)) {
+    const hooked = [...program.untracked[flow.path]!, ...program.tracked[flow.path]!]
+    const bases = hooked
+      .filter(({ family }) => family === 0 || family === flow.family)
+      .map(one => one.compiled)
+    for (const gap of new FlowCheck(flow, transport).gaps(bases)) {
       if (gap.isBypass) return gap
-      blocked ??= gap
+      // A router may well admit other ports only for TCP.
+      if (flow.ports !== FORWARDED_PORTS) blocked ??= gap
     }
+  }
   return blocked
 }

@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { Stream } from '../../streams/stream.ts'
 import { protocolHosts } from '../../transport/custom.ts'
-import { checkServedPort } from '../../transport/rpc-transport.ts'
+import { checkPort } from '../../transport/rpc-transport.ts'
 import type { TcpListenOptions } from '../../transport/tcp-options.ts'
 
 /** @throws StackError `ERR_NETWORK_DOWN` if there is no TCP any more, or none yet; `ERR_NOT_FOUND` for a transport */
@@ -17,7 +17,7 @@ export function openTcp(runtime: Runtime, call: 'connect' | 'listen', given: Tcp
   const { transport = 'tcp', ...rest } = given
   const host = protocolHosts.get(runtime)
   const driver = transport === 'tcp' ? transport : host?.installed.get(transport)?.driver
-  if (call === 'listen') checkServedPort(runtime, transport, rest.port)
+  checkPort(runtime, transport, call === 'listen' ? 'served' : 'called', rest.port)
   if (driver !== undefined) return Stream.open(runtime, driver, { options: { [call]: rest } })
   // The driver of an attached program passes the choice to its node; that of the kernel refuses it.
   if (host === undefined) return Stream.open(runtime, 'tcp', { options: { [call]: given } })
