@@ -19,6 +19,8 @@ import type { RpcChannel } from './channel.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
 import { makeProbe, type ProbeTarget, RPC_TLS, readProbeReply, serverRefusal } from './tls-probe.ts'
 
+export { rpcTransportOf }
+
 /** Largest record of one fragment, in bytes (RFC 5531 §11). */
 const RECORD_BYTES_MAX = 0x7fff_ffff
 

@@ -2,7 +2,7 @@
 
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { rpcTransportOf } from '../../../stack/socket/host.ts'
+import { rpcTransportOf } from '../../rpc/channel/stream-channel.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
