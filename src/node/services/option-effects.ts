@@ -24,6 +24,8 @@ const CORE_EFFECTS: OptionEffects = {
     'links.*.file',
     'links.*.netns',
     'links.*.modules',
+    'links.*.driver',
+    'links.*.lower',
     'autopush.*',
     'modules',
     'modules.files',
@@ -34,7 +36,7 @@ const CORE_EFFECTS: OptionEffects = {
     'services.own.*',
   ],
   secret: ['services.app.args'],
-  foreign: [...pushed('*'), 'services.own.*'],
+  foreign: [...pushed('*'), 'links.*.driver', 'services.own.*'],
 }
 
 const effectTable = fromPlugins(() => {
@@ -65,13 +67,17 @@ const isSecretPlace = (path: TreePath): boolean =>
   optionsWith('commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
   optionsWith('foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
 
+/** A checked link has its driver's options under `options`, which is no key of a node file. */
+const asWritten = (path: TreePath): TreePath =>
+  isBelow(path, ['links', '*', 'options']) ? path.with(2, 'driver') : path
+
 const isSecretName = (name: string): boolean => SECRET_NAME.test(name)
 
 /** A number under a plural, as `maxTokens`, counts secrets and is none. */
 const isCount = (path: TreePath): boolean => /s$/i.test(path.at(-1) ?? '')
 
 function textWithoutSecrets(text: string, path: TreePath, hide: (secret: string) => string): string {
-  if (PRIVATE_KEY.test(text) || isSecretPlace(path)) return hide(text)
+  if (PRIVATE_KEY.test(text) || isSecretPlace(asWritten(path))) return hide(text)
   const hidden = (_: string, before: string, secret: string): string => before + hide(secret)
   return text.replace(URL_PASSWORD, hidden).replace(URL_PARAMETER, hidden)
 }
@@ -83,7 +89,8 @@ function textWithoutSecrets(text: string, path: TreePath, hide: (secret: string)
  */
 export function withoutSecrets<T>(value: T, path: TreePath = [], hide = (_: string) => '(secret)'): T {
   if (typeof value === 'string') return textWithoutSecrets(value, path, hide) as T
-  if (typeof value === 'number' && isSecretPlace(path) && !isCount(path)) return hide(`${value}`) as T
+  if (typeof value === 'number' && isSecretPlace(asWritten(path)) && !isCount(path))
+    return hide(`${value}`) as T
   const inner = (one: unknown, key: string | number) => withoutSecrets(one, [...path, `${key}`], hide)
   if (Array.isArray(value)) return value.map(inner) as T
   if (typeof value !== 'object' || value === null) return value
