@@ -21,6 +21,7 @@ import { M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL } from '../../streams/mblk/
 import type { AnyDriver, AnyQueue, DriverInfo, DriverLinkSettings, LowerInfo } from '../../streams/module.ts'
 import { canput, canputnext, type Queue } from '../../streams/queue.ts'
 import type { DriverDefinition } from './definition.ts'
+import { finishOffloads } from './finish-offloads.ts'
 import { DriverInstance, type LowerEnd } from './instance.ts'
 
 type Definition = DriverDefinition<unknown, unknown>
@@ -143,6 +144,32 @@ function setLower(definition: Definition, lower: LowerEnd, up: boolean, mtu = lo
   return result
 }
 
+/** Logs a change that the lower link itself reports. Its first report is no change. */
+function reportLower(definition: Definition, lower: LowerEnd, up: boolean, mtu?: number): void {
+  const { name, runtime } = lower.owner
+  if (lower.wasReportedUp === !up) {
+    const text = `${name}: its lower link ${lower.name} is ${up ? 'up' : 'down'}`
+    if (up) runtime.event('info', 'link.lower-up', text)
+    else runtime.event('warn', 'link.lower-down', text)
+  }
+  lower.wasReportedUp = up
+  setLower(definition, lower, up, mtu)
+}
+
+function receiveFinished(definition: Definition, lower: LowerEnd, mp: Mblk): void {
+  const link = lower.owner
+  /** The caller reports a Promise that `receive` has returned. */
+  let result: unknown
+  const isWhole = finishOffloads(mp, lower.hasFrames, packet => {
+    // The driver may have failed while it answered an earlier segment.
+    if (link.isClosed) return freemsg(packet)
+    const returned = definition.receive!(packet, lower, link.state, link)
+    result ??= returned
+  })
+  if (!isWhole) link.count('dropped-offload')
+  return result as undefined
+}
+
 function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
   const lower = q.state
   const { type } = mp
@@ -150,17 +177,20 @@ function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
     const link = lower.owner
     const wasReceiving = link.isReceiving
     link.isReceiving = true
-    const result = definition.receive!(mp, lower, link.state, link)
+    const result =
+      mp.offload === 0
+        ? definition.receive!(mp, lower, link.state, link)
+        : receiveFinished(definition, lower, mp)
     link.isReceiving = wasReceiving
     return result
   }
   if (type === M_FLUSH) return headFlush(q, mp)
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
   freemsg(mp)
-  if (info !== null) setLower(definition, lower, info.up, info.mtu)
+  if (info !== null) reportLower(definition, lower, info.up, info.mtu)
   // After an error the link may still work, because a module that fails is removed.
   else if (type === M_ERROR) askLower(q)
-  else if (type === M_HANGUP) setLower(definition, lower, false)
+  else if (type === M_HANGUP) reportLower(definition, lower, false)
 }
 
 function lowerSide(definition: Definition): LowerInfo<LowerEnd> {

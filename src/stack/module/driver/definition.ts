@@ -59,7 +59,10 @@ export interface DriverDefinition<State, Settings = undefined> {
   open(link: DriverLink, settings: Settings): State
   /** Transmits a packet. @param mp - consumed */
   send(mp: Mblk, state: State, link: DriverLink): void
-  /** Handles a packet from a lower link. A driver with this function is a multiplexor. @param mp - consumed */
+  /**
+   * Handles a packet from a lower link, with complete checksums. A driver with this function is a multiplexor.
+   * @param mp - consumed
+   */
   receive?(mp: Mblk, from: LowerLink, state: State, link: DriverLink): void
   /** Called when a lower link has gone up or down, or has another MTU. */
   changed?(state: State, link: DriverLink): void

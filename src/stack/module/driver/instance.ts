@@ -11,11 +11,13 @@ import { checkHeld } from '../../streams/checked/ownership.ts'
 import { putnext, putq } from '../../streams/checked/queues.ts'
 import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
 import type { AnyQueue, DriverLinkSettings } from '../../streams/module.ts'
 import { fault } from '../../streams/putnext.ts'
 import { canput, canputnext, qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { DriverDefinition, DriverLink, LowerLink } from './definition.ts'
+import { linkHeaderBytes } from './finish-offloads.ts'
 
 /** Most counters of one instance. Names that come from packets would otherwise fill the memory. */
 const COUNTERS_MAX = 64
@@ -29,6 +31,8 @@ export class LowerEnd implements LowerLink {
   readonly hasFrames: boolean
   up = false
   mtu = MTU_MAX
+  /** The carrier in the link's last report; null before its first. */
+  wasReportedUp: boolean | null = null
   /** The write queue at the top of the lower link; null while that is not linked. */
   write: AnyQueue | null = null
   readonly owner: DriverInstance
@@ -49,6 +53,8 @@ export class LowerEnd implements LowerLink {
     const mp = owner.messageOf(this.send, packet)
     if (mp === null) return
     if (write === null || !this.up) return owner.discard(mp, 'dropped-lower-down')
+    const excess = messageBytes(mp) - this.mtu - linkHeaderBytes(mp, this.hasFrames)
+    if (excess > 0) return owner.discardOversized(mp, this, excess)
     if (write.first === null && canputnext(write)) return putnext(write, mp)
     owner.waitsFor = this
     if (canput(write)) putq(write, mp)
@@ -75,8 +81,9 @@ export class DriverInstance implements DriverLink {
   isPaused = false
   /** True during a call from the stack. Any other input waits for the run queue, which wakes the node. */
   isReceiving = false
+  isClosed = false
   private hasCarrier = true
-  private isClosed = false
+  private hasWarnedOfSize = false
   private readonly read: AnyQueue
   private readonly wantedMtu: number
   private readonly overhead: number
@@ -169,6 +176,18 @@ export class DriverInstance implements DriverLink {
   discard(mp: Mblk, counter: string): void {
     freemsg(mp)
     this.count(counter)
+  }
+
+  /** @param excess - bytes by which the packet is too long for the lower link */
+  discardOversized(mp: Mblk, lower: LowerEnd, excess: number): void {
+    this.discard(mp, 'dropped-lower-size')
+    if (this.hasWarnedOfSize) return
+    this.hasWarnedOfSize = true
+    const text =
+      `${this.name}: the driver ${this.read.info.name} sent a packet that is ${excess} bytes too long for ` +
+      `${lower.name} (MTU ${lower.mtu}), and such packets are dropped. Its "overhead" is ${this.overhead}: ` +
+      'set it to the most bytes that the driver adds to a packet'
+    this.runtime.event('warn', 'link.oversized', text)
   }
 
   count(name: string): void {
