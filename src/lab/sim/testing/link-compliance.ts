@@ -3,9 +3,18 @@ import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Duration, milliseconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
-import { makeWire } from '../../../stack/driver/wire.ts'
-import { CTL_LINK_INFO, controlCode, makeLinkQuery, readLinkInfo } from '../../../stack/streams/link-info.ts'
+import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
+import { makeWire, type WireEnd } from '../../../stack/driver/wire.ts'
+import { DriverInstance } from '../../../stack/module/driver/instance.ts'
+import {
+  CTL_LINK_INFO,
+  controlCode,
+  type LinkInfo,
+  makeLinkQuery,
+  readLinkInfo,
+} from '../../../stack/streams/link-info.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
+import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
@@ -45,6 +54,12 @@ class LinkBench {
   readonly opening: AnyDriver
   readonly options: LinkComplianceOptions
   private readonly info: AnyDriver
+  /** The arena of the current rule. */
+  private arena: Arena | null = null
+  /** The keepers of the instances' own queues, as opposed to those above their lower links. */
+  private readonly uppers = new WeakSet<object>()
+  /** True for a driver from `defineDriver`. */
+  private isDefined = false
   private readonly settings: DriverLinkSettings
 
   constructor(info: AnyDriver, options: LinkComplianceOptions) {
@@ -58,8 +73,12 @@ class LinkBench {
       ...info,
       open: (q, given) => {
         q.keeper!.onFault = (_q, error) => this.note(ModuleMistake, error)
+        this.arena = q.stream.runtime.arena
+        this.uppers.add(q.keeper!)
         try {
-          return info.open(q, given, undefined, this.settings)
+          const state: unknown = info.open(q, given, undefined, this.settings)
+          this.isDefined = state instanceof DriverInstance
+          return state
         } catch (error) {
           if (given === options.open) this.note(OpenMistake, error)
           throw error
@@ -70,6 +89,20 @@ class LinkBench {
 
   private note(Mistake: typeof ModuleMistake, error: unknown): void {
     this.mistake ??= new Mistake(textOf(error), { place: placeOfError(this.info, error) })
+  }
+
+  /** @returns the leak that explains a rule's failure, or null */
+  leakBehind(error: unknown): ModuleMistake | null {
+    const [mp] = textOf(error).includes('arena not whole') ? (this.arena?.keptMessages() ?? []) : []
+    if (mp === undefined) return null
+    const isSent = this.uppers.has(mp.keeper as object)
+    const [receiver, calls] = this.isDefined
+      ? [isSent ? '"send"' : '"receive"', 'link.deliver, lower.send, link.takeBytes, link.drop or freemsg']
+      : [isSent ? 'the driver' : 'a procedure of "lower"', 'putnext, putq or freemsg']
+    return new ModuleMistake(
+      `a message given to ${receiver}, or allocated by the driver, was neither passed on nor freed. ` +
+        `End every path with ${calls}, and free kept messages in "close"`,
+    )
   }
 
   /** Links a wire below the stream for each lower link. @returns their far ends */
@@ -124,32 +157,78 @@ interface LinkRig {
   settle(): void
 }
 
-function isUp({ test, probe, settle }: LinkRig): boolean {
+function askLink({ test, probe, settle }: LinkRig): LinkInfo | null {
   probe.discard()
   probe.send(makeLinkQuery(test.arena)!)
   settle()
   const answer = probe.got.findLast(mp => controlCode(mp) === CTL_LINK_INFO)
-  return answer !== undefined && readLinkInfo(answer)?.up === true
+  return answer === undefined ? null : readLinkInfo(answer)
+}
+
+const isUp = (rig: LinkRig): boolean => askLink(rig)?.up === true
+
+/** Opens a second instance at the far ends of the wires. @returns a function that lists the packets that it delivered */
+function openPeer({ far, open, settle }: LinkRig): () => Uint8Array[] {
+  const peer = open()
+  for (const [i, end] of far.entries()) peer.link(end, { name: `lower${i}` })
+  const probe = pushProbe(peer)
+  settle()
+  return () => probe.got.filter(({ type }) => type === M_DATA).map(mp => Uint8Array.from(flat(mp)))
+}
+
+/** @returns how the packets that arrived differ from those that were sent, or null if they do not */
+function differenceOf(sent: readonly Uint8Array[], got: readonly Uint8Array[]): string | null {
+  if (got.join(' ') === sent.join(' ')) return null
+  const growths = new Set(got.map((packet, i) => packet.length - (sent[i]?.length ?? Number.NaN)))
+  const [growth = 0] = growths
+  if (growths.size > 1 || !growth)
+    return `${sent.length} packets were sent, and ${got.length} arrived, but not the same ones in the same order`
+  const change = `${Math.abs(growth)} bytes ${growth > 0 ? 'longer' : 'shorter'}`
+  return `each packet arrived ${change} than it was sent: "receive" must remove exactly what "send" adds`
 }
 
 const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComplianceOptions) => void>> = {
-  'two instances carry packets to each other': ({ test, probe, far, open, settle }, { transparent }) => {
-    const peer = open()
-    for (const [i, end] of far.entries()) peer.link(end, { name: `lower${i}` })
-    const other = pushProbe(peer)
-    settle()
+  'two instances carry packets to each other': (rig, { transparent }) => {
+    const { test, probe, settle } = rig
+    const delivered = openPeer(rig)
     const sent = Array.from({ length: PACKETS }, (_, i) => {
       const mp = numberedPacket(test.arena, i, 4 + 25 * i)
-      const bytes = flat(mp).join()
+      const bytes = Uint8Array.from(flat(mp))
       probe.send(mp)
       settle()
       return bytes
     })
-    const got = other.got.filter(({ type }) => type === M_DATA).map(mp => flat(mp).join())
+    const got = delivered()
     assert(got.length > 0, 'no packet arrived')
-    const text = `${PACKETS} packets were sent, and ${got.length} arrived, but not the same ones in the same order`
+    const text = differenceOf(sent, got)
     const hint = 'if that is intended, add: export const compliance = { transparent: false }'
-    assert(transparent === false || got.join(' ') === sent.join(' '), `${text}; ${hint}`)
+    assert(transparent === false || text === null, `${text}; ${hint}`)
+  },
+
+  'packets of the full MTU fit the lower links': (rig, { transparent, ethernet }) => {
+    const { test, stream, probe, far, settle } = rig
+    const delivered = openPeer(rig)
+    const mtu = askLink(rig)?.mtu ?? 0
+    assert(mtu > 0, 'the link reports no MTU')
+    const payload = mtu + (ethernet ? ETHERNET_HEADER_SIZE : 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
+    // A multiplexor may use its lower links in turn.
+    const count = 2 * far.length
+    for (let i = 0; i < count; i++) {
+      probe.send(numberedPacket(test.arena, i, payload))
+      settle()
+    }
+    const warning = test.events.find(({ name }) => name === 'link.oversized')
+    if (warning !== undefined) throw new ModuleMistake(warning.text.slice(`${stream.name}: `.length))
+    const wires = [...stream.linked.values()].map(({ bottom }) => bottom.state as WireEnd)
+    assert(
+      wires.every(({ counters }) => counters['dropped-too-long'] === 0),
+      `packets of the MTU, ${mtu} bytes, are too long for the lower links: subtract the driver's overhead from it`,
+    )
+    const arrived = delivered().length
+    assert(
+      transparent === false || arrived >= count,
+      `${arrived} of ${count} packets of the MTU, ${mtu} bytes, arrived`,
+    )
   },
 
   'arbitrary bytes from a lower link do no harm': ({ test, probe, far, settle }) => {
@@ -206,7 +285,7 @@ export function linkCompliance(info: AnyDriver, options: LinkComplianceOptions =
       try {
         run()
       } catch (error) {
-        throw bench.mistake ?? error
+        throw bench.mistake ?? bench.leakBehind(error) ?? error
       }
       if (bench.mistake !== null) throw bench.mistake
     },
