@@ -25,7 +25,7 @@ import { type JournalSummary, readJournal, summarize } from '../state/journal.ts
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { endsHere, farDevice, isFarPair, machineOf, nodesHere } from '../topology/placement.ts'
-import { hasCable, withStackedCuts } from '../topology/stacked-links.ts'
+import { hasCable, lowerOf, withStackedCuts } from '../topology/stacked-links.ts'
 import {
   type LabLink,
   type LabMode,
@@ -186,10 +186,28 @@ async function statusOf(
   return { name, mode, nodes: withAddresses(topology, nodes, live), links, partition, differences }
 }
 
+/** A link is down while its driver has failed at either end, and so is a link that has no other lower link left. */
+export function withFailedDrivers(
+  topology: Topology,
+  links: readonly LinkStatus[],
+  failures: readonly LabFailure[],
+): LinkStatus[] {
+  const stopped = failures.flatMap(({ kind, node, stream }) => (kind === 'driver' ? `${node}:${stream}` : []))
+  const down = new Set<string>()
+  // A file lists lower links before the link that uses them.
+  return links.map(link => {
+    const lower = lowerOf(topology.links.find(({ name }) => name === link.name)!)
+    const hasNoLower = lower.length > 0 && lower.every(name => down.has(name))
+    if (link.state === 'up' && !hasNoLower && !link.ends.some(end => stopped.includes(end))) return link
+    down.add(link.name)
+    return { ...link, state: 'down' }
+  })
+}
+
 async function askModuleFaults(
   directory: LabDirectory,
   topology: Topology,
-  { nodes }: LabStatus,
+  { nodes, links }: LabStatus,
 ): Promise<Partial<LabStatus>> {
   const answering = nodes.filter(({ healthy, control }) => healthy && control !== null)
   const [queueFaults, wrong, failures] = await Promise.all([
@@ -197,7 +215,12 @@ async function askModuleFaults(
     askWrongPackets(directory, topology),
     askFailedModules(directory, answering),
   ])
-  return { ...wrong, ...(queueFaults.length > 0 && { queueFaults }), ...withFailures(failures) }
+  return {
+    links: withFailedDrivers(topology, links, failures),
+    ...wrong,
+    ...(queueFaults.length > 0 && { queueFaults }),
+    ...withFailures(failures),
+  }
 }
 
 /** Queries a running lab, and returns the state of its nodes, links and faults. */

@@ -17,6 +17,17 @@ export function withStackedCuts({ links }: Topology, cut: Iterable<string>): Set
   return down
 }
 
+/** The other cut links that keep a link down: those above it, or else those below it. */
+export function cutsHolding(topology: Topology, cut: readonly string[], name: string): string[] {
+  if (cut.includes(name) || !withStackedCuts(topology, cut).has(name)) return []
+  const uppersOf = (lower: string): string[] => {
+    const upper = topology.links.find(link => link.name === lower)?.upper
+    return upper === undefined ? [] : [upper, ...uppersOf(upper)]
+  }
+  const above = uppersOf(name).filter(upper => cut.includes(upper))
+  return above.length > 0 ? above : cut.filter(lower => uppersOf(lower).includes(name))
+}
+
 /** The links with cables that carry a link's packets. */
 export const cablesOf = (topology: Topology, link: LabLink): LabLink[] =>
   hasCable(link)

@@ -18,7 +18,7 @@ export interface LinkStatus {
   readonly state: string
   /** Present for a lower link: the name of the link that uses it. */
   readonly upper?: string
-  /** MTU in bytes, for a link that follows an interface of the kernel. */
+  /** MTU in bytes, for a link that follows an interface of the kernel or has a user's driver. */
   readonly mtu?: number
   /** False for a wire whose other end is not attached. */
   readonly joined: boolean
@@ -44,18 +44,26 @@ function lacksCarrier({ config, stream }: NodeLink, { interfaces }: InterfacesVi
   return own !== undefined && linkState({ stream }) === 'up' && !(seen?.up ?? own.hasCarrier())
 }
 
+/** The MTU of a link with a user's driver, from the same sources as its carrier. */
+function ownMtu({ config, stream }: NodeLink, { interfaces }: InterfacesView): number | undefined {
+  const own = hostedDrivers.get(stream)
+  const seen = interfaces.find(({ name }) => name === config.name) as { mtu?: number } | undefined
+  return own && (seen?.mtu ?? own.mtu())
+}
+
 export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
   const { config, stream, isJoined } = link
   const upper = upperOf(config)
   const seen = stream.bottom.state instanceof Tun ? stream.bottom.state.seen : null
   const state = linkState(link)
+  const mtu = seen?.mtu ?? ownMtu(link, network)
   return {
     name: config.name,
     driver: driverName(config),
     addresses: liveAddresses(network, config.name),
     modules: stream.modules,
     state: state === 'up' ? (seen?.down ?? state) : state,
-    ...(seen && { mtu: seen.mtu }),
+    ...(mtu !== undefined && { mtu }),
     joined: isJoined(),
     ...(lacksCarrier(link, network) && { state: 'no carrier' }),
     ...(upper !== undefined && { upper }),

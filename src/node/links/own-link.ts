@@ -39,14 +39,23 @@ class OwnLink implements HostedDriver {
     for (const link of lower) this.lower.set(link.config.name, link.stream)
   }
 
-  hasCarrier(): boolean {
+  private description(): { up?: unknown; mtu?: unknown } {
     const { info, state } = this.stream.bottom
     try {
-      return (info.describe?.(state) as { up?: unknown } | null | undefined)?.up !== false
+      return info.describe?.(state) ?? {}
     } catch {
       // The plumbing's report logs this mistake.
-      return true
+      return {}
     }
+  }
+
+  hasCarrier(): boolean {
+    return this.description().up !== false
+  }
+
+  mtu(): number | undefined {
+    const { mtu } = this.description()
+    return typeof mtu === 'number' ? mtu : undefined
   }
 
   check(info: AnyDriver): void {

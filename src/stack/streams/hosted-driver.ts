@@ -9,6 +9,8 @@ export interface HostedDriver {
   readonly info: AnyDriver
   readonly hasFailed: boolean
   hasCarrier(): boolean
+  /** The MTU in bytes, if the driver's description has one. */
+  mtu(): number | undefined
   /** Throws if another version does not suit the link. Opens nothing. */
   check(info: AnyDriver): void
   /** Closes the driver, and opens this version. If that throws, the link is as it was before. */

@@ -11,6 +11,7 @@ import { noSuchLab, RunningLab } from '../../../lab/netns/running-lab.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { resolveLabLink, resolveLabNode } from '../../../lab/state/targets.ts'
 import { isHere, isSpread } from '../../../lab/topology/placement.ts'
+import { cutsHolding } from '../../../lab/topology/stacked-links.ts'
 import {
   findLink,
   isInOneProcess,
@@ -175,6 +176,18 @@ export const labFault: CommandRun = async invocation => {
     const undone = was!.filter(text => !is!.includes(text))
     out.note(undone.map(text => `undone: ${text}`).join('\n') || 'nothing differed from the file')
   }
-  out.report({ lab, action: word, target, ...(removed.length > 0 && { removed }) })
+  const cut = after.cuts.flatMap(({ link, from }) => (from === undefined ? link : []))
+  const cutBy = action === 'join' || action === 'reset' ? cutsHolding(topology, cut, target) : []
+  if (cutBy.length > 0)
+    out.warn(
+      `${target} stays down because of the cut of ${cutBy.join(' and ')}: run "lab fault up ${lab}/${cutBy[0]}"`,
+    )
+  out.report({
+    lab,
+    action: word,
+    target,
+    ...(removed.length > 0 && { removed }),
+    ...(cutBy.length > 0 && { cutBy }),
+  })
   return
 }
