@@ -14,7 +14,8 @@ export interface DriverUse {
   readonly lower: readonly string[]
 }
 
-const isOwnDriver = (info: AnyModule): boolean => isDriver(info) && !isBuiltIn(info) && !isProtocol(info)
+export const isOwnDriver = (info: AnyModule): boolean =>
+  isDriver(info) && !isBuiltIn(info) && !isProtocol(info)
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 export function checkDriverFits({ options, lower }: DriverUse, info: AnyModule): asserts info is AnyDriver {

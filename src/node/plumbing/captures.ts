@@ -4,6 +4,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { openCaptureFile } from '../../stack/module/capture/capture-file.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import { upperOf } from '../config/own-link.ts'
 import type { NodeLink } from '../links/link.ts'
 import type { CapturePoint } from './capture-point.ts'
 import { type PlumbedNode, startCapture } from './joints.ts'
@@ -82,10 +83,10 @@ export class Captures {
   }
 }
 
-/** @returns the first link that can carry packets, or else the first link; undefined if there are no links */
+/** @returns the first link below IP that can carry packets, or else the first link; undefined if there are no links */
 function linkWithPackets({ links }: CapturedNode): string | undefined {
   const all = [...links.values()]
-  return (all.find(link => link.isJoined()) ?? all[0])?.config.name
+  return (all.find(link => link.isJoined() && upperOf(link.config) === undefined) ?? all[0])?.config.name
 }
 
 function fileSink({ file }: CaptureRequest): CaptureSink {

@@ -11,7 +11,7 @@ import { builtIn } from '../../stack/streams/built-in.ts'
 import { resetConnection } from '../../stack/streams/drain.ts'
 import { isStopper } from '../../stack/streams/fallen.ts'
 import { watchLoss } from '../../stack/streams/held-data.ts'
-import { framedStreams } from '../../stack/streams/hosted-driver.ts'
+import { framedStreams, hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { noteOptions } from '../../stack/streams/instance.ts'
 import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
 import { asModule } from '../../stack/streams/keeper.ts'
@@ -23,6 +23,7 @@ import { type Queue, WR } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
+import { isOwnDriver } from '../modules/own-driver.ts'
 
 /** The queue of one direction of an instance. */
 export interface QueueView {
@@ -223,6 +224,10 @@ export function insertModule(
 
 /** Throws for an unknown module name. The hint suggests only pushable modules, not drivers or multiplexors. */
 function mustBePushable(runtime: Runtime, module: string): void {
+  if (runtime.registry.has(module) && isOwnDriver(runtime.registry.find(module)))
+    throw new StackError('ERR_PLUMBING', `${module} is a driver, not a module, so it cannot be pushed`, {
+      hint: 'name its file in the key "driver" of a link, in the node or lab file',
+    })
   const names = pushableModules(runtime)
   if (names.includes(module) || runtime.registry.names().includes(module)) return
   throw new StackError('ERR_NOT_FOUND', `no module named "${module}"`, { hint: didYouMean(module, names) })
@@ -284,7 +289,10 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
     })
   if (configure === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', `${label} has no settings that can be changed`, {
-      hint: 'remove it and push it again with other options',
+      hint:
+        q === target.bottom && hostedDrivers.has(target)
+          ? `give its options in the key "driver" of the link, as {${label}: {OPTIONS}}, in the node or lab file`
+          : 'remove it and push it again with other options',
     })
   const hasLost = watchLoss(q, 'set')
   try {
