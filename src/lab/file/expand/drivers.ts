@@ -20,7 +20,8 @@ function endProblem(link: LabLink, nodes: readonly LabNode[], input: LabInput, m
   for (const { name, kind, processors } of nodes.filter(node =>
     link.ends.some(end => end.node === node.name),
   )) {
-    if (kind !== 'stack') return `${name} is of kind ${kind}, but a driver needs a stack at both ends`
+    if (kind !== 'stack' && kind !== 'switch')
+      return `${name} is of kind ${kind}, but a driver needs a stack or a switch at both ends`
     if (processors !== undefined && mode === 'netns')
       return `a driver of your own runs in one thread, so ${name} needs "processors: 1"`
   }

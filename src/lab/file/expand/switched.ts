@@ -16,6 +16,8 @@ function groupsOf(switches: readonly string[], links: Iterable<LabLink>) {
   }
   const loops: LabLink[] = []
   for (const link of links) {
+    // A switch sees only the link above its lower links.
+    if (link.upper !== undefined) continue
     const [one, ...others] = link.ends.map(({ node }) => node).filter(node => above.has(node))
     for (const other of others) {
       if (first(one!) === first(other)) loops.push(link)
@@ -23,7 +25,7 @@ function groupsOf(switches: readonly string[], links: Iterable<LabLink>) {
     }
   }
   return {
-    groupOf: ({ ends }: LabLink) => groupOfEnds(ends, above, first),
+    groupOf: ({ ends, upper }: LabLink) => (upper === undefined ? groupOfEnds(ends, above, first) : null),
     membersOf: (group: string) => switches.filter(name => first(name) === group),
     loops,
   }
