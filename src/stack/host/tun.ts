@@ -83,7 +83,7 @@ const OPEN_ADVICE: Advice = {
   },
   EACCES: {
     meaning: 'the mode of /dev/net/tun forbids it',
-    hint: 'run as root, or let the device be opened (chmod 666 /dev/net/tun: the kernel still asks for CAP_NET_ADMIN)',
+    hint: 'run as root, or let the device be opened (chmod 666 /dev/net/tun: creating a device still needs CAP_NET_ADMIN, but using one that you own does not)',
   },
   EPERM: {
     meaning: 'it needs CAP_NET_ADMIN in the user namespace that owns the network namespace',
