@@ -5,17 +5,28 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { checkModuleFiles } from '../../src/lab/file/module-files.ts'
+import { withFailedDrivers } from '../../src/lab/inspect/status.ts'
 import { Simulation, simulateLab } from '../../src/lab/sim/lab.ts'
 import { linkCompliance } from '../../src/lab/sim/testing/link-compliance.ts'
+import { cutsHolding } from '../../src/lab/topology/stacked-links.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { takeOver } from '../../src/node/links/take-over.ts'
 import { Wires } from '../../src/node/links/wires.ts'
 import { Node } from '../../src/node/node.ts'
-import { hasFramesBelow, pushModule } from '../../src/node/plumbing/plumbing.ts'
+import { Captures } from '../../src/node/plumbing/captures.ts'
+import { configureModule, hasFramesBelow, pushModule } from '../../src/node/plumbing/plumbing.ts'
 import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
+import { withoutSecrets } from '../../src/node/services/option-effects.ts'
 import { defineDriver, driverControl } from '../../src/stack/driver/index.ts'
+import { makeWire } from '../../src/stack/driver/wire.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
+import { udpChecksum } from '../../src/stack/inet/wire/udp.ts'
 import * as streams from '../../src/stack/streams/index.ts'
+import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../src/stack/streams/mblk/mblk.ts'
+import { pseudoHeaderSum } from '../../src/stack/streams/mblk/segmentation.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
+import { numberedPacket } from '../../src/stack/streams/testing/packets.ts'
+import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 const BOND = `${PACKAGE_ROOT}docs/examples/modules/bond.ts`
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-drivers-')))
@@ -105,7 +116,10 @@ describe('the example bond', () => {
   it('is a link for status, modules, faults and restarts', async () => {
     const { lab, ping, a } = await start(BONDED)
     expect(await ping()).toBe('reply')
-    expect(linkOf(a, 'bond0')).toMatchObject({ driver: 'bond', state: 'up', modules: ['ether'] })
+    expect(linkOf(a, 'bond0')).toMatchObject({ driver: 'bond', state: 'up', modules: ['ether'], mtu: 1_500 })
+    const hint = expect.objectContaining({ hint: expect.stringContaining('the key "driver"') })
+    expect(() => pushModule(a.runtime, 'eth0', 'bond')).toThrow(hint)
+    expect(() => configureModule(a.runtime, 'bond0', 'bond', {})).toThrow(hint)
     expect(linkOf(a, 'eth0')).toMatchObject({ upper: 'bond0', addresses: [], modules: [] })
     const lower = a.plumbing().find(({ name }) => name === 'eth0')!
     expect([lower.under, hasFramesBelow(lower, 'head')]).toEqual(['bond', true])
@@ -134,6 +148,21 @@ describe('the example bond', () => {
     expect(linkOf(a, 'bond0').state).toBe('no carrier')
     a.addLink(config)
     expect(await ping()).toBe('reply')
+  })
+
+  it('joins two switches, or a switch and a stack', async () => {
+    const bonded = (name: string, endpoints: string[]): object[] => [
+      { name: `${name}1`, endpoints },
+      { name: `${name}2`, endpoints },
+      { name, endpoints, driver: { [BOND]: { probeMs: 50 } }, lower: [`${name}1`, `${name}2`] },
+    ]
+    const links = [...bonded('edge', ['a', 's']), ...bonded('core', ['s', 't']), 'b -- t']
+    const nodes = { a: {}, b: {}, s: { kind: 'switch' }, t: { kind: 'switch' } }
+    const events = [{ 'at 1s': 'cut edge1' }, { 'at 1s': 'cut core1' }, { 'at 2s': 'ping a b' }]
+    const { traffic } = await simulateLab(labOf(links, { nodes, events }), { seconds: 4 })
+    const [{ sent, answered }] = traffic as never as [Record<string, number>]
+    expect([sent! > 0, answered]).toEqual([true, sent])
+    expect(() => labOf([...links, 's -- t'], { nodes })).toThrow('closes a loop')
   })
 
   it('may be a lower link, and routes lead around it once all its lower links are cut', async () => {
@@ -203,7 +232,7 @@ describe('a driver with a mistake', () => {
   })
 
   it.each([
-    ['leaks', () => {}, /block/, 'arbitrary bytes'],
+    ['leaks', () => {}, /^a message given to "receive", .* neither passed on nor freed/, 'arbitrary bytes'],
     ['drops', (mp: streams.Mblk) => streams.freemsg(mp), /no packet arrived/],
     [
       'frees twice',
@@ -218,6 +247,75 @@ describe('a driver with a mistake', () => {
       receive,
     })
     expect(linkCompliance(driver).find(({ name }) => name.startsWith(rule))!.run).toThrow(text)
+  })
+})
+
+describe('a multiplexor', () => {
+  type Definition = Parameters<typeof defineDriver>[0]
+  const multiplexor = (changes: Partial<Definition>) =>
+    defineDriver({
+      name: 'x',
+      open() {},
+      send: (mp, _, link) => link.lower[0]!.send(mp),
+      receive: (mp, _from, _, link) => link.deliver(mp),
+      ...changes,
+    })
+  const wrap: Definition['send'] = (mp, _, link) => link.lower[0]!.send(streams.prepend(mp, 4)!)
+
+  function overWire(changes: Partial<Definition>, hasFrames = false) {
+    const test = makeTestRuntime()
+    const info = multiplexor(changes)
+    const link = { mtu: undefined, hasFrames, lower: [{ name: 'w', hasFrames }] }
+    const stream = Stream.open(test.runtime, { ...info, open: q => info.open(q, {}, undefined, link) })
+    const [near, far] = makeWire({ frames: hasFrames }).map(end => Stream.open(test.runtime, end))
+    stream.link(near!, { name: 'w' })
+    test.settle()
+    onTestFinished(test.finish)
+    return { test, stream, far: far! }
+  }
+
+  it.each([
+    [0, 0, [278]],
+    [100, 0, [128, 128, 78]],
+    [100, 14, [128, 128, 78]],
+  ])('gets complete packets: GSO size %i, link header %i', (gsoSize, header, sizes) => {
+    const got: Uint8Array[] = []
+    const { test, far } = overWire(
+      { receive: (mp, _from, _, link) => void got.push(link.takeBytes(mp).subarray(header)) },
+      header > 0,
+    )
+    const mp = numberedPacket(test.arena, 1, 250)
+    const { bytes } = mp.dblk
+    const sum = pseudoHeaderSum(bytes, mp.rptr, 17, 258)
+    bytes.set([sum >> 8, sum], mp.rptr + 26)
+    mp.rptr -= header
+    bytes.fill(0, mp.rptr, mp.rptr + header)
+    const offload = OFFLOAD_CSUM_NEEDED | (gsoSize && OFFLOAD_GSO_UDP)
+    far.putmsg(Object.assign(mp, { offload, gsoSize, csumStart: header + 20, csumOffset: 6 }))
+    test.settle()
+    expect(got.map(packet => [packet.length, udpChecksum(packet, 0)])).toEqual(sizes.map(size => [size, 0]))
+  })
+
+  it('is warned once of packets that are too long, and logs the loss of a lower link', () => {
+    const { test, stream, far } = overWire({ send: wrap })
+    for (const bytes of [1_468, 1_472, 1_472]) stream.putmsg(numberedPacket(test.arena, 1, bytes))
+    far.close()
+    test.settle()
+    expect(stream.driver.counters!(stream.bottom.state)).toMatchObject({ 'dropped-lower-size': 2 })
+    expect(test.events).toMatchObject([
+      { name: 'link.oversized', text: expect.stringMatching(/4 bytes too long for w .*"overhead" is 0/) },
+      { name: 'link.lower-down', text: expect.stringContaining('its lower link w is down') },
+    ])
+  })
+
+  it.each<[RegExp, string, Partial<Definition>, object?]>([
+    [/^the driver x .* 4 bytes too long.*"overhead"/, 'packets of the full', { send: wrap }],
+    [/4 bytes too long/, 'packets of the full', { send: wrap }, { ethernet: true, transparent: false }],
+    [/4 bytes longer.*transparent/, 'two instances', { send: wrap, overhead: 4 }],
+    [/^a message given to "send"/, 'lower links may', { send() {} }],
+  ])('fails module check with %s', (text, rule, changes, options = {}) => {
+    const rules = linkCompliance(multiplexor(changes), options)
+    expect(rules.find(({ name }) => name.startsWith(rule))!.run).toThrow(text)
   })
 })
 
@@ -275,6 +373,39 @@ describe('a node file', () => {
     )
   })
 
+  it('hides the secrets among the options, as written and as checked', () => {
+    const links = [wire('w'), own({ driver: { [BOND]: { password: 'hunter2', key: 424242, user: 'me' } } })]
+    for (const config of [{ links }, configOf(links)]) {
+      const text = JSON.stringify(withoutSecrets(config))
+      expect(text).toContain('{"password":"(secret)","key":"(secret)","user":"me"}')
+    }
+  })
+
+  it('that asks for signed code does not run an unsigned driver', async () => {
+    const file = write('unsigned.mjs', 'globalThis.forDrivers.hasRun = true')
+    const key = Buffer.concat([Buffer.from('Ed'), Buffer.alloc(40, 7)]).toString('base64')
+    const signed = { modules: { trusted: [key], versions: join(folder, 'versions.json') } }
+    const links = [wire('w'), own({ driver: file })]
+    await expect(checkNodeFiles(configOf(links, signed), '/')).rejects.toThrow(/unsigned.mjs.* sign/)
+    await expect(open(links, signed)).rejects.toThrow(/unsigned.mjs.* sign/)
+    expect(globalThis).not.toHaveProperty('forDrivers.hasRun')
+  })
+
+  it('has the MTU of each driver in its status, and captures below IP by default', async () => {
+    const inner = own({ name: 'inner' })
+    const node = await open([
+      wire('w', { mtu: 1_300 }),
+      wire('v', { wire: 'w', mtu: 1_300 }),
+      inner,
+      own({ lower: ['inner', 'v'] }),
+    ])
+    expect([linkOf(node, 'inner').mtu, linkOf(node, 'up').mtu]).toEqual([1_300, 1_300])
+    const capture = await new Captures(node).start({ file: join(folder, 'a.pcapng') })
+    capture.end()
+    await capture.done
+    expect(capture.at).toBe('up')
+  })
+
   it('is refused at the start if a lower link has "ether", or the MTU does not fit', async () => {
     const framed = [wire('w', { ethernet: true, modules: ['ether'] }), own({ ethernet: true })]
     await expect(open(framed)).rejects.toThrow('remove "ether" from its modules')
@@ -310,6 +441,27 @@ describe('a lab file', () => {
     [BONDED, 'a needs "processors: 1"', { nodes: { a: { processors: 2 }, b: {} } }],
   ])('is refused: %j', (links, text, more?: object) => {
     expect(() => labOf(links, more, 'netns')).toThrow(text)
+  })
+
+  it.each([
+    [['trunk'], 'left', ['trunk']],
+    [['left', 'right'], 'trunk', ['left', 'right']],
+    [['left'], 'trunk', []],
+    [['left'], 'right', []],
+  ])('with %j cut, %s is held down by %j', (cut, link, holding) => {
+    expect(cutsHolding(labOf(BONDED), cut, link)).toEqual(holding)
+  })
+
+  it('has a link down whose driver has failed', () => {
+    const lab = labOf(BONDED)
+    const links = lab.links.map(({ name, ends }) => ({
+      name,
+      state: 'up',
+      ends: ends.map(end => `${end.node}:${end.interface}`),
+    }))
+    const failure = { node: 'b', stream: 'bond0', kind: 'driver' }
+    const shown = withFailedDrivers(lab, links as never, [failure as never])
+    expect(shown.map(({ state }) => state)).toEqual(['up', 'up', 'down'])
   })
 
   it('has its drivers checked before a node starts', async () => {
