@@ -67,7 +67,7 @@ function fromHex(text: string): Uint8Array {
 
 async function firstLink(client: ControlClient): Promise<string> {
   const { links } = await client.status()
-  const link = links.find(({ joined }) => joined) ?? links[0]
+  const link = links.find(({ joined, upper }) => joined && upper === undefined) ?? links[0]
   if (link !== undefined) return link.name
   throw new StackError('ERR_NOT_FOUND', 'the node has no link', { hint: 'name a stream: --at STREAM' })
 }
