@@ -66,7 +66,8 @@ export function withDrivers(
   const names = [...links.keys()].map(({ name }) => name)
   for (const [link, place] of links) {
     const path: LabKeyPath = ['links', place]
-    const { driver, lower = [], at, mtu }: Partial<PairInput> = Object(input.links[place])
+    // A link that is written as text has no keys, but a string has a method `at`.
+    const { driver, lower = [], at, mtu }: Partial<PairInput> = { ...Object(input.links[place]) }
     const entries = link.ends.map(({ node }) => [node, at?.[node]?.driver ?? driver] as const)
     const lacking = entries.filter(([, entry]) => entry === undefined)
     if (lacking.length === entries.length && lower.length === 0) {

@@ -11,6 +11,15 @@ describe('nodeFileOf', () => {
     expect(packagesIn(file)).toEqual(['web'])
   })
 
+  it("finds the package of a link's driver", () => {
+    const links = [
+      { driver: 'package:slip' },
+      { driver: { 'package:bond': { probeMs: 1 } } },
+      { driver: 'tun' },
+    ]
+    expect(packagesIn({ links })).toEqual(['bond', 'slip'])
+  })
+
   it('merges maps, replaces lists, and leaves other keys as they are written', () => {
     const own = {
       name: 'n1',

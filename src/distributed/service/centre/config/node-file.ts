@@ -134,7 +134,7 @@ export function nodeFileOf(own: NodeFile, { values, local }: Pick<Assignment, 'v
   return Object.fromEntries(entries)
 }
 
-/** Replaces each `package:NAME` that stands where a node file names the file of a module or of a service. */
+/** Replaces each `package:NAME` that stands where a node file names the file of a module, a driver or a service. */
 export function withPackages(file: NodeFile, fileOf: (name: string) => string): NodeFile {
   const named = (word: unknown): unknown =>
     typeof word === 'string' && word.startsWith(PACKAGE_PREFIX)
@@ -145,7 +145,8 @@ export function withPackages(file: NodeFile, fileOf: (name: string) => string): 
       ? Object.fromEntries(Object.entries(push).map(([module, options]) => [named(module), options]))
       : named(push)
   const pushes = (list: unknown): unknown => mapItems(list, pushed)
-  const inLink = (link: unknown): unknown => (isTree(link) ? changedAt(link, ['modules'], pushes) : link)
+  const inLink = (link: unknown): unknown =>
+    isTree(link) ? changedAt(changedAt(link, ['modules'], pushes), ['driver'], pushed) : link
   const inEntry = (entry: unknown): unknown =>
     isTree(entry) ? changedAt(entry, ['module'], named) : named(entry)
   let result = changedAt(file, ['modules'], modules => mapItems(modules, named))
