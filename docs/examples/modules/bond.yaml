@@ -14,6 +14,6 @@ links:
   - { name: left, endpoints: [n1, n2] }
   - { name: right, endpoints: [n1, n2] }
   - name: trunk
-    endpoints: ['n1:bond0', 'n2:bond0']
+    endpoints: ["n1:bond0", "n2:bond0"]
     driver: { ./bond.ts: { probeMs: 100 } }
     lower: [left, right]
