@@ -1,7 +1,7 @@
 /** A node in a user's namespace: it follows its interface, and leaves a device that it did not make as it was. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
 import { createNamespace, deleteNamespace, insideNamespace } from '../../src/stack/host/namespace.ts'
@@ -63,9 +63,10 @@ const logged = (event: string): string[] =>
 function dial(): (bytes: number) => Promise<void> {
   const script = 'exec 3<>/dev/tcp/10.77.1.2/7; cat <&3 & exec cat >&3'
   const child = insideNamespace(shim, path, () =>
-    spawn('bash', ['-c', script], { stdio: ['pipe', 'pipe', 'ignore'] }),
+    spawn('bash', ['-c', script], { stdio: ['pipe', 'pipe', 'ignore'], detached: true }),
   )
-  children.push(child)
+  // The whole group, since the reader in the background outlives a connection whose device has gone.
+  onTestFinished(() => void spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]))
   let missingBytes = 0
   child.stdout.on('data', data => (missingBytes -= data.length))
   return async bytes => {
