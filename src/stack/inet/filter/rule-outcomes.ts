@@ -14,15 +14,15 @@ export interface RuleOutcome {
   readonly conditions: readonly string[]
 }
 
-export type Lookup = Extract<RuleStatement, { kind: 'match' | 'vmap' }>
+export type SetLookup = Extract<RuleStatement, { kind: 'match' | 'vmap' }>
 
-export const isLookup = (one: RuleStatement): one is Lookup => one.kind === 'match' || one.kind === 'vmap'
+export const isLookup = (one: RuleStatement): one is SetLookup => one.kind === 'match' || one.kind === 'vmap'
 
 /** A statement's text, with its ports named in a way that suits any protocol. */
 export const forAnyProtocol = (text: string): string => text.replace(/\b(?:tcp|udp) (?=[sd]port)/g, 'th ')
 
 /** @returns true if an element holds all packets of the class, false if none, and null if some */
-function holds({ key }: Lookup, { ranges }: SetElement, known: KnownFields): boolean | null {
+function holds({ key }: SetLookup, { ranges }: SetElement, known: KnownFields): boolean | null {
   const parts = key.map(({ word, mask }, i): boolean | null => {
     const [low, high] = known.get(word)?.map(BigInt) ?? []
     const [from, to] = ranges[i]!
@@ -34,7 +34,7 @@ function holds({ key }: Lookup, { ranges }: SetElement, known: KnownFields): boo
 }
 
 /** The elements that hold some packets of the class. `isCertain`: one of them holds all. */
-export function lookUp(table: FilterTable, one: Lookup, known: KnownFields) {
+export function lookUp(table: FilterTable, one: SetLookup, known: KnownFields) {
   const isDynamic = typeof one.set === 'string' && table.sets.get(one.set)!.dynamic !== null
   const elements = elementsOf(table, one.set).filter(element => holds(one, element, known) !== false)
   const isCertain = !isDynamic && elements.some(element => holds(one, element, known) === true)
@@ -42,7 +42,7 @@ export function lookUp(table: FilterTable, one: Lookup, known: KnownFields) {
 }
 
 /** The known parts of a combined key choose its elements, so their values belong to the condition. */
-function conditionOf({ text, key }: Lookup, known: KnownFields): string {
+function conditionOf({ text, key }: SetLookup, known: KnownFields): string {
   const values = key.length > 1 ? key.map(({ word }) => known.get(word) ?? '') : []
   // A match that another implies has no text.
   return `${forAnyProtocol(text) || key[0]!.word} ${values.join(' ')}`
