@@ -108,6 +108,11 @@ static bool answer_about_signal(void) {
   return true;
 }
 
+void guest_hold_nothing(void) {
+  guest_report(0, 0);
+  while (answer_about_signal()) continue;
+}
+
 void guest_hold(char **files, char **hidden) {
   umask(022);
   pid_t shown = guest_make_namespaces();

@@ -187,16 +187,18 @@ static _Noreturn void become_helper(int *fds, char **temporary, char **place, ch
   take_name(*place == NULL ? "guest-holder" : "guest-keeper");
   keep_only(fds);
   int host_root = guest_must(STEP_ENTER, open("/", O_PATH | O_CLOEXEC));
+  bool has_namespaces = *place == NULL ? *first != NULL : **place != 0;
   if (*place == NULL) {
-    guest_hold(first, second);
+    if (has_namespaces) guest_hold(first, second);
+    else guest_hold_nothing();
   } else {
-    enter(place[0], place[1]);
+    if (has_namespaces) enter(place[0], place[1]);
     if (place[2] != NULL) signal(SIGHUP, SIG_IGN);
     environ = second;
     if (!keep(first)) _exit(0);
   }
   /* The guest's mounts may hide the files. */
-  if (fchdir(host_root) != 0 || chroot(".") != 0) _exit(1);
+  if (has_namespaces && (fchdir(host_root) != 0 || chroot(".") != 0)) _exit(1);
   for (; *temporary != NULL; temporary++) nftw(*temporary, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
   _exit(0);
 }

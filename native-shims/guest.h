@@ -16,6 +16,8 @@ enum step { STEP_UNSHARE, STEP_MAP, STEP_TUN, STEP_MOUNT, STEP_ENTER, STEP_CWD, 
 
 /* The holder's life. `files` has pairs of an absolute path and its text; `hidden` has directories. */
 void guest_hold(char **files, char **hidden);
+/* The life of a holder for a program that stays in our namespaces. It only answers questions about signals. */
+void guest_hold_nothing(void);
 
 /* Returns the process through which keepers enter them. */
 pid_t guest_make_namespaces(void);

@@ -8,7 +8,8 @@
 #ifndef PUTNEXT_SERVER_CLOCK_H
 #define PUTNEXT_SERVER_CLOCK_H
 
-#include <dlfcn.h>
+#include "preload.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -16,22 +17,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <unistd.h>
-
-/* The oldest version of dlsym, so that a prebuilt library loads with any glibc. */
-#if defined(__GLIBC__) && defined(__x86_64__)
-__asm__(".symver dlsym, dlsym@GLIBC_2.2.5");
-#elif defined(__GLIBC__) && defined(__aarch64__)
-__asm__(".symver dlsym, dlsym@GLIBC_2.17");
-#endif
-
-#define EXPORT __attribute__((visibility("default")))
-#define PER_THREAD _Thread_local __attribute__((tls_model("initial-exec")))
-/* The C library's function of that name. */
-#define REAL(name) \
-  ({ \
-    static __typeof__(name) *real; \
-    real ? real : (real = dlsym(RTLD_NEXT, #name)); \
-  })
 
 #define SLOT_COUNT 1024
 #define NEVER __builtin_inf()

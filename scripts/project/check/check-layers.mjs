@@ -80,9 +80,10 @@ export const ALLOWED = {
   'tools/plot': ['stack/base'],
   'tools/page': ['stack/base', ...NODE_WITHOUT_SERVICES, ...on('tools', 'map plot timeline')],
   'tools/view': [...CORE, 'tools/map', 'tools/timeline'],
-  'tools/bench': [...CORE, ...on('tools', 'plot timeline view')],
+  'tools/copies': on('stack', 'base host'),
+  'tools/bench': [...CORE, ...on('tools', 'plot timeline view copies')],
   'tools/sweep': [...CORE, ...on('tools', 'plot timeline')],
-  'tools/cli': [...CORE, ...on('tools', 'timeline view bench sweep')],
+  'tools/cli': [...CORE, ...on('tools', 'timeline view copies bench sweep')],
   'tools/distributed': [...CORE, ...LAYER, ...on('tools', 'timeline view bench cli')],
 }
 
@@ -128,6 +129,7 @@ const BUILTINS = {
   'distributed/service': OF_SERVICES,
   'distributed/plugins': ANY_BUILTIN,
   'tools/view': ANY_BUILTIN,
+  'tools/copies': ANY_BUILTIN,
   'tools/bench': ANY_BUILTIN,
   'tools/sweep': ANY_BUILTIN,
   'tools/cli': ANY_BUILTIN,

@@ -10,6 +10,16 @@ export function makeCounters<Name extends string>(names: readonly Name[]): Count
   return counters as Counters<Name>
 }
 
+/** The key in `globalThis` of a function that the copy profiler sets. It needs the payload to count copies per byte. */
+export const WATCH_PAYLOAD: unique symbol = Symbol.for('putnext.watchPayload')
+
+/** Counters of a transport protocol, whose `bytes-in` and `bytes-out` count its payload. */
+export function makePayloadCounters<Name extends string>(names: readonly Name[]): Counters<Name> {
+  const counters = makeCounters(names)
+  Reflect.get(globalThis, WATCH_PAYLOAD)?.(counters)
+  return counters
+}
+
 /** Returns the non-zero counters, for display and tests. */
 export function nonZero(counters: Readonly<Counters>): Record<string, number> {
   const shown: Record<string, number> = {}

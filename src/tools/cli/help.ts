@@ -25,6 +25,7 @@ const MAIN_COMMANDS: readonly Row[] = [
   ['module', 'create and check a protocol module of your own'],
   ['plumb', 'show and change the modules of a running node'],
   ['capture', "record a node's packets for Wireshark or tcpdump"],
+  ['copies', 'find where a Node.js program or a node copies its data'],
   ['bench', 'measure throughput, latency and the cost of copies'],
   ['sim', 'run simulations in virtual time'],
   ['doctor', 'check what this machine supports'],

@@ -1,10 +1,10 @@
 /** Turns JavaScript into a function, and finds the place in the user's source for each place in that function. */
 import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
-import { SourceMap } from 'node:module'
+import type { SourceMap } from 'node:module'
 import { isAbsolute } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { compileFunction } from 'node:vm'
+import { readSourceMap } from '../../../stack/host/file/source-map.ts'
 import type { TransformedCode } from '../options.ts'
 import type { Untyped } from '../patches.ts'
 import { isInPackage } from './resolve.ts'
@@ -18,7 +18,6 @@ export interface SourcePlace {
 }
 
 const COMMON_HEAD = 'return function (exports, require, module, __filename, __dirname) {'
-const MAP_COMMENT = /\/\/[#@] sourceMappingURL=(\S+)\s*$/
 
 /** Each distinct version of each file, the newest first, by the name that V8 has for them. */
 export const scriptsByName = new Map<string, HostScript[]>()
@@ -114,20 +113,7 @@ export class HostScript {
   /** Returns the source map, and the base of its paths. */
   sourceMap(): [SourceMap, URL] | null {
     if (this.known.map !== undefined) return this.known.map
-    let map = this.givenMap
-    let url = pathToFileURL(this.file)
-    const link = map || isInPackage(this.file) ? undefined : MAP_COMMENT.exec(this.text)?.[1]
-    try {
-      if (link?.startsWith('data:')) map = `${Buffer.from(link.slice(link.indexOf(',') + 1), 'base64')}`
-      else if (link) {
-        url = new URL(link, url)
-        map = readFileSync(url, 'utf8')
-      }
-      this.known.map = map ? [new SourceMap(typeof map === 'string' ? JSON.parse(map) : map), url] : null
-    } catch {
-      // Node, too, ignores a map that is missing or broken.
-      this.known.map = null
-    }
+    this.known.map = readSourceMap(this.file, isInPackage(this.file) ? '' : this.text, this.givenMap)
     return this.known.map
   }
 

@@ -5,9 +5,7 @@
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import { StackError } from '../../../stack/base/errors.ts'
-import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
-import { shimHint } from '../../../stack/host/shim.ts'
+import { findPreloadLibrary } from '../../../stack/host/preload-library.ts'
 import type { ServerOwner } from './description.ts'
 import { ServerThreads, unlessEnded } from './server-threads.ts'
 
@@ -43,14 +41,6 @@ interface Slot {
 
 const offsetOf = (index: number): number => HEAD.bytes + index * SLOT.bytes
 
-function findLibrary(): string {
-  const paths = [`build/${LIBRARY}`, `prebuilds/linux-${process.arch}-glibc/${LIBRARY}`]
-  const found = paths.map(path => PACKAGE_ROOT + path).find(path => fs.existsSync(path))
-  if (found !== undefined) return found
-  const hint = shimHint()
-  throw new StackError('ERR_SHIM_MISSING', `real servers need ${LIBRARY}; ${hint}`, { hint })
-}
-
 export class ServerClock {
   /** Variables for the server's environment. */
   readonly env: Record<string, string>
@@ -74,7 +64,7 @@ export class ServerClock {
     this.env = { LD_PRELOAD: library, PUTNEXT_CLOCK: folder }
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
     // The server's user may be unable to read the package.
-    fs.copyFileSync(findLibrary(), library)
+    fs.copyFileSync(findPreloadLibrary(LIBRARY, 'real servers need'), library)
     createHash('sha256').update(seed).digest().copy(this.table, HEAD.seed, 0, 8)
     fs.writeFileSync(file, this.table, { mode: 0o600 })
     this.fd = fs.openSync(file, 'r+')

@@ -32,7 +32,7 @@ interface HelperPlan {
   /**
    * For a holder: temporary paths, nothing, absolute paths with their texts, and directories to hide. For a keeper:
    * temporary paths, the holder's directory in /proc with the working directory and a word if SIGHUP is ignored,
-   * arguments, and environment.
+   * arguments, and environment. A holder without paths makes no namespaces, and its directory is the empty string.
    */
   readonly lists: readonly (readonly (string | Buffer)[])[]
   /** Number of descriptors that follow the first report. */

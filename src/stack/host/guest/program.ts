@@ -163,7 +163,8 @@ export function startInGuest(
   const variables = Object.entries(env).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${value}`,
   )
-  const place = [`/proc/${holder.programPid}`, cwd, ...(ignoresHangup ? ['nohup'] : [])]
+  const namespaces = holder.programPid === 0 ? '' : `/proc/${holder.programPid}`
+  const place = [namespaces, cwd, ...(ignoresHangup ? ['nohup'] : [])]
   const relay = foreground ? new SignalRelay(holder) : null
   let keeper: GuestHelper
   try {

@@ -2,7 +2,7 @@
  * All TCP counters: traffic and drop reasons. Names follow MIB-2 (RFC 4022) and Linux's netstat where possible, in our
  * spelling.
  */
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import { type Counters, makePayloadCounters } from '../../base/counters.ts'
 
 export const TCP_COUNTERS = [
   // Connections
@@ -115,5 +115,5 @@ export type TcpCounter = (typeof TCP_COUNTERS)[number]
 export type TcpCounters = Counters<TcpCounter>
 
 export function makeTcpCounters(): TcpCounters {
-  return makeCounters(TCP_COUNTERS)
+  return makePayloadCounters(TCP_COUNTERS)
 }

@@ -1,5 +1,5 @@
 /** All UDP counters: traffic and drop reasons. */
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import { type Counters, makePayloadCounters } from '../../base/counters.ts'
 
 export const UDP_COUNTERS = [
   // In
@@ -43,5 +43,5 @@ export type UdpCounter = (typeof UDP_COUNTERS)[number]
 export type UdpCounters = Counters<UdpCounter>
 
 export function makeUdpCounters(): UdpCounters {
-  return makeCounters(UDP_COUNTERS)
+  return makePayloadCounters(UDP_COUNTERS)
 }

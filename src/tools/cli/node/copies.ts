@@ -3,7 +3,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CopyTotals } from '../../../node/plumbing/copy-totals.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
-import type { CommandRun } from '../command.ts'
+import type { CommandRun, Invocation } from '../command.ts'
+import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 const INTERVAL_MS = 1_000
@@ -33,7 +34,24 @@ interface CopyLine {
   readonly perByte: number | null
 }
 
+const OPTIONS = { node: ['interval', 'count'], program: ['limit', 'bytes', 'shortest', 'output'] }
+const USAGE = 'write "putnext copies NODE", or "putnext copies -- node app.js"'
+
 export const copies: CommandRun = async invocation => {
+  const { args } = invocation
+  const hasProgram = args.rest.length > 0
+  if (hasProgram === (args.optional('NODE') !== undefined))
+    throw new UsageError(
+      hasProgram ? 'a node and a program cannot be counted together' : 'NODE is missing',
+      USAGE,
+    )
+  const other = hasProgram ? 'node' : 'program'
+  const misplaced = OPTIONS[other].find(name => args.string(name) !== undefined)
+  if (misplaced !== undefined) throw new UsageError(`--${misplaced} applies only to a ${other}`, USAGE)
+  return hasProgram ? (await import('./program-copies.ts')).programCopies(invocation) : nodeCopies(invocation)
+}
+
+async function nodeCopies(invocation: Invocation): Promise<undefined> {
   const { args, out, signal } = invocation
   const client = nodeClient(invocation)
   const count = args.number('count') ?? Number.POSITIVE_INFINITY

@@ -396,19 +396,24 @@ const inject: CommandSpec = {
 
 const copies: CommandSpec = {
   name: 'copies',
-  summary: 'show how many bytes a running node copies, and where',
+  summary: 'count the copies of a Node.js program or a running node',
   description:
+    'With a command after --, runs that command and counts the copies of all its Node.js processes. When it ends, ' +
+    'a report on stderr shows how often each byte was copied, and where. Output, signals and the exit code are ' +
+    "the program's. With --json, the program's stdout goes to stderr.\n\n" +
+    "With a NODE, shows that node's own counters. " +
     'The first line shows the totals since the node started. Each later line covers the time since ' +
     'the previous line. The columns are:\n\n' +
     '- moved: payload bytes that TCP and UDP accepted from programs or delivered to programs.\n' +
-    '- stack: bytes copied inside the stack, including copies made by your own modules.\n' +
+    '- stack: bytes copied inside the stack, also by calls such as copymsg in your own modules.\n' +
     '- edge: bytes copied between the stack and a program.\n' +
     '- kernel: bytes that the kernel copied when the node read from or wrote to the device.\n' +
     '- link: bytes copied into the memory that a lab link shares with the next node.\n' +
     '- port: bytes that Putnext copied between the node and programs in other processes.\n' +
     '- port/kernel: bytes that the kernel copied in the Unix sockets to those programs.\n' +
     '- copied/byte: the total number of bytes copied, divided by the number of bytes moved.',
-  arguments: [NODE],
+  arguments: [{ ...NODE, optional: true }],
+  passThrough: 'COMMAND...',
   options: {
     interval: {
       type: 'duration',
@@ -416,13 +421,41 @@ const copies: CommandSpec = {
       value: 'TIME',
       min: 100,
       max: 3_600_000,
-      summary: 'time between lines of output',
+      summary: 'for a node: time between lines of output',
       fallback: '1s',
     },
-    count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'stop after N lines' },
+    count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'for a node: stop after N lines' },
+    limit: {
+      type: 'number',
+      value: 'N',
+      min: 0,
+      summary: 'exit with 3 if the program makes more than N copies per byte in user space',
+    },
+    bytes: {
+      type: 'string',
+      value: 'SIZE',
+      summary: 'the payload by which copies are divided, such as 100MB; a bare number is bytes',
+      fallback: "the traffic of the program's sockets",
+    },
+    shortest: {
+      type: 'integer',
+      value: 'BYTES',
+      min: 16,
+      max: 1_048_576,
+      summary: 'the shortest copy that is counted',
+      fallback: '256',
+    },
+    output: {
+      type: 'string',
+      short: 'o',
+      value: 'FILE',
+      summary: 'also write the profile to a file, as JSON',
+    },
   },
   examples: [
-    { command: 'copies n1', text: 'Print one line per second until you press Ctrl-C' },
+    { command: 'copies -- node app.js', text: 'Find the places where a program copies its data' },
+    { command: 'copies --limit 2.1 -- node upload-test.js', text: 'Fail a CI job if a change adds a copy' },
+    { command: 'copies n1', text: 'Print one line about a node per second until you press Ctrl-C' },
     { command: 'copies n1 --count 1', text: 'Print the totals since the node started' },
   ],
   streams: true,

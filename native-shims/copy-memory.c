@@ -1,0 +1,80 @@
+/* Counts the calls of memcpy and memmove by the address of their caller. */
+#include "copy-count.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <link.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CALLER_COUNT 8191
+#define ROW_BITS 14
+_Static_assert(ROW_COUNT == 1 << ROW_BITS, "a row must fit beside an address");
+
+PER_THREAD int64_t diverted_bytes = -1;
+
+/* A cache. One word holds a caller's address and its row, so that threads need no lock. */
+static _Atomic uint64_t callers[CALLER_COUNT];
+static char program_path[PATH_MAX];
+static __typeof__(memmove) *real_move;
+
+__attribute__((constructor)) static void find_real_move(void) {
+  real_move = REAL(memmove);
+  if (readlink("/proc/self/exe", program_path, sizeof program_path - 1) < 0) errno = 0;
+}
+
+struct search {
+  uintptr_t address;
+  char key[1024];
+};
+
+static int describe_caller(struct dl_phdr_info *object, size_t size, void *data) {
+  (void)size;
+  struct search *search = data;
+  uintptr_t offset = search->address - object->dlpi_addr;
+  for (const ElfW(Phdr) *part = object->dlpi_phdr; part < object->dlpi_phdr + object->dlpi_phnum; part++) {
+    if (part->p_type != PT_LOAD || offset - part->p_vaddr >= part->p_memsz) continue;
+    const char *path = *object->dlpi_name != 0 ? object->dlpi_name : program_path;
+    return snprintf(search->key, sizeof search->key, "native\n%lu\n%.990s", (unsigned long)offset, path);
+  }
+  return 0;
+}
+
+static __attribute__((noinline)) void count_for(uintptr_t caller, size_t bytes) {
+  uint64_t known = callers[caller % CALLER_COUNT];
+  if (known >> ROW_BITS != caller) {
+    /* Code that V8 generated belongs to no file. */
+    struct search search = {caller, "unattributed\n"};
+    dl_iterate_phdr(describe_caller, &search);
+    callers[caller % CALLER_COUNT] = known = (uint64_t)caller << ROW_BITS | row_of(search.key);
+  }
+  add_to_row(known % ROW_COUNT, bytes);
+}
+
+/* Constructors of other libraries run before ours. The volatile keeps the compiler from calling memmove here. */
+static void *move_slowly(volatile char *to, const char *from, size_t bytes) {
+  if (to < from)
+    for (size_t i = 0; i < bytes; i++) to[i] = from[i];
+  else
+    while (bytes-- > 0) to[bytes] = from[bytes];
+  return (void *)to;
+}
+
+static inline void *move(void *to, const void *from, size_t bytes, void *caller) {
+  if (is_counting && bytes >= table->shortest_bytes && to != from) {
+    if (diverted_bytes >= 0) diverted_bytes += bytes;
+    else count_for((uintptr_t)caller, bytes);
+  }
+  return real_move != NULL ? real_move(to, from, bytes) : move_slowly(to, from, bytes);
+}
+
+#define CALLER __builtin_return_address(0)
+
+EXPORT void *memcpy(void *to, const void *from, size_t bytes) { return move(to, from, bytes, CALLER); }
+EXPORT void *memmove(void *to, const void *from, size_t bytes) { return move(to, from, bytes, CALLER); }
+
+/* Programs that were compiled with _FORTIFY_SOURCE call these. */
+EXPORT void *__memmove_chk(void *to, const void *from, size_t bytes, size_t room) {
+  return bytes > room ? REAL(__memmove_chk)(to, from, bytes, room) : move(to, from, bytes, CALLER);
+}
+EXPORT void *__memcpy_chk(void *to, const void *from, size_t bytes, size_t room) __attribute__((alias("__memmove_chk")));

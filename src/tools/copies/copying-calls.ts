@@ -1,0 +1,56 @@
+/** The calls of JavaScript that copy, with the bytes that each was asked to copy. */
+import { StringDecoder } from 'node:string_decoder'
+import { isAnyArrayBuffer } from 'node:util/types'
+
+/**
+ * Computes the size of a call's copy from its result, its `this` and its arguments. Some calls copy in a loop, where
+ * the library sees nothing. Null stands for all that the library has seen.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: each call has its own types, and has accepted its arguments by now
+export type CopySize = (result: any, self: any, args: any[]) => number | null
+
+/** An object, its name in reports, and its methods that copy. */
+type Owner = readonly [owner: object, label: string, methods: Readonly<Record<string, CopySize>>]
+
+const ofResult: CopySize = result => result?.byteLength ?? 0
+const ofInput: CopySize = (_result, _self, [input]) => input?.byteLength ?? 0
+const returned: CopySize = result => result
+const asSeen: CopySize = () => null
+
+/** Resolves an index as the methods of arrays do. An object is not converted again, since that would run its code. */
+function indexIn(length: number, index: unknown, fallback: number): number {
+  if (typeof index !== 'number' && typeof index !== 'string') return fallback
+  const whole = Math.trunc(Number(index)) || 0
+  return whole < 0 ? Math.max(0, length + whole) : Math.min(whole, length)
+}
+
+const ofText: CopySize = (text, { length }, [, start, end]) =>
+  text === ''
+    ? 0
+    : indexIn(length, end, length) - (typeof start === 'number' && start < 0 ? 0 : indexIn(length, start, 0))
+
+const ofMove: CopySize = (_, { length, BYTES_PER_ELEMENT }, [target, start, end]) => {
+  const [to, from] = [indexIn(length, target, 0), indexIn(length, start, 0)]
+  return to === from ? 0 : Math.min(indexIn(length, end, length) - from, length - to) * BYTES_PER_ELEMENT
+}
+
+export function copyingCalls(): Owner[] {
+  const TypedArray = Object.getPrototypeOf(Uint8Array)
+  const from: CopySize = (result, _, [source]) => (isAnyArrayBuffer(source) ? 0 : result.length)
+  const set: CopySize = (_, self, [source]) => (source.length ?? 0) * self.BYTES_PER_ELEMENT
+  return [
+    [Buffer, 'Buffer.', { from, concat: ofResult, copyBytesFrom: ofResult }],
+    [Buffer.prototype, 'buffer.', { copy: returned, write: returned, toString: ofText, fill: asSeen }],
+    [TypedArray, 'TypedArray.', { from: ofResult }],
+    [TypedArray.prototype, 'array.', { set, slice: ofResult, copyWithin: ofMove }],
+    [ArrayBuffer.prototype, 'arrayBuffer.', { slice: ofResult }],
+    [SharedArrayBuffer.prototype, 'arrayBuffer.', { slice: ofResult }],
+    [TextDecoder.prototype, 'decoder.', { decode: ofInput }],
+    [StringDecoder.prototype, 'decoder.', { write: ofInput }],
+    [TextEncoder.prototype, 'encoder.', { encode: ofResult, encodeInto: result => result.written }],
+    [globalThis, '', { structuredClone: asSeen }],
+  ]
+}
+
+/** The calls of Putnext's addon through which the stack copies. */
+export const ADDON_CALLS: Readonly<Record<string, CopySize>> = { copyBytes: asSeen, copyWithin: asSeen }

@@ -1,0 +1,112 @@
+/** Names the place of a copy, from a stack trace or from a return address. */
+import { basename, isAbsolute } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { readSourceMap } from '../../stack/host/file/source-map.ts'
+import { readText } from '../../stack/host/privilege.ts'
+import type { CopyOrigin } from './profile.ts'
+import { shortFunctionName, symbolFinder } from './symbols.ts'
+import type { RowKey } from './table.ts'
+
+const FRAME = /^\s*at (?:async )?(?:(.*?) \((.+):(\d+):(\d+)\)|(.+):(\d+):(\d+))$/
+const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*)$/
+/** Files of Putnext that copy on behalf of their caller. */
+const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/(mblk|checked)\/|driver\/shim-memory)/
+/** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
+const MODULE = /^src\/(?:stack\/(?:inet|module|driver)|node\/services|distributed\/service|\w+)\/([a-z\d]+)/
+
+const UNATTRIBUTED: CopyOrigin = { kind: 'unattributed', name: 'unattributed', file: null, line: null }
+
+interface Frame {
+  readonly kind: 'program' | 'putnext' | 'node'
+  readonly name: string
+  readonly file: string
+  readonly line: number
+}
+
+function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
+  const known = new Map<string, Value>()
+  return key => (known.has(key) ? known : known.set(key, compute(key))).get(key) as Value
+}
+
+const pathOf = (name: string): string => (name.startsWith('file:///') ? fileURLToPath(name) : name)
+
+const isHelper = ({ kind, file }: Frame): boolean =>
+  kind === 'putnext' ? HELPERS.test(file) : file === 'node:buffer'
+
+export class CopyOrigins {
+  private readonly demangle: (symbol: string) => string
+  private readonly symbolsOf = cached(symbolFinder)
+  private readonly mapOf = cached(file => (isAbsolute(file) ? readSourceMap(file, readText(file)) : null))
+  /** The program may use another copy of Putnext than the profiler's. */
+  private readonly isPutnext = cached(root => /"name":\s*"putnext"/.test(readText(`${root}/package.json`)))
+  private readonly known = new Map<string, CopyOrigin | null>()
+
+  constructor(demangle: (symbol: string) => string) {
+    this.demangle = demangle
+  }
+
+  /** @returns null for a row that counts no copies */
+  of(key: RowKey): CopyOrigin | null {
+    const text = key.join('\n')
+    const origin = this.known.get(text) ?? this.find(key)
+    this.known.set(text, origin)
+    return origin
+  }
+
+  private find(key: RowKey): CopyOrigin | null {
+    if (key[0] === 'script') return this.inScript(key[1], key.slice(2))
+    if (key[0] === 'native') return this.inBinary(key[2], Number(key[1]))
+    if (key[0] === 'within')
+      return { kind: 'native', name: `further copies within ${key[1]}`, file: null, line: null }
+    return key[0] === 'unattributed' || key[0] === '' ? UNATTRIBUTED : null
+  }
+
+  private inBinary(file: string, returnAddress: number): CopyOrigin {
+    const symbol = this.symbolsOf(file)(returnAddress - 1)
+    const name =
+      symbol === null
+        ? `functions without symbols in ${basename(file)}`
+        : shortFunctionName(symbol.startsWith('_Z') ? this.demangle(symbol) : symbol)
+    return { kind: 'native', name, file, line: null }
+  }
+
+  private inScript(call: string, trace: readonly string[]): CopyOrigin {
+    const frames = trace.flatMap(text => this.frameOf(text) ?? [])
+    const at = Math.max(
+      0,
+      frames.findIndex(frame => !isHelper(frame)),
+    )
+    if (frames[at] === undefined) return UNATTRIBUTED
+    const { kind, name, file, line } = frames[at]
+    if (kind === 'putnext') return { kind, name: `${MODULE.exec(file)?.[1]}: ${name || call}`, file, line }
+    const origin = { kind, name: frames[at - 1]?.name || call, file, line }
+    const own = frames.find(frame => frame.kind === 'program' && !frame.file.includes('/node_modules/'))
+    return own === undefined || own === frames[at]
+      ? origin
+      : { ...origin, calledFrom: `${own.file}:${own.line}` }
+  }
+
+  private frameOf(text: string): Frame | null {
+    const match = FRAME.exec(text)
+    if (match === null) return null
+    // The bundler appends a number to a name that a chunk has twice.
+    const name = (match[1] ?? '').replace(/^Object\.|\$\d+| \[as .*/g, '')
+    const [script, row, column] = match.slice(match[2] === undefined ? 5 : 2)
+    const { file, line } = this.inSource(pathOf(script!), Number(row), Number(column))
+    const [, root, path] = SOURCE_PATH.exec(file) ?? []
+    if (root !== undefined && this.isPutnext(root)) return { kind: 'putnext', name, file: path!, line }
+    return { kind: file.startsWith('node:') ? 'node' : 'program', name, file, line }
+  }
+
+  private inSource(file: string, line: number, column: number): { file: string; line: number } {
+    const [map, base] = this.mapOf(file) ?? []
+    const entry = map?.findEntry(line - 1, column - 1)
+    if (
+      entry === undefined ||
+      !('originalSource' in entry) ||
+      !URL.canParse(entry.originalSource, base?.href)
+    )
+      return { file, line }
+    return { file: pathOf(new URL(entry.originalSource, base).href), line: entry.originalLine + 1 }
+  }
+}

@@ -1,0 +1,83 @@
+/** A profile as text for a terminal. */
+import { counted } from '../../stack/base/text/counted.ts'
+import { decimalBytesText } from '../../stack/base/text/size.ts'
+import type { CopyPlace, CopyProfile } from './profile.ts'
+import type { TrafficChannel } from './table.ts'
+
+const PLACES_SHOWN = 15
+/** Share of the payload below which a place has no line of its own. */
+const SHARE_SHOWN = 0.005
+const BAR_WIDTH = 10
+/** Payload below which the copies of a program's start distort the result. */
+const SMALL_PAYLOAD_BYTES = 50_000_000
+
+const CHANNELS: Readonly<Record<TrafficChannel, string>> = {
+  network: "the kernel's TCP and UDP sockets",
+  unix: 'Unix sockets',
+  device: 'TUN devices and packet sockets',
+  putnext: "Putnext's sockets",
+}
+
+const total = (amounts: readonly { readonly bytes: number }[]): number =>
+  amounts.reduce((sum, { bytes }) => sum + bytes, 0)
+
+function placeText({ kind, name, file, line, calledFrom }: CopyPlace, cwd: string): string {
+  const near = (path: string): string => (path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path)
+  if (line === null) return name
+  if (kind === 'putnext') return `Putnext ${name}`
+  return `${near(file!)}:${line}  ${name}${calledFrom === undefined ? '' : `, called from ${near(calledFrom)}`}`
+}
+
+function answer({ payload, copiedBytes, kernel }: CopyProfile): string[] {
+  if (payload === null)
+    return [
+      `${decimalBytesText(copiedBytes)} were copied in user space.`,
+      'No socket carried data. For copies per byte, give the size of the payload with --bytes.',
+    ]
+  const times = (bytes: number): string => `${(bytes / payload.bytes).toFixed(2)} times`
+  const source = payload.source === 'given' ? 'as given by --bytes' : `seen on ${CHANNELS[payload.source]}`
+  return [
+    `Each byte was copied ${times(copiedBytes)} in user space, and ${times(total(kernel))} by the kernel.`,
+    `The payload is ${decimalBytesText(payload.bytes)}, ${source}.`,
+    ...(payload.bytes < SMALL_PAYLOAD_BYTES
+      ? ["With so little payload, the program's start adds much to these figures."]
+      : []),
+  ]
+}
+
+/** @param cwd - paths below this folder are shortened @param showsAll - list the small places too */
+export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean): string {
+  const { payload, places, kernel, copiedBytes } = profile
+  const named = places.filter(({ kind }) => kind !== 'unattributed')
+  const least = SHARE_SHOWN * (payload?.bytes ?? copiedBytes)
+  const shown = showsAll ? named : named.slice(0, PLACES_SHOWN).filter(({ bytes }) => bytes >= least)
+  const rest = named.slice(shown.length)
+  const largest = Math.max(1, places[0]?.bytes ?? 0, kernel[0]?.bytes ?? 0, total(rest))
+  const columns = (perByte: string, bytes: string, bar: string, text: string): string =>
+    `${perByte.padStart(8)} ${bytes.padStart(9)}  ${bar.padEnd(BAR_WIDTH)}  ${text}`
+  const row = (bytes: number, text: string, hasBar = true): string =>
+    columns(
+      payload === null ? '-' : (bytes / payload.bytes).toFixed(2),
+      decimalBytesText(bytes),
+      hasBar ? '█'.repeat(Math.round((BAR_WIDTH * bytes) / largest)) : '',
+      text,
+    )
+  return [
+    ...answer(profile),
+    '',
+    columns('per byte', 'copied', '', 'place'),
+    ...shown.map(place => row(place.bytes, placeText(place, cwd))),
+    ...(rest.length > 0
+      ? [row(total(rest), `${counted(rest.length, 'smaller place')} (see --verbose)`)]
+      : []),
+    row(copiedBytes - total(named), 'unattributed'),
+    row(copiedBytes, `total in user space, in ${counted(profile.processes, 'process')}`, false),
+    ...(kernel.length > 0 ? [''] : []),
+    ...kernel.map(({ bytes, channel, direction }) =>
+      row(bytes, `kernel: ${direction} on ${CHANNELS[channel].replace("the kernel's ", '')}`),
+    ),
+    '',
+    `Not counted: copies of less than ${profile.shortestBytes} bytes, loops that copy byte by byte, the kernel's`,
+    'copies for files and pipes, and programs other than Node.js.',
+  ].join('\n')
+}

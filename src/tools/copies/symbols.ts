@@ -1,0 +1,61 @@
+/** Finds the function at an address of a 64-bit ELF file: elf(5). Unlike dladdr(3), it knows static functions too. */
+import { closeSync, openSync, readSync } from 'node:fs'
+
+const HEADER = { sections: 40, sectionCount: 60, size: 64 }
+const SECTION = { type: 4, offset: 24, bytes: 32, link: 40, size: 64 }
+const SYMBOL = { name: 0, info: 4, address: 8, bytes: 16, size: 24 }
+const SHT_SYMTAB = 2
+const SHT_DYNSYM = 11
+const STT_FUNC = 2
+
+function readSymbolTable(fd: number): { symbols: Buffer; names: Buffer } {
+  const read = (offset: bigint, length: number | bigint): Buffer => {
+    const bytes = Buffer.alloc(Number(length))
+    readSync(fd, bytes, 0, bytes.length, offset)
+    return bytes
+  }
+  const header = read(0n, HEADER.size)
+  const sections = Array.from({ length: header.readUInt16LE(HEADER.sectionCount) }, (_, index) =>
+    read(header.readBigUInt64LE(HEADER.sections) + BigInt(index * SECTION.size), SECTION.size),
+  )
+  const ofType = (type: number): Buffer | undefined =>
+    sections.find(one => one.readUInt32LE(SECTION.type) === type)
+  const contents = (section: Buffer): Buffer =>
+    read(section.readBigUInt64LE(SECTION.offset), section.readBigUInt64LE(SECTION.bytes))
+  const table = ofType(SHT_SYMTAB) ?? ofType(SHT_DYNSYM)!
+  return { symbols: contents(table), names: contents(sections[table.readUInt32LE(SECTION.link)]!) }
+}
+
+/** @returns a function that gives the symbol for an address, or null if the file has none there or is unreadable */
+export function symbolFinder(path: string): (address: number) => string | null {
+  let fd: number | undefined
+  try {
+    fd = openSync(path, 'r')
+    const { symbols, names } = readSymbolTable(fd)
+    const view = new DataView(symbols.buffer, symbols.byteOffset, symbols.length)
+    return address => {
+      for (let at = 0; at + SYMBOL.size <= symbols.length; at += SYMBOL.size) {
+        const offset = address - view.getUint32(at + SYMBOL.address, true)
+        if (offset < 0 || offset >= view.getUint32(at + SYMBOL.bytes, true)) continue
+        if ((view.getUint8(at + SYMBOL.info) & 0xf) !== STT_FUNC) continue
+        const start = view.getUint32(at + SYMBOL.name, true)
+        return names.toString('latin1', start, names.indexOf(0, start))
+      }
+      return null
+    }
+  } catch {
+    return () => null
+  } finally {
+    if (fd !== undefined) closeSync(fd)
+  }
+}
+
+/** Reduces a demangled name to its scopes: no result type, parameters, template arguments or suffix of a clone. */
+export function shortFunctionName(demangled: string): string {
+  let name = demangled.replaceAll('(anonymous namespace)::', '')
+  while (/<[^<>]*>/.test(name)) name = name.replace(/<[^<>]*>/g, '')
+  return name
+    .replace(/[(.[].*/, '')
+    .trim()
+    .replace(/.* /, '')
+}

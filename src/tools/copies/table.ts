@@ -1,0 +1,52 @@
+/** The file in which a program's processes count their copies. native-shims/copy-count.h has the same layout. */
+
+const ROW_COUNT = 16_384
+const ROW = { bytes: 8, calls: 16, keyOffset: 24, keyBytes: 28, size: 32 }
+const TABLE = { shortestBytes: 0, option: 8, rows: 4_096, keys: 4_096 + ROW_COUNT * ROW.size }
+const KEYS_BYTES = 16 << 20
+
+/** The lines of a row's key. */
+export type RowKey =
+  /** A call of JavaScript that copies, with its stack trace. */
+  | readonly ['script', call: string, ...frames: string[]]
+  /** Copies that such a call makes in addition to the one that it was asked for. */
+  | readonly ['within', call: string]
+  /** A call of memcpy, by its return address in an ELF file. */
+  | readonly ['native', address: string, path: string]
+  | readonly ['unattributed']
+  | readonly ['traffic', channel: TrafficChannel, direction: 'received' | 'sent']
+  | readonly ['process']
+  | readonly ['uncounted', program: string]
+  /** The table had no room for the key. */
+  | readonly ['']
+
+/** The kernel's IP sockets, its Unix sockets, TUN devices and packet sockets, and Putnext's own sockets. */
+export type TrafficChannel = 'network' | 'unix' | 'device' | 'putnext'
+
+export interface CountedRow {
+  readonly key: RowKey
+  readonly bytes: number
+  readonly calls: number
+}
+
+/** @param option - the words in NODE_OPTIONS that start the counting */
+export function emptyTable(shortestBytes: number, option: string): Buffer {
+  const table = Buffer.alloc(TABLE.keys + KEYS_BYTES)
+  table.writeUInt32LE(shortestBytes, TABLE.shortestBytes)
+  table.write(option, TABLE.option, TABLE.rows - TABLE.option - 1)
+  return table
+}
+
+export function rowsOf(table: Buffer): CountedRow[] {
+  const rows: CountedRow[] = []
+  for (let at = TABLE.rows; at < TABLE.keys; at += ROW.size) {
+    const calls = Number(table.readBigInt64LE(at + ROW.calls))
+    if (calls === 0) continue
+    const start = TABLE.keys + table.readUInt32LE(at + ROW.keyOffset)
+    const key: readonly string[] = table
+      .toString('utf8', start, start + table.readUInt32LE(at + ROW.keyBytes))
+      .split('\n')
+    rows.push({ key: key as RowKey, bytes: Number(table.readBigInt64LE(at + ROW.bytes)), calls })
+  }
+  return rows
+}
