@@ -45,6 +45,8 @@ export const INTERNALS = [
   // putnext/simulate
   'src/lab/simulate/',
   'test/simulate/',
+  // The profiler names Node's functions
+  'test/copies/profiler.',
   // Loaders
   'src/distributed/trust/signatures/memory-import.',
   'src/node/modules/',

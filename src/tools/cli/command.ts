@@ -94,6 +94,8 @@ export interface CommandSpec {
    * program; read them with `Arguments.rest`.
    */
   readonly passThrough?: string
+  /** The words after `--` stand in place of the arguments. */
+  readonly isPassThroughAlone?: boolean
   /** With `--json`, the command streams one JSON document per line instead of writing one at the end. */
   readonly streams?: boolean
   /** Only other commands use it: it is not in help, completion or the manual. */

@@ -42,6 +42,8 @@ export function usageLine(command: CommandSpec): string {
     return argument.optional === true ? `[${name}]` : name
   })
   const rest = command.passThrough === undefined ? [] : ['--', command.passThrough]
+  if (command.isPassThroughAlone)
+    return `putnext ${command.name} [options] ${words.join(' ')} [${rest.join(' ')}]`
   return ['putnext', command.name, '[options]', ...words, ...rest].join(' ')
 }
 

@@ -21,7 +21,7 @@ type Resolved =
   | { readonly kind: 'none'; readonly args: readonly string[] }
 
 /** The part of a command that the parser needs. */
-type Syntax = Pick<CommandSpec, 'name' | 'arguments' | 'options' | 'passThrough'>
+type Syntax = Pick<CommandSpec, 'name' | 'arguments' | 'options' | 'passThrough' | 'isPassThroughAlone'>
 
 /**
  * Finds the command that a command line names.
@@ -106,7 +106,7 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
       // In `exec curl -s URL`, the mistake is the missing `--`, not the option.
       const surplusAt = command?.passThrough === undefined ? undefined : places[roomOf(command)]
       if (surplusAt !== undefined && !Object.hasOwn(GLOBAL_OPTIONS, token.name))
-        throw extraWord(command, args, surplusAt)
+        throw extraWord(command, args, surplusAt, places)
       takeOption(specs, values, token, command?.passThrough)
     }
   }
@@ -114,7 +114,7 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
   const named =
     values.get('help') === true
       ? new Map()
-      : namePositionals(command, positionals, at => extraWord(command, args, places[at]!))
+      : namePositionals(command, positionals, at => extraWord(command, args, places[at]!, places))
   return new Arguments(named, values, rest)
 }
 
@@ -241,8 +241,17 @@ function missing(command: Syntax, name: string, summary: string, given: readonly
   return new UsageError(message, `"${given[0]}" was read as ${first}; see "putnext ${command.name} --help"`)
 }
 
-/** The error for a word too many. A proposed line keeps all options. @param at - the word's index in `args` */
-function extraWord(command: Syntax | null, args: readonly string[], at: number): UsageError {
+/**
+ * The error for a word too many. A proposed line keeps all options.
+ * @param at - the word's index in `args`
+ * @param places - the indexes of all words that are not options
+ */
+function extraWord(
+  command: Syntax | null,
+  args: readonly string[],
+  at: number,
+  places: readonly number[],
+): UsageError {
   const message = `"${args[at]}" is one argument too many`
   if (command?.passThrough === undefined) return new UsageError(message)
   if (args.includes('--') || /^\w+=/.test(args[at]!))
@@ -250,9 +259,10 @@ function extraWord(command: Syntax | null, args: readonly string[], at: number):
       message,
       `put quotes around a value that has spaces, and write ${command.passThrough} after --`,
     )
-  const line = args.toSpliced(at, 0, '--').map(forShell).join(' ')
+  const program = command.isPassThroughAlone ? places[0]! : at
+  const line = args.toSpliced(program, 0, '--').map(forShell).join(' ')
   return new UsageError(
-    `-- is missing before the program "${args[at]}"`,
+    `-- is missing before the program "${args[program]}"`,
     `write: putnext ${command.name} ${line}`,
   )
 }

@@ -1,6 +1,6 @@
 /** The stream of IP or UDP below a user's protocol. Input comes from the run queue, never from within a send. */
 import { destinationOf, formatAddress, type IpAddress } from '../../base/address/address.ts'
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import { type Counters, makePayloadCounters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
   IPV4_HEADER_SIZE,
@@ -35,6 +35,9 @@ const COUNTERS = [
   'errors-in',
   'malformed',
   'not-admitted',
+  // The payload of connections, without retransmissions.
+  'bytes-in',
+  'bytes-out',
 ] as const
 
 export class WordPath implements ProtocolPath {
@@ -100,7 +103,7 @@ export class ProtocolCarrier {
     name: string,
     over: ProtocolClaim,
     user: CarrierUser,
-    counters = makeCounters(COUNTERS),
+    counters = makePayloadCounters(COUNTERS),
   ) {
     this.runtime = runtime
     this.host = protocolHosts.get(runtime)!

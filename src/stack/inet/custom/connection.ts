@@ -206,6 +206,7 @@ export class CustomConnection implements ConnectionEnd {
     const data = buffers.take(maxBytes)
     if (data === null && buffers.unsentBytes > 0) this.wake.set(RETRY_MS)
     if (data === null) this.warnAtLimit()
+    else this.carrier.counters['bytes-out'] += messageBytes(data)
     if (q !== null && 2 * buffers.unsentBytes <= this.messageRoom && 2 * buffers.unsent.length <= SEND_BLOCKS)
       releaseq(q.other)
     return data
@@ -239,14 +240,19 @@ export class CustomConnection implements ConnectionEnd {
 
   deliver(data: BorrowedMblk): boolean {
     const { q } = this
-    if (messageBytes(data) === 0) return true
+    const bytes = messageBytes(data)
+    if (bytes === 0) return true
     if (this.isOrphan) this.abort()
     if (q === null || this.unreported.length > 0 || !canputnext(q)) return false
     // Programs that do not read must leave blocks for those that do.
     const copy = this.runtime.arena.isLow && q.stream.top.first !== null ? null : dupmsg(data)
-    if (copy === null) this.wake.set(RETRY_MS)
-    else putnext(q, dropEmptyHead(copy))
-    return copy !== null
+    if (copy === null) {
+      this.wake.set(RETRY_MS)
+      return false
+    }
+    this.carrier.counters['bytes-in'] += bytes
+    putnext(q, dropEmptyHead(copy))
+    return true
   }
 
   deliverEnd(): void {

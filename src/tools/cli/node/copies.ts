@@ -1,8 +1,10 @@
 /** `putnext copies`: shows how many bytes a live node copies at each place, and per byte of program data. */
 
+import { statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CopyTotals } from '../../../node/plumbing/copy-totals.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
+import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -39,21 +41,29 @@ const USAGE = 'write "putnext copies NODE", or "putnext copies -- node app.js"'
 
 export const copies: CommandRun = async invocation => {
   const { args } = invocation
-  const hasProgram = args.rest.length > 0
-  if (hasProgram === (args.optional('NODE') !== undefined))
-    throw new UsageError(
-      hasProgram ? 'a node and a program cannot be counted together' : 'NODE is missing',
-      USAGE,
-    )
-  const other = hasProgram ? 'node' : 'program'
+  const node = nodeOf(invocation)
+  const other = node === undefined ? 'node' : 'program'
   const misplaced = OPTIONS[other].find(name => args.string(name) !== undefined)
   if (misplaced !== undefined) throw new UsageError(`--${misplaced} applies only to a ${other}`, USAGE)
-  return hasProgram ? (await import('./program-copies.ts')).programCopies(invocation) : nodeCopies(invocation)
+  if (node !== undefined) return nodeCopies(invocation, node)
+  return (await import('./program-copies.ts')).programCopies(invocation)
 }
 
-async function nodeCopies(invocation: Invocation): Promise<undefined> {
+/** @returns undefined if the command line names a program */
+function nodeOf({ args, host }: Invocation): string | undefined {
+  const node = args.optional('NODE')
+  const [word, ...more] = args.rest
+  if (word === undefined && node === undefined) throw new UsageError('NODE is missing', USAGE)
+  if (word === undefined) return node
+  if (node !== undefined) throw new UsageError('a node and a program cannot be counted together', USAGE)
+  // As with every command, a node's name may follow "--".
+  const isFile = statSync(word, { throwIfNoEntry: false })?.isFile() === true
+  return more.length > 0 || isFile || findProgram([word], host.env['PATH']) !== null ? undefined : word
+}
+
+async function nodeCopies(invocation: Invocation, node: string): Promise<undefined> {
   const { args, out, signal } = invocation
-  const client = nodeClient(invocation)
+  const client = nodeClient(invocation, node)
   const count = args.number('count') ?? Number.POSITIVE_INFINITY
   let before: Sample | null = null
   for (let line = 0; line < count && !signal.aborted; line++) {

@@ -414,6 +414,7 @@ const copies: CommandSpec = {
     '- copied/byte: the total number of bytes copied, divided by the number of bytes moved.',
   arguments: [{ ...NODE, optional: true }],
   passThrough: 'COMMAND...',
+  isPassThroughAlone: true,
   options: {
     interval: {
       type: 'duration',
