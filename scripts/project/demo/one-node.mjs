@@ -52,8 +52,10 @@ async function compareCopies(inNamespaces) {
     const after = await copied()
     const [edge, stack] = [after.edge - before.edge, after.stack - before.stack]
     const mib = (/** @type {number} */ bytes) => `${(bytes / MIB).toFixed(1)} MiB`
+    // A wire copies each packet that it receives. TCP may join a few short segments.
+    const stackMax = (inNamespaces ? 0 : sent) + sent / 4
     check(
-      sent === 8 * MIB && edge === perByte * sent,
+      sent === 8 * MIB && edge === perByte * sent && (perByte > 0 || stack < stackMax),
       `an echo of ${mib(sent)} with ${service} copied ${mib(edge)} to and from the service, and ${mib(stack)} in the stack`,
     )
     before = after
