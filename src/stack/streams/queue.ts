@@ -114,7 +114,8 @@ export class Queue<S = unknown> implements Holder, Band {
   }
 
   get holderName(): string {
-    return `${this.stream.name}/${this.info.name}.${this.isRead ? 'read' : 'write'}`
+    const name = lowerSideNames.get(this.isRead ? this : this.other) ?? this.info.name
+    return `${this.stream.name}/${name}.${this.isRead ? 'read' : 'write'}`
   }
 
   [INSPECT](): string {
@@ -148,6 +149,9 @@ export function makePair<S>(stream: Stream, info: AnyModule, state: S): Queue<S>
   if (!isBuiltIn(info)) setKeeper(read, new ModuleKeeper(read, info))
   return read
 }
+
+/** The user's multiplexor that last ran on a head's read queue. It stays after `unlink`, since leaks are reported later. */
+export const lowerSideNames = new WeakMap<object, string>()
 
 /** @param read - the read queue of a pair */
 export function setKeeper(read: AnyQueue, keeper: ModuleKeeper | null): void {

@@ -56,7 +56,17 @@ import {
 } from './module.ts'
 import { locateOpenError } from './open-error.ts'
 import { fault, put, putnext } from './putnext.ts'
-import { bcanputnext, canputnext, getq, makePair, putbq, type Queue, qenable, setKeeper } from './queue.ts'
+import {
+  bcanputnext,
+  canputnext,
+  getq,
+  lowerSideNames,
+  makePair,
+  putbq,
+  type Queue,
+  qenable,
+  setKeeper,
+} from './queue.ts'
 import type { Runtime } from './runtime.ts'
 import { Callbacks, failIoctls, Head, headInfo, IOCTLS_MAX, NOBODY, type Program } from './stream-head.ts'
 
@@ -693,8 +703,12 @@ export class Stream {
       throw new StackError('ERR_BUSY', `stream ${lower.name} is linked below a multiplexor already`)
     const q = lower.top as AnyQueue
     lower.become(info)
-    if (!isBuiltIn(this.driver)) setKeeper(q, new ModuleKeeper(q, this.driver))
-    if (q.keeper !== null) q.keeper.onFault = this.bottom.keeper?.onFault ?? null
+    if (isBuiltIn(this.driver)) lowerSideNames.delete(q)
+    else {
+      lowerSideNames.set(q, this.driver.name)
+      setKeeper(q, new ModuleKeeper(q, this.driver))
+      q.keeper!.onFault = this.bottom.keeper?.onFault ?? null
+    }
     try {
       setState(
         q,

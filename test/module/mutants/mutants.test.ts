@@ -25,6 +25,7 @@ const CONSUMING = ['putnext', 'freemsg', 'putq', 'putbq', 'free', 'push', 'drop'
 const ENTRIES = {
   congestion: 'transport/congestion/index',
   connection: 'module/connection',
+  driver: 'driver/index',
   packet: 'packet/index',
   queue: 'module/queue',
   streams: 'streams/index',
@@ -44,7 +45,7 @@ interface Subject {
   readonly name: string
   readonly source: string
   /** Where it runs. By default it is pushed on the link. */
-  readonly as?: 'connection' | 'transport' | 'queue' | 'congestion'
+  readonly as?: 'connection' | 'transport' | 'queue' | 'congestion' | 'driver'
   /** The options at the node with the mutant, and at its peer, which runs the correct module. */
   readonly options?: readonly [unknown, unknown]
 }
@@ -88,6 +89,7 @@ const SUBJECTS: readonly Subject[] = [
   { name: 'red', source: example('red.ts'), as: 'queue' },
   { name: 'vegas', source: example('vegas.ts'), as: 'congestion' },
   { name: 'dctcp', source: example('dctcp.ts'), as: 'congestion' },
+  { name: 'bond', source: example('bond.ts'), as: 'driver' },
 ]
 
 const folder = mkdtempSync(join(tmpdir(), 'putnext-mutants-'))
@@ -130,15 +132,18 @@ class End {
   }
 }
 
-async function start(world: World, name: string, links: Record<string, string>): Promise<Node> {
-  const wires = Object.entries(links).map(([wire, address]) => ({
-    name: wire,
-    driver: 'wire',
-    wire,
-    addresses: [`${address}/24`],
-  }))
-  return world.start(checkNodeConfig({ version: 1, name, arena: { size: '16MiB' }, links: wires }))
+const wire = (name: string): object => ({ name, driver: 'wire', wire: name })
+const linkTo = (name: string, address: string): object => ({ ...wire(name), addresses: [`${address}/24`] })
+
+/** The link `ab` as a bond of two wires, with the driver in a file. */
+function bonded(file: string, address: string): object[] {
+  const lower = ['left', 'right']
+  const bond = { name: 'ab', driver: { [file]: { probeMs: 100 } }, lower, addresses: [`${address}/24`] }
+  return [...lower.map(wire), bond].map(link => ({ ...link, ethernet: true }))
 }
+
+const start = (world: World, name: string, links: object[]): Promise<Node> =>
+  world.start(checkNodeConfig({ version: 1, name, arena: { size: '16MiB' }, links }))
 
 async function connect(
   world: World,
@@ -170,9 +175,11 @@ async function run({ name, options, as }: Subject, correct: string, wrong: strin
       if (++loops > LOOPS_MAX) throw new Error('an endless loop in the module itself')
     },
   })
-  const node = await start(world, 'a', { ab: NEAR, ac: '10.0.2.1' })
-  const peer = await start(world, 'b', { ab: FAR })
-  const other = await start(world, 'c', { ac: '10.0.2.2' })
+  const between = (file: string, address: string): object[] =>
+    as === 'driver' ? bonded(file, address) : [linkTo('ab', address)]
+  const node = await start(world, 'a', [...between(wrong, NEAR), linkTo('ac', '10.0.2.1')])
+  const peer = await start(world, 'b', between(correct, FAR))
+  const other = await start(world, 'c', [linkTo('ac', '10.0.2.2')])
   await world.still(Promise.all([node.loadModules(wrong), peer.loadModules(correct)]))
   let refusal = ''
   const push = (streams: readonly { stream: Stream }[]): void => {
@@ -208,12 +215,18 @@ async function run({ name, options, as }: Subject, correct: string, wrong: strin
   return { events, failures, refusal, isReached, holders, through, beside: [first, second] }
 }
 
+/** A driver's `send` and `deliver` also take bytes, which they copy. */
+const consumes = ({ call, argument }: Mutant): boolean =>
+  CONSUMING.includes(call) || (['send', 'deliver'].includes(call) && argument === 'mp')
+
 /**
  * Whether the mistake is certainly one of ownership, once its line has run. A transport may leave `free` to the end of
  * its connection.
  */
-const misusesMessage = ({ kind, call, isRepeatable }: Mutant): boolean =>
-  CONSUMING.includes(call) && ((kind === 'double' && isRepeatable) || (kind === 'drop' && call !== 'free'))
+function misusesMessage(mutant: Mutant): boolean {
+  const { kind, call, isRepeatable } = mutant
+  return consumes(mutant) && ((kind === 'double' && isRepeatable) || (kind === 'drop' && call !== 'free'))
+}
 
 describe.each(SUBJECTS)('$name, as $as', subject => {
   const source = transformSync('module.ts', subject.source).code
@@ -239,11 +252,13 @@ describe.each(SUBJECTS)('$name, as $as', subject => {
     )
     expect(beside).toMatchObject(Array(2).fill({ got: DATA.length, isWrong: false, error: null }))
     const faults = events.filter(event => /^\w+ stream\.(module|close)-fault/.test(event))
-    const ofModule = new RegExp(`^[ab] \\S+ (\\S+/${subject.name}\\.(read|write)|${subject.name} threw)`)
+    const ofModule = new RegExp(
+      `^[ab] \\S+ (\\S+/${subject.name}\\.(read|write)|(ab/)?${subject.name} threw)`,
+    )
     expect(faults.filter(event => !ofModule.test(event))).toEqual([])
     expect(holders.filter(holder => !holder.includes(`/${subject.name}`))).toEqual([])
     // A message that is never passed on leaves a hole, which only a leak's report can name.
-    if (CONSUMING.includes(mutant.call) && mutant.kind !== 'drop')
+    if (consumes(mutant) && mutant.kind !== 'drop')
       expect(through.filter(({ isWrong }) => isWrong)).toEqual([])
     if (!misusesMessage(mutant) || !isReached) return
     const named = [...failures.map(({ place }) => place), ...holders, ...faults, refusal].filter(Boolean)

@@ -5,6 +5,8 @@ export interface Mutant {
   readonly kind: 'drop' | 'double' | 'move' | 'no return' | 'size'
   /** The name of the function that the changed code calls, or of the member that it assigns. */
   readonly call: string
+  /** The call's first argument if that is a variable, else ''. */
+  readonly argument: string
   readonly line: number
   /** False if the call's arguments advance a counter, so that a second call has other arguments. */
   readonly isRepeatable: boolean
@@ -81,7 +83,8 @@ export function mutantsOf(source: string): Mutant[] {
   const add = (kind: Mutant['kind'], call: Syntax, ...edits: Edit[]): void => {
     const line = source.slice(0, call.start).split('\n').length
     const isRepeatable = ![...walk(call)].some(([{ type }]) => type === 'UpdateExpression')
-    mutants.push({ kind, call: nameOf(call), line, isRepeatable, source: applied(source, edits) })
+    const argument = call['arguments']?.[0]?.name ?? ''
+    mutants.push({ kind, call: nameOf(call), argument, line, isRepeatable, source: applied(source, edits) })
   }
   for (const [node, parent] of walk(parseAst(source))) {
     for (const size of sizesIn(node))
