@@ -210,5 +210,9 @@ describe('with a filter', () => {
     await expect(start({}, { router, b: { transport: 'sr' } }).then(() => 'started')).rejects.toThrow(
       'give router that transport too',
     )
+    const byNumber = { filter: rules('forward', 'ip protocol 6 drop') }
+    await expect(
+      start({}, { router: byNumber, b: { transport: 'sr' } }).then(() => 'started'),
+    ).rejects.toThrow('give router that transport too')
   })
 })

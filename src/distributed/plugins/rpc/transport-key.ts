@@ -43,7 +43,7 @@ function filtersForwardedTcp({ filter, modules }: LabNode): boolean {
   const chains = /\bhook\s+(forward|prerouting|postrouting)\b/.test(text) ? text.split(/\bchain\s/) : []
   const onLinks = modules.map(one => JSON.stringify(one)).filter(one => one.includes('"filter"'))
   const rules = [...chains.filter(chain => !/\bhook\s+(in|out)put\b/.test(chain)), ...onLinks]
-  return rules.some(one => /(\b|\\[nt])(tcp|th)\b/.test(one))
+  return rules.some(one => /(\b|\\[nt])(tcp|th|(l4proto|protocol|nexthdr)[ !=]+(\{[^}]*\b)?6)\b/.test(one))
 }
 
 function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {

@@ -12,6 +12,8 @@ export type KnownFields = ReadonlyMap<number, readonly [low: number, high: numbe
 export interface RuleOutcome {
   readonly verdict: RuleVerdict
   readonly conditions: readonly string[]
+  /** A statement that adds to a set, and so changes the verdicts of other rules. The verdict is then `continue`. */
+  readonly addition?: string
 }
 
 export type SetLookup = Extract<RuleStatement, { kind: 'match' | 'vmap' }>
@@ -48,28 +50,41 @@ function conditionOf({ text, key }: SetLookup, known: KnownFields): string {
   return `${forAnyProtocol(text) || key[0]!.word} ${values.join(' ')}`
 }
 
-/** @returns no outcome if the rule matches none of the packets, or gives no verdict */
+const isLookedUp = ({ chains }: FilterTable, set: string): boolean =>
+  [...chains.values()].some(({ rules }) =>
+    rules.some(rule => rule.statements.some(one => isLookup(one) && one.set === set)),
+  )
+
+/** @returns no outcome if the rule matches none of the packets, or has no effect on verdicts */
 export function outcomesOf(
   table: FilterTable,
   { statements }: FilterRule,
   known: KnownFields,
 ): RuleOutcome[] {
   const conditions: string[] = []
+  const additions: RuleOutcome[] = []
   for (const one of statements) {
-    if (one.kind === 'verdict') return [{ verdict: one.verdict, conditions }]
-    if (one.kind === 'reject') return [{ verdict: { kind: 'drop' }, conditions }]
+    if (one.kind === 'verdict') return [...additions, { verdict: one.verdict, conditions }]
+    if (one.kind === 'reject') return [...additions, { verdict: { kind: 'drop' }, conditions }]
+    if ((one.kind === 'add' || one.kind === 'update') && isLookedUp(table, one.set))
+      additions.push({
+        verdict: { kind: 'continue' },
+        conditions: [...conditions],
+        addition: forAnyProtocol(one.text),
+      })
     if ('limiter' in one && one.limiter !== null) conditions.push(forAnyProtocol(one.text))
     if (!isLookup(one)) continue
     const { elements, isCertain, isNever } = lookUp(table, one, known)
     if (one.kind === 'vmap') {
       const verdicts = new Map(elements.map(({ verdict }) => [verdictText(verdict!), verdict!]))
-      return [...verdicts].map(([text, verdict]) => ({
+      const mapped = [...verdicts].map(([text, verdict]) => ({
         verdict,
         conditions: isCertain ? conditions : [...conditions, `${conditionOf(one, known)}: ${text}`],
       }))
+      return [...additions, ...mapped]
     }
-    if (one.not ? isCertain : isNever) return []
+    if (one.not ? isCertain : isNever) return additions
     if (!isCertain && !isNever) conditions.push(conditionOf(one, known))
   }
-  return []
+  return additions
 }

@@ -37,6 +37,8 @@ const adviceOf = (text: string): string[] =>
 const SR = 'meta l4proto 253'
 const TH = `${SR} th dport 7379`
 const TCP = 'tcp dport 7379'
+const BAD = 'set bad { type ipv4_addr; flags dynamic; }'
+const BAN = 'add @bad { ip saddr }'
 const PAIRS = `{ ${Array.from({ length: 99 }, (_, i) => `10.0.0.${i} . ${7281 + i}`).join(', ')} }`
 
 it.each<[string[], string[], Setting?]>([
@@ -73,11 +75,16 @@ it.each<[string[], string[], Setting?]>([
     [`${TH} jump guard`],
     { more: 'chain guard { iif lo accept; ip saddr 10.0.0.9 drop; }' },
   ],
+  [[`${TCP} ip saddr @bad drop`], [`${TH} ip saddr @bad drop`], { more: BAD }],
+  [[`${TCP} ${BAN}`, 'ip saddr @bad drop'], [`${TH} ${BAN}`], { more: BAD }],
+  [[`${TCP} ${BAN}`, 'ip saddr @bad drop'], [`udp dport 1021 ${BAN}`], { more: BAD, ...UDP }],
   [
-    [`${TCP} ip saddr @bad drop`],
-    [`${TH} ip saddr @bad drop`],
-    { more: 'set bad { type ipv4_addr; flags dynamic; }' },
+    ['ip saddr @bad drop', `${TCP} jump guard`],
+    [`${TH} jump guard`],
+    { more: `${BAD}\nchain guard { limit rate over 3/minute ${BAN}; }` },
   ],
+  [[`${TCP} ct state established drop`], [`${TH} ct state established drop`]],
+  [['ct state new accept', `${TCP} drop`], [`${TH} drop`]],
   [['ip saddr != 10.0.0.0/8 drop', 'ip6 saddr != fd00::/8 drop', `${TCP} drop`], [`${TH} drop`]],
   [['iifname != "wan" accept', `${TCP} drop`], [`${TH} drop`]],
   [[`${TCP} ip saddr 10.0.0.9 drop`, 'iifname "lan" accept'], [`${TH} ip saddr 10.0.0.9 drop`], DROP],
@@ -126,6 +133,8 @@ it.each<[string[], Setting?]>([
   [['tcp dport 7382 drop'], { hook: 'forward' }],
   [['tcp dport 22 drop'], { hook: 'forward', ...ROUTER }],
   [['th dport 7379 drop']],
+  [[`${TCP} ${BAN}`], { more: BAD }],
+  [[`tcp dport 22 ${BAN}`, `th dport 7379 ${BAN}`, 'ip saddr @bad drop'], { more: BAD }],
   [['iif lo accept', 'ip saddr 10.0.0.9 drop']],
   [['iif lo accept', 'ct state vmap { established : accept, invalid : drop }'], DROP],
   [['tcp flags & (fin | syn) == fin | syn drop', 'tcp flags & syn != syn ct state new drop']],

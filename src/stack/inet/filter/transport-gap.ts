@@ -36,6 +36,8 @@ interface Flow {
   readonly path: number
   readonly ports: readonly [low: number, high: number]
   readonly isReply: boolean
+  /** The packet that opens a connection. */
+  readonly isFirst: boolean
   readonly family: 4 | 6
 }
 
@@ -51,20 +53,22 @@ function* flowsOf({ served, called, forwards }: TransportUse, isOnLink: boolean)
   ] as const
   for (const [all, there, back] of ways)
     for (const ports of all)
-      for (const family of [4, 6] as const)
-        for (const isReply of [false, true]) yield { path: isReply ? back : there, ports, isReply, family }
+      for (const family of [4, 6] as const) {
+        yield { path: there, ports, isReply: false, isFirst: true, family }
+        for (const isReply of [true, false])
+          yield { path: isReply ? back : there, ports, isReply, isFirst: false, family }
+      }
 }
 
-/** The first packet of a connection, or an answer. Any other gets through only after these. */
-function fieldsOf({ ports, isReply, family }: Flow, over: ChosenTransport['over']): KnownFields {
+function fieldsOf({ ports, isReply, isFirst, family }: Flow, over: ChosenTransport['over']): KnownFields {
   const protocol = 'ip' in over ? over.ip : IPPROTO_UDP
   const values = [
     [field.F_NF_PROTOCOL, family === 4 ? field.NF_IPV4 : field.NF_IPV6],
     [field.F_ETHER_TYPE, family === 4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6],
     [field.F_PACKET_TYPE, field.TO_HOST],
     ...PROTOCOL_WORDS.map(word => [word, protocol] as const),
-    [field.F_TCP_FLAGS, isReply ? ACK : SYN],
-    [field.F_CT_STATE, isReply ? field.CT_ESTABLISHED : field.CT_NEW],
+    [field.F_TCP_FLAGS, isFirst ? SYN : ACK],
+    [field.F_CT_STATE, isFirst ? field.CT_NEW : field.CT_ESTABLISHED],
     [field.F_CT_DIRECTION, Number(isReply)],
   ] as const
   const known = new Map<number, Flow['ports']>(values.map(([word, value]) => [word, [value, value]]))
@@ -160,6 +164,40 @@ class FlowCheck {
           const cause = way.onlyTcp ?? (typeof fate === 'object' && !fate.isAlike ? fate : (detour ?? fate))
           if (typeof cause === 'object') yield { isBypass: true, text: this.text(cause, true) }
         }
+      }
+    for (const base of bases) {
+      const own = [...this.additionsIn(base, 'own')]
+      for (const { addition, conditions, cause } of this.additionsIn(base, 'tcp')) {
+        const isMatched = own.some(
+          one => one.addition === addition && one.conditions.every(each => conditions.includes(each)),
+        )
+        if (cause !== undefined && !isMatched) yield { isBypass: true, text: this.text(cause, true) }
+      }
+    }
+  }
+
+  /** A rule that bans a source needs no verdict of its own. `cause`: the last rule on the way that is not for both. */
+  private *additionsIn(
+    place: PlacedChain,
+    side: 'tcp' | 'own',
+    before: readonly string[] = [],
+    earlier?: ReadRule,
+  ): Generator<RuleOutcome & { readonly cause: ReadRule | undefined }> {
+    const { table } = place
+    for (const read of this.rulesOf(place))
+      for (const outcome of read[side]) {
+        const { verdict } = outcome
+        const conditions = [...before, ...outcome.conditions]
+        const cause = read.isAlike ? earlier : read
+        if (outcome.addition !== undefined) yield { ...outcome, conditions, cause }
+        else if ('chain' in verdict)
+          yield* this.additionsIn(
+            { table, chain: table.chains.get(verdict.chain)!, via: read },
+            side,
+            conditions,
+            cause,
+          )
+        else if (side === 'tcp' && isFinal(outcome) && outcome.conditions.length === 0) return
       }
   }
 
@@ -301,16 +339,22 @@ class FlowCheck {
     const words = rule.statements.map(one => {
       if (one.kind === 'reject' && one.rejection === 'reset') return 'reject'
       if (!isLost(one)) return forAnyProtocol(one.text)
-      return reads(one, [field.F_TCP_FLAGS]) && !this.flow.isReply ? 'ct state new' : ''
+      return reads(one, [field.F_TCP_FLAGS]) && this.flow.isFirst ? 'ct state new' : ''
     })
     const start = [this.match(), ...words].filter(word => word !== '').join(' ')
-    const verdicts = tcp.map(({ verdict }) => verdictText(verdict))
+    const verdicts = tcp.filter(one => one.addition === undefined).map(({ verdict }) => verdictText(verdict))
     const isMap = rule.statements.some(one => one.kind === 'vmap' && isLost(one))
     if (!isMap) return isWider && verdicts.includes('accept') ? [] : [start]
     const refusals = verdicts.filter(verdict => verdict !== 'accept')
     return (verdicts.length > 1 || isWider ? refusals : verdicts).map(verdict => `${start} ${verdict}`)
   }
 }
+
+/** Whether a table may treat a client's later packets otherwise than its first. */
+const tellsLaterPackets = ({ table }: PlacedChain): boolean =>
+  [...table.chains.values()].some(({ rules }) =>
+    rules.some(rule => rule.statements.some(one => reads(one, [field.F_CT_STATE, field.F_TCP_FLAGS]))),
+  )
 
 /** @returns the first place where the transport gets around a rule, or else the first where only TCP gets through */
 export function transportGap(
@@ -325,6 +369,7 @@ export function transportGap(
     const bases = hooked
       .filter(({ family }) => family === 0 || family === flow.family)
       .map(one => one.compiled)
+    if (!flow.isFirst && !flow.isReply && !bases.some(tellsLaterPackets)) continue
     for (const gap of new FlowCheck(flow, transport).gaps(bases)) {
       if (gap.isBypass) return gap
       // A router may well admit other ports only for TCP.
