@@ -2,7 +2,7 @@
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcServer } from '../../src/distributed/rpc/server/server.ts'
@@ -217,6 +217,26 @@ it('goes on reporting and serving during a slow download, and then restarts with
   ])
   await site.until(() => site.status('n1')?.packages['big'] === '1.0.0' && site.isSettled('n1'))
   expect(logged(/centre.away|centre.refused/)).toEqual([])
+})
+
+describe('the key transport', () => {
+  const overSr = { modules: [resolve('docs/examples/modules/selective-repeat.ts')], transport: 'sr' }
+
+  it('is taken back if it cuts the node off', async () => {
+    await open()
+    await site.set('n1', overSr)
+    expect(site.status('n1')!.pending).toEqual(['transport'])
+    await site.world.losePower('n1').then(() => site.start('n1'))
+    await site.until(() => logged(/centre.refused/).length > 0 && site.isSettled('n1'))
+    expect(node().config.transport).toBeUndefined()
+  })
+
+  it('keeps its file among the modules, without which the node would not start again', async () => {
+    await open()
+    await site.set('n1', overSr)
+    await site.set('n1', { modules: [] })
+    expect(site.status('n1')!.refused).toContain('no reliable transport is named "sr"')
+  })
 })
 
 describe('a bad change', () => {

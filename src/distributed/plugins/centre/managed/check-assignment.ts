@@ -6,6 +6,7 @@ import { checkNodeFiles } from '../../../../node/process/dry-run.ts'
 import { checkOwnServices } from '../../../../node/running/check-own-services.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Assignment } from '../../../service/centre/protocol/messages.ts'
+import { checkTransportFile } from '../../rpc/use-transport.ts'
 import type { Keeping } from './image.ts'
 import { managedConfig } from './managed-config.ts'
 
@@ -45,5 +46,6 @@ export async function checkAssignment(
     throw new StackError('ERR_BAD_CONFIG', lines.join('\n'))
   }
   await checkNodeFiles(config, directory)
+  await checkTransportFile(config, directory)
   return config
 }

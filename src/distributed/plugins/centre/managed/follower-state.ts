@@ -13,7 +13,7 @@ import type { Images } from './image.ts'
 import { type ChangedKeys, withKeys } from './live-keys.ts'
 
 /** Keys that may keep a new connection from the centre while the open one still works. */
-const PATH_KEYS = /^(?:kind|links|routes|filter|autopush|trust)\b/
+const PATH_KEYS = /^(?:kind|links|routes|filter|autopush|trust|transport)\b/
 /** Putnext 0.3.0 neither writes nor reads the code of a failure: these words in the reason stand for `cut-off`. */
 const CUT_OFF = 'did not reach the centre'
 
