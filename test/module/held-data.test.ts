@@ -107,7 +107,7 @@ function delay(take: (mp: s.Mblk) => Held, header = '', flushes = false): s.AnyM
 }
 
 /** Changes the case of what is written, in records of 8 bytes that it collects in a buffer. */
-function records(flushes: boolean): s.AnyModule {
+function records(flushes: boolean, side: 'read' | 'write' = 'write'): s.AnyModule {
   let held: number[] = []
   const send = (q: s.AnyQueue): void => {
     s.putnext(
@@ -121,7 +121,10 @@ function records(flushes: boolean): s.AnyModule {
   }
   return plain({
     close: q => flushes && held.length > 0 && send(q.other),
-    write: { put: (q, mp) => held.push(...toBytes(mp)) >= 8 && send(q) },
+    [side]: {
+      put: (q: s.AnyQueue, mp: s.Mblk) =>
+        mp.type === s.M_DATA ? held.push(...toBytes(mp)) >= 8 && send(q) : s.putnext(q, mp),
+    },
   })
 }
 
@@ -160,6 +163,50 @@ describe('bytes in a buffer', () => {
     stream.push(records(false))
     write('abc')
     stream.pop()
+    expect(events()).toEqual(['stream.bytes-missing'])
+  })
+
+  type Link = ReturnType<typeof connection>
+  const pop = ({ stream }: Link): void => stream.pop()
+  const reload = ({ stream }: Link, next: s.AnyModule): void =>
+    stream.takeOver(stream.find('mine'), stream.openSuccessor(stream.find('mine'), next))
+  const collecting = (): s.AnyModule =>
+    defineConnectionModule({
+      name: 'mine',
+      open: (): Buffer[] => [],
+      up: (bytes, _, held) => held.push(bytes) && bytes.length,
+      upEnd: (send, held) => send(Buffer.concat(held)),
+    })
+
+  it.each<[string, () => s.AnyModule, (link: Link, next: s.AnyModule) => void]>([
+    ['a close', () => records(false), ({ near }) => near.close()],
+    ['a shutdown, which comes before close', () => records(true), ({ near }) => near.shutdown()],
+    ["the end of the peer's data", () => records(false, 'read'), ({ far }) => far.shutdown()],
+    ['a reload that hands over something else', () => ({ ...records(false), handOver: () => 1 }), reload],
+    ['the pop of a module that adds headers', () => delay(toBytes, '####'), pop],
+    ['the pop of a connection module', collecting, pop],
+    ['the reload of a connection module', collecting, reload],
+  ])('cause a warning at %s', (_, make, act) => {
+    const link = connection()
+    link.stream.push(make())
+    for (const ms of [200, 50]) {
+      for (const end of [link.near, link.far]) link.write('a', end)
+      link.wait(ms)
+    }
+    act(link, make())
+    link.wait(200)
+    expect(link.events()).toEqual(['stream.bytes-missing'])
+  })
+
+  it('cause one warning for all ends, since a module may shorten its data on purpose', () => {
+    const { near, far, write, events } = connection()
+    const module = records(false)
+    for (const end of [near, far]) {
+      end.stream.push(module)
+      write('a', end)
+      end.shutdown()
+      end.close()
+    }
     expect(events()).toEqual(['stream.bytes-missing'])
   })
 

@@ -46,6 +46,8 @@ const NO_ASYNC = 'remove "async"; to send to the peer later, use connection.repl
 /** Progress of one direction. */
 interface Flow {
   unused: Buffer
+  /** Bytes that the module has consumed since its last output. */
+  absorbed: number
   /** The converter was called with `isLast`. */
   sawLast: boolean
   isEnded: boolean
@@ -55,8 +57,8 @@ interface Flow {
 
 /** Progress of the connection. A reloaded version shares this object with the old one. */
 class Progress {
-  readonly up: Flow = { unused: EMPTY, sawLast: false, isEnded: false, output: null }
-  readonly down: Flow = { unused: EMPTY, sawLast: false, isEnded: false, output: null }
+  readonly up: Flow = { unused: EMPTY, absorbed: 0, sawLast: false, isEnded: false, output: null }
+  readonly down: Flow = { unused: EMPTY, absorbed: 0, sawLast: false, isEnded: false, output: null }
   /** Replies and output for the peer that are not sent yet, in the order in which the module made them. */
   readonly unsent: Uint8Array[] = []
   /** Called when the handshake no longer holds written data back. */
@@ -125,6 +127,14 @@ export class ConnectionInstance<S> {
   /** False in a test's rig, on a link, and on any other stream that has no connection or listener. */
   get isOnSocket(): boolean {
     return this.transport.abort !== undefined || this.isOnListener
+  }
+
+  /** After a pop or a reload: the bytes that may have gone with the state. See `held-data.ts`. */
+  get missingBytes(): number {
+    const { read, progress } = this
+    const next = this.isReloaded(read) ? (read.next!.state as ConnectionInstance<S>) : null
+    const isInherited = next !== null && (next.state === this.state || next.definition.open.length > 1)
+    return isInherited || progress.hasFailed ? 0 : progress.up.absorbed + progress.down.absorbed
   }
 
   /** Warns if a hook has returned a Promise. Its rejection counts as an exception of that hook. */
@@ -364,6 +374,7 @@ export class ConnectionInstance<S> {
           )
         flow.unused = used === bytes.length ? EMPTY : bytes.subarray(used)
         this.counters[`${way}-in`] += used
+        flow.absorbed += used
       } while (used > 0 && flow.unused.length > 0 && !q.isRead && !this.progress.hasFailed)
     })
     return used > 0 && !this.progress.hasFailed
@@ -384,6 +395,7 @@ export class ConnectionInstance<S> {
     } finally {
       flow.output = outer
     }
+    if (output.length > 0) flow.absorbed = 0
     if (q.isRead) this.send(q, output)
     else this.sendToPeer()
   }

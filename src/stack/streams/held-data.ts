@@ -3,7 +3,7 @@ import { isByteStream } from './drain.ts'
 import type { ModuleKeeper } from './keeper.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { M_DATA, M_PROTO } from './mblk/types.ts'
-import type { AnyQueue } from './module.ts'
+import type { AnyModule, AnyQueue } from './module.ts'
 
 /** Bytes of a user's chain, as far as it is intact. */
 function keptSize(mp: Mblk): number {
@@ -61,6 +61,12 @@ class Flow {
     return Math.max(0, bytes - this.inHandBytes)
   }
 
+  /** As {@link owedBytes}, but also for a module that has added bytes. Too unsure for more than a warning. */
+  get missingBytes(): number {
+    const bytes = this.queues.reduce((sum, q) => sum + (this.keeper?.missingBytes(q) ?? 0), 0)
+    return Math.max(this.owedBytes, bytes - this.inHandBytes)
+  }
+
   /**
    * Bytes of the stream that a user's module keeps as messages outside its queues. Messages that it has made itself
    * count only if they are exactly the missing bytes, since they may as well be a history or a template.
@@ -105,10 +111,30 @@ export function pendingBytes(q: AnyQueue): { readonly queued: number; readonly k
 
 const NO_LOSS = (): boolean => false
 
-function warnOfHidden({ stream, holderName }: AnyQueue, bytes: number): void {
-  const text = `${holderName} was closed, and had passed on ${bytes} bytes fewer than it received`
-  const remedy = 'If it kept them in a buffer, they are lost: pass them on in "close"'
-  stream.runtime.event('warn', 'stream.bytes-missing', `${text}. ${remedy}`)
+/** The stacks on which each version of a module has had its warning, for written and for received data. */
+const warned = [0, 1].map(() => new WeakMap<AnyModule, WeakSet<object>>())
+
+function warnOfMissing({ stream, holderName }: AnyQueue, bytes: number, when: string, remedy: string): void {
+  if (bytes <= 0) return
+  const text = `${holderName} had not passed on ${bytes} bytes ${when}. If it kept them in a buffer, they are lost`
+  stream.runtime.event('warn', 'stream.bytes-missing', `${text}${remedy}`)
+}
+
+/** Many modules send fewer bytes than they get, and must not cause a warning for each connection. */
+export function warnAtEnd(q: AnyQueue, bytes: number): void {
+  const versions = warned[Number(q.isRead)]!
+  const { runtime } = q.stream
+  if (bytes <= 0 || versions.get(q.info)?.has(runtime)) return
+  versions.set(q.info, (versions.get(q.info) ?? new WeakSet()).add(runtime))
+  const remedy = ': pass them on before an M_PROTO, and in "close". Further connections get no warning'
+  warnOfMissing(q, bytes, `when the ${q.isRead ? 'received' : 'written'} data ended`, remedy)
+}
+
+/** A connection module reports the bytes that its state may hold. This layer cannot import its type. */
+function warnOfState(read: AnyQueue): void {
+  if ((read.info as { kind?: string }).kind !== 'connection') return
+  const remedy = ': leave bytes unconsumed until you can send them'
+  warnOfMissing(read, read.state?.missingBytes ?? 0, 'when it was closed', remedy)
 }
 
 /**
@@ -121,20 +147,25 @@ export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | '
   // Built-in modules frame their data, so the peer notices if a close cuts it short.
   if (!isByteStream(stream) || (change === 'close' && keeper === null)) return NO_LOSS
   const flow = change === 'close' ? new Flow(read.other, true) : new Flow(read, false)
-  if (keeper === null) return () => change !== 'set' && flow.queuedBytes > 0
+  if (keeper === null)
+    return () => {
+      if (change === 'set') return false
+      warnOfState(read)
+      return flow.queuedBytes > 0
+    }
   const [owed, balance] = [flow.owedBytes, flow.balance]
   const held = change === 'pop' ? heldBytes(read) : flow.queuedBytes + flow.keptBytes
-  // Many modules send fewer bytes than they get, and must not cause a warning for each connection.
-  const mayHide = { pop: true, reload: info.handOver === undefined, close: keeper.awaitsTimer, set: false }[
-    change
-  ]
+  const isRoutine = change === 'close' && !keeper.awaitsTimer
+  const remedy =
+    change === 'reload' && info.handOver ? ', unless "handOver" returned them' : ': pass them on in "close"'
   return () => {
     if (change !== 'set' && flow.queuedBytes > 0) return true
     const gone = change === 'set' && held > 0 ? held - flow.queuedBytes - flow.keptBytes : held
     const sent = owed - flow.owedBytes
     // A module that converts data may send more or fewer bytes than it held.
     if (gone > 0 && (held === owed ? sent < gone : flow.balance === balance)) return true
-    if (mayHide && flow.owedBytes > 0) warnOfHidden(read, flow.owedBytes)
+    if (isRoutine) warnAtEnd(read.other, flow.missingBytes)
+    else if (change !== 'set') warnOfMissing(read, flow.missingBytes, 'when it was closed', remedy)
     return false
   }
 }

@@ -39,6 +39,9 @@ export class ModuleKeeper implements BlockKeeper {
   isAsync = false
   private dataUp = 0
   private dataDown = 0
+  /** The balances of M_DATA when the instance last sent some. */
+  private settledUp = 0
+  private settledDown = 0
   private protoUp = 0
   private protoDown = 0
   private readonly timers: Timer[] = []
@@ -73,6 +76,9 @@ export class ModuleKeeper implements BlockKeeper {
     if (type === M_DATA) {
       if (isRead) this.dataUp += bytes
       else this.dataDown += bytes
+      if (bytes >= 0) return
+      if (isRead) this.settledUp = this.dataUp
+      else this.settledDown = this.dataDown
     } else if (type === M_PROTO) this.oweProto(isRead, bytes)
   }
 
@@ -87,6 +93,12 @@ export class ModuleKeeper implements BlockKeeper {
     if (hasBuiltInCode(this.queue.info)) return 0
     if (type === M_DATA) return isRead ? this.dataUp : this.dataDown
     return isRead ? this.protoUp : this.protoDown
+  }
+
+  /** Bytes of M_DATA that may still be in the instance. Headers that it has added earlier do not make up for them. */
+  missingBytes(q: AnyQueue): number {
+    if (!this.usesCheckedCalls) return 0
+    return this.balance(q, M_DATA) - Math.min(0, q.isRead ? this.settledUp : this.settledDown)
   }
 
   addTimer(timer: Timer): void {

@@ -1,6 +1,6 @@
 /** Checks that the end of a connection's data does not overtake the data. The reader would take a part for the whole. */
 import { isByteStream } from '../drain.ts'
-import { pendingBytes } from '../held-data.ts'
+import { pendingBytes, warnAtEnd } from '../held-data.ts'
 import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA } from '../mblk/types.ts'
 import type { AnyQueue } from '../module.ts'
@@ -31,7 +31,10 @@ export function orderMistake(call: Call, q: AnyQueue, mp: Mblk): Error | null {
     // record that the module gives up, unless a timer or a Promise is pending.
     const bytes =
       (keeper.dequeuedProto === mp ? 0 : queued) + (keeper.isAsync || keeper.awaitsTimer ? kept : 0)
-    if (bytes === 0) return null
+    if (bytes === 0) {
+      warnAtEnd(q, keeper.missingBytes(q))
+      return null
+    }
     const isUnserved = q.first !== null && q.service === null
     const where = isUnserved ? ' on a queue that has no "service" procedure' : ''
     text = `the end of the stream would overtake ${bytes} bytes that the module holds${where}`
