@@ -210,9 +210,20 @@ describe('with a filter', () => {
     await expect(start({}, { router, b: { transport: 'sr' } }).then(() => 'started')).rejects.toThrow(
       'give router that transport too',
     )
-    const byNumber = { filter: rules('forward', 'ip protocol 6 drop') }
-    await expect(
-      start({}, { router: byNumber, b: { transport: 'sr' } }).then(() => 'started'),
-    ).rejects.toThrow('give router that transport too')
+    for (const rule of ['ip protocol 6 drop', 'meta l4proto != udp drop', 'udp dport 1021 accept; drop'])
+      await expect(
+        start({}, { router: { filter: rules('forward', rule) }, b: { transport: 'sr' } }).then(
+          () => 'started',
+        ),
+      ).rejects.toThrow('give router that transport too')
+  })
+
+  it('a running node does not begin to forward around a rule', async () => {
+    const { node } = await start(
+      { transport: 'sr', ethernet: true },
+      { r: { forward: false, filter: rules('forward', TCP) }, b: null },
+    )
+    const { network, config } = node('r')
+    expect(() => network.configure!(config, { ...config, forwarding: true })).toThrow(TWIN)
   })
 })

@@ -1,4 +1,5 @@
 /** The Internet protocols as the network of a node. */
+
 import { isDeepStrictEqual } from 'node:util'
 import { milliseconds } from '../../stack/base/time.ts'
 import type { RuleFilter } from '../../stack/inet/filter/filter.ts'
@@ -9,6 +10,7 @@ import type { ConnectionMirror } from '../../stack/inet/tcp/tables/demux.ts'
 import type { ListenOptions, StreamListener, StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import { checkForwarding } from '../../stack/transport/rpc-transport.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import { prefixOf } from '../config/network.ts'
@@ -65,6 +67,7 @@ export class InetNetwork implements Network {
 
   configure(before: NodeConfig, { forwarding, limits, tcp }: NodeConfig): void {
     const { stack } = this
+    if (forwarding && !before.forwarding) checkForwarding(stack.runtime)
     if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
     if (!isDeepStrictEqual(limits, before.limits))
       stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits))

@@ -45,6 +45,12 @@ export function chooseTransport(runtime: Runtime, chosen: ChosenTransport): void
   checkFilters(runtime, chosen)
 }
 
+/** Call it before a running stack begins to forward. @throws StackError as {@link checkFilters} */
+export function checkForwarding(runtime: Runtime): void {
+  const chosen = chosenTransports.get(runtime)
+  if (chosen !== undefined) checkFilters(runtime, { ...chosen, forwards: true })
+}
+
 /** Checks the first use of each port on the chosen transport. @throws StackError as {@link checkFilters} */
 export function checkPort(
   runtime: Runtime,

@@ -37,13 +37,13 @@ declare module '../../../lab/topology/topology.ts' {
   }
 }
 
-/** Whether a node may apply rules for TCP to forwarded packets. Parsing them would load the filter into every node. */
+/** Whether a node's rules may tell forwarded TCP from a transport. Parsing would load the filter into every node. */
 function filtersForwardedTcp({ filter, modules }: LabNode): boolean {
   const text = filter?.rules ?? ''
   const chains = /\bhook\s+(forward|prerouting|postrouting)\b/.test(text) ? text.split(/\bchain\s/) : []
   const onLinks = modules.map(one => JSON.stringify(one)).filter(one => one.includes('"filter"'))
   const rules = [...chains.filter(chain => !/\bhook\s+(in|out)put\b/.test(chain)), ...onLinks]
-  return rules.some(one => /(\b|\\[nt])(tcp|th|(l4proto|protocol|nexthdr)[ !=]+(\{[^}]*\b)?6)\b/.test(one))
+  return rules.some(one => /(\b|\\[nt])(tcp|udp|th|l4proto|protocol|nexthdr)\b/.test(one))
 }
 
 function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {
@@ -61,7 +61,7 @@ function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReadi
     if (other !== undefined && forward !== false)
       complain(
         ['nodes', name],
-        `its filter's rules for TCP do not match the transport ${other.transport} of ${other.name}: ` +
+        `its filter may treat the transport ${other.transport} of ${other.name} otherwise than TCP: ` +
           `give ${name} that transport too, and its start prints the rules to add`,
       )
   }
