@@ -90,5 +90,13 @@ EXPORT long syscall(long number, ...) {
   va_start(list, number);
   for (int i = 0; i < 6; i++) words[i] = va_arg(list, long);
   va_end(list);
-  return REAL(syscall)(number, words[0], words[1], words[2], words[3], words[4], words[5]);
+  long result = REAL(syscall)(number, words[0], words[1], words[2], words[3], words[4], words[5]);
+  /* Putnext's addon, and some builds of libuv, bypass the functions above. */
+  switch (number) {
+    case SYS_read: case SYS_readv: case SYS_recvfrom: case SYS_recvmsg: return counted(words[0], RECEIVED, result);
+    case SYS_write: case SYS_writev: case SYS_sendto: case SYS_sendmsg: return counted(words[0], SENT, result);
+    case SYS_recvmmsg: return counted_messages(words[0], RECEIVED, (void *)words[1], result);
+    case SYS_sendmmsg: return counted_messages(words[0], SENT, (void *)words[1], result);
+    default: return result;
+  }
 }

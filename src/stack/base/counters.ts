@@ -1,3 +1,5 @@
+import { sharedHook } from './shared-table.ts'
+
 /** Named counters of a module or component. The object's shape is fixed, so `c.name++` is a plain store. */
 export type Counters<Name extends string = string> = Record<Name, number>
 
@@ -10,13 +12,13 @@ export function makeCounters<Name extends string>(names: readonly Name[]): Count
   return counters as Counters<Name>
 }
 
-/** The key in `globalThis` of a function that the copy profiler sets. It needs the payload to count copies per byte. */
+/** The key of a hook that the copy profiler sets. It needs the payload to count copies per byte. */
 export const WATCH_PAYLOAD: unique symbol = Symbol.for('putnext.watchPayload')
 
 /** Counters of a transport protocol, whose `bytes-in` and `bytes-out` count its payload. */
 export function makePayloadCounters<Name extends string>(names: readonly Name[]): Counters<Name> {
   const counters = makeCounters(names)
-  Reflect.get(globalThis, WATCH_PAYLOAD)?.(counters)
+  sharedHook(WATCH_PAYLOAD)?.(counters)
   return counters
 }
 

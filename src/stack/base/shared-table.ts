@@ -8,3 +8,6 @@ export function sharedTable<Key extends object, Value>(name: string): WeakMap<Ke
   tables[key] ??= new WeakMap()
   return tables[key]
 }
+
+/** Returns a function that a tool has installed for all copies of this package, before any of them was loaded. */
+export const sharedHook = (key: symbol): ((value: object) => void) | undefined => Reflect.get(globalThis, key)

@@ -21,7 +21,7 @@ const LOCAL_ARGUMENTS = ['DIR', 'FILE']
 /** @returns whether `word` suits the part of the command line that follows NODE */
 async function fitsAfterNode(command: CommandSpec, word: string, host: CommandHost): Promise<boolean> {
   const next = command.arguments?.[1]
-  if (word.endsWith('.sock')) return false
+  if (word.endsWith('.sock') || command.isPassThroughAlone) return false
   if (next === undefined)
     return command.passThrough !== undefined && findProgram([word], host.env['PATH']) !== null
   if (REMOTE_ARGUMENTS.includes(next.name)) return !/^\.?\//.test(word) && /[.:]|^localhost$|^\d+$/.test(word)
