@@ -27,6 +27,14 @@ void add_kernel_rows(void) {
   }
 }
 
+/* Node uses these as the pipes to its children. Neither end has a name. */
+static bool is_socket_pair(int fd) {
+  struct sockaddr name;
+  socklen_t own = sizeof name, peer = sizeof name;
+  return getsockname(fd, &name, &own) == 0 && getpeername(fd, &name, &peer) == 0 && own == peer &&
+         own == sizeof name.sa_family;
+}
+
 static enum channel channel_of(int fd) {
   struct stat status;
   int domain = AF_UNSPEC;
@@ -34,8 +42,7 @@ static enum channel channel_of(int fd) {
   if (REAL(syscall)(SYS_fstat, fd, &status) != 0) return OTHER;
   if (S_ISCHR(status.st_mode) && status.st_rdev == TUN_DEVICE) return DEVICE;
   if (S_ISSOCK(status.st_mode)) getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &(socklen_t){sizeof domain});
-  /* Node gives its children Unix sockets as their standard streams. */
-  if (domain == AF_UNIX) return fd > STDERR_FILENO ? UNIX : OTHER;
+  if (domain == AF_UNIX) return fd <= STDERR_FILENO || is_socket_pair(fd) ? OTHER : UNIX;
   return domain == AF_INET || domain == AF_INET6 ? NETWORK : domain == AF_PACKET ? DEVICE : OTHER;
 }
 

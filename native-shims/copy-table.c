@@ -14,6 +14,8 @@
 
 struct table *table;
 _Atomic bool is_counting;
+/* The entry of the environment that led to the table. */
+static char table_entry[4096];
 
 static void write_key(struct row *row, const char *key) {
   uint32_t bytes = strlen(key), offset = atomic_fetch_add(&table->used_key_bytes, bytes);
@@ -57,19 +59,20 @@ __attribute__((constructor)) static void map_table(void) {
   close(fd);
   if (memory != MAP_FAILED) {
     table = memory;
+    snprintf(table_entry, sizeof table_entry, TABLE_VARIABLE "=%s", getenv(TABLE_VARIABLE));
     restore_option();
   }
   errno = before;
 }
 
-/* A program that starts without our variables cannot be counted, so the report names it. */
+/* A program that starts without our variables, or as another user, cannot be counted, so the report names it. */
 static void note_if_uncounted(const char *path, char *const *variables) {
   bool has_table = false, has_library = false;
   for (; variables != NULL && *variables != NULL; variables++) {
-    has_table |= strncmp(*variables, TABLE_VARIABLE "=", sizeof TABLE_VARIABLE) == 0;
+    has_table |= strcmp(*variables, table_entry) == 0;
     has_library |= strncmp(*variables, "LD_PRELOAD=", 11) == 0 && strstr(*variables, "/copy-count.so") != NULL;
   }
-  if (table == NULL || (has_table && has_library)) return;
+  if (table == NULL || (has_table && has_library && access(table_entry + sizeof TABLE_VARIABLE, W_OK) == 0)) return;
   char key[512];
   snprintf(key, sizeof key, "uncounted\n%s", path);
   add_to_row(row_of(key), 0);

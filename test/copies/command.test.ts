@@ -60,6 +60,10 @@ describe.skipIf(reason !== '')(titled('putnext copies with a program', reason), 
   it.each([
     ['above the limit of 1.9', ['--bytes', '5MB', ...script(COPY)]],
     ['no socket carried data', script(COPY)],
+    [
+      'was not counted',
+      ['--bytes', '1GB', ...script(hidden.replace('{}', `{ ...process.env, PUTNEXT_COPIES: 'x' }`))],
+    ],
     ['was not counted', ['--bytes', '1GB', ...script(hidden)]],
   ])('fails a limit: %s', async (text, words) => {
     const { code, stderr } = await startCopies(['--limit', '1.9', ...words]).ended

@@ -50,13 +50,13 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     const found = await profile(['--', NODE, 'main.cjs'], {
       'main.cjs': `require('library')()
         require('./out.cjs')
-        for (let i = 0; i < 2; i++) new (require('worker_threads').Worker)('./thread.cjs')
+        for (const own of [{}, { env: {} }]) new (require('worker_threads').Worker)('./thread.cjs', own)
         const env = { ...process.env, NODE_OPTIONS: '--max-old-space-size=500' }
         require('child_process').spawn(process.execPath, ['child.cjs'], { env })`,
       'node_modules/library/index.js': `module.exports = () => ${COPY}`,
       'out.cjs': transformSync(source, { loader: 'ts', sourcefile: 'source.ts', sourcemap: 'inline' }).code,
       'thread.cjs': 'const data = Buffer.alloc(1e4)\nfor (let i = 0; i < 1e3; i++) Buffer.from(data)',
-      'child.cjs': `Error.stackTraceLimit = 0\n${COPY}\nprocess.kill(process.pid, 'SIGKILL')`,
+      'child.cjs': `Error.stackTraceLimit = 0\n${COPY}\nconsole.log('no payload')\nprocess.kill(process.pid, 'SIGKILL')`,
     })
     expect(ownLines(found)).toEqual({
       'node_modules/library/index.js:1': 1e7,
@@ -66,6 +66,24 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     })
     expect(found.places.find(one => one.file?.includes('library'))?.calledFrom).toBe('main.cjs:1')
     expect(found).toMatchObject({ processes: 2, uncounted: [], payload: null, perByte: null })
+  })
+
+  it('counts text that a socket encodes, ASCII or not', async () => {
+    const found = await profile(['--', NODE, 'main.cjs'], {
+      'main.cjs': `const net = require('net'), [ascii, accents] = ['aa', 'é'].map(text => Buffer.alloc(1e6, text).toString())
+        const server = net.createServer(socket => socket.resume() && server.close()).listen('socket')
+        const socket = net.connect('socket', () => socket.write(accents, () => {
+          socket.cork()
+          for (let i = 0; i < 49; i++) socket.write(i % 2 ? ascii : accents)
+          socket.end()
+        }))`,
+    })
+    expect(found.payload).toEqual({ bytes: 5e7, source: 'unix' })
+    const encoded = found.places.filter(one => one.name === 'text for socket.write')
+    expect(encoded).toMatchObject([{ bytes: 49e6 }, { bytes: 1e6, calledFrom: 'main.cjs:3' }])
+    // The text is not encoded a second time. Node 26 also copies some of its reads.
+    const others = found.places.filter(one => !encoded.includes(one) && !one.name.includes('StreamReadSlab'))
+    expect(others[0]!.perByte).toBeLessThan(0.2)
   })
 
   it("names Putnext's modules, and the user's line for a call such as copymsg", async () => {

@@ -9,6 +9,12 @@ export async function buildPreload(root) {
     cwd: root,
     input: `${root}src/tools/copies/preload.ts`,
     platform: 'node',
-    output: { file: `${root}dist/copies/preload.cjs`, format: 'cjs', strict: true, comments: false },
+    output: {
+      file: `${root}dist/copies/preload.cjs`,
+      format: 'cjs',
+      strict: true,
+      comments: false,
+      postBanner: '/* node:coverage disable */',
+    },
   })
 }

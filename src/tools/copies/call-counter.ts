@@ -1,9 +1,9 @@
 /** Counts calls of JavaScript that copy, by their stack trace. Runs in each thread of the program. */
 import { runInNewContext } from 'node:vm'
-import type { CopySize } from './copying-calls.ts'
+import { type CopySize, runsProgramCode } from './copying-calls.ts'
 import type { CountingLibrary } from './library.ts'
 
-const FRAME_COUNT = 10
+const FRAME_COUNT = 16
 /** Number of traces whose row a thread remembers. */
 const TRACES_MAX = 20_000
 
@@ -22,7 +22,7 @@ const TRACE_IDENTITY = `
 /** The trace as the program would print it, so that the source maps of its loader apply. */
 function printedTrace(below: AnyFunction): string {
   const limit = Error.stackTraceLimit
-  const holder: { stack?: unknown } = {}
+  const holder: { stack?: unknown } = new Error()
   Reflect.set(Error, 'stackTraceLimit', FRAME_COUNT)
   try {
     Error.captureStackTrace(holder, below)
@@ -60,7 +60,7 @@ export class CallCounter {
     const { library, shortestBytes } = this
     const withinRow = library.rowOf(`within\n${call}`)
     function counted(this: unknown, ...args: unknown[]): unknown {
-      if (counter.isInCall) return Reflect.apply(original, this, args)
+      if (counter.isInCall || runsProgramCode(call, args)) return Reflect.apply(original, this, args)
       counter.isInCall = true
       library.divert()
       try {

@@ -34,13 +34,27 @@ const ofMove: CopySize = (_, { length, BYTES_PER_ELEMENT }, [target, start, end]
   return to === from ? 0 : Math.min(indexIn(length, end, length) - from, length - to) * BYTES_PER_ELEMENT
 }
 
+/** A result that is longer than its parts is padded with zeros. */
+const ofParts: CopySize = (result, _, [parts]) =>
+  Math.min(
+    result.length,
+    parts.reduce((sum: number, part: Uint8Array) => sum + part.length, 0),
+  )
+
+/** The library sees no copy of bytes onto themselves. */
+const ofCopy: CopySize = (bytes, self, [target]) => (target === self ? null : bytes)
+
+/** Such a call is a loop, and the calls within it are counted by themselves. */
+export const runsProgramCode = (call: string, args: readonly unknown[]): boolean =>
+  call === 'TypedArray.from' && (args[1] !== undefined || !ArrayBuffer.isView(args[0]))
+
 export function copyingCalls(): Owner[] {
   const TypedArray = Object.getPrototypeOf(Uint8Array)
   const from: CopySize = (result, _, [source]) => (isAnyArrayBuffer(source) ? 0 : result.length)
   const set: CopySize = (_, self, [source]) => (source.length ?? 0) * self.BYTES_PER_ELEMENT
   return [
-    [Buffer, 'Buffer.', { from, concat: ofResult, copyBytesFrom: ofResult }],
-    [Buffer.prototype, 'buffer.', { copy: returned, write: returned, toString: ofText, fill: asSeen }],
+    [Buffer, 'Buffer.', { from, concat: ofParts, copyBytesFrom: ofResult }],
+    [Buffer.prototype, 'buffer.', { copy: ofCopy, write: returned, toString: ofText, fill: asSeen }],
     [TypedArray, 'TypedArray.', { from: ofResult }],
     [TypedArray.prototype, 'array.', { set, slice: ofResult, copyWithin: ofMove }],
     [ArrayBuffer.prototype, 'arrayBuffer.', { slice: ofResult }],

@@ -7,6 +7,12 @@ export const TABLE_VARIABLE = 'PUTNEXT_COPIES'
 /** The file in which a process that cannot be counted gives the reason. */
 export const refusalFile = (table: string): string => `${table}.refused`
 
+/** The path of the built preload.ts in dist/. */
+export const PRELOAD = 'copies/preload.cjs'
+
+/** The words in NODE_OPTIONS that load a script. */
+export const requireOption = (path: string): string => `--require "${path.replace(/["\\]/g, '\\$&')}"`
+
 export interface CountingLibrary {
   /** Starts to count in this process. @returns the length of the shortest counted copy, or 0 without a table */
   start(): number

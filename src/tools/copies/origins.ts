@@ -3,11 +3,14 @@ import { basename, isAbsolute } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readSourceMap } from '../../stack/host/file/source-map.ts'
 import { readText } from '../../stack/host/privilege.ts'
+import { PRELOAD } from './library.ts'
 import type { CopyOrigin } from './profile.ts'
 import { shortFunctionName, symbolFinder } from './symbols.ts'
 import type { RowKey } from './table.ts'
 
 const FRAME = /^\s*at (?:async )?(?:(.*?) \((.+):(\d+):(\d+)\)|(.+):(\d+):(\d+))$/
+/** Evaluated code has no file, so its copies belong to the line that evaluated it. */
+const EVAL_FRAME = /^.*eval at [^(]*\((.+:\d+:\d+)\)+, .*$/
 const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*)$/
 /** Files of Putnext that copy on behalf of their caller. */
 const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/(mblk|checked)\/|driver\/shim-memory)/
@@ -87,8 +90,8 @@ export class CopyOrigins {
   }
 
   private frameOf(text: string): Frame | null {
-    const match = FRAME.exec(text)
-    if (match === null) return null
+    const match = FRAME.exec(text.replace(EVAL_FRAME, ' at eval ($1)'))
+    if (match === null || text.includes(`/dist/${PRELOAD}:`)) return null
     // The bundler appends a number to a name that a chunk has twice.
     const name = (match[1] ?? '').replace(/^Object\.|\$\d+| \[as .*/g, '')
     const [script, row, column] = match.slice(match[2] === undefined ? 5 : 2)

@@ -1,17 +1,18 @@
 /** Starts the counting. Node loads this file into each process and worker thread of the program, before its own code. */
 import { readFileSync, writeFileSync, writeSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
-import { type Counters, WATCH_PAYLOAD } from '../../stack/base/counters.ts'
+import { WATCH_PAYLOAD } from '../../stack/base/counters.ts'
 import { CallCounter } from './call-counter.ts'
-import { ADDON_CALLS, copyingCalls } from './copying-calls.ts'
-import { type CountingLibrary, LIBRARY, openLibrary, refusalFile, TABLE_VARIABLE } from './library.ts'
-
-/** The counters of a transport that add up to its payload. */
-const PAYLOAD = [
-  ['bytes-in', 'received', 1],
-  ['bytes-out', 'sent', 1],
-  ['retransmitted-bytes', 'sent', -1],
-] as const
+import { copyingCalls } from './copying-calls.ts'
+import { countInAddon, countInWorkers, countWrittenText, watchPayload } from './hooks.ts'
+import {
+  type CountingLibrary,
+  LIBRARY,
+  openLibrary,
+  refusalFile,
+  requireOption,
+  TABLE_VARIABLE,
+} from './library.ts'
 
 /** A worker may have an environment of its own, so the path comes from the memory map. */
 function openPreloaded(): CountingLibrary {
@@ -30,41 +31,20 @@ function checkThatCopiesAreSeen(library: CountingLibrary, bytes: number): void {
   if (library.resume() < bytes) throw new Error("it does not call the C library's memmove")
 }
 
-function countInAddon(counter: CallCounter): void {
-  const { dlopen } = process
-  process.dlopen = (...args) => {
-    dlopen(...args)
-    if (!args[1].endsWith('/putnext.node')) return
-    const addon = args[0] as { exports: object }
-    addon.exports = { ...addon.exports }
-    counter.wrap(addon.exports, '', ADDON_CALLS)
-  }
-}
-
-function watchPayload(library: CountingLibrary): (counters: Counters) => void {
-  const rows = PAYLOAD.map(([, direction]) => library.rowOf(`traffic\nputnext\n${direction}`))
-  return counters => {
-    for (const [index, [name, , sign]] of PAYLOAD.entries()) {
-      let value = 0
-      const set = (next: number): void => {
-        library.add(rows[index]!, sign * (next - value))
-        value = next
-      }
-      if (name in counters) Object.defineProperty(counters, name, { get: () => value, set })
-    }
-  }
-}
-
 function startCounting(): void {
   const library = openPreloaded()
   const shortestBytes = library.start()
-  if (shortestBytes === 0)
-    throw new Error('it cannot open the table of counts, perhaps because it runs as another user')
+  if (shortestBytes === 0) {
+    writeSync(2, `putnext: process ${process.pid} is not counted: it cannot open the table of counts\n`)
+    return
+  }
   checkThatCopiesAreSeen(library, Math.max(shortestBytes, 4_096))
   library.divert()
   const counter = new CallCounter(library, shortestBytes)
   for (const [owner, label, methods] of copyingCalls()) counter.wrap(owner, label, methods)
   countInAddon(counter)
+  countWrittenText(counter, shortestBytes)
+  countInWorkers(requireOption(__filename))
   Object.defineProperty(globalThis, WATCH_PAYLOAD, { value: watchPayload(library), configurable: true })
   if (isMainThread) library.add(library.rowOf('process'), 0)
   library.resume()

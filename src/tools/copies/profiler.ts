@@ -11,7 +11,7 @@ import { distFile } from '../../stack/host/package-path.ts'
 import { findPreloadLibrary } from '../../stack/host/preload-library.ts'
 import { readText } from '../../stack/host/privilege.ts'
 import { libcName } from '../../stack/host/shim.ts'
-import { LIBRARY, openLibrary, refusalFile, TABLE_VARIABLE } from './library.ts'
+import { LIBRARY, openLibrary, PRELOAD, refusalFile, requireOption, TABLE_VARIABLE } from './library.ts'
 import { CopyOrigins } from './origins.ts'
 import { type CopyProfile, profileOf } from './profile.ts'
 import { emptyTable, rowsOf } from './table.ts'
@@ -45,7 +45,7 @@ export class CopyProfiler {
   readonly folder: string
   private readonly table: string
   private readonly library: string
-  private readonly option = `--require "${distFile('copies/preload.cjs').replace(/["\\]/g, '\\$&')}"`
+  private readonly option = requireOption(distFile(PRELOAD))
   private readonly shortestBytes: number
   private readonly origins: CopyOrigins
 
@@ -85,7 +85,8 @@ export class CopyProfiler {
    */
   read(payloadBytes?: number): CopyProfile {
     const refusal = readText(refusalFile(this.table))
-    if (refusal !== '') throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: NODE_HINT })
+    if (refusal !== '')
+      throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: `${NODE_HINT}, and allow addons` })
     const profile = profileOf(rowsOf(readFileSync(this.table)), {
       shortestBytes: this.shortestBytes,
       payloadBytes,

@@ -10,6 +10,7 @@ const bytes = new Uint8Array(SIZE)
 const doubles = new Float64Array(SIZE / 8)
 const shared = new Uint8Array(new SharedArrayBuffer(SIZE))
 const text = 'a'.repeat(SIZE)
+const evaluated = new Function('data', 'Buffer.from(data)') // 1
 
 for (let round = 0; round < ROUNDS; round++) {
   Buffer.from(data) // 1
@@ -19,6 +20,10 @@ for (let round = 0; round < ROUNDS; round++) {
   Buffer.copyBytesFrom(doubles) // 1
   data.copy(into) // 1
   data.copy(into, SIZE / 2) // 0.5
+  data.copy(data) // 0
+  Buffer.concat([data], 2 * SIZE) // 1
+  Uint8Array.from([1], () => Buffer.from(data).length) // 1
+  evaluated(data)
   data.slice() // 0
   data.subarray() // 0
   into.write(text) // 1

@@ -25,7 +25,7 @@ export async function programCopies(invocation: Invocation): Promise<number> {
   out.report(document)
   if (!out.json) out.note(`\n${profileText(profile, process.cwd(), out.verbose)}`)
   for (const program of profile.uncounted)
-    out.warn(`${program} was not counted: it was started without the environment of its parent`)
+    out.warn(`${program} was not counted: it was started with another environment, or as another user`)
   if (profile.hasOverflowed) out.warn('the program copies in too many places, so some are unattributed')
   save(args.string('output'), `${JSON.stringify(document, null, 2)}\n`)
 
@@ -97,7 +97,7 @@ function checkLimit({ perByte, uncounted }: CopyProfile, limit: number | undefin
   if (uncounted.length > 0)
     return failure(
       `the limit cannot be checked: ${uncounted[0]} was not counted`,
-      'start it with env: { ...process.env }',
+      'start it as the same user, with env: { ...process.env }',
     )
   if (perByte <= limit) return null
   return failure(
