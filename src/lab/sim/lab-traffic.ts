@@ -19,6 +19,8 @@ import type { WholeStage } from './whole-stage.ts'
 
 const EVERY = '1s'
 const PING_BYTES = 56
+/** Further pings to a neighbour that missed the first, since a healthy link may be lossy or slow. */
+const RETRIES = { count: 100, everyMs: 200, timeout: '10s' }
 
 const pinger = (address: string, timeoutMs: number): Requester => ({
   async ask({ network }, sequence) {
@@ -113,11 +115,20 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     )
   }
 
-  /** Makes each node ping all its neighbours once. @returns the pairs that got no reply */
+  /** Makes each node ping all its neighbours. @returns the pairs that got no reply */
   async silence(): Promise<string[]> {
     const flows = this.neighbours().map(([from, to]) => this.flow('ping', from, to))
     await Promise.all(flows.map(flow => flow.ask()))
-    return flows.filter(({ times }) => times.count === 0).map(({ from, to }) => `${from} to ${to}`)
+    const isSilent = ({ times }: Flow): boolean => times.count === 0
+    const { count, everyMs, timeout } = RETRIES
+    const missed = flows.filter(isSilent).map(({ from, to }) => this.flow('ping', from, to, { timeout }))
+    const asked: Promise<void>[] = []
+    for (let i = 0; i < count && missed.some(isSilent); i++) {
+      for (const flow of missed.filter(isSilent)) asked.push(flow.ask())
+      await new Promise<void>(resolve => this.world.at(this.world.nowMs + everyMs, resolve))
+    }
+    await Promise.all(asked)
+    return missed.filter(isSilent).map(({ from, to }) => `${from} to ${to}`)
   }
 
   /** Begins the requests of an event. Its `at=` is an address in place of the node's own, as that of a farm. */

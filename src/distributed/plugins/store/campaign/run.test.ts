@@ -41,6 +41,12 @@ events: [at 0s: iperf a b udp=yes rate=2mbit for=2s]`
     expect(seconds).toBeGreaterThan(10)
   })
 
+  it.each(['loss: 40%', 'delay: 600ms', 'delay: 2s'])('a healthy lab passes with %s', async impair => {
+    const text = `version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {${impair}}}]`
+    const { problems } = await runCampaign(parseLab('f', text, { mode: 'sim' }), 1, { seconds: 1 })
+    expect(problems).toEqual([])
+  })
+
   it('what does not come back is told: a link that the lab itself loses everything on', async () => {
     const lab = parseLab(
       'f',
