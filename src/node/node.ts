@@ -135,7 +135,11 @@ export class Node {
       machine,
       life,
       arena,
-      onEvent: ({ level, name, text }) => this.events.add(level, name, text),
+      onEvent: ({ level, name, text }) => {
+        this.events.add(level, name, text)
+        // The connection stalls without an error, so a program that ignores the log would get no sign of it.
+        if (name === 'module.holds-too-many' && !options.events) process.emitWarning(text, 'PutnextWarning')
+      },
       ...(config.seed === undefined ? {} : { random: new Prng(config.seed) }),
     })
     registerBuiltinModules(this.loop.runtime.registry)

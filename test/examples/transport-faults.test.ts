@@ -51,6 +51,8 @@ const MISTAKES: [rule: string, right: string, wrong: string, report: RegExp][] =
     /larger than the path MTU/,
   ],
   ['reset', 'send(RESET, 0)', '(c.runtime.arena.take(1), send(RESET, 0))', /block/],
+  ['long connection', 'c.free(slotOf(sent, oldest++).data)', 'oldest++', /call c\.free/],
+  ['long connection', 'c.free(slot.data)', '', /call c\.free/],
 ]
 
 it.each(MISTAKES.map((mistake, i) => [...mistake, i] as const))(

@@ -1,6 +1,7 @@
 /** Mistakes in a transport or protocol: each is named with its line, and damages no memory. */
 import { inspect } from 'node:util'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import {
   defineProtocol,
   defineTransport,
@@ -65,6 +66,15 @@ it('warns once of a transport that never frees what it takes', async () => {
     { name: 'module.holds-too-many', text: expect.stringMatching(/^mine holds 2048 messages.*c\.free/) },
   ])
   socket.abort()
+})
+
+it("prints that warning in a program's own node", async () => {
+  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n' }))
+  onTestFinished(async () => void (await node.stop()))
+  const printed = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => printed.mockRestore())
+  node.runtime.event('warn', 'module.holds-too-many', 'text')
+  expect(printed.mock.calls).toEqual([['text', 'PutnextWarning']])
 })
 
 describe('a transport', () => {

@@ -106,6 +106,8 @@ export class TransportBench {
   packets = 0
   /** Whether the link loses the packet of this number, counted from 1. */
   loses: (packet: number) => boolean = () => false
+  /** Name of a warning that breaks the rule, as every error does. */
+  forbiddenWarning: string | null = null
   private readonly faults: string[] = []
   private readonly random: Prng
   private readonly target: { address: string; port: number; transport: string }
@@ -119,7 +121,8 @@ export class TransportBench {
     this.stacks = makeWire({ mtu, capabilities: 0 }).map((driver, i) => {
       const runtime = this.time.add(
         2 * seed + i,
-        ({ level, text }) => level === 'error' && this.faults.push(text),
+        ({ level, name, text }) =>
+          (level === 'error' || name === this.forbiddenWarning) && this.faults.push(text),
       )
       const stack = new InetStack(runtime)
       const link = Stream.open(runtime, driver)

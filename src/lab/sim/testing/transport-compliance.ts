@@ -1,6 +1,7 @@
 /** The rules that programs rely on when a transport takes TCP's place, as cases for any test runner. */
 
 import { assert } from '../../../stack/base/assert.ts'
+import { HELD_MAX } from '../../../stack/inet/custom/buffers.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
 import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
 import { type BenchLink, type BenchProgram, TransportBench } from './transport-bench.ts'
@@ -9,6 +10,8 @@ import { type BenchLink, type BenchProgram, TransportBench } from './transport-b
 const FLOOD_BYTES = 16 * 1024 * 1024
 /** Packets of a short connection that are lost in turn. */
 const SINGLE_LOSSES = 16
+/** Packets of a long connection that are written together, and the MTU of its link. */
+const [BURST_PACKETS, BURST_MTU] = [16, 576]
 
 type TransportRule = readonly [name: string, check: (bench: TransportBench) => void, link?: BenchLink]
 
@@ -114,6 +117,17 @@ function unfragmented(bench: TransportBench): void {
   assert(Math.max(...counts) === 0, 'packets were larger than the path MTU, so IP fragmented them')
 }
 
+/** Little data is under way at any time, so only a transport that forgets `free` reaches the limit of held messages. */
+function longConnection(bench: TransportBench): void {
+  const [client, server] = bench.connect()
+  bench.forbiddenWarning = 'module.holds-too-many'
+  for (let packets = 0; packets < 2 * HELD_MAX; packets += BURST_PACKETS) {
+    client.goal += BURST_PACKETS * BURST_MTU
+    bench.until('the written data', () => server.socket.bytesRead === client.goal)
+  }
+  exchange(bench, [client, server], 0)
+}
+
 const RULES: readonly TransportRule[] = [
   ['transfer: data arrives both ways at once', exchange],
   ['order: data stays in order when packets overtake others', exchange, { impair: { reorder: '25%' } }],
@@ -130,6 +144,11 @@ const RULES: readonly TransportRule[] = [
   ['several connections: their data stays apart', several],
   ['small MTU: packets fit into 576 bytes', unfragmented, { mtu: 576 }],
   ['IPv6: data arrives, in packets of 1,280 bytes at most', unfragmented, { mtu: 1_280, family: 6 }],
+  [
+    'long connection: each result of take and keep is freed',
+    longConnection,
+    { mtu: BURST_MTU, impair: { reorder: '25%' } },
+  ],
 ]
 
 /**
