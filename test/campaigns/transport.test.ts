@@ -12,6 +12,11 @@ it.each(seedsOf(24))('a replicated store over the example transport: seed %i', s
   expectWell(seed, 'transport-faults'),
 )
 
+it('the lab raft.yaml runs in virtual time, where the folders of a node lack its name', async () => {
+  const lab = readLab('docs/examples/labs/raft.yaml', { mode: 'sim' })
+  expect((await runCampaign(lab, 1, { seconds: 0.1, faults: [] })).problems).toEqual([])
+})
+
 /** Runs the campaign with code that is inserted before each delivery. @returns the problems */
 async function problemsWith(code: string): Promise<string> {
   // Within the package, the file can import "putnext".

@@ -12,13 +12,13 @@ variables: { DATA: raft-data, TRANSPORT: sr }
 modules: [../modules/selective-repeat.ts]
 transport: $TRANSPORT
 
-x-member: &member { services: { store: { directory: $DATA, replicated: true, electionMs: 1000 } } }
+x-member: &member { services: { store: { directory: $DATA/store, replicated: true, electionMs: 1000 } } }
 nodes:
   n1: *member
   n2: *member
   n3:
     ipc: true
-    services: { store: { directory: $DATA }, witness: { directory: $DATA/votes } }
+    services: { store: { directory: $DATA/store }, witness: { directory: $DATA/votes } }
 
 links:
   - { endpoints: [n1, n2], impair: &lossy { delay: 1ms, loss: 3% } }

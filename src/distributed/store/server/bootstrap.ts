@@ -27,7 +27,7 @@ export async function canBootstrap(disk: Disk, folder: string): Promise<boolean>
     'ERR_NOT_FOUND',
     `J1: there is no store in ${folder}, and the folder is there already`,
     {
-      hint: `if it is on a disk of its own, mount that; to begin a new store there, run "putnext kv init ${folder}"`,
+      hint: `if it is on a disk of its own, mount that; if another service's directory lies within it, move that; to begin a new store there, run "putnext kv init ${folder}"`,
     },
   )
 }
