@@ -53,6 +53,19 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
   const definitionOn = ({ runtime }: Node) =>
     protocolHosts.get(runtime)!.installed.get(transport)!.definition as TransportDefinition
 
+  it('counts the packets of each connection apart', async () => {
+    const { world, a, b } = await startNetwork()
+    listen(b)
+    const [idle, busy] = [connect(a).tcp, connect(a).tcp]
+    const countsOf = ({ stream: { bottom } }: TcpConnection) => ({ ...bottom.info.counters!(bottom.state) })
+    await world.run(1_000)
+    const before = countsOf(idle)
+    busy.write(seededBytes(20_000))
+    await world.run(1_000)
+    expect(countsOf(idle)).toEqual(before)
+    for (const name of ['packets-in', 'packets-out']) expect(countsOf(busy)[name]).toBeGreaterThan(15)
+  })
+
   it('refuses reusePort', async () => {
     const { b } = await startNetwork()
     const open = () => TcpListener.open(b.runtime, { port: 80, transport, reusePort: true })

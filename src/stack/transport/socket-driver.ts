@@ -16,7 +16,13 @@ import { nameText } from './names.ts'
 import type { TcpConnectOptions, TcpListenOptions } from './tcp-options.ts'
 
 type WritingEnd = ConnectionEnd & { write(mp: Mblk): void; serveWrite(): void }
-export type DriverEnd = (WritingEnd | ListeningEnd) & { serveRead(): void; close(): void; describe(): object }
+export type DriverEnd = (WritingEnd | ListeningEnd) & {
+  /** Its own counts. An end without them shows the driver's totals. */
+  readonly counters?: Readonly<Counters>
+  serveRead(): void
+  close(): void
+  describe(): object
+}
 
 interface SocketOpener {
   readonly counters: Readonly<Counters>
@@ -46,7 +52,7 @@ export function socketDriver(name: string, sockets: SocketOpener): DriverInfo<Dr
         if ('remote' in q.state) q.state.serveWrite()
       },
     },
-    counters: () => sockets.counters,
+    counters: state => state.counters ?? sockets.counters,
     describe: state => ({ ...names(state), ...state.describe() }),
     streamName: state => `${name}:${Object.values(names(state)).join('-')}`,
   })

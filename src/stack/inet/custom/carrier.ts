@@ -28,7 +28,7 @@ import type { ProtocolClaim, ProtocolPath } from './types.ts'
 const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
 /** Bytes of input that may wait for the protocol. */
 const INPUT_BYTES = 1024 * 1024
-const COUNTERS = [
+export const COUNTERS = [
   'packets-in',
   'packets-out',
   'send-dropped',

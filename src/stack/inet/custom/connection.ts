@@ -1,4 +1,5 @@
 /** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol, unchecked. */
+import { makeCounters } from '../../base/counters.ts'
 import type { StackError } from '../../base/errors.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
@@ -19,7 +20,7 @@ import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS } from '../.
 import type { StateName } from '../../transport/states.ts'
 import { HOP_LIMIT, TRAFFIC_CLASS } from '../../transport/unitdata.ts'
 import { ConnectionBuffers, HELD_MAX } from './buffers.ts'
-import { type ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
+import { COUNTERS, type ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { CheckedConnection } from './checked-connection.ts'
 import type { TransportFraming } from './framing.ts'
 import { checkHandlers, ProtocolGuard, TimerGroup } from './guards.ts'
@@ -53,6 +54,7 @@ export class CustomConnection implements ConnectionEnd {
   readonly remote: SocketName
   readonly header: DataView
   readonly guard: ProtocolGuard
+  readonly counters = makeCounters(COUNTERS)
   readonly urgentAhead = 0
   isClient = false
   settings = CONNECTION_SETTINGS
@@ -125,6 +127,7 @@ export class CustomConnection implements ConnectionEnd {
   }
 
   input(header: DataView, data: BorrowedMblk): void {
+    this.counters['packets-in']++
     this.softError = 0
     if (this.settings.keepAlive) this.restartKeepAlive()
     if (!this.isGone) this.guard.call(this.handlers!, 'input', header, data)
@@ -132,6 +135,7 @@ export class CustomConnection implements ConnectionEnd {
 
   /** As in TCP, an ICMP error ends only a handshake (RFC 5927 §5.2). */
   pathFailed(code: number): void {
+    this.counters['errors-in']++
     const isNews = code !== ERROR_TOO_BIG && this.softError === 0
     if (code !== ERROR_TOO_BIG) this.softError = code
     if (this.handlers!.pathError) this.guard.call(this.handlers!, 'pathError', pathError(code))
@@ -195,10 +199,13 @@ export class CustomConnection implements ConnectionEnd {
 
   send(data: BorrowedMblk | null): boolean {
     if (this.isGone) return false
-    return this.carrier.send(
+    const isSent = this.carrier.send(
       this.path,
       this.owner.framing.write(this.local.port, this.remote.port, this.header, data),
     )
+    if (isSent) this.counters['packets-out']++
+    else this.counters['send-dropped']++
+    return isSent
   }
 
   take(maxBytes: number): BorrowedMblk | null {
