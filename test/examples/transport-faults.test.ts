@@ -69,3 +69,9 @@ it.each(MISTAKES.map((mistake, i) => [...mistake, i] as const))(
     )
   },
 )
+
+it('names established() if a connection never opens', async () => {
+  writeFileSync(`${folder}/closed.mjs`, EXAMPLE.replace('c.established()', '{}'))
+  const [transfer] = transportCompliance((await import(`${folder}/closed.mjs`)).selectiveRepeat)
+  expect(transfer!.run).toThrow('must call c.established()')
+})

@@ -313,6 +313,17 @@ describe('a multiplexor', () => {
     [/4 bytes too long/, 'packets of the full', { send: wrap }, { ethernet: true, transparent: false }],
     [/4 bytes longer.*transparent/, 'two instances', { send: wrap, overhead: 4 }],
     [/^a message given to "send"/, 'lower links may', { send() {} }],
+    [
+      /starts at mp\.rptr, not at 0/,
+      'M_FLUSH',
+      {
+        send(mp) {
+          const out = streams.prepend(mp, 4)!
+          streams.bytes(out).set([1, 2, 3, 4])
+          streams.freemsg(out)
+        },
+      },
+    ],
   ])('fails module check with %s', (text, rule, changes, options = {}) => {
     const rules = linkCompliance(multiplexor(changes), options)
     expect(rules.find(({ name }) => name.startsWith(rule))!.run).toThrow(text)

@@ -21,6 +21,7 @@ import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/modul
 import { placeOfError } from '../../../stack/streams/open-error.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
+import { strayWrite } from '../../../stack/streams/testing/compliance-cause.ts'
 import { type DriverUnderTest, driverCompliance } from '../../../stack/streams/testing/driver-compliance.ts'
 import { flat } from '../../../stack/streams/testing/messages.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
@@ -285,7 +286,7 @@ export function linkCompliance(info: AnyDriver, options: LinkComplianceOptions =
       try {
         run()
       } catch (error) {
-        throw bench.mistake ?? bench.leakBehind(error) ?? error
+        throw bench.mistake ?? strayWrite('driver', error) ?? bench.leakBehind(error) ?? error
       }
       if (bench.mistake !== null) throw bench.mistake
     },

@@ -152,7 +152,10 @@ export class TransportBench {
     let isWaiting = false
     client.socket.onConnect = () => (isConnected = true)
     this.listener.onConnection = () => (isWaiting = true)
-    this.until('the connection to open at both ends', () => isConnected && isWaiting)
+    this.until(
+      'the connection to open at both ends: each must call c.established() after its handshake',
+      () => isConnected && isWaiting,
+    )
     client.peer = this.start('the server', this.listener.accept()!)
     assert(this.listener.accept() === null, 'one connection was accepted twice')
     client.peer.peer = client

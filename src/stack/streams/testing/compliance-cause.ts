@@ -1,6 +1,7 @@
 /** Looks for the mistake behind a broken rule, in the events and the remains of its case. */
 import { seconds } from '../../base/time.ts'
 import type { Timer, Timers } from '../../base/timers.ts'
+import { textOf } from '../../base/user-code.ts'
 import type { ModuleKeeper } from '../keeper.ts'
 import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, typeName } from '../mblk/types.ts'
@@ -103,6 +104,14 @@ function leakedMessage({ test }: Bench): ModuleMistake | null {
   return new ModuleMistake(text, { block: [dblk, 'used'], procedure: q.put.name })
 }
 
+/** @returns the mistake behind an error that reports a write to a free block; null for any other error */
+export function strayWrite(writer: 'module' | 'driver', error: unknown): ModuleMistake | null {
+  if (!/a freed \w+ block was written/.test(textOf(error))) return null
+  return new ModuleMistake(
+    `the ${writer} writes to freed memory. In bytes(mp), the data starts at mp.rptr, not at 0. ${KEPT_VIEW}`,
+  )
+}
+
 /**
  * Winds up a case that has failed, and looks at what is left.
  * @param error - the symptom
@@ -111,8 +120,8 @@ function leakedMessage({ test }: Bench): ModuleMistake | null {
 export function causeOf(bench: Bench, error: unknown): ModuleMistake | null {
   if (error instanceof ModuleMistake) return error
   const { test, top, bottom, stream } = bench
-  if (/a freed \w+ block was written/.test(String(error)))
-    return faultOf(test) ?? new ModuleMistake(`the module writes to freed memory. ${KEPT_VIEW}`)
+  const stray = strayWrite('module', error)
+  if (stray !== null) return faultOf(test) ?? stray
   try {
     expectNoFault(test)
     for (const probe of stream.isClosed ? [] : [top, bottom]) {
