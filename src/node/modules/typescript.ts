@@ -3,7 +3,7 @@ import Module, { createRequire, register } from 'node:module'
 import { sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
-import { CODE_URL, distFile } from '../../stack/host/package-path.ts'
+import { CODE_URL, distFile, PACKAGE_ROOT, packagePath } from '../../stack/host/package-path.ts'
 import type { Transpiler } from '../base/code-source.ts'
 import { isTypeScript } from './module-path.ts'
 import { transpilers } from './transpilers.ts'
@@ -23,7 +23,9 @@ const isUnderstood = (): boolean =>
 export function teachTypeScript(path: string): void {
   if (path.includes(`${sep}node_modules${sep}`))
     throw new StackError('ERR_NOT_SUPPORTED', `${path} is TypeScript, which Node does not read in packages`, {
-      hint: 'a package must contain JavaScript: compile it with tsc before you publish it',
+      hint: path.startsWith(`${PACKAGE_ROOT}docs/`)
+        ? `copy the examples with "cp -r ${packagePath('docs')} .", and use the copy`
+        : 'a package must contain JavaScript: compile it with tsc before you publish it',
     })
   if (taught || isUnderstood()) return
   const data = findTranspiler([path, fileURLToPath(CODE_URL)])
