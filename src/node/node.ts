@@ -138,7 +138,7 @@ export class Node {
       onEvent: ({ level, name, text }) => {
         this.events.add(level, name, text)
         // The connection stalls without an error, so a program that ignores the log would get no sign of it.
-        if (name === 'module.holds-too-many' && !options.events) process.emitWarning(text, 'PutnextWarning')
+        if (name === 'module.holds-too-many' && !options.events) machine.warn?.(text)
       },
       ...(config.seed === undefined ? {} : { random: new Prng(config.seed) }),
     })

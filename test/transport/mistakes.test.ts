@@ -70,7 +70,7 @@ it('warns once of a transport that never frees what it takes', async () => {
 
 it("prints that warning in a program's own node", async () => {
   const node = await Node.start(checkNodeConfig({ version: 1, name: 'n' }))
-  onTestFinished(async () => void (await node.stop()))
+  onTestFinished(async () => void (await node.close()))
   const printed = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
   onTestFinished(() => printed.mockRestore())
   node.runtime.event('warn', 'module.holds-too-many', 'text')

@@ -39,6 +39,10 @@ export class HostMachine implements Machine {
     return Date.now()
   }
 
+  warn(text: string): void {
+    process.emitWarning(text, 'PutnextWarning')
+  }
+
   beginLife(): Incarnation {
     const identity = new HostRandom()
     // 53 bits, as many as a number holds exactly.

@@ -43,6 +43,9 @@ export interface Machine {
   /** Milliseconds since 1970, UTC. May jump, so use it only for display and certificates. */
   wallMs(): number
 
+  /** Prints a process warning. Simulated machines omit it. */
+  warn?(text: string): void
+
   beginLife(): Incarnation
 
   /** Calls back after the pending microtasks. */

@@ -147,7 +147,7 @@ const RULES: readonly TransportRule[] = [
   [
     'long connection: each result of take and keep is freed',
     longConnection,
-    { mtu: BURST_MTU, impair: { reorder: '25%' } },
+    { mtu: BURST_MTU, impair: { reorder: '25%', gap: BURST_PACKETS } },
   ],
 ]
 
