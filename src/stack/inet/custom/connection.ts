@@ -213,7 +213,7 @@ export class CustomConnection implements ConnectionEnd {
     const data = buffers.take(maxBytes)
     if (data === null && buffers.unsentBytes > 0) this.wake.set(RETRY_MS)
     if (data === null) this.warnAtLimit()
-    else this.carrier.counters['bytes-out'] += messageBytes(data)
+    else this.countPayload('bytes-out', messageBytes(data))
     if (q !== null && 2 * buffers.unsentBytes <= this.messageRoom && 2 * buffers.unsent.length <= SEND_BLOCKS)
       releaseq(q.other)
     return data
@@ -257,9 +257,14 @@ export class CustomConnection implements ConnectionEnd {
       this.wake.set(RETRY_MS)
       return false
     }
-    this.carrier.counters['bytes-in'] += bytes
+    this.countPayload('bytes-in', bytes)
     putnext(q, dropEmptyHead(copy))
     return true
+  }
+
+  private countPayload(name: 'bytes-in' | 'bytes-out', bytes: number): void {
+    this.counters[name] += bytes
+    this.carrier.counters[name] += bytes
   }
 
   deliverEnd(): void {
