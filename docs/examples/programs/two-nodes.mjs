@@ -28,6 +28,7 @@ const timer = setInterval(() => {
 }, 10)
 const [data, from] = await once(socket, 'message')
 clearInterval(timer)
+if (String(data) !== 'hello, stack') throw new Error(`the echo differs: ${data}`)
 console.log(`${data} (from ${from.address}:${from.port}, try ${tries})`)
 
 socket.close()

@@ -30,7 +30,8 @@ const response = await new Promise((resolve, reject) => {
   http.get({ agent, host: '10.0.0.1', path: '/' }, resolve).on('error', reject)
 })
 const body = await buffer(response)
-console.log(`${response.statusCode}: ${body.length} bytes, ${body.equals(page) ? 'the same' : 'others'}`)
+if (!body.equals(page)) throw new Error(`${body.length} bytes arrived, and they differ from the page`)
+console.log(`${response.statusCode}: ${body.length} bytes, the same`)
 console.log(`sent again: ${server.counters().tcp['retransmitted-segments'] > 0 ? 'yes' : 'no'}`)
 
 await new Promise(resolve => web.close(resolve))

@@ -31,6 +31,7 @@ async function call(host, address) {
   const request = http.request({ host: address, method: 'POST', agent: createAgent(host) })
   const [response] = await once(request.end('x'.repeat(200_000)), 'response')
   const { length } = await text(response)
+  if (length !== 200_000) throw new Error(`only ${length} bytes came back`)
   const client = await RpcClient.connect(host, { address, port: 90, transport: 'tcp' })
   const result = await client.call(double, 21).finally(() => client.close())
   return `${host.transport}: HTTP echoed ${length} bytes, RPC answered ${result}\n`

@@ -2,10 +2,12 @@
  * Finds users' modules that neither pass on nor free messages. A module may keep messages, so one that does only gets a
  * warning. It fails if the stack runs out of memory because of it.
  */
+
 import { StackError } from '../base/errors.ts'
 import type { ModuleKeeper } from './keeper.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { Mblk } from './mblk/mblk.ts'
+import { wholeBlock } from './mblk/split-block.ts'
 import type { AnyQueue } from './module.ts'
 
 type Runtime = AnyQueue['stream']['runtime']
@@ -29,7 +31,7 @@ function isIdle({ at, keeper, queued }: Mblk): boolean {
 function exhausts(arena: Arena, messages: readonly Mblk[]): boolean {
   const blocks = new Set<Mblk>(messages)
   for (const { cont } of blocks) if (cont?.live) blocks.add(cont)
-  const memory = [...new Set([...blocks].map(({ dblk }) => dblk))]
+  const memory = [...new Set([...blocks].map(({ dblk }) => wholeBlock(dblk)))]
   return arena.classes.some(
     size =>
       2 * size.blockBytes * memory.filter(one => one.sizeClass === size).length >= size.limit - size.base,

@@ -25,7 +25,7 @@ async function get(files: FilesV1Client, name: string, path: string): Promise<st
   if (fetched.status !== FileStatus.FILE_OK) return nameOf(fetched.status)
   using contents = fetched.contents
   await using file = await open(path, 'w')
-  for (const chunk of contents.chunks()) await file.write(chunk)
+  for (const chunk of contents.chunks()) await file.appendFile(chunk)
   return `${nameOf(fetched.status)}, ${contents.length} bytes`
 }
 

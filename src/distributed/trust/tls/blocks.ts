@@ -1,6 +1,11 @@
 /** The choice of blocks for the output of the module `tls`. */
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
-import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
+import {
+  type Arena,
+  FRAME_BLOCK_BYTES,
+  HEADROOM_BYTES,
+  SUPER_BLOCK_BYTES,
+} from '../../../stack/streams/mblk/arena.ts'
 import type { UniqueMblk } from '../../../stack/streams/mblk/mblk.ts'
 
 /** Fewest bytes that get a 64 KiB block. Less is spread over small blocks, so that queues do not pin unused memory. */
@@ -9,6 +14,6 @@ const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 
 /** A block for the next part of `bytes` bytes; it may hold fewer. @returns null when no block is left */
 export function blockFor(arena: Arena, bytes: number): UniqueMblk | null {
-  const large = bytes < LARGE_BYTES ? null : allocb(arena, LARGE_BYTES, HEADROOM_BYTES)
+  const large = bytes < LARGE_BYTES ? null : allocb(arena, SUPER_BLOCK_BYTES - HEADROOM_BYTES, HEADROOM_BYTES)
   return large ?? allocb(arena, Math.min(bytes, SMALL_BYTES), HEADROOM_BYTES)
 }

@@ -1,6 +1,7 @@
 /** What our stream sockets do that node:net has no like of, or that no scenario can compare. */
 
 import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeNetHost, type TestHost } from '../../../../test/support/socket/host.ts'
@@ -175,6 +176,64 @@ describe('socket/net/net: copies', () => {
     expect(peer.bytesRead).toBe(100_016)
     await finish(both)
     expect(released).toBe(own)
+  })
+
+  it('writeOwned keeps its place among writes, even if it is not awaited, and copies nothing', async () => {
+    const both = await pair()
+    const { client, peer } = both
+    const parts = [1_024, 0, 2_000_000, 1_500, 0].map((size, i) => Buffer.alloc(size, `${i}`))
+    const released: Uint8Array[] = []
+    const calls = parts.map(part => {
+      client.write('-')
+      client.write('')
+      return client.writeOwned(part, bytes => released.push(bytes))
+    })
+    client.end(parts[0])
+    expect((await text(peer)) === `-${parts.join('-')}${parts[0]}`).toBe(true)
+    await Promise.all(calls)
+    expect(host.runtime.arena.copies.edge.bytes - peer.bytesRead).toBe(5 + 1_024)
+    await finish(both)
+    expect(released.map(bytes => parts.indexOf(bytes as never)).sort()).toEqual([0, 1, 2, 3, 4])
+  })
+
+  it.each(['client', 'peer'] as const)(
+    'writeOwned waits for room, and rejects if the %s resets',
+    async end => {
+      const both = await pair()
+      const { client } = both
+      for (const socket of [client, both.peer]) socket.on('error', () => {})
+      const bytes = new Uint8Array(16 * 1024 * 1024)
+      let released = 0
+      const send = (): Promise<void> => client.writeOwned(bytes, () => released++)
+      await send()
+      const waiting = Promise.allSettled([send(), send()])
+      await until(() => both.peer.bytesRead > 0)
+      expect(released).toBe(0)
+      both[end].resetAndDestroy()
+      expect((await waiting).map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+      await expect(send()).rejects.toThrow()
+      await finish(both)
+      expect(released).toBe(4)
+    },
+  )
+
+  it('writeOwned rejects and releases if the connection is refused', async () => {
+    const client = connect(host, 9, '127.0.0.1').on('error', () => {})
+    let released = 0
+    await expect(client.writeOwned(new Uint8Array(9), () => released++)).rejects.toThrow()
+    expect(released).toBe(1)
+  })
+
+  it('sendOwned does not overtake corked writes', async () => {
+    const both = await pair()
+    const { client, peer } = both
+    client.cork()
+    client.write('first ')
+    setImmediate(() => client.uncork())
+    while (!client.sendOwned(Buffer.from('second'), () => {})) await once(client, 'drain')
+    client.end()
+    expect(await text(peer)).toBe('first second')
+    await finish(both)
   })
 
   it('messages that nobody takes slow the peer down; what is refused goes on after drain', async () => {

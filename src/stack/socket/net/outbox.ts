@@ -1,6 +1,6 @@
 /**
  * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
- * write completes. The pieces of one `_writev`, however small, are gathered into large blocks.
+ * write completes. The pieces of one `_writev`, however small, are gathered into large blocks. Lent chunks are not copied.
  */
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
@@ -8,6 +8,7 @@ import { copyBytes, writeText } from '../../streams/mblk/copy.ts'
 import type { Mblk, UniqueMblk } from '../../streams/mblk/mblk.ts'
 import { canputnext } from '../../streams/queue.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
+import { type Loan, loanOf } from './loan.ts'
 
 /** Payload of one block: a super-segment. */
 const BLOCK_BYTES = 64 * 1024
@@ -119,6 +120,12 @@ export class Outbox {
         }
         // Check for room before filling a block, or every blocked connection would hold a large one.
         if (!canputnext(this.connection.stream.topNow.other)) return 'full'
+        while (this.chunks[this.index]!.length === 0) this.index++
+        const loan = this.offset === 0 ? loanOf(this.chunks[this.index]!) : undefined
+        if (loan !== undefined) {
+          if (!this.sendLoan(loan)) return 'full'
+          continue
+        }
         this.block = this.fill()
         if (this.block === null) return 'no-memory'
       }
@@ -133,10 +140,36 @@ export class Outbox {
     }
   }
 
+  /** Sends the next chunk without copying it. @returns false if there is no room */
+  private sendLoan(loan: Loan): boolean {
+    const { chunks } = this
+    const chunk = chunks[this.index]!
+    loan.isSent = this.connection.sendOwned(chunk, loan.release)
+    // The program's `onReleased` may have run, and closed the socket.
+    if (loan.isSent && this.chunks === chunks) {
+      this.index++
+      this.left -= chunk.length
+    }
+    return loan.isSent
+  }
+
+  /** Bytes for the next block: up to the next lent chunk. */
+  private bytesToCopy(): number {
+    const { chunks } = this
+    let size = chunks[this.index]!.length - this.offset
+    for (
+      let i = this.index + 1;
+      i < chunks.length && size < BLOCK_BYTES && loanOf(chunks[i]!) === undefined;
+      i++
+    )
+      size += chunks[i]!.length
+    return Math.min(size, BLOCK_BYTES)
+  }
+
   /** Fills the next block with as much as fits. Uses a small block if the large ones have run out. */
   private fill(): Mblk | null {
     const { arena } = this
-    let size = Math.min(this.left, BLOCK_BYTES)
+    let size = this.bytesToCopy()
     let mp = blockFor(arena, size)
     if (mp === null && size > SMALL_BYTES) {
       size = SMALL_BYTES

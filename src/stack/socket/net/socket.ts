@@ -16,6 +16,7 @@ import { readCall } from './arguments.ts'
 import { Connecting, type ConnectOptions, withLookup } from './connect.ts'
 import { closedError, descriptorError } from './errors.ts'
 import { LATER } from './handle.ts'
+import { writeLoan } from './loan.ts'
 import type { WriteChunk } from './outbox.ts'
 import { type HandleSocket, NetSocketHandle } from './socket-handle.ts'
 import { checkStack } from './stack.ts'
@@ -80,6 +81,8 @@ export class Socket extends NodeSocket {
   #endsWithData = false
   /** True if a connection module waits for the end right behind the current write. */
   #endsAfterWrite = false
+  /** True once `writeOwned` was called. The fast path for short writes would copy lent chunks. */
+  #lends = false
   readonly #onWritten = (code: string | null): void => this.#written(code)
 
   /**
@@ -164,7 +167,7 @@ export class Socket extends NodeSocket {
     const pieces = (isList ? data : [{ chunk: data, encoding }]) as readonly WriteChunk[]
     if (this.#endsWithData) this.#announceEnd(pieces)
     // Fast path for most responses: a few strings that fit one packet.
-    let state = tcp.writeShort(pieces, this.#onWritten)
+    let state = this.#lends ? undefined : tcp.writeShort(pieces, this.#onWritten)
     if (state === undefined) {
       const list = pieces.map(bytesOf)
       let bytes = 0
@@ -308,12 +311,27 @@ export class Socket extends NodeSocket {
    * Sends the caller's memory without copying, after the data already written.
    * @param bytes - must not change until `onReleased` is called
    * @param onReleased - called when the peer has the bytes. Must not throw
-   * @returns false if there is no room: wait for `drain`, and try again
+   * @returns false if there is no room. Unlike `write`, it has then sent nothing: wait for `drain` and try again, or
+   * use {@link writeOwned}
    * @throws as {@link putmsg}
    */
   sendOwned(bytes: Uint8Array, onReleased: (bytes: Uint8Array) => void): boolean {
     checkOwned(bytes, onReleased)
     return this.#pass(connection => connection.sendOwned(bytes, onReleased))
+  }
+
+  /**
+   * Sends the caller's memory without copying, and waits for room if there is none. The data is queued in order with
+   * `write` and `end`. Await each call, or the queue grows without limit.
+   * @param bytes - must not change until `onReleased` is called, which is usually after the Promise has resolved
+   * @param onReleased - called once, also after a failure. Must not throw
+   * @returns resolves when the connection has accepted the bytes; rejects if the socket fails or closes before that
+   * @throws TypeError `ERR_INVALID_ARG_TYPE`
+   */
+  writeOwned(bytes: Uint8Array, onReleased: (bytes: Uint8Array) => void): Promise<void> {
+    checkOwned(bytes, onReleased)
+    this.#lends = true
+    return writeLoan(this, bytes, onReleased)
   }
 
   #pass(send: (connection: TcpConnection) => boolean): boolean {
@@ -324,6 +342,12 @@ export class Socket extends NodeSocket {
     const handle = this._handle?.tcp
     if (!handle) throw closedError()
     if (!handle.maySend()) return false
+    if (this.writableLength > 0) {
+      // Node still holds earlier writes, after `cork` for example. They must go first.
+      if (this.writableEnded) throw closedError()
+      this.write('', error => error ?? this.emit('drain'))
+      return false
+    }
     this._unrefTimer()
     const taken = send(handle.connection)
     if (!taken) handle.awaitRoom()

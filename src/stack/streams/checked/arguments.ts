@@ -31,7 +31,8 @@ export function mustStayInBlock(
   if (to !== arena.bytes || arena.classes![1]!.base === 0) return
   const { base, blockBytes } =
     arena.classes![at < arena.classes![1]!.base ? 0 : at < arena.classes![2]!.base ? 1 : 2]!
-  mustFit(call, 'the block', (at - base) % blockBytes, length, blockBytes)
+  const size = arena.partBytesAt!(at) || blockBytes
+  mustFit(call, 'the block', ((at - base) % blockBytes) % size, length, size)
 }
 
 export function mustBeQueue(call: Call, q: AnyQueue): void {

@@ -27,7 +27,10 @@ describe('mblk/arena', () => {
     [HEADER_BLOCK_BYTES, HEADER_BLOCK_BYTES],
     [HEADER_BLOCK_BYTES + 1, FRAME_BLOCK_BYTES],
     [FRAME_BLOCK_BYTES, FRAME_BLOCK_BYTES],
-    [FRAME_BLOCK_BYTES + 1, SUPER_BLOCK_BYTES],
+    [FRAME_BLOCK_BYTES + 1, 4_416],
+    [4_417, 9_472],
+    [33_280, 33_280],
+    [33_281, SUPER_BLOCK_BYTES],
     [SUPER_BLOCK_BYTES, SUPER_BLOCK_BYTES],
   ])('%i bytes come in a block of %i', (size, block) => {
     const arena = small()
@@ -43,7 +46,7 @@ describe('mblk/arena', () => {
     'in %i bytes, blocks lie apart, aligned, and inside the slab',
     sizeBytes => {
       const arena = new Arena({ sizeBytes })
-      const taken = [0, 1, 2].flatMap(i => takeAll(arena, [1, 300, 3_000][i]!, i))
+      const taken = [0, 1, 2].flatMap(i => takeAll(arena, [1, 300, 60_000][i]!, i))
       const places = taken.map(({ dblk }) => [dblk.base, dblk.lim]).sort((a, b) => a[0]! - b[0]!)
       let end = 0
       for (const [base, lim] of places) {

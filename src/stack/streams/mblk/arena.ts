@@ -1,7 +1,7 @@
 /**
  * The arena: one fixed slab of memory per stack, cut into blocks of three sizes. Free lists are last-in-first-out, so
  * the next block is warm in the cache. The slab never grows: when a size runs out, `allocb` returns `null` and a
- * counter is incremented.
+ * counter is incremented. Medium blocks are parts of the largest size (`split-block.ts`).
  */
 
 import { AssertionError, assert } from '../../base/assert.ts'
@@ -17,6 +17,7 @@ import {
   type UniqueMblk,
 } from './mblk.ts'
 import { INSPECT } from './print.ts'
+import { SplitBlock, SplitList, wholeBlock } from './split-block.ts'
 import { M_DATA } from './types.ts'
 
 /** Block size for headers, with headroom so that more headers can be prepended in place. */
@@ -27,6 +28,10 @@ export const FRAME_BLOCK_BYTES = 2_048
 export const SUPER_BLOCK_BYTES = 66_560
 /** Bytes that `allocb` callers leave in front of a payload for the headers of all layers below. */
 export const HEADROOM_BYTES = 128
+
+const MEDIUM_BYTES_MAX = SUPER_BLOCK_BYTES / 2
+/** Sizes of medium blocks, in bytes. With headroom, they hold 4 KiB, a jumbo frame, 16 KiB and 32 KiB. */
+const MEDIUM_BYTES = [4_416, 9_472, 16_640, MEDIUM_BYTES_MAX] as const
 
 const DEFAULT_ARENA_BYTES = 64 * 1024 * 1024
 const POISON = 0xdb
@@ -95,7 +100,8 @@ export interface ArenaState {
 
 /**
  * The memory pool from which a stack allocates its messages. It is one slab, divided into blocks of three sizes. The
- * slab never grows: `allocb` returns `null` when no suitable block is free.
+ * largest blocks are split for requests of medium size. The slab never grows: `allocb` returns `null` when no suitable
+ * block is free.
  */
 export class Arena {
   /** The whole slab. */
@@ -104,6 +110,7 @@ export class Arena {
   readonly words: Int32Array
   /** The same memory, for headers. */
   readonly view: DataView
+  /** The three regions of the slab. A super block that is split counts as one block in use. */
   readonly classes: readonly SizeClass[]
   /** Bytes and calls of all bulk copies, by the place where they happen. */
   readonly copies: CopyCounts = makeCopyCounts()
@@ -111,6 +118,12 @@ export class Arena {
   memory: Memory = portableMemory
   readonly poison: boolean
   private readonly viewLimit: number
+  /** One list for each medium size, smallest first. None over given blocks, which their owner knows only whole. */
+  private readonly splits: readonly SplitList[] = []
+  /** Size of the parts of each super block, in bytes; 0 while it is whole. */
+  private readonly partBytes: Uint16Array
+  /** Number of medium blocks in use, less the super blocks that hold them. */
+  private extraParts = 0
   private freeView: Mblk | null = null
   private freeForeign: Dblk | null = null
   private readonly dblks: Dblk[] = []
@@ -133,6 +146,7 @@ export class Arena {
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length)
     this.poison = options.poison ?? false
     this.viewLimit = options.viewLimit ?? 262_144
+    this.partBytes = new Uint16Array(Math.ceil(sizeBytes / SUPER_BLOCK_BYTES))
     if (options.blocks !== undefined) {
       this.classes = this.adopt(options.blocks)
       return
@@ -145,6 +159,9 @@ export class Arena {
       new SizeClass('frame', FRAME_BLOCK_BYTES, frames, supers),
       new SizeClass('super', SUPER_BLOCK_BYTES, supers, this.bytes.length),
     ]
+    this.splits = MEDIUM_BYTES.map(
+      bytes => new SplitList(new SizeClass('medium', bytes, supers, this.bytes.length)),
+    )
   }
 
   /** Builds size classes that contain only the given blocks. */
@@ -160,12 +177,10 @@ export class Arena {
       sizeClass.fresh = count
       blocks.forEach(([offset, bytes], index) => {
         if (bytes !== blockBytes) return
-        const dblk = new Dblk(this, sizeClass, this.bytes, offset, offset + bytes)
+        const dblk = this.makeDblk(sizeClass, offset)
         dblk.cookie = index
         dblk.link = sizeClass.free
         sizeClass.free = dblk
-        this.dblks.push(dblk)
-        this.views.push(dblk.own)
       })
       return sizeClass
     })
@@ -176,6 +191,7 @@ export class Arena {
    * @returns null if `size` is too large or no block is left
    */
   take(size: number): UniqueMblk | null {
+    if (size > FRAME_BLOCK_BYTES && size <= MEDIUM_BYTES_MAX) return this.takeMedium(size)
     const best = this.classes[size <= HEADER_BLOCK_BYTES ? 0 : size <= FRAME_BLOCK_BYTES ? 1 : 2]!
     const dblk = best.free !== null && size <= SUPER_BLOCK_BYTES ? best.free : this.findBlock(size)
     if (dblk === null) return null
@@ -183,6 +199,65 @@ export class Arena {
     sizeClass.free = dblk.link
     if (++sizeClass.inUse > sizeClass.peak) sizeClass.peak = sizeClass.inUse
     return this.begin(dblk)
+  }
+
+  private takeMedium(size: number): UniqueMblk | null {
+    for (let i = 0; i < this.splits.length; i++) {
+      const list = this.splits[i]!
+      if (size > list.sizeClass.blockBytes) continue
+      if (list.first === null && !this.splitBlock(list)) return null
+      this.extraParts++
+      return this.begin(list.take())
+    }
+    return this.take(SUPER_BLOCK_BYTES)
+  }
+
+  /** Adds a super block to `list`. @returns false if none is left */
+  private splitBlock(list: SplitList): boolean {
+    const whole = this.findBlock(SUPER_BLOCK_BYTES)
+    if (whole === null) return false
+    const supers = whole.sizeClass!
+    supers.free = whole.link
+    if (++supers.inUse > supers.peak) supers.peak = supers.inUse
+    this.extraParts--
+    this.partBytes[this.superIndex(whole.base)] = list.sizeClass.blockBytes
+    list.add(list.made.get(whole) ?? this.makeSplit(list, whole))
+    return true
+  }
+
+  private makeSplit(list: SplitList, whole: Dblk): SplitBlock {
+    const { sizeClass } = list
+    const split = new SplitBlock(whole, list)
+    for (let i = Math.floor(SUPER_BLOCK_BYTES / sizeClass.blockBytes) - 1; i >= 0; i--) {
+      const part = this.makeDblk(sizeClass, whole.base + i * sizeClass.blockBytes)
+      part.split = split
+      part.link = split.free
+      split.free = part
+    }
+    list.made.set(whole, split)
+    return split
+  }
+
+  private releasePart(split: SplitBlock, part: Dblk): void {
+    if (!split.list.give(split, part)) {
+      this.extraParts--
+      return
+    }
+    const { whole } = split
+    const supers = whole.sizeClass!
+    this.partBytes[this.superIndex(whole.base)] = 0
+    supers.inUse--
+    whole.link = supers.free
+    supers.free = whole
+  }
+
+  private superIndex(offset: number): number {
+    return ((offset - this.classes[2]!.base) / SUPER_BLOCK_BYTES) | 0
+  }
+
+  /** Size in bytes of the medium blocks around an offset in the slab; 0 if no block is split there. */
+  partBytesAt(offset: number): number {
+    return offset < this.classes[2]!.base ? 0 : (this.partBytes[this.superIndex(offset)] ?? 0)
   }
 
   private findBlock(size: number): Dblk | null {
@@ -303,6 +378,7 @@ export class Arena {
     const sizeClass = dblk.sizeClass
     if (sizeClass === null) return this.releaseForeign(dblk)
     if (this.poison) dblk.bytes.fill(POISON, dblk.base, dblk.lim)
+    if (dblk.split !== null) return this.releasePart(dblk.split, dblk)
     sizeClass.inUse--
     dblk.link = sizeClass.free
     sizeClass.free = dblk
@@ -335,7 +411,7 @@ export class Arena {
   }
 
   get blocksInUse(): number {
-    return this.classes.reduce((sum, { inUse }) => sum + inUse, 0)
+    return this.classes.reduce((sum, { inUse }) => sum + inUse, this.extraParts)
   }
 
   /** The blocks in use, and their holders. Scans all blocks. */
@@ -389,8 +465,9 @@ export class Arena {
     for (const mp of this.views) {
       if (!mp.live || mp.at === null) continue
       for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
-        if (bp.dblk.sizeClass !== scarce || seen.has(bp.dblk)) continue
-        seen.add(bp.dblk)
+        const dblk = wholeBlock(bp.dblk)
+        if (dblk.sizeClass !== scarce || seen.has(dblk)) continue
+        seen.add(dblk)
         counts.set(mp.at, (counts.get(mp.at) ?? 0) + 1)
       }
     }
@@ -468,7 +545,11 @@ export class Arena {
     if (lim > sizeClass.limit) return null
     sizeClass.fresh++
     if (this.poison) this.bytes.fill(POISON, base, lim)
-    const dblk = new Dblk(this, sizeClass, this.bytes, base, lim)
+    return this.makeDblk(sizeClass, base)
+  }
+
+  private makeDblk(sizeClass: SizeClass, base: number): Dblk {
+    const dblk = new Dblk(this, sizeClass, this.bytes, base, base + sizeClass.blockBytes)
     this.dblks.push(dblk)
     this.views.push(dblk.own)
     return dblk

@@ -7,6 +7,7 @@ import { AssertionError } from '../../base/assert.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import type { Arena, SizeClass } from './arena.ts'
 import { blocksText, INSPECT } from './print.ts'
+import type { SplitBlock } from './split-block.ts'
 
 declare const unique: unique symbol
 
@@ -156,6 +157,8 @@ export class Dblk {
   /** A number for use by the provider of the memory. */
   cookie = 0
   link: Dblk | null = null
+  /** The super block of which this medium block is a part; null for any other block. */
+  split: SplitBlock | null = null
 
   constructor(arena: Arena, sizeClass: SizeClass | null, bytes: Uint8Array, base: number, lim: number) {
     this.arena = arena

@@ -25,11 +25,18 @@ function expectedOf(mp: Mblk): Expected {
   })
 }
 
+/** Whether the memory of a freed block now belongs to blocks of another size. */
+function isResized({ arena, split, base, lim }: Dblk): boolean {
+  const partBytes = arena.partBytesAt(base)
+  return partBytes === 0 ? split !== null && split.whole.ref > 0 : partBytes !== lim - base
+}
+
 /** The test's arena fills a freed block with one value. */
-const isSpoiled = ({ ref, sizeClass, bytes, base, lim }: Dblk): boolean =>
-  ref === 0 &&
-  sizeClass !== null &&
-  Buffer.compare(bytes.subarray(base + 1, lim), bytes.subarray(base, lim - 1)) !== 0
+function isSpoiled(dblk: Dblk): boolean {
+  const { ref, sizeClass, bytes, base, lim } = dblk
+  if (ref > 0 || sizeClass === null || isResized(dblk)) return false
+  return Buffer.compare(bytes.subarray(base + 1, lim), bytes.subarray(base, lim - 1)) !== 0
+}
 
 const lateWrite = (dblk: Dblk, when: string): ModuleMistake =>
   new ModuleMistake(`the module writes to a message after ${when}. ${KEPT_VIEW}`, { block: [dblk, 'viewed'] })

@@ -130,6 +130,34 @@ describe('tcp/send-queue', () => {
     queue.clear()
   })
 
+  it.each([
+    [false, 0],
+    [true, 24 * 1_024],
+  ])('1 KiB in a large block is copied only if memory is short: %s', (isPressed, copied) => {
+    const queue = new SendQueue()
+    for (let i = 0; i < 40; i++) {
+      const mp = allocb(arena, 60_000)!
+      mp.wptr += 1_024
+      queue.append(arena, mp, isPressed)
+      queue.freeSpent()
+    }
+    expect(arena.copies.stack.bytes).toBe(copied)
+    queue.clear()
+  })
+
+  it('views of one block are not copied, and count that block once', () => {
+    const queue = new SendQueue()
+    const block = allocb(arena, 60_000)!
+    block.wptr += 4_096
+    for (let i = 0; i < 100; i++) queue.append(arena, dupb(block)!)
+    freemsg(block)
+    expect([arena.copies.stack.bytes, queue.weight]).toEqual([0, 66_560 + 99 * 2_048])
+    freemsg(queue.acknowledge(99 * 4_096 + 1)!)
+    expect(queue.weight).toBe(66_560)
+    freemsg(queue.acknowledge(100 * 4_096)!)
+    expect(queue.weight).toBe(0)
+  })
+
   it('bytes gathered behind what is in flight do not show in it', () => {
     const queue = new SendQueue()
     queue.begin(0)

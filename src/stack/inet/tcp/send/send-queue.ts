@@ -1,7 +1,7 @@
 /**
  * The send queue: all unacknowledged and unsent bytes, in the blocks that the program supplied. Segments and
  * retransmissions use views of these blocks, without copying. Only bursts of small writes are copied into our own
- * blocks, to keep memory proportional to the data (counted as `stack`).
+ * blocks, to keep memory proportional to the data (counted as `stack`). So are nearly empty blocks once memory is short.
  */
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
@@ -17,9 +17,19 @@ const LOOSE_BLOCKS = 16
 /** A block is coalesced with others if it holds at most this many bytes, or uses little of its memory. */
 const SMALL_BYTES = 512
 const SMALL_PART = 8
+/** Bytes from which a block is coalesced only if memory is short. */
+const ZERO_COPY_BYTES = 1_024
 
-/** Bytes that a block counts against the stack's memory budget; 0 for memory outside the arena. */
-const weight = (mp: Mblk): number => (mp.dblk.sizeClass === null ? 0 : mp.dblk.sizeClass.blockBytes)
+/**
+ * Bytes that a block counts against the stack's memory budget; 0 for memory outside the arena. A run of views of one
+ * large block counts that block once, and a frame for each further view, which bounds their number.
+ * @param neighbour - the adjacent block that stays in the queue
+ */
+function weight({ dblk }: Mblk, neighbour: Mblk | null): number {
+  if (dblk.sizeClass === null) return 0
+  const { blockBytes } = dblk.sizeClass
+  return neighbour !== null && neighbour.dblk === dblk ? Math.min(blockBytes, FRAME_BLOCK_BYTES) : blockBytes
+}
 
 export class SendQueue {
   head: Mblk | null = null
@@ -53,16 +63,18 @@ export class SendQueue {
   /**
    * Appends data. Call {@link freeSpent} after accounting for the result.
    * @param mp - consumed: data of any shape
+   * @param isPressed - half of the memory is in use
    * @returns the increase in arena bytes held by the queue
    */
-  append(arena: Arena, mp: Mblk): number {
+  append(arena: Arena, mp: Mblk, isPressed = false): number {
     const before = this.weight
     for (let bp: Mblk | null = mp; bp !== null; ) {
       const next: Mblk | null = bp.cont
       const length = bp.wptr - bp.rptr
       bp.cont = null
       if (length === 0 || bp.type !== M_DATA) this.spend(bp)
-      else if (this.mayGather && isLoose(bp, length) && this.gather(arena, bp, length)) this.spend(bp)
+      else if (isLoose(bp, length, isPressed) && this.mayGather(isPressed) && this.gather(arena, bp, length))
+        this.spend(bp)
       else this.link(bp, length)
       bp = next
     }
@@ -73,10 +85,10 @@ export class SendQueue {
    * Whether to coalesce a small block. False after a large block: a large message with a short tail wastes little
    * memory.
    */
-  private get mayGather(): boolean {
+  private mayGather(isPressed: boolean): boolean {
     const { tail } = this
     if (this.blocks < LOOSE_BLOCKS || tail === null) return false
-    return this.gathering || isLoose(tail, tail.wptr - tail.rptr)
+    return this.gathering || isLoose(tail, tail.wptr - tail.rptr, isPressed)
   }
 
   private spend(bp: Mblk): void {
@@ -99,6 +111,7 @@ export class SendQueue {
     keepToSend(bp)
     bp.at = null
     bp.next = null
+    this.weight += weight(bp, this.tail)
     if (this.tail === null) this.head = bp
     else this.tail.cont = bp
     if (this.cursor === null) {
@@ -108,7 +121,6 @@ export class SendQueue {
     this.tail = bp
     this.gathering = false
     this.endSeq = (this.endSeq + length) | 0
-    this.weight += weight(bp)
     this.blocks++
   }
 
@@ -222,7 +234,7 @@ export class SendQueue {
       }
       left -= have
       this.blocks--
-      this.weight -= weight(bp)
+      this.weight -= weight(bp, bp.cont)
       last = bp
       bp = bp.cont
     }
@@ -265,7 +277,8 @@ function missingBytes(views: Mblk | null): Error {
   )
 }
 
-function isLoose(bp: Mblk, length: number): boolean {
+function isLoose(bp: Mblk, length: number, isPressed: boolean): boolean {
+  if (length >= ZERO_COPY_BYTES && !isPressed) return false
   return (
     length <= SMALL_BYTES || (bp.dblk.sizeClass !== null && length * SMALL_PART <= bp.dblk.lim - bp.dblk.base)
   )

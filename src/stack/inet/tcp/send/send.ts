@@ -3,7 +3,7 @@
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { CLOSED, ESTABLISHED } from '../../../transport/states.ts'
-import { memoryInUse, SHORT, SPENT } from '../memory.ts'
+import { HALF, memoryInUse, SHORT, SPENT } from '../memory.ts'
 import { F_FIN_QUEUED, F_PUSH, F_WINDOW_BOUND, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { takeFlight } from './flight-pool.ts'
@@ -21,7 +21,7 @@ export function send(tcp: Tcp, tcb: Tcb, mp: Mblk): void {
   const flight = takeFlight(tcp, tcb)
   flight.controller?.writes(flight)
   const { queue } = flight
-  tcp.memoryUsed += queue.append(tcp.arena, mp)
+  tcp.memoryUsed += queue.append(tcp.arena, mp, memoryInUse(tcp) >= HALF)
   tcb.flags |= F_PUSH
   if (tcb.state >= ESTABLISHED) tcp.schedule(tcb)
   queue.freeSpent()

@@ -1,0 +1,43 @@
+/**
+ * Memory that a program has lent with `writeOwned`. It waits in the socket's write queue like any chunk, so that order,
+ * `cork`, `end` and errors work as for `write`. Only the outbox treats it differently.
+ */
+import type { Writable } from 'node:stream'
+import { closedError } from './errors.ts'
+
+export interface Loan {
+  /** True once the connection has accepted the memory. */
+  isSent: boolean
+  /** Returns the memory to the program. Only the first call has an effect. */
+  release(): void
+}
+
+const loans = new WeakMap<object, Loan>()
+
+export const loanOf = (chunk: Uint8Array): Loan | undefined => loans.get(chunk)
+
+/** See `Socket.writeOwned`. */
+export function writeLoan(
+  socket: Writable,
+  bytes: Uint8Array,
+  onReleased: (bytes: Uint8Array) => void,
+): Promise<void> {
+  // A view of its own, because the program may also pass `bytes` to `write`, or lend it twice.
+  const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  let isReleased = false
+  const release = (): void => {
+    if (isReleased) return
+    isReleased = true
+    onReleased(bytes)
+  }
+  const loan: Loan = { isSent: false, release }
+  if (chunk.length > 0) loans.set(chunk, loan)
+  return new Promise((resolve, reject) => {
+    socket.write(chunk, error => {
+      // Some versions of Node report success for a write that `destroy` has cancelled.
+      if (error || (!loan.isSent && chunk.length > 0)) reject(error ?? socket.errored ?? closedError())
+      else resolve()
+      if (!loan.isSent) release()
+    })
+  })
+}
