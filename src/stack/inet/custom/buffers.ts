@@ -11,8 +11,10 @@ export const HELD_MAX = 2_048
 const JOINED_MAX = 16
 
 export class ConnectionBuffers {
-  /** Blocks that the program has written and the protocol has not taken, and their bytes. */
-  readonly unsent: Mblk[] = []
+  /** Blocks that the program has written and the protocol has not taken, linked by `cont`. */
+  private unsent: Mblk | null = null
+  private lastUnsent: Mblk | null = null
+  unsentBlocks = 0
   unsentBytes = 0
   /** Bytes that the program has written and the protocol has not freed. */
   pendingBytes = 0
@@ -32,18 +34,32 @@ export class ConnectionBuffers {
     for (let block: Mblk | null = mp; block !== null; ) {
       const rest = unlinkb(block)
       if (block.rptr === block.wptr) freeb(block)
-      else this.unsent.push(block)
+      else this.push(block)
       block = rest
     }
   }
 
+  private push(block: Mblk): void {
+    if (this.unsent === null) this.unsent = block
+    else this.lastUnsent!.cont = block
+    this.lastUnsent = block
+    this.unsentBlocks++
+  }
+
+  private shift(): Mblk {
+    const first = this.unsent!
+    this.unsent = unlinkb(first)
+    this.unsentBlocks--
+    return first
+  }
+
   take(maxBytes: number): Mblk | null {
-    const { unsent, taken } = this
+    const { taken } = this
     let message: Mblk | null = null
     let left = taken.length < HELD_MAX ? Math.floor(maxBytes) : 0
-    for (let count = 0; count < JOINED_MAX && left > 0 && unsent.length > 0; count++) {
-      const first = unsent[0]!
-      const part = first.wptr - first.rptr <= left ? unsent.shift()! : dupb(first)
+    for (let count = 0; count < JOINED_MAX && left > 0 && this.unsent !== null; count++) {
+      const first = this.unsent
+      const part = first.wptr - first.rptr <= left ? this.shift() : dupb(first)
       if (part === null) break
       if (part !== first) part.wptr = first.rptr += left
       left -= part.wptr - part.rptr
@@ -70,7 +86,8 @@ export class ConnectionBuffers {
   }
 
   clear(): void {
-    for (const list of [this.unsent, this.taken, this.kept]) for (const mp of list.splice(0)) freeLent(mp)
+    while (this.unsent !== null) freeLent(this.shift())
+    for (const list of [this.taken, this.kept]) for (const mp of list.splice(0)) freeLent(mp)
     this.unsentBytes = this.pendingBytes = 0
   }
 }

@@ -206,7 +206,7 @@ export class CustomConnection implements ConnectionEnd {
     const data = buffers.take(maxBytes)
     if (data === null && buffers.unsentBytes > 0) this.wake.set(RETRY_MS)
     if (data === null) this.warnAtLimit()
-    if (q !== null && 2 * buffers.unsentBytes <= this.messageRoom && 2 * buffers.unsent.length <= SEND_BLOCKS)
+    if (q !== null && 2 * buffers.unsentBytes <= this.messageRoom && 2 * buffers.unsentBlocks <= SEND_BLOCKS)
       releaseq(q.other)
     return data
   }
@@ -335,7 +335,7 @@ export class CustomConnection implements ConnectionEnd {
     if (tpi.primitiveOf(mp) === tpi.ORDREL_REQ) this.isShut = true
     if (mp.type === M_DATA && !this.isShut && this.reason === null) buffers.write(mp)
     else freemsg(mp)
-    if (buffers.unsentBytes >= this.messageRoom || buffers.unsent.length >= SEND_BLOCKS) holdq(down)
+    if (buffers.unsentBytes >= this.messageRoom || buffers.unsentBlocks >= SEND_BLOCKS) holdq(down)
     qenable(down)
   }
 
