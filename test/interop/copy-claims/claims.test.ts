@@ -47,7 +47,10 @@ function largestBetween(before: CopyProfile, after: CopyProfile): string {
   const bytes = new Map<string, number>()
   for (const place of after.places) bytes.set(place.name, (bytes.get(place.name) ?? 0) + place.bytes)
   for (const place of before.places) bytes.set(place.name, bytes.get(place.name)! - place.bytes)
-  return [...bytes].sort((one, other) => other[1] - one[1]).slice(0, 3).join('; ')
+  return [...bytes]
+    .sort((one, other) => other[1] - one[1])
+    .slice(0, 3)
+    .join('; ')
 }
 
 const reason = missing('shim', 'namespaces', 'tun') || (whyNoProfiler() ?? '')
@@ -106,7 +109,11 @@ describe.skipIf(reason !== '')(titled('copies over TUN devices', reason), () => 
           expect(bySender / sent - claimed).toBeLessThan(1 + TOLERANCE)
         } else expectNear("the sender's counters", bySender, claimed * sent)
         if (size < 1_024) continue
-        expectNear(`the profiler (${largestBetween(before, after)}) against the counters`, seen, bySender + byReceiver)
+        expectNear(
+          `the profiler (${largestBetween(before, after)}) against the counters`,
+          seen,
+          bySender + byReceiver,
+        )
         expectNear('the profiler against the claim', seen, claimed * (sent + received))
       }
     })

@@ -378,8 +378,8 @@ export class Arena {
     const sizeClass = dblk.sizeClass
     if (sizeClass === null) return this.releaseForeign(dblk)
     if (this.poison) dblk.bytes.fill(POISON, dblk.base, dblk.lim)
-    if (dblk.split !== null) return this.releasePart(dblk.split, dblk)
     sizeClass.inUse--
+    if (dblk.split !== null) return this.releasePart(dblk.split, dblk)
     dblk.link = sizeClass.free
     sizeClass.free = dblk
   }

@@ -44,6 +44,7 @@ export class SplitList {
     const part = split.free!
     split.free = part.link
     split.inUse++
+    if (++this.sizeClass.inUse > this.sizeClass.peak) this.sizeClass.peak = this.sizeClass.inUse
     if (split.free === null) this.remove(split)
     return part
   }

@@ -10,7 +10,7 @@ import { takeUp } from './receive.ts'
 
 /** Memory of all blocks that are out. */
 const blocksOut = ({ arena }: TcpTest): number =>
-  arena.classes.reduce((sum, { inUse, blockBytes }) => sum + inUse * blockBytes, 0)
+  arena['dblks'].reduce((sum, { ref, base, lim }) => (ref > 0 ? sum + lim - base : sum), 0)
 
 describe('inet/tcp/intake', () => {
   it('at any time what counts against the budget is the blocks that are out, and no byte is lost', () => {

@@ -97,7 +97,7 @@ describe('inet/tcp/zero-window', () => {
       arenaOptions: { sizeBytes: 64 * 1024 * 1024 },
     })
     const hogs = stuck(t, '10.0.0.66', 20, 80)
-    for (const peer of hogs) t.write(peer.tcb, pattern(17_000))
+    for (const peer of hogs) t.write(peer.tcb, pattern(34_000))
     expect([memoryInUse(t.tcp) >= SHORT, memoryInUse(t.tcp) < SPENT]).toEqual([true, true])
     for (let s = 0; s < 300; s++) {
       t.advance(1_000)
