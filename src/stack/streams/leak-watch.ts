@@ -7,7 +7,7 @@ import { StackError } from '../base/errors.ts'
 import type { ModuleKeeper } from './keeper.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { Mblk } from './mblk/mblk.ts'
-import { wholeBlock } from './mblk/split-block.ts'
+import { wholeBlock } from './mblk/mblk.ts'
 import type { AnyQueue } from './module.ts'
 
 type Runtime = AnyQueue['stream']['runtime']

@@ -8,12 +8,23 @@ import { checkNodeConfig, Node } from 'putnext/node'
 import { allocb, freemsg, HEADROOM_BYTES, linkb, msgdsize } from 'putnext/streams'
 import { withTransport } from 'putnext/transport'
 
+/**
+ * @typedef {import('putnext/net').Socket} Socket
+ * @typedef {import('putnext/streams').Mblk} Mblk
+ * @typedef {{ protocol: string, call: string, size: number, count: number }} Transfer
+ * @typedef {{ offload: string, isLossy: boolean }} Network
+ */
+
 const BLOCK_BYTES = 65_536
 const DATA = randomBytes(1024 * 1024)
 const ignore = () => {}
-let [sender, receiver, address] = [null, null, '']
-let [network, port] = [0, 7000]
+/** @type {Node} */
+let sender
+/** @type {Node} */
+let receiver
+let [network, address, port] = [0, '', 7000]
 
+/** @param {string} offload @param {object[]} modules */
 async function startNode(offload, modules) {
   const prefix = `10.84.${++network}`
   const kernel = { addresses: [`${prefix}.1/24`] }
@@ -33,6 +44,7 @@ async function startNode(offload, modules) {
   return node
 }
 
+/** @param {Network} request */
 async function startNetwork({ offload, isLossy }) {
   await Promise.all([sender?.close(), receiver?.close()])
   sender = await startNode(offload, isLossy ? [{ impair: { loss: '1%' } }] : [])
@@ -41,19 +53,22 @@ async function startNetwork({ offload, isLossy }) {
   return {}
 }
 
-/** A message of new blocks. Filling them would be a copy. */
+/** A message of new blocks. Filling them would be a copy. @param {number} size @returns {Mblk} */
 function message(size) {
   const part = Math.min(size, BLOCK_BYTES)
   const mp = allocb(sender.runtime.arena, part, HEADROOM_BYTES)
+  if (mp === null) throw new Error('no block is left')
   mp.wptr += part
   if (size > part) linkb(mp, message(size - part))
   return mp
 }
 
+/** @param {Socket} socket @param {Mblk} mp */
 async function putmsg(socket, mp) {
   while (!socket.putmsg(mp)) await once(socket, 'drain')
 }
 
+/** @type {Record<string, (socket: Socket, bytes: Uint8Array) => unknown>} */
 const STREAM_CALLS = {
   putmsg: (socket, bytes) => putmsg(socket, message(bytes.length)),
   async sendOwned(socket, bytes) {
@@ -63,11 +78,12 @@ const STREAM_CALLS = {
   write: (socket, bytes) => socket.write(bytes) || once(socket, 'drain'),
 }
 
+/** @param {Transfer} request */
 async function sendStream({ protocol, call, size, count }) {
   let received = 0
   const server = createServer(withTransport(receiver, protocol), peer => {
     if (call === 'write') return peer.on('data', chunk => (received += chunk.length))
-    peer.takeMessages(() => {
+    return peer.takeMessages(() => {
       for (let mp = peer.getmsg(); mp !== null; mp = peer.getmsg()) {
         received += msgdsize(mp)
         freemsg(mp)
@@ -78,31 +94,41 @@ async function sendStream({ protocol, call, size, count }) {
   const socket = connect(withTransport(sender, protocol), port, address).resume()
   await once(socket, 'connect')
   const bytes = DATA.subarray(0, size)
-  for (let i = 0; i < count; i++) await STREAM_CALLS[call](socket, bytes)
+  for (let i = 0; i < count; i++) await STREAM_CALLS[call]?.(socket, bytes)
   await once(socket.end(), 'close')
   server.close()
   return received
 }
 
+/** @param {string} call @param {(length: number) => void} onDatagram */
 async function openDatagrams(call, onDatagram) {
   port++
   if (call === 'send') {
-    const ends = [createSocket(sender, 'udp4'), createSocket(receiver, 'udp4')]
-    await once(ends[1].on('message', ({ length }) => onDatagram(length)).bind(port), 'listening')
-    return { ends, send: bytes => ends[0].send(bytes, port, address) }
+    const [client, server] = [createSocket(sender, 'udp4'), createSocket(receiver, 'udp4')]
+    await once(server.on('message', ({ length }) => onDatagram(length)).bind(port), 'listening')
+    return {
+      ends: [client, server],
+      send: (/** @type {Uint8Array} */ bytes) => client.send(bytes, port, address),
+    }
   }
-  const ends = [UdpEndpoint.open(sender.runtime), UdpEndpoint.open(receiver.runtime, { bind: { port } })]
-  ends[1].onMessage = mp => {
+  const [client, server] = [
+    UdpEndpoint.open(sender.runtime),
+    UdpEndpoint.open(receiver.runtime, { bind: { port } }),
+  ]
+  server.onMessage = mp => {
     onDatagram(msgdsize(mp))
     freemsg(mp)
   }
   const to = destination(address, port)
-  const send = bytes =>
-    call === 'sendTo' ? ends[0].sendTo(message(bytes.length), to) : ends[0].sendOwned(bytes, to, ignore)
-  return { ends, send }
+  const send = (/** @type {Uint8Array} */ bytes) =>
+    call === 'sendTo' ? client.sendTo(message(bytes.length), to) : client.sendOwned(bytes, to, ignore)
+  return { ends: [client, server], send }
 }
 
-/** Sends bursts that no queue drops. A short mark follows each burst, and is repeated until it has arrived. */
+/**
+ * Sends bursts that no queue drops. A short mark follows each burst, and is repeated until it has arrived.
+ * @param {Transfer} request
+ */
 async function sendDatagrams({ call, size, count }) {
   let [received, mark, onMark] = [0, 0, ignore]
   const { ends, send } = await openDatagrams(call, length => {
@@ -117,7 +143,7 @@ async function sendDatagrams({ call, size, count }) {
     const sendMark = () => send(DATA.subarray(0, mark))
     const timer = setInterval(sendMark, 20)
     await new Promise(resolve => {
-      onMark = resolve
+      onMark = () => resolve(null)
       sendMark()
     })
     clearInterval(timer)
@@ -126,19 +152,20 @@ async function sendDatagrams({ call, size, count }) {
   return received
 }
 
-/** Bytes that a node has copied in user space. */
+/** Bytes that a node has copied in user space. @param {Node} node */
 function copied({ runtime }) {
   const { stack, edge, link, ipc } = runtime.arena.copies
   return stack.bytes + edge.bytes + link.bytes + ipc.bytes
 }
 
+/** @param {Transfer} request */
 async function transfer(request) {
   const before = [copied(sender), copied(receiver)]
   const received = await (request.protocol === 'udp' ? sendDatagrams(request) : sendStream(request))
   return { received, bySender: copied(sender) - before[0], byReceiver: copied(receiver) - before[1] }
 }
 
-process.on('message', async request =>
-  process.send(await ('call' in request ? transfer : startNetwork)(request)),
+process.on('message', async (/** @type {Transfer | Network} */ request) =>
+  process.send?.(await ('call' in request ? transfer(request) : startNetwork(request))),
 )
 process.on('disconnect', () => process.exit())

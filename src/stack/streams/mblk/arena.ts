@@ -15,9 +15,10 @@ import {
   isKeeper,
   Mblk,
   type UniqueMblk,
+  wholeBlock,
 } from './mblk.ts'
 import { INSPECT } from './print.ts'
-import { SplitBlock, SplitList, wholeBlock } from './split-block.ts'
+import { SplitBlock, SplitList } from './split-block.ts'
 import { M_DATA } from './types.ts'
 
 /** Block size for headers, with headroom so that more headers can be prepended in place. */
@@ -119,7 +120,7 @@ export class Arena {
   readonly poison: boolean
   private readonly viewLimit: number
   /** One list for each medium size, smallest first. None over given blocks, which their owner knows only whole. */
-  private readonly splits: readonly SplitList[] = []
+  private readonly splits: readonly SplitList<Dblk>[] = []
   /** Size of the parts of each super block, in bytes; 0 while it is whole. */
   private readonly partBytes: Uint16Array
   /** Number of medium blocks in use, less the super blocks that hold them. */
@@ -160,7 +161,7 @@ export class Arena {
       new SizeClass('super', SUPER_BLOCK_BYTES, supers, this.bytes.length),
     ]
     this.splits = MEDIUM_BYTES.map(
-      bytes => new SplitList(new SizeClass('medium', bytes, supers, this.bytes.length)),
+      bytes => new SplitList<Dblk>(new SizeClass('medium', bytes, supers, this.bytes.length)),
     )
   }
 
@@ -204,8 +205,10 @@ export class Arena {
   private takeMedium(size: number): UniqueMblk | null {
     for (let i = 0; i < this.splits.length; i++) {
       const list = this.splits[i]!
-      if (size > list.sizeClass.blockBytes) continue
+      const { sizeClass } = list
+      if (size > sizeClass.blockBytes) continue
       if (list.first === null && !this.splitBlock(list)) return null
+      if (++sizeClass.inUse > sizeClass.peak) sizeClass.peak = sizeClass.inUse
       this.extraParts++
       return this.begin(list.take())
     }
@@ -213,7 +216,7 @@ export class Arena {
   }
 
   /** Adds a super block to `list`. @returns false if none is left */
-  private splitBlock(list: SplitList): boolean {
+  private splitBlock(list: SplitList<Dblk>): boolean {
     const whole = this.findBlock(SUPER_BLOCK_BYTES)
     if (whole === null) return false
     const supers = whole.sizeClass!
@@ -225,9 +228,9 @@ export class Arena {
     return true
   }
 
-  private makeSplit(list: SplitList, whole: Dblk): SplitBlock {
+  private makeSplit(list: SplitList<Dblk>, whole: Dblk): SplitBlock<Dblk> {
     const { sizeClass } = list
-    const split = new SplitBlock(whole, list)
+    const split = new SplitBlock<Dblk>(whole, list)
     for (let i = Math.floor(SUPER_BLOCK_BYTES / sizeClass.blockBytes) - 1; i >= 0; i--) {
       const part = this.makeDblk(sizeClass, whole.base + i * sizeClass.blockBytes)
       part.split = split
@@ -238,7 +241,7 @@ export class Arena {
     return split
   }
 
-  private releasePart(split: SplitBlock, part: Dblk): void {
+  private releasePart(split: SplitBlock<Dblk>, part: Dblk): void {
     if (!split.list.give(split, part)) {
       this.extraParts--
       return

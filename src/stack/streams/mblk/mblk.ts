@@ -158,7 +158,7 @@ export class Dblk {
   cookie = 0
   link: Dblk | null = null
   /** The super block of which this medium block is a part; null for any other block. */
-  split: SplitBlock | null = null
+  split: SplitBlock<Dblk> | null = null
 
   constructor(arena: Arena, sizeClass: SizeClass | null, bytes: Uint8Array, base: number, lim: number) {
     this.arena = arena
@@ -173,6 +173,9 @@ export class Dblk {
     return `Dblk { ${this.lim - this.base} bytes, ref: ${this.ref} }`
   }
 }
+
+/** The block of `Arena.classes` that `dblk` keeps in use: itself, or the super block of which it is a part. */
+export const wholeBlock = (dblk: Dblk): Dblk => dblk.split?.whole ?? dblk
 
 /** `nextHop`: all hosts on the link. */
 export const NEXT_HOP_ALL = -1

@@ -2,36 +2,40 @@
  * Medium blocks. They have no region of their own in the slab: a super block is split into equal parts on demand, and
  * is whole again when its last part is freed. So no memory is set aside for a size that a program never uses.
  */
-import type { SizeClass } from './arena.ts'
-import type { Dblk } from './mblk.ts'
+
+/** The members of a `Dblk` that this file needs. */
+interface Splittable<Block> {
+  readonly sizeClass: unknown
+  link: Block | null
+}
 
 /** A super block that is, or once was, split into parts of one size. */
-export class SplitBlock {
-  readonly whole: Dblk
-  readonly list: SplitList
-  free: Dblk | null = null
+export class SplitBlock<Block extends Splittable<Block>> {
+  readonly whole: Block
+  readonly list: SplitList<Block>
+  free: Block | null = null
   inUse = 0
-  next: SplitBlock | null = null
-  previous: SplitBlock | null = null
+  next: SplitBlock<Block> | null = null
+  previous: SplitBlock<Block> | null = null
 
-  constructor(whole: Dblk, list: SplitList) {
+  constructor(whole: Block, list: SplitList<Block>) {
     this.whole = whole
     this.list = list
   }
 }
 
 /** The split blocks of one medium size that have a free part. */
-export class SplitList {
-  readonly sizeClass: SizeClass
+export class SplitList<Block extends Splittable<Block>> {
+  readonly sizeClass: NonNullable<Block['sizeClass']>
   /** Every split made so far, by its super block, so that splitting a block again allocates nothing. */
-  readonly made = new Map<Dblk, SplitBlock>()
-  first: SplitBlock | null = null
+  readonly made = new Map<Block, SplitBlock<Block>>()
+  first: SplitBlock<Block> | null = null
 
-  constructor(sizeClass: SizeClass) {
+  constructor(sizeClass: NonNullable<Block['sizeClass']>) {
     this.sizeClass = sizeClass
   }
 
-  add(split: SplitBlock): void {
+  add(split: SplitBlock<Block>): void {
     split.previous = null
     split.next = this.first
     if (this.first !== null) this.first.previous = split
@@ -39,18 +43,17 @@ export class SplitList {
   }
 
   /** Takes a part. The list must not be empty. */
-  take(): Dblk {
+  take(): Block {
     const split = this.first!
     const part = split.free!
     split.free = part.link
     split.inUse++
-    if (++this.sizeClass.inUse > this.sizeClass.peak) this.sizeClass.peak = this.sizeClass.inUse
     if (split.free === null) this.remove(split)
     return part
   }
 
   /** @returns true if it was the last part in use, so that the super block is whole again */
-  give(split: SplitBlock, part: Dblk): boolean {
+  give(split: SplitBlock<Block>, part: Block): boolean {
     if (split.free === null) this.add(split)
     part.link = split.free
     split.free = part
@@ -59,12 +62,9 @@ export class SplitList {
     return true
   }
 
-  private remove({ previous, next }: SplitBlock): void {
+  private remove({ previous, next }: SplitBlock<Block>): void {
     if (previous === null) this.first = next
     else previous.next = next
     if (next !== null) next.previous = previous
   }
 }
-
-/** The block of `Arena.classes` that `dblk` keeps in use: itself, or the super block of which it is a part. */
-export const wholeBlock = (dblk: Dblk): Dblk => dblk.split?.whole ?? dblk
