@@ -160,9 +160,9 @@ function copied({ runtime }) {
 
 /** @param {Transfer} request */
 async function transfer(request) {
-  const before = [copied(sender), copied(receiver)]
+  const [bySender, byReceiver] = [copied(sender), copied(receiver)]
   const received = await (request.protocol === 'udp' ? sendDatagrams(request) : sendStream(request))
-  return { received, bySender: copied(sender) - before[0], byReceiver: copied(receiver) - before[1] }
+  return { received, bySender: copied(sender) - bySender, byReceiver: copied(receiver) - byReceiver }
 }
 
 process.on('message', async (/** @type {Transfer | Network} */ request) =>
