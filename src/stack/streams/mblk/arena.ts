@@ -374,7 +374,7 @@ export class Arena {
       mp.next = this.freeView
       this.freeView = mp
     }
-    if (--dblk.ref > 0) return
+    if (--dblk.ref > dblk.outsideRefs) return
     const sizeClass = dblk.sizeClass
     if (sizeClass === null) return this.releaseForeign(dblk)
     if (this.poison) dblk.bytes.fill(POISON, dblk.base, dblk.lim)
@@ -557,6 +557,7 @@ export class Arena {
 
   private releaseForeign(dblk: Dblk): void {
     const { bytes, freeRoutine, cookie, lender } = dblk
+    dblk.ref = dblk.outsideRefs = 0
     dblk.freeRoutine = null
     dblk.bytes = this.bytes
     dblk.own.bytes = this.bytes

@@ -149,6 +149,8 @@ export class Dblk {
   base: number
   lim: number
   ref = 0
+  /** References in `ref` that stand for readers outside the stack. They do not keep the block in use. */
+  outsideRefs = 0
   /** True while no program can read the block, however many views it has. See `only-sent.ts`. */
   onlySent = false
   freeRoutine: FreeRoutine | null = null

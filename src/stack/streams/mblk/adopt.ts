@@ -1,0 +1,40 @@
+/** Turns a large buffer that a layer has made for itself into a block, instead of copying it into the arena. */
+import type { Arena } from './arena.ts'
+import type { Mblk } from './mblk.ts'
+
+/** Length below which a copy is cheaper than a block outside the arena, in bytes. */
+export const ADOPT_BYTES = 16 * 1024
+/** Most adopted memory, as a part of the arena's size. TCP's memory limits count only the arena's blocks. */
+const ARENA_PART = 1 / 4
+
+class Adopted {
+  bytes = 0
+  readonly release = (_: Uint8Array, length: number): void => {
+    this.bytes -= length
+  }
+}
+
+const byArena = new WeakMap<Arena, Adopted>()
+
+/**
+ * @param bytes - the caller never changes them again. Modules may, unless the caller uses {@link makeReadOnly}
+ * @returns an owned block; null if the caller must copy the bytes, because they are few or too many are adopted
+ */
+export function adopt(arena: Arena, bytes: Uint8Array, start = 0, end = bytes.length): Mblk | null {
+  const length = end - start
+  if (length < ADOPT_BYTES) return null
+  if (!byArena.has(arena)) byArena.set(arena, new Adopted())
+  const adopted = byArena.get(arena)!
+  if (adopted.bytes + length > arena.bytes.length * ARENA_PART) return null
+  const mp = arena.wrap(bytes, adopted.release, start, end, length)
+  if (mp === null) return null
+  mp.wptr = end
+  adopted.bytes += length
+  return mp
+}
+
+/** Makes an adopted block count as shared for all its life, so that a module copies it before writing to it. */
+export function makeReadOnly({ dblk }: Mblk): void {
+  dblk.ref++
+  dblk.outsideRefs++
+}
