@@ -47,6 +47,8 @@ const SPILL_BLOCKS = 32
  */
 const SOCKET_PACKETS = 16
 const HEAD_CAPACITY = FRAME_BLOCK_BYTES - HEADROOM_BYTES
+/** A spill block keeps room for its head, so that a reader can join the two by copying only the head. */
+const SPILL_CAPACITY = SUPER_BLOCK_BYTES - HEAD_CAPACITY
 const RX_BASE = DESC_WORDS
 const SPILL_BASE = RX_BASE + BATCH_PACKETS
 const TAG_BASE = SPILL_BASE + SPILL_BLOCKS
@@ -115,7 +117,7 @@ export class TunBatch {
     this.blocks.devices++
     const { desc } = this
     desc[DESC_HEAD_CAPACITY] = HEAD_CAPACITY
-    desc[DESC_SPILL_CAPACITY] = SUPER_BLOCK_BYTES
+    desc[DESC_SPILL_CAPACITY] = SPILL_CAPACITY
     desc[DESC_RX_BASE] = RX_BASE
     desc[DESC_SPILL_BASE] = SPILL_BASE
     desc[DESC_TX_BASE] = TX_BASE
@@ -304,7 +306,16 @@ export class TunBatch {
       desc,
       RX_BASE,
     )
-    const spills = refill(arena, blocks.spills, spillsUsed, spillsMax, SUPER_BLOCK_BYTES, 0, desc, SPILL_BASE)
+    const spills = refill(
+      arena,
+      blocks.spills,
+      spillsUsed,
+      spillsMax,
+      SPILL_CAPACITY,
+      HEAD_CAPACITY,
+      desc,
+      SPILL_BASE,
+    )
     if (heads === headsMax) blocks.headsUsed = 0
     if (spills === spillsMax) blocks.spillsUsed = 0
     desc[DESC_SPILL_COUNT] = spills

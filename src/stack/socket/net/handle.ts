@@ -287,11 +287,12 @@ export class TcpHandle extends AsyncResource {
   /**
    * Starts a write; only one may be in progress.
    * @param chunks - must not change until the write is done
+   * @param isGiven - the caller never uses the chunks again, so the stack may keep them
    * @returns null if all was accepted immediately; {@link LATER} if `done` will be called; an errno name on failure
    */
-  write(chunks: readonly Uint8Array[], bytes: number, done: WriteDone): string | null {
+  write(chunks: readonly Uint8Array[], bytes: number, done: WriteDone, isGiven = false): string | null {
     if (this.over) return this.errorCode()
-    this.outbox.put(chunks, bytes)
+    this.outbox.put(chunks, bytes, isGiven)
     return this.sendFirst(done)
   }
 

@@ -2,6 +2,7 @@
  * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
  * write completes. The pieces of one `_writev`, however small, are gathered into large blocks. Lent chunks are not copied.
  */
+import { ADOPT_BYTES, adopt } from '../../streams/mblk/adopt.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes, writeText } from '../../streams/mblk/copy.ts'
@@ -12,6 +13,9 @@ import { type Loan, loanOf } from './loan.ts'
 
 /** Payload of one block: a super-segment. */
 const BLOCK_BYTES = 64 * 1024
+
+/** Length from which a given chunk is not copied, in bytes. The frames of HTTP/2 are shorter, and are gathered. */
+const GIVEN_BYTES = 32 * 1024
 
 /** Payload of a block for one packet. */
 const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
@@ -49,6 +53,8 @@ export class Outbox {
   private readonly connection: TcpConnection
   private readonly arena: Arena
   private chunks: readonly Uint8Array[] = NO_CHUNKS
+  /** Whether the stack may keep `chunks`. */
+  private isGiven = false
   private index = 0
   private offset = 0
   /** Bytes of `chunks` not yet copied into a block. */
@@ -68,7 +74,8 @@ export class Outbox {
   }
 
   /** @param chunks - must not change until the write is done. The outbox must be empty. */
-  put(chunks: readonly Uint8Array[], bytes: number): void {
+  put(chunks: readonly Uint8Array[], bytes: number, isGiven = false): void {
+    this.isGiven = isGiven
     this.chunks = chunks
     this.index = 0
     this.offset = 0
@@ -126,7 +133,7 @@ export class Outbox {
           if (!this.sendLoan(loan)) return 'full'
           continue
         }
-        this.block = this.fill()
+        this.block = this.adoptNext() ?? this.fill()
         if (this.block === null) return 'no-memory'
       }
       const { block } = this
@@ -153,16 +160,32 @@ export class Outbox {
     return loan.isSent
   }
 
-  /** Bytes for the next block: up to the next lent chunk. */
+  /** Makes the next block from a large given chunk. @returns null if the bytes must be copied */
+  private adoptNext(): Mblk | null {
+    const { offset } = this
+    const chunk = this.chunks[this.index]!
+    if (!this.isGiven || chunk.length < GIVEN_BYTES) return null
+    const rest = chunk.length - offset
+    // An end that is too short to be adopted stays with the block before it.
+    const size = rest < BLOCK_BYTES + ADOPT_BYTES ? rest : BLOCK_BYTES
+    const mp = adopt(this.arena, chunk, offset, offset + size)
+    if (mp === null) return null
+    this.offset = size === rest ? 0 : offset + size
+    if (size === rest) this.index++
+    this.left -= size
+    this.blockBytes = size
+    return mp
+  }
+
+  /** Bytes for the next block: up to the next chunk that needs no copy. */
   private bytesToCopy(): number {
     const { chunks } = this
     let size = chunks[this.index]!.length - this.offset
-    for (
-      let i = this.index + 1;
-      i < chunks.length && size < BLOCK_BYTES && loanOf(chunks[i]!) === undefined;
-      i++
-    )
-      size += chunks[i]!.length
+    for (let i = this.index + 1; i < chunks.length && size < BLOCK_BYTES; i++) {
+      const chunk = chunks[i]!
+      if (this.isGiven ? chunk.length >= GIVEN_BYTES : loanOf(chunk) !== undefined) break
+      size += chunk.length
+    }
     return Math.min(size, BLOCK_BYTES)
   }
 

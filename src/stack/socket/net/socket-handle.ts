@@ -7,6 +7,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { type BlockList, isIP, type Socket } from 'node:net'
 import { constants } from 'node:os'
 import type { StackError } from '../../base/errors.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { errnoNameOf, systemError } from '../errors.ts'
 import { onTransportOf, type SocketHost } from '../host.ts'
@@ -16,6 +17,7 @@ import { sealOrAbort } from '../trusted.ts'
 import { blockedError } from './errors.ts'
 import { type HandleOwner, LATER, TcpHandle } from './handle.ts'
 import { isLoneHead } from './inbox.ts'
+import { takeRun } from './runs.ts'
 import { extendJsStream, hasHttp2Session, JsStream } from './stream-base.ts'
 import { infoOf, nextBuffer, type OnRead } from './types.ts'
 
@@ -311,18 +313,36 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
       onMessages()
       return true
     }
-    const buffer = isDiverted ? piece : userBuffer?.buffer
+    if (isDiverted) {
+      this.#divert(connection)
+      return true
+    }
+    const buffer = userBuffer?.buffer
     if (!buffer) return null
     const size = connection.fill(buffer, 0, buffer.length)
     if (size === 0) return true
     this.#touch()
-    if (isDiverted) {
-      this.#feed(startOfPiece(size))
-      return true
-    }
     const goesOn = userBuffer!.callback(size, buffer) !== false
     nextBuffer(userBuffer!)
     return goesOn
+  }
+
+  /** Passes data to the C++ side. */
+  #divert(connection: TcpConnection): void {
+    const run = takeRun(connection, PIECE_BYTES)
+    if (typeof run === 'number') {
+      const size = connection.fill(piece, 0, run)
+      if (size === 0) return
+      this.#touch()
+      return this.#feed(startOfPiece(size))
+    }
+    // The program runs while the C++ side reads, so the block must stay in use until that has returned.
+    try {
+      this.#touch()
+      this.#feed(run.dblk.bytes.subarray(run.rptr, run.wptr))
+    } finally {
+      freemsg(run)
+    }
   }
 
   /**
@@ -390,7 +410,8 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     this.#isHttp2 ??= hasHttp2Session(socket)
     scheduler.expectsMore = this.#isHttp2 && this.#owesAnswer && bytes <= PART_BYTES
     this.#owesAnswer = false
-    const answer = tcp.write(chunks, bytes, code => this.#written(request, code))
+    // The chunks are copies that the C++ side has made for this call.
+    const answer = tcp.write(chunks, bytes, code => this.#written(request, code), true)
     // Within a read, the stack is woken only when that ends.
     scheduler.expectsMore &&= this.#isFeeding
     // As on the kernel's sockets, HTTP/2 goes on at once, and TLS after an immediate.
