@@ -11,11 +11,9 @@ import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
 import { type Call, misuse } from '../streams/checked/misuse.ts'
 import { isStopper } from '../streams/fallen.ts'
 import { flushAsAsked } from '../streams/flush.ts'
-import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
+import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { messageBytes } from '../streams/mblk/message.ts'
 import { INSPECT } from '../streams/mblk/print.ts'
-import { messageFrom, readMessage } from '../streams/mblk/pullup.ts'
 import { isHighPriority, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
@@ -23,6 +21,7 @@ import { canputnext, getq, holdq, putq, qenable, releaseq } from '../streams/que
 import type { ConnectionEnd } from '../transport/ends.ts'
 import { nameText, type SocketName } from '../transport/names.ts'
 import { ORDREL_IND, ORDREL_REQ, primitiveOf } from '../transport/primitives.ts'
+import { appendInput, messageOfParts, type UnusedBytes } from './connection-bytes.ts'
 import { checkUsed, copyArgument, isRefusal, readReadiness } from './connection-checks.ts'
 import type {
   ByteConverter,
@@ -44,8 +43,7 @@ const LATE_SEND = 'it works only until your function returns; to send to the pee
 const NO_ASYNC = 'remove "async"; to send to the peer later, use connection.reply'
 
 /** Progress of one direction. */
-interface Flow {
-  unused: Buffer
+interface Flow extends UnusedBytes {
   /** The converter was called with `isLast`. */
   sawLast: boolean
   isEnded: boolean
@@ -55,8 +53,8 @@ interface Flow {
 
 /** Progress of the connection. A reloaded version shares this object with the old one. */
 class Progress {
-  readonly up: Flow = { unused: EMPTY, sawLast: false, isEnded: false, output: null }
-  readonly down: Flow = { unused: EMPTY, sawLast: false, isEnded: false, output: null }
+  readonly up: Flow = { unused: EMPTY, spareBytes: 0, sawLast: false, isEnded: false, output: null }
+  readonly down: Flow = { unused: EMPTY, spareBytes: 0, sawLast: false, isEnded: false, output: null }
   /** Replies and output for the peer that are not sent yet, in the order in which the module made them. */
   readonly unsent: Uint8Array[] = []
   /** Called when the handshake no longer holds written data back. */
@@ -225,7 +223,7 @@ export class ConnectionInstance<S> {
       transport.abort()
     }
     if (progress.hasFailed) return
-    this.send(read, [progress.up.unused])
+    this.send(read, [Buffer.from(progress.up.unused)])
     for (let mp = getq(read); mp !== null; mp = getq(read)) putnext(read, mp)
   }
 
@@ -290,7 +288,11 @@ export class ConnectionInstance<S> {
   /** A wrong call does not throw: the module could catch that and lose the bytes, or be in a timer of its own. */
   private copy(q: AnyQueue, call: Call, bytes: Uint8Array, more: readonly unknown[]): Buffer {
     try {
-      return copyArgument(call, bytes, more)
+      const copy = copyArgument(call, bytes, more)
+      const count = q.stream.runtime.arena.copies.stack
+      count.bytes += copy.length
+      count.calls++
+      return copy
     } catch (error) {
       this.failByBug(q, withSite(this.definition, error as Error))
       return EMPTY
@@ -322,11 +324,7 @@ export class ConnectionInstance<S> {
       if (!isEnd(q, mp)) return putnext(q, mp)
       this.end(q)
       if (!progress.hasFailed) return putnext(q, mp)
-    } else if (!progress.hasFailed) {
-      const [before, size] = [flow.unused.length, messageBytes(mp)]
-      flow.unused = Buffer.concat([flow.unused], before + size)
-      readMessage(mp, 0, flow.unused, before, size, 'stack')
-    }
+    } else if (!progress.hasFailed) appendInput(flow, mp)
     freemsg(mp)
   }
 
@@ -389,12 +387,12 @@ export class ConnectionInstance<S> {
   }
 
   private send(q: AnyQueue, parts: readonly Uint8Array[]): void {
-    const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts)
-    if (bytes.length === 0 || this.progress.hasFailed) return
-    const { arena } = q.stream.runtime
-    const mp = messageFrom(arena, bytes, 0, bytes.length, 'stack') ?? esballoc(arena, bytes, () => {})
+    let size = 0
+    for (const part of parts) size += part.length
+    if (size === 0 || this.progress.hasFailed) return
+    const mp = messageOfParts(q.stream.runtime.arena, parts)
     if (mp === null) return this.fail(q, new StackError('ERR_NO_BUFFERS', `${q.info.name}: no block is left`))
-    this.counters[`${wayOf(q)}-out`] += bytes.length
+    this.counters[`${wayOf(q)}-out`] += size
     putnext(q, mp)
   }
 
