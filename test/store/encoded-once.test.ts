@@ -1,6 +1,7 @@
 /** How often a command is encoded and decoded on its way from a client to three members. */
 import { afterEach, expect, it, vi } from 'vitest'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import { XdrOpaque } from '../../src/distributed/rpc/xdr/opaque.ts'
 import { Journal } from '../../src/distributed/store/journal/journal.ts'
 import { commandXdr } from '../../src/distributed/store/protocol/store-types.ts'
 import { Links } from '../../src/distributed/store/raft/links.ts'
@@ -20,7 +21,8 @@ it.each([
   async ({ changes, decodings }) => {
     await world.until(store.put('begins', 'the session'))
     await world.run(100)
-    const encode = vi.spyOn(XdrBytes.prototype, 'encode')
+    const encode = vi.spyOn(XdrBytes.prototype, 'view')
+    const toBytes = vi.spyOn(XdrOpaque.prototype, 'toBytes')
     const decode = vi.spyOn(XdrBytes.prototype, 'decode')
     const append = vi.spyOn(Journal.prototype, 'append')
     const send = vi.spyOn(Links.prototype, 'send')
@@ -29,7 +31,8 @@ it.each([
 
     expect(encode.mock.calls.filter(([of]) => of === commandXdr)).toHaveLength(1)
     expect(decode.mock.calls.filter(([of]) => of === commandXdr)).toHaveLength(decodings)
-    const made = encode.mock.results[0]!.value as Uint8Array
+    const made = toBytes.mock.results[0]!.value as Uint8Array
+    expect(toBytes.mock.contexts[0]).toBe(encode.mock.results[0]!.value)
     const written = append.mock.calls.map(([, data]) => data)
     expect(written).toEqual([made, made, made])
     const sent = send.mock.calls

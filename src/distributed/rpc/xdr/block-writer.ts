@@ -6,6 +6,7 @@ import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { blockCount } from '../../../stack/streams/mblk/message.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import { blockOfConstant } from './constant.ts'
 import { type OpaqueSource, XdrOpaque } from './opaque.ts'
 
 /**
@@ -26,8 +27,10 @@ export abstract class BlockWriter {
   /** Bytes in the blocks before the current one, and the start of the current block. */
   private before = 0
   private begin = 0
+  private readonly borrows: boolean
 
-  constructor(arena: Arena) {
+  constructor(arena: Arena, borrows = false) {
+    this.borrows = borrows
     this.arena = arena
     const { buffer, byteOffset, byteLength } = arena.bytes
     this.view = new DataView(buffer, byteOffset, byteLength)
@@ -83,11 +86,18 @@ export abstract class BlockWriter {
   /** Writes an opaque's bytes, zero-padded to a multiple of four. */
   protected putBody(value: OpaqueSource): void {
     if (value instanceof XdrOpaque) this.putLent(value)
-    else this.copyIn(value, 0, value.length)
+    else if (value.length < LINK_BYTES) this.copyIn(value, 0, value.length)
+    else this.putLong(value)
     let at = -value.length & 3
     if (at === 0) return
     // Padding is less than a word but may span two blocks, so write it byte by byte.
     for (; at > 0; at--) this.view.setInt8(this.claim(1), 0)
+  }
+
+  private putLong(bytes: Uint8Array): void {
+    const block = this.borrows ? esballoc(this.arena, bytes, ignore) : blockOfConstant(this.arena, bytes)
+    if (block === null) this.copyIn(bytes, 0, bytes.length)
+    else this.link(block)
   }
 
   private putLent(value: XdrOpaque): void {
@@ -151,7 +161,8 @@ export abstract class BlockWriter {
   /** The first block is small; later ones are larger. */
   private nextBlock(size: number, headroom: number): void {
     const { head, arena } = this
-    if (head !== null)
+    // Only a few fields may follow a linked block before the next one, so they get no large block.
+    if (head !== null && this.limit !== 0)
       size = Math.max(size, this.size < FRAME_BLOCK_BYTES ? FRAME_BLOCK_BYTES : SUPER_BLOCK_BYTES)
     const block = arena.spares(size + headroom) ? allocb(arena, size, headroom) : null
     if (block === null) this.refuseBuffers()

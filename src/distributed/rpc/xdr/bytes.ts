@@ -1,13 +1,12 @@
 /** Converts values to XDR bytes and back, for storage. */
-import { unfilled } from '../../../stack/base/unfilled.ts'
 import { esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
-import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import type { XdrCodec } from './codec.ts'
 import { XdrDecoder } from './decoder.ts'
 import { XdrEncoder } from './encoder.ts'
 import { decodeMessage, encodeMessage } from './message.ts'
+import { XdrOpaque } from './opaque.ts'
 
 /** Arena size. Generous, since untouched memory costs nothing. */
 const ARENA_BYTES = 32 * 1024 * 1024
@@ -16,17 +15,27 @@ const ARENA_BYTES = 32 * 1024 * 1024
 let arena: Arena | null = null
 
 export class XdrBytes {
-  private readonly arena = (arena ??= new Arena({ sizeBytes: ARENA_BYTES, viewLimit: 64 }))
-  private readonly encoder = new XdrEncoder(this.arena)
+  private readonly arena = (arena ??= new Arena({ sizeBytes: ARENA_BYTES }))
+  private readonly encoder: XdrEncoder
   private readonly decoder = new XdrDecoder({}, true)
+
+  /** @param borrows - saves a copy of longer opaque values. Not for a user's codec, which may reuse a buffer */
+  constructor(borrows = false) {
+    this.encoder = new XdrEncoder(this.arena, {}, borrows)
+  }
 
   /** @throws XdrError if the value is not of the type */
   encode<T>(of: XdrCodec<T>, value: T): Uint8Array {
-    const mp = encodeMessage(this.encoder, of, value)
-    const bytes = unfilled(msgdsize(mp))
-    readMessage(mp, 0, bytes, 0, bytes.length, 'edge')
-    freemsg(mp)
+    const view = this.view(of, value)
+    const bytes = view.toBytes()
+    view.free()
     return bytes
+  }
+
+  /** Like {@link encode}, for a caller that copies the bytes to their place. It must free the view before it returns. */
+  view<T>(of: XdrCodec<T>, value: T): XdrOpaque {
+    const mp = encodeMessage(this.encoder, of, value)
+    return XdrOpaque.fromMessage(mp, msgdsize(mp))
   }
 
   /**

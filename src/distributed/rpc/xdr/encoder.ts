@@ -35,8 +35,9 @@ export class XdrEncoder extends BlockWriter {
   readonly path: XdrPath
   private readonly utf8 = new TextEncoder()
 
-  constructor(arena: Arena, options: XdrEncoderOptions = {}) {
-    super(arena)
+  /** @param borrows - values stay unchanged until their message is freed, so longer opaque values are linked in */
+  constructor(arena: Arena, options: XdrEncoderOptions = {}, borrows = false) {
+    super(arena, borrows)
     this.path = new XdrPath(options.maxDepth ?? XDR_DEFAULT_DEPTH)
   }
 

@@ -1,5 +1,6 @@
 /** Large opaque data without copying: lent program memory when encoding, a view of the message when decoding. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { unfilled } from '../../../stack/base/unfilled.ts'
 import { dupmsg, esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -76,7 +77,7 @@ export class XdrOpaque {
 
   /** Returns a copy of the bytes. The copy is counted under `edge`. */
   toBytes(): Uint8Array {
-    const bytes = new Uint8Array(this.length)
+    const bytes = unfilled(this.length)
     this.copyTo(bytes, 0)
     return bytes
   }

@@ -66,7 +66,7 @@ export class Transaction {
     this.assertOpen()
     const name = keyOf(key)
     const written = this.writes.get(name)
-    if (written !== undefined) return written
+    if (written !== undefined) return written?.slice() ?? null
     return (await this.values(name, ''))[0]?.value ?? null
   }
 
@@ -77,7 +77,7 @@ export class Transaction {
     const found = new Map((await this.values(start, prefixEnd(start))).map(({ key, value }) => [key, value]))
     for (const [key, value] of this.writes)
       if (value === null) found.delete(key)
-      else if (key.startsWith(start)) found.set(key, value)
+      else if (key.startsWith(start)) found.set(key, value.slice())
     const keys = [...found.keys()].sort((a, b) => (a < b ? -1 : 1))
     return keys.map(key => listed(key, found.get(key)!))
   }

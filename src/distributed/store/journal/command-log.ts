@@ -1,5 +1,6 @@
 /** The log for a state machine's commands: the journal of one node, or a log replicated among several members. */
 import { StackError } from '../../../stack/base/errors.ts'
+import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { Journal } from './journal.ts'
 
 export interface CommandLog {
@@ -7,8 +8,13 @@ export interface CommandLog {
   readonly journal: Journal
   /** Entries up to this index are committed, and may be applied. */
   readonly committedIndex: number
-  /** Appends a command. Until it is committed, another leader may replace it. @returns its index @throws LeaderLost */
-  append(data: Uint8Array): number
+  /**
+   * Appends a command. Until it is committed, another leader may replace it.
+   * @param data - bytes that never change, or a view that is borrowed for this call
+   * @returns its index
+   * @throws LeaderLost
+   */
+  append(data: OpaqueSource): number
   /**
    * Asks for the appended commands to be committed soon. The log's creator is notified when {@link committedIndex} has
    * grown.
@@ -81,7 +87,7 @@ export class OwnLog implements CommandLog {
     return this.journal.durableIndex
   }
 
-  append(data: Uint8Array): number {
+  append(data: OpaqueSource): number {
     return this.journal.append(TERM, data)
   }
 

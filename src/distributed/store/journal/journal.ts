@@ -13,7 +13,7 @@ import { isTemporaryFile } from '../../../stack/machine/whole-file.ts'
 import { completeAnew } from './anew.ts'
 import { Batch, type LogState } from './batch.ts'
 import type { Finding } from './cases.ts'
-import { type Entry, readEntries } from './entries.ts'
+import { type Entry, type EntryData, readEntries } from './entries.ts'
 import { fileName, numbersOf } from './files.ts'
 import { putVote, VOTE_BYTES, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd, type LogIndex } from './log-index.ts'
@@ -205,7 +205,7 @@ export class Journal {
   }
 
   /** Appends an entry. It is durable when the next {@link flush} resolves. @returns its index */
-  append(term: number, data: Uint8Array): number {
+  append(term: number, data: EntryData): number {
     if (data.length > ENTRY_BYTES_MAX)
       throw new StackError('ERR_MSG_TOO_LONG', `an entry has ${ENTRY_BYTES_MAX} bytes at most`)
     const index = this.lastIndex + 1
@@ -214,7 +214,8 @@ export class Journal {
     const start = this.begin(bodyBytes)
     putU64(batch.bytes, start, index)
     putU64(batch.bytes, start + 8, term)
-    batch.bytes.set(data, start + ENTRY_HEAD_BYTES)
+    if ('copyTo' in data) data.copyTo(batch.bytes, start + ENTRY_HEAD_BYTES)
+    else batch.bytes.set(data, start + ENTRY_HEAD_BYTES)
     batch.seal(KIND_ENTRY, bodyBytes)
     this.index.add(term, batch.place(start + ENTRY_HEAD_BYTES, start + bodyBytes))
     return index

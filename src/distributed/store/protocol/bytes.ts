@@ -4,6 +4,7 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
+import { markConstant } from '../../rpc/xdr/constant.ts'
 import { encodeKey, isAscii } from './key-text.ts'
 import { KEY_BYTES, VALUE_BYTES } from './store-types.ts'
 
@@ -22,13 +23,13 @@ function bytesOf(given: Bytes, what: string): Uint8Array {
 }
 
 /**
- * Returns a copy of a value, so that the program may reuse its memory.
+ * Returns a copy of a value, so that the program may reuse its memory. The program must never get that copy.
  * @throws StackError `ERR_BAD_ARGUMENT` if it is too long
  */
 export function storedValue(value: Bytes): Uint8Array {
   const bytes = bytesOf(value, 'value')
   checkLength('value', bytes.length, VALUE_BYTES)
-  return typeof value === 'string' ? bytes : copyOf(bytes)
+  return markConstant(typeof value === 'string' ? bytes : copyOf(bytes))
 }
 
 /**

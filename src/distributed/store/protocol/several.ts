@@ -3,13 +3,14 @@
  */
 import { GARBAGE_ARGS, RpcStatusError } from '../../rpc/index.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { markConstant } from '../../rpc/xdr/constant.ts'
 import { XdrError } from '../../rpc/xdr/index.ts'
 import { type Change, CommandKind, commandXdr } from './store-types.ts'
 
-const xdr = new XdrBytes()
+const xdr = new XdrBytes(true)
 
 export const writeSeveral = (several: readonly Change[]): Uint8Array =>
-  xdr.encode(commandXdr, { kind: CommandKind.SEVERAL, several })
+  markConstant(xdr.encode(commandXdr, { kind: CommandKind.SEVERAL, several }))
 
 /**
  * @param command - must not change afterwards: the returned values share its memory

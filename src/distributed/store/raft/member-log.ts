@@ -29,6 +29,8 @@ import { delay } from '../../../stack/base/delay.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { after, type Clock, type Instant, microseconds, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { markConstant } from '../../rpc/xdr/constant.ts'
+import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
 import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
 import type { Journal } from '../journal/journal.ts'
@@ -190,7 +192,8 @@ export class MemberLog implements CommandLog {
     return this.leads && this.options.clock.now() < this.core.mayServeUntil
   }
 
-  append(data: Uint8Array): number {
+  append(command: OpaqueSource): number {
+    const data = markConstant(command instanceof Uint8Array ? command : command.toBytes())
     const index = this.leads ? this.core.propose(data, this.now) : null
     if (index === null) throw new LeaderLost()
     return index

@@ -4,6 +4,7 @@ import type { StackError } from '../../../stack/base/errors.ts'
 import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
 import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
 import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
 import { arePlainPuts, PlainPuts } from '../protocol/plain-puts.ts'
@@ -56,7 +57,7 @@ export class Commands {
   /** Index of the last applied entry. */
   applied: number
   private readonly options: CommandsOptions
-  private readonly xdr = new XdrBytes()
+  private readonly xdr = new XdrBytes(true)
   /** Local commands that are not applied yet, in log order. */
   private readonly pending: Pending[] = []
   private readonly late = new Timer(() => this.hurry())
@@ -127,11 +128,8 @@ export class Commands {
     isPatient: boolean,
     written: Uint8Array | null = null,
   ): Promise<T> {
-    const data = written ?? this.xdr.encode(commandXdr, command)
-    refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
-    const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'
-    refuseIf(!isKnownAt(this.options.log.level, command, data.length), ifUnknown)
-    const index = this.place(data)
+    const data = written ?? this.xdr.view(commandXdr, command)
+    const index = this.place(command, data)
     assert(index > this.applied, 'a new command comes after all that are applied')
     this.bytes += data.length
     return new Promise((resolve, reject) => {
@@ -140,11 +138,17 @@ export class Commands {
     })
   }
 
-  private place(data: Uint8Array): number {
+  /** @param data - the encoded command; a view is freed */
+  private place(command: Command, data: OpaqueSource): number {
     try {
+      refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
+      const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'
+      refuseIf(!isKnownAt(this.options.log.level, command, data.length), ifUnknown)
       return this.options.log.append(data)
     } catch (error) {
       throw error instanceof LeaderLost ? new StoreRefusal('not-leader') : error
+    } finally {
+      if (!(data instanceof Uint8Array)) data.free()
     }
   }
 

@@ -1,5 +1,6 @@
 /** A store's service for other nodes: the same as for local programs, but with per-client limits. */
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
+import { markConstant } from '../../rpc/xdr/constant.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import {
   type Change,
@@ -64,7 +65,10 @@ export class ServedStore extends StoreService {
       this.answered(request)
       this.announceTo(client)
     }
-    reply.then(end, end)
+    reply.then(answer => {
+      end()
+      markValues(answer)
+    }, end)
     return reply
   }
 
@@ -233,4 +237,11 @@ function bytesOf({ compares, success, failure }: Txn): number {
         bytes += ITEM_BYTES + operation.put.key.length + operation.put.value.length
       else bytes += operation.kind === OperationKind.TXN ? bytesOf(operation.txn) : ITEM_BYTES
   return bytes
+}
+
+/** The values that were read are copies, which only the reply's encoder gets. */
+function markValues(reply: TxnReply): void {
+  if (!reply.isDone) return
+  for (const result of reply.done.result.results)
+    if (result.kind === OperationKind.RANGE) for (const { value } of result.range.values) markConstant(value)
 }
