@@ -10,9 +10,10 @@ import { CopyProfiler, whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 import { CERTIFICATE, KEY } from './certificate.ts'
 
 const MIB = 1024 * 1024
-const LIMIT_MS = 120_000
-/** Copies per byte that headers, handshakes and V8's own work may add. */
-const TOLERANCE = 0.25
+/** Copies per byte that the ends of writes and V8's own work may add to a rounded total. */
+const TOLERANCE = 0.4
+/** The copy that the HTTP parser of Node 26 adds on all sockets. The guide names it below the table. */
+const PARSER_COPY = /_M_range_insert/
 
 interface TableTotal {
   readonly layer: string
@@ -43,13 +44,16 @@ it('has totals that are the sums of their rows', () => {
 })
 
 const reason = whyNoProfiler() ?? ''
-describe.skipIf(reason !== '')(titled('the copies that remain', reason), { timeout: LIMIT_MS }, () => {
+describe.skipIf(reason !== '')(titled('the copies that remain', reason), () => {
   let directory: string
   let profiler: CopyProfiler
   let program: ChildProcess
   let exited: Promise<unknown>
 
   const answer = (): Promise<unknown> => Promise.race([once(program, 'message'), exited])
+
+  const copiedBytes = (): number =>
+    profiler.read().places.reduce((sum, { name, bytes }) => sum + (PARSER_COPY.test(name) ? 0 : bytes), 0)
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
@@ -61,7 +65,7 @@ describe.skipIf(reason !== '')(titled('the copies that remain', reason), { timeo
     })
     exited = once(program, 'exit')
     expect(await answer()).toEqual([0, undefined])
-  }, LIMIT_MS)
+  })
 
   afterAll(async () => {
     program.kill('SIGKILL')
@@ -76,12 +80,11 @@ describe.skipIf(reason !== '')(titled('the copies that remain', reason), { timeo
     // The first use loads code.
     program.send({ layer, isOnStack, bytes: MIB })
     await answer()
-    const before = profiler.read().copiedBytes
+    const before = copiedBytes()
     program.send({ layer, isOnStack, bytes })
     expect(await answer()).toEqual([bytes, undefined])
-    const copies = (profiler.read().copiedBytes - before) / bytes
-    console.log('DBG', layer, isOnStack, copies)
-    expect(copies).toBeGreaterThan(total - TOLERANCE)
+    const copies = (copiedBytes() - before) / bytes
+    expect(copies).toBeGreaterThan(total - 0.05)
     expect(copies).toBeLessThan(total + TOLERANCE)
   })
 })

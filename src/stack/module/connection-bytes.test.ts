@@ -25,7 +25,7 @@ it('collects a long record with few copies, and changes no input that a module h
 
 it('copies short output once, and long output not at all', () => {
   const arena = makeArena()
-  const sizes = [0, 100_000, 4, 20_000, 0, ...new Array<number>(10).fill(15_000)]
+  const sizes = [0, 100_000, 4, 40_000, 0, ...new Array<number>(10).fill(15_000)]
   const parts = sizes.map((size, at) => Buffer.alloc(size, `part ${at};`))
   const mp = messageOfParts(arena, parts)!
   const output = Buffer.alloc(messageBytes(mp))

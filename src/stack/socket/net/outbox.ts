@@ -14,9 +14,6 @@ import { type Loan, loanOf } from './loan.ts'
 /** Payload of one block: a super-segment. */
 const BLOCK_BYTES = 64 * 1024
 
-/** Length from which a given chunk is not copied, in bytes. The frames of HTTP/2 are shorter, and are gathered. */
-const GIVEN_BYTES = 32 * 1024
-
 /** Payload of a block for one packet. */
 const SMALL_BYTES = FRAME_BLOCK_BYTES - HEADROOM_BYTES
 
@@ -164,7 +161,7 @@ export class Outbox {
   private adoptNext(): Mblk | null {
     const { offset } = this
     const chunk = this.chunks[this.index]!
-    if (!this.isGiven || chunk.length < GIVEN_BYTES) return null
+    if (!this.isGiven || chunk.length < ADOPT_BYTES) return null
     const rest = chunk.length - offset
     // An end that is too short to be adopted stays with the block before it.
     const size = rest < BLOCK_BYTES + ADOPT_BYTES ? rest : BLOCK_BYTES
@@ -183,7 +180,7 @@ export class Outbox {
     let size = chunks[this.index]!.length - this.offset
     for (let i = this.index + 1; i < chunks.length && size < BLOCK_BYTES; i++) {
       const chunk = chunks[i]!
-      if (this.isGiven ? chunk.length >= GIVEN_BYTES : loanOf(chunk) !== undefined) break
+      if (this.isGiven ? chunk.length >= ADOPT_BYTES : loanOf(chunk) !== undefined) break
       size += chunk.length
     }
     return Math.min(size, BLOCK_BYTES)

@@ -3,7 +3,7 @@ import type { Arena } from './arena.ts'
 import type { Mblk } from './mblk.ts'
 
 /** Length below which a copy is cheaper than a block outside the arena, in bytes. */
-export const ADOPT_BYTES = 16 * 1024
+export const ADOPT_BYTES = 32 * 1024
 /** Most adopted memory, as a part of the arena's size. TCP's memory limits count only the arena's blocks. */
 const ARENA_PART = 1 / 4
 
