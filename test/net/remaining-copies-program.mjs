@@ -10,7 +10,9 @@ import { RpcClient, RpcServer, rpcHandler, rpcProcedures } from 'putnext/rpc'
 import { connectStore } from 'putnext/store'
 import { XdrOpaque, xdrOpaque, xdrOpaqueView, xdrUint } from 'putnext/xdr'
 
-const { directory, key, cert } = JSON.parse(process.argv[2])
+/** @typedef {{ layer: string, bytes: number, isOnStack: boolean }} Job */
+
+const { directory, key, cert } = JSON.parse(process.argv[2] ?? '')
 const ADDRESS = '127.0.0.1'
 const chunk = Buffer.alloc(64 * 1024)
 const value = Buffer.alloc(1024 * 1024)
@@ -23,17 +25,22 @@ const { copied, viewed } = rpcProcedures(PROGRAM.program, PROGRAM.version, {
   copied: [1, 'COPIED', xdrOpaque(), xdrUint],
   viewed: [2, 'VIEWED', xdrOpaqueView(), xdrUint],
 })
-const handlers = [copied, viewed].map(procedure => rpcHandler(procedure, data => data.length))
+const handlers = [rpcHandler(copied, data => data.length), rpcHandler(viewed, data => data.length)]
 await new RpcServer(node).add({ ...PROGRAM, handlers }).listen({ port: 7000 })
 const client = await RpcClient.connect(node, { address: ADDRESS, port: 7000, transport: 'tcp' })
 
 const unchanged = defineConnectionModule({ name: 'unchanged', open: () => null })
+/** @param {any} socket */
 function withModule(socket) {
   socket._handle.tcp.connection.stream.push(unchanged)
   return socket
 }
 
-/** @param makeServer - gets the function that reads a stream @param connect - returns the stream to write to */
+/**
+ * @param {Job} job
+ * @param {(read: (stream: import('node:stream').Readable) => void) => net.Server} makeServer
+ * @param {(to: { host: string, port: number, ca: string }) => import('node:stream').Writable} connect
+ */
 async function transfer({ bytes, isOnStack }, makeServer, connect) {
   let received = 0
   const server = makeServer(stream =>
@@ -41,19 +48,22 @@ async function transfer({ bytes, isOnStack }, makeServer, connect) {
   )
   if (isOnStack) ours.serve(server, ours.createServer(node))
   await once(server.listen(0, ADDRESS), 'listening')
-  const out = connect({ host: ADDRESS, port: server.address().port, ca: cert })
+  const { port } = /** @type {net.AddressInfo} */ (server.address())
+  const out = connect({ host: ADDRESS, port, ca: cert })
   for (let sent = 0; sent < bytes; sent += chunk.length) if (!out.write(chunk)) await once(out, 'drain')
   out.end()
   await once(server, 'received')
   return received
 }
 
+/** @param {Job} job @param {() => Promise<number>} call */
 async function repeat({ bytes }, call) {
   let done = 0
   while (done < bytes) done += await call()
   return done
 }
 
+/** @type {Record<string, (job: Job) => Promise<number>>} */
 const LAYERS = {
   'net.Socket': job =>
     transfer(job, net.createServer, to => (job.isOnStack ? ours.connect(node, to) : net.connect(to))),
@@ -79,10 +89,10 @@ const LAYERS = {
   RPC: job => repeat(job, () => client.call(copied, chunk)),
   'RPC with views': job => repeat(job, () => client.call(viewed, XdrOpaque.of(chunk))),
   'store put': job => repeat(job, () => store.put('key', value).then(() => value.length)),
-  'store get': job => repeat(job, async () => (await store.get('key')).value.length),
+  'store get': job => repeat(job, async () => (await store.get('key'))?.value.length ?? Number.NaN),
 }
 
 await store.put('key', value)
-process.on('message', async job => process.send(await LAYERS[job.layer](job)))
+process.on('message', async (/** @type {Job} */ job) => process.send?.(await LAYERS[job.layer]?.(job)))
 process.on('disconnect', () => process.exit())
-process.send(0)
+process.send?.(0)

@@ -13,7 +13,7 @@ const MIB = 1024 * 1024
 /** Copies per byte that the ends of writes and V8's own work may add to a rounded total. */
 const TOLERANCE = 0.4
 /** The copy that the HTTP parser of Node 26 adds on all sockets. The guide names it below the table. */
-const PARSER_COPY = /_M_range_insert/
+const PARSER_COPIES = Number.parseInt(process.versions.node, 10) >= 26 ? 1 : 0
 
 interface TableTotal {
   readonly layer: string
@@ -52,9 +52,6 @@ describe.skipIf(reason !== '')(titled('the copies that remain', reason), () => {
 
   const answer = (): Promise<unknown> => Promise.race([once(program, 'message'), exited])
 
-  const copiedBytes = (): number =>
-    profiler.read().places.reduce((sum, { name, bytes }) => sum + (PARSER_COPY.test(name) ? 0 : bytes), 0)
-
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
     profiler = new CopyProfiler({ shortestBytes: 1_024 })
@@ -80,11 +77,11 @@ describe.skipIf(reason !== '')(titled('the copies that remain', reason), () => {
     // The first use loads code.
     program.send({ layer, isOnStack, bytes: MIB })
     await answer()
-    const before = copiedBytes()
+    const before = profiler.read().copiedBytes
     program.send({ layer, isOnStack, bytes })
     expect(await answer()).toEqual([bytes, undefined])
-    const copies = (copiedBytes() - before) / bytes
+    const copies = (profiler.read().copiedBytes - before) / bytes
     expect(copies).toBeGreaterThan(total - 0.05)
-    expect(copies).toBeLessThan(total + TOLERANCE)
+    expect(copies).toBeLessThan(total + TOLERANCE + (layer === 'HTTP upload' ? PARSER_COPIES : 0))
   })
 })
