@@ -44,6 +44,8 @@ const NO_ASYNC = 'remove "async"; to send to the peer later, use connection.repl
 
 /** Progress of one direction. */
 interface Flow extends UnusedBytes {
+  /** Bytes that the module has consumed since its last output. */
+  absorbed: number
   /** The converter was called with `isLast`. */
   sawLast: boolean
   isEnded: boolean
@@ -51,10 +53,19 @@ interface Flow extends UnusedBytes {
   output: Uint8Array[] | null
 }
 
+const newFlow = (): Flow => ({
+  unused: EMPTY,
+  spareBytes: 0,
+  absorbed: 0,
+  sawLast: false,
+  isEnded: false,
+  output: null,
+})
+
 /** Progress of the connection. A reloaded version shares this object with the old one. */
 class Progress {
-  readonly up: Flow = { unused: EMPTY, spareBytes: 0, sawLast: false, isEnded: false, output: null }
-  readonly down: Flow = { unused: EMPTY, spareBytes: 0, sawLast: false, isEnded: false, output: null }
+  readonly up = newFlow()
+  readonly down = newFlow()
   /** Replies and output for the peer that are not sent yet, in the order in which the module made them. */
   readonly unsent: Uint8Array[] = []
   /** Called when the handshake no longer holds written data back. */
@@ -123,6 +134,14 @@ export class ConnectionInstance<S> {
   /** False in a test's rig, on a link, and on any other stream that has no connection or listener. */
   get isOnSocket(): boolean {
     return this.transport.abort !== undefined || this.isOnListener
+  }
+
+  /** After a pop or a reload: the bytes that may have gone with the state. See `held-data.ts`. */
+  get missingBytes(): number {
+    const { read, progress } = this
+    const next = this.isReloaded(read) ? (read.next!.state as ConnectionInstance<S>) : null
+    const isInherited = next !== null && (next.state === this.state || next.definition.open.length > 1)
+    return isInherited || progress.hasFailed ? 0 : progress.up.absorbed + progress.down.absorbed
   }
 
   /** Warns if a hook has returned a Promise. Its rejection counts as an exception of that hook. */
@@ -362,6 +381,7 @@ export class ConnectionInstance<S> {
           )
         flow.unused = used === bytes.length ? EMPTY : bytes.subarray(used)
         this.counters[`${way}-in`] += used
+        flow.absorbed += used
       } while (used > 0 && flow.unused.length > 0 && !q.isRead && !this.progress.hasFailed)
     })
     return used > 0 && !this.progress.hasFailed
@@ -382,6 +402,7 @@ export class ConnectionInstance<S> {
     } finally {
       flow.output = outer
     }
+    if (output.length > 0) flow.absorbed = 0
     if (q.isRead) this.send(q, output)
     else this.sendToPeer()
   }
