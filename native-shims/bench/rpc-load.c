@@ -186,6 +186,10 @@ static void *fetch_in_turns(void *argument) {
   for (double t = 0; t < c->end && !stopped;) {
     if (clnt_call(c->client, PROC_BLOB, (xdrproc_t)xdr_u_int, &c->bytes, (xdrproc_t)xdr_blob, &blob, patience) != RPC_SUCCESS)
       call_failed(c->client);
+    if (blob.length != c->bytes) {
+      errno = EBADMSG;
+      fail("the length of a result");
+    }
     t = now_seconds();
     c->count += t >= c->begin;
   }

@@ -104,6 +104,11 @@ static int starved(const struct options *o) {
   return 0;
 }
 
+static int ended_early(void) {
+  printf("{\"error\":\"a connection ended during the measurement\"}\n");
+  return 1;
+}
+
 static int bulk(const struct options *o) {
   bool sending = strcmp(o->mode, "send") == 0;
   struct addrinfo *to = resolve(o->address, o->port);
@@ -115,6 +120,7 @@ static int bulk(const struct options *o) {
   while (!stopped) {
     ssize_t n = sending ? write(fd, buffer, o->bytes) : read(fd, buffer, o->bytes);
     t = now_seconds();
+    if (n <= 0 && start > 0 && !stopped) return ended_early();
     if (n <= 0) break;
     if (start > 0) bytes += n, calls++;
     else if (t >= begin) {
@@ -196,10 +202,7 @@ static int several(const struct options *o) {
   struct total first = total_after(o->warmup, o->streams), last;
   do last = total_after(o->seconds, o->streams);
   while (last.bytes <= first.bytes && !last.ended && !stopped);
-  if (last.ended && !stopped) {
-    printf("{\"error\":\"a connection ended during the measurement\"}\n");
-    return 1;
-  }
+  if (last.ended && !stopped) return ended_early();
   int64_t bytes = last.bytes - first.bytes;
   if (bytes <= 0) return starved(o);
   printf("{\"mode\":\"%s\",\"bytes\":%lld,\"seconds\":%.3f,\"gbitPerSecond\":%.3f,\"calls\":%lld}\n", o->mode, (long long)bytes,
@@ -224,7 +227,10 @@ static int pingpong(const struct options *o) {
   // On a busy machine one trip may outlast the warm-up and the measurement.
   for (double t = 0; (t < end || count == 0) && !stopped;) {
     double sent = now_seconds();
-    if (write(fd, &byte, 1) != 1 || read(fd, &byte, 1) != 1) break;
+    if (write(fd, &byte, 1) != 1 || read(fd, &byte, 1) != 1) {
+      if (count > 0 && !stopped) return ended_early();
+      break;
+    }
     t = now_seconds();
     if (sent >= begin && count < SAMPLES_MAX) {
       if (count == 0) cpu = cpu_seconds();

@@ -19,10 +19,12 @@ import type { EndOptions, EndQuestion, EndUsed } from '../tools/bench/end/end-ty
 import { type MeasuredProgram, SendingProgram } from '../tools/bench/end/message-program.ts'
 import { Meter } from '../tools/bench/end/meter.ts'
 import { FRAME_PART_BYTES } from '../tools/bench/end/pattern.ts'
-import { type NetModule, serveSockets, serveStreams } from '../tools/bench/end/services.ts'
+import { type NetModule, serveStreams } from '../tools/bench/end/services.ts'
 import { SocketProgram } from '../tools/bench/end/socket-program.ts'
+import { serveSockets } from '../tools/bench/end/socket-services.ts'
 import { type BenchStack, openStack } from '../tools/bench/end/stack.ts'
 import { WorkProgram } from '../tools/bench/end/work-program.ts'
+import { drain } from '../tools/bench/harness/arrival.ts'
 import { flight } from '../tools/bench/harness/loads.ts'
 import { answerQuestions } from '../tools/bench/harness/questions.ts'
 import { openCalls, serveCalls } from '../tools/bench/http/calls.ts'
@@ -125,10 +127,12 @@ async function answer(question: EndQuestion): Promise<unknown> {
   }
   if (program === null) throw new StackError('ERR_NOT_SUPPORTED', `there is no program to ${question.ask}`)
   switch (question.ask) {
+    case 'move':
     case 'work': {
       const key = `${question.work} ${question.connections}`
       if (!workloads.has(key)) workloads.set(key, new WorkProgram(host!.runtime.arena, connect, question))
-      return workloads.get(key)!.measure(question)
+      const workload = workloads.get(key)!
+      return question.ask === 'move' ? workload.move() : workload.measure(question)
     }
     case 'check':
       return program.check()
@@ -155,6 +159,8 @@ async function sent(by: MeasuredProgram, question: EndQuestion & { readonly ask:
     leastBytes,
     sending.stop,
   )
+  // The first call also fails if a connection has ended.
+  if (sending.pendingBytes() > 0 && question.drains) await drain(sending.pendingBytes)
   const [from, to] = [looks[0]!, looks.at(-1)!]
   const packets = from.packets === null || to.packets === null ? null : to.packets - from.packets
   return { ...used, packets, each: to.each.map((one, i) => one - from.each[i]!) }

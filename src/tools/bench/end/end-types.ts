@@ -41,9 +41,13 @@ export type EndQuestion =
       readonly bytes: number
       readonly way?: Way
       readonly connections?: number
+      /** Wait for the buffered bytes after the window. On a slow link, that takes longer than the load. */
+      readonly drains?: boolean
     } & Window)
   | ({ readonly ask: 'pingpong' } & LoadSeconds)
   | ({ readonly ask: 'work' } & WorkOptions & LoadSeconds)
+  /** A short part of a workload that is not timed. The answer is the number of bytes. */
+  | ({ readonly ask: 'move' } & WorkOptions)
   | { readonly ask: 'check' }
   /** Resources that the process uses during the window, whatever it is doing. */
   | ({ readonly ask: 'watch' } & Window)

@@ -34,6 +34,8 @@ export type Way = 'messages' | 'write' | 'owned'
 export interface MessageSender {
   /** Bytes that the other end of each connection has received so far. */
   readonly bytes: () => readonly number[]
+  /** Bytes that were written, and have not arrived yet. @throws StackError `ERR_HOST` if a connection has ended */
+  readonly pendingBytes: () => number
   readonly stop: () => void
 }
 
@@ -61,6 +63,8 @@ export class SendingProgram implements MeasuredProgram {
   private readonly pattern = patternBytes(PATTERN_BYTES)
   private readonly messagesMax: number | undefined
   private readonly bulk: ProgramConnection[] = []
+  /** Reason why one of the connections in `bulk` has ended, or null. */
+  private ending: string | null = null
 
   /**
    * @param connect - opens a connection to a port on the peer; writes are queued until it is established
@@ -80,7 +84,13 @@ export class SendingProgram implements MeasuredProgram {
   }
 
   async send(bytes: number, way: Way, connections = 1): Promise<MessageSender> {
-    while (this.bulk.length < connections) this.bulk.push(await this.open(PORT_DISCARD))
+    while (this.bulk.length < connections) {
+      const connection = await this.open(PORT_DISCARD)
+      connection.onClosed = (reason, error) => {
+        this.ending = error?.message ?? reason
+      }
+      this.bulk.push(connection)
+    }
     const used = this.bulk.slice(0, connections)
     const sources: { close(): void }[] = []
     for (const connection of used) {
@@ -99,7 +109,12 @@ export class SendingProgram implements MeasuredProgram {
       const info = connection.info()
       return connection.bytesWritten - (info === null ? 0 : info.unackedBytes + info.notSentBytes)
     }
-    return { bytes: () => used.map(arrived), stop }
+    const pendingBytes = (): number => {
+      if (this.ending !== null)
+        throw new StackError('ERR_HOST', `a connection ended during the measurement: ${this.ending}`)
+      return used.reduce((sum, connection) => sum + connection.bytesWritten - arrived(connection), 0)
+    }
+    return { bytes: () => used.map(arrived), pendingBytes, stop }
   }
 
   private async messages(

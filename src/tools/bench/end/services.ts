@@ -50,12 +50,3 @@ function serveDigest(connection: TcpConnection): void {
 
 /** `node:net`, or its equivalent on a Putnext stack. */
 export type NetModule = Pick<typeof nodeNet, 'createServer' | 'connect'>
-
-/** Starts a discard service on `net.Socket`. */
-export async function serveSockets(net: NetModule): Promise<void> {
-  const server = net.createServer({ noDelay: true }, socket => {
-    socket.on('error', () => socket.destroy())
-    socket.resume()
-  })
-  await new Promise<void>(resolve => server.listen(PORT_DISCARD, resolve))
-}

@@ -5,8 +5,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { CopiesCheck } from '../copies/copies-result.ts'
 import { type LoadSeconds, RoundTrips, type RoundTripTimes } from '../harness/loads.ts'
 import type { MeasuredProgram, MessageSender } from './message-program.ts'
-import { patternBytes } from './pattern.ts'
-import { type NetModule, PORT_DISCARD, PORT_ECHO } from './services.ts'
+import { CHECK_BYTES, Digest, patternBytes } from './pattern.ts'
+import { type NetModule, PORT_DIGEST, PORT_DISCARD, PORT_ECHO } from './services.ts'
 
 const PATTERN_BYTES = 4 * 1024 * 1024
 /** Minimum bytes written before yielding to the event loop. */
@@ -53,14 +53,20 @@ export class SocketProgram implements MeasuredProgram {
       stopped = true
       socket.off('drain', more)
     }
-    return { bytes: () => [socket.bytesWritten - socket.writableLength], stop }
+    const pendingBytes = (): number => {
+      if (!socket.writable) throw new StackError('ERR_HOST', 'a connection ended during the measurement')
+      return socket.writableLength
+    }
+    return { bytes: () => [socket.bytesWritten - socket.writableLength], pendingBytes, stop }
   }
 
-  check(): Promise<CopiesCheck> {
-    throw new StackError(
-      'ERR_NOT_SUPPORTED',
-      "node:net stands beside the experiment: what the kernel's stack moves is not checked",
-    )
+  async check(): Promise<CopiesCheck> {
+    const socket = await this.open(PORT_DIGEST)
+    const data = patternBytes(CHECK_BYTES)
+    const digest = new Digest()
+    digest.add(data, 0, data.length)
+    const answer = await socket.end(data).toArray()
+    return { bytes: digest.bytes, sent: digest.text(), arrived: answer.join('') }
   }
 
   async pingpong(times: LoadSeconds): Promise<RoundTripTimes> {

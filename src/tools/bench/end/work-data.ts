@@ -15,7 +15,7 @@ export const PIECE_BYTES = 128 * 1024
 export const HEADER_BYTES = 4
 const BODY_BYTES_MAX = 1_024
 export const ZERO = Uint8Array.of(0)
-const ONE = Uint8Array.of(1)
+export const ONE = Uint8Array.of(1)
 
 let data: Buffer | undefined
 
@@ -32,12 +32,12 @@ export function workData(): Buffer {
   return data
 }
 
-/** Checks that a block has the bytes that belong at `offset` of a connection. */
-export function isExpected({ dblk, rptr, wptr }: Mblk, offset: number): boolean {
+/** Checks that the bytes from `start` to `end` are those that belong at `offset` of a connection. */
+export function isExpected(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
   const at = offset % FILE_BYTES
-  const wrap = Math.min(wptr, rptr + FILE_BYTES - at)
-  if (workData().compare(dblk.bytes, rptr, wrap, at, at + wrap - rptr) !== 0) return false
-  return wrap === wptr || workData().compare(dblk.bytes, wrap, wptr, 0, wptr - wrap) === 0
+  const wrap = Math.min(end, start + FILE_BYTES - at)
+  if (workData().compare(bytes, start, wrap, at, at + wrap - start) !== 0) return false
+  return wrap === end || workData().compare(bytes, wrap, end, 0, end - wrap) === 0
 }
 
 export function serveSource(connection: TcpConnection): void {
@@ -62,7 +62,7 @@ export function serveSink(connection: TcpConnection): void {
   const more = (): void => {
     for (let mp = connection.getmsg(); mp !== null; mp = connection.getmsg()) {
       for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
-        isRight &&= isExpected(bp, offset)
+        isRight &&= isExpected(bp.dblk.bytes, bp.rptr, bp.wptr, offset)
         offset += bp.wptr - bp.rptr
       }
       freemsg(mp)

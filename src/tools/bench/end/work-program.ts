@@ -61,6 +61,13 @@ export class WorkProgram {
     }
   }
 
+  /** Moves a few pieces without timing them, and compares every byte. @returns the bytes that arrived */
+  async move(): Promise<number> {
+    this.isChecking = true
+    await this.run(0)
+    return this.bytes
+  }
+
   private run(seconds: number, flows = this.flows): Promise<void> {
     const ahead = Math.ceil(PIECES_AHEAD / this.flows.length)
     this.endAt = performance.now() + seconds * 1_000
@@ -173,7 +180,7 @@ class WorkFlow {
     let done = Math.floor(this.offset / PIECE_BYTES)
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
       const { bytes, rptr, wptr } = bp
-      if (program.isChecking && !isExpected(bp, this.offset)) program.fail(WRONG)
+      if (program.isChecking && !isExpected(bp.dblk.bytes, rptr, wptr, this.offset)) program.fail(WRONG)
       const base = ((this.offset % FILE_BYTES) - rptr) | 0
       let at = rptr + this.skip
       while (at < wptr) {

@@ -148,6 +148,19 @@ describe.skipIf(reason !== '')(titled('bench/peers: udp-load', reason), () => {
     )
   })
 
+  it.each(['receive', 'pingpong'])('%s: a stream that ends early is an error, not a result', async mode => {
+    const server = createServer(socket =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .end('xxx'),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const args = [mode, '127.0.0.1', String((server.address() as AddressInfo).port)]
+    const running = runPeer(place, 'tcp-load', args, { seconds: 3_600, warmupSeconds: 0, signal: undefined })
+    await expect(running.finally(() => server.close())).rejects.toThrow('a connection ended during')
+  })
+
   it('a load that is aborted ends at once', async () => {
     // Longer than a test may take.
     const running = load({ seconds: 3_600, signal: AbortSignal.timeout(100) })

@@ -1,10 +1,12 @@
 /** Servers and clients for each kind of request that `bench http` compares. */
+
 import http from 'node:http'
 import http2 from 'node:http2'
 import { createRequire } from 'node:module'
 import type { Server as NetServer } from 'node:net'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { createServer, serve } from '../../../stack/socket/net/net.ts'
+import { wrongLength } from '../harness/arrival.ts'
 import type { Calls } from '../harness/loads.ts'
 import { callGrpc, importGrpc, makeGrpcServer, serveGrpc } from './grpc.ts'
 
@@ -53,7 +55,11 @@ async function callHttp2(address: string): Promise<Calls> {
   const call = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const stream = session.request({ ':path': '/' })
-      stream.on('error', reject).on('end', resolve).resume()
+      let bytes = 0
+      stream.on('error', reject).on('data', (chunk: Buffer) => {
+        bytes += chunk.length
+      })
+      stream.on('end', () => (bytes === BODY.length ? resolve() : reject(wrongLength(bytes, BODY.length))))
     })
   return { call, end: () => session.destroy() }
 }

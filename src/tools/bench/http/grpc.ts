@@ -2,8 +2,10 @@
  * The benchmark's calls over `@grpc/grpc-js`, which is installed only in a git clone of Putnext.
  * Uses raw bytes, not Protocol Buffers.
  */
+
 import type { Server } from '@grpc/grpc-js'
 import { StackError } from '../../../stack/base/errors.ts'
+import { wrongLength } from '../harness/arrival.ts'
 import type { Calls } from '../harness/loads.ts'
 
 /** Size of a large result. */
@@ -69,7 +71,9 @@ export async function callGrpc(address: string, port: number, what: 'null' | 'bl
     new Promise((resolve, reject) => {
       unary(NOTHING, (error, value) => {
         if (error !== null) reject(new StackError('ERR_HOST', `grpc: ${error.message}`, { cause: error }))
-        else resolve(what === 'blob' ? value!.length : undefined)
+        else if (what === 'null') resolve(undefined)
+        else if (value!.length === BLOB_BYTES) resolve(BLOB_BYTES)
+        else reject(wrongLength(value!.length, BLOB_BYTES))
       })
     })
   return { call, end: () => client.close() }

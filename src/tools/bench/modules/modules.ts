@@ -2,8 +2,9 @@
  * `putnext bench modules`: measures the cost of a module on a message's path, and of message operations. Runs in
  * process without a device, on streams with 0 to 16 no-op modules, and fits the cost per module.
  */
+
 import { StackError } from '../../../stack/base/errors.ts'
-import { discardDriver } from '../../../stack/driver/null.ts'
+import { type Discard, discardDriver } from '../../../stack/driver/null.ts'
 import { shimMemory } from '../../../stack/driver/shim-memory.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import { Lockstep } from '../../../stack/streams/lockstep.ts'
@@ -11,6 +12,7 @@ import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
+import { wrongLength } from '../harness/arrival.ts'
 import { type Demand, judgeDemand } from '../harness/demands.ts'
 import type { Arm } from '../harness/harness.ts'
 import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harness/heap.ts'
@@ -156,9 +158,13 @@ const sender =
   (stream: Stream): Repeated =>
   messages => {
     const { arena } = stream.runtime
+    const { counters } = stream.bottom.state as Discard
+    const before = counters.bytes
     for (let i = 0; i < messages; i++) {
       const mp = allocb(arena, PAYLOAD_BYTES, HEADROOM_BYTES)!
       mp.wptr += PAYLOAD_BYTES
       stream.putmsg(mp)
     }
+    const arrived = counters.bytes - before
+    if (arrived !== messages * PAYLOAD_BYTES) throw wrongLength(arrived, messages * PAYLOAD_BYTES)
   }

@@ -1,9 +1,12 @@
 /** The arms of the `bench tcp` scenarios. Each arm makes its own namespaces once. */
+
 import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../../stack/base/errors.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import type { EndCopies, EndUsed } from '../end/end-types.ts'
 import { PORT_CHARGEN, PORT_DISCARD, PORT_ECHO } from '../end/services.ts'
+import { requireSameDigest } from '../harness/arrival.ts'
 import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
 import {
   ensurePair,
@@ -28,10 +31,24 @@ export const during = ({ seconds, warmupSeconds }: Pick<LoadTimes, 'seconds' | '
 export const gbitOf = (bytes: number, seconds: number): number => (bytes * 8e-9) / seconds
 
 /** Makes a measuring process send bulk data. */
-export function sendFrom(end: EndProcess, times: LoadTimes, connections = 1): Promise<EndUsed> {
+export function sendFrom(
+  end: EndProcess,
+  times: LoadTimes,
+  connections = 1,
+  drains = false,
+): Promise<EndUsed> {
   const [window, limitMs] = during(times)
-  return end.ask<EndUsed>({ ask: 'send', bytes: CHUNK_BYTES, connections, ...window }, limitMs)
+  return end.ask<EndUsed>({ ask: 'send', bytes: CHUNK_BYTES, connections, drains, ...window }, limitMs)
 }
+
+/** One stream between two measuring processes. After the first round, they also compare the digest of a transfer. */
+export const checkedStream =
+  (sender: EndProcess): Arm['run'] =>
+  async (times, round) => {
+    const { bytes, seconds } = await sendFrom(sender, times, 1, true)
+    if (round === 0) requireSameDigest(await sender.ask({ ask: 'check' }, PATIENCE_MS * 2))
+    return { 'Gbit/s': gbitOf(bytes, seconds) }
+  }
 
 /** Runs bulk transfers in both directions and ping-pong, from kernel sockets to the far end. */
 async function bulkLoads(
@@ -183,11 +200,7 @@ export function pairArm(
         },
       }),
   ) as [EndProcess, EndProcess]
-  const run = async (times: LoadTimes): Promise<Record<string, number>> => {
-    const { bytes, seconds } = await sendFrom(left, times)
-    return { 'Gbit/s': gbitOf(bytes, seconds) }
-  }
-  return { name, title, parts: [right, left], run }
+  return { name, title, parts: [right, left], run: checkedStream(left) }
 }
 
 /** More packets than a handshake and the kernel's own messages bring. */
@@ -200,7 +213,12 @@ async function waitForFlow({ pid }: PeerProcess): Promise<void> {
   const packets = async () =>
     Number(column.exec(await readFile(`/proc/${pid}/net/dev`, 'latin1').catch(() => ''))?.[1])
   const end = performance.now() + PATIENCE_MS
-  while ((await packets()) < FLOWING_PACKETS && performance.now() < end) await delay(5)
+  for (; performance.now() < end; await delay(5)) {
+    const count = await packets()
+    if (count >= FLOWING_PACKETS) return
+    if (Number.isNaN(count)) throw new StackError('ERR_HOST', 'tun-tcp ended during the measurement')
+  }
+  throw new StackError('ERR_HOST', 'no data flows between the two tun-tcp programs')
 }
 
 /** The arm with `tun-tcp` at both ends. */

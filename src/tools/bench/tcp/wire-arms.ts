@@ -5,7 +5,7 @@ import type { Arm } from '../harness/harness.ts'
 import { atEnd, type PeerSite } from '../harness/peers.ts'
 import { EndProcess, NodeProcess } from '../harness/processes.ts'
 import type { BenchSite } from '../harness/site.ts'
-import { gbitOf, sendFrom } from './tcp-arms.ts'
+import { checkedStream } from './tcp-arms.ts'
 
 const LEFT = '10.77.4.1'
 const NEXT = '10.77.4.2'
@@ -59,10 +59,7 @@ function armOf(name: string, title: string, sender: EndProcess, others: Arm['par
     name,
     title,
     parts: [...others, sender],
-    run: async times => {
-      const { bytes, seconds } = await sendFrom(sender, times)
-      return { 'Gbit/s': gbitOf(bytes, seconds) }
-    },
+    run: checkedStream(sender),
   }
 }
 

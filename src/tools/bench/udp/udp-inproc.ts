@@ -1,4 +1,5 @@
 /** Echo between two in-process stacks over a wire. Measures the stack's own cost, without a kernel or a device. */
+
 import { Prng } from '../../../stack/base/prng.ts'
 import { instant } from '../../../stack/base/time.ts'
 import { makeWire } from '../../../stack/driver/wire.ts'
@@ -6,6 +7,7 @@ import { InetStack } from '../../../stack/inet/stack.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
+import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import type { AnyDriver } from '../../../stack/streams/module.ts'
 import { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
@@ -71,6 +73,8 @@ class Pair {
   private readonly bytes: number
   private readonly to: ReturnType<typeof destination>
   back = 0
+  /** Number of datagrams that have not come back whole. */
+  lost = 0
 
   constructor(bytes: number, family: 4 | 6) {
     const [a, b] = makeWire()
@@ -82,13 +86,14 @@ class Pair {
       if (!this.far.endpoint.reply(mp)) freemsg(mp)
     }
     this.near.endpoint.onMessage = mp => {
-      this.back++
+      if (messageBytes(mp.cont!) === bytes) this.back++
       freemsg(mp)
     }
   }
 
   /** Sends `count` datagrams and waits until both stacks are idle. */
   echo(count: number): void {
+    const expected = this.back + count
     for (let i = 0; i < count; i++) {
       const data = allocb(this.arena, this.bytes, HEADROOM_BYTES)!
       data.wptr += this.bytes
@@ -99,6 +104,7 @@ class Pair {
       const nearMore = this.near.runtime.turn()
       more = this.far.runtime.turn() || nearMore || !this.near.runtime.scheduler.idle
     }
+    this.lost += expected - this.back
   }
 
   copies(): CopiesByPlace {
@@ -172,6 +178,7 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
       ],
       warnings: [
         'in one process, over a wire: no kernel, no device, and no ceiling to compare with',
+        ...(pair.lost === 0 ? [] : [`${pair.lost} datagrams did not come back: try a smaller --window`]),
         ...warningsOf(machine, rounds, figures),
       ],
     }

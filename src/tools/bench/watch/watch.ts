@@ -63,7 +63,8 @@ function twinOf(site: BenchSite, name: string): Twin {
   const load: Twin['load'] = async (seconds, signal) => {
     const before = usedSeconds()
     const args = ['window', FAR, '7', '--bytes=64', '--window=128']
-    const { received } = await runPeer(place, 'udp-load', args, { seconds, warmupSeconds: 0, signal })
+    const { received, wrong } = await runPeer(place, 'udp-load', args, { seconds, warmupSeconds: 0, signal })
+    if (wrong! > 0) throw new StackError('ERR_PROTOCOL', `${wrong} echoes differ from their datagrams`)
     return received! / (usedSeconds() - before)
   }
   return { node, load }

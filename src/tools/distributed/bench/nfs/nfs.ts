@@ -36,7 +36,7 @@ const COPIES = 'user-space copies of a byte read'
 const LEAST = 0.65
 /** Timeout per copy in ms, long enough for a busy machine. */
 const PATIENCE_MS = 300_000
-const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs' }
+const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs', cmp: 'diffutils' }
 /** Round-trip copies before measuring, so that V8 compiles and each server opens its resources. */
 const WARM_UP_COPIES = 10
 /** Size of the warm-up file, as a fraction of the measured file. */
@@ -143,6 +143,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
         const before = await copied?.()
         const read = await timed('read', url('copy'), back, forBack, 'near', times)
         const after = await copied?.()
+        await outputIn(client, 'cmp', [source, back], PATIENCE_MS, times.signal)
         // Round to a thousandth, so that the few bytes of file handle that the server copies per call do not show.
         const copies =
           before === undefined ? {} : { [COPIES]: Math.round((1_000 * (after! - before)) / bytes) / 1_000 }
@@ -208,6 +209,14 @@ EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Tran
   }
 }
 
+/** Writes a sparse file in which each piece begins with its offset, so that a lost or misplaced piece shows. */
+function writeSource(path: string, bytes: number): void {
+  const file = openSync(path, 'w')
+  for (let at = 0; at < bytes; at += PIECE_BYTES) writeSync(file, String(at), at)
+  closeSync(file)
+  truncateSync(path, bytes)
+}
+
 const scenario = (bytes: number): BenchScenario => ({
   name: 'copy',
   title: `a file of ${bytes / 1_000_000} MB, to the server and back, by nfs-cp`,
@@ -223,9 +232,7 @@ const scenario = (bytes: number): BenchScenario => ({
   arms: site => {
     const directory = join(site.memory, 'served')
     mkdirSync(directory)
-    const source = join(site.memory, 'source')
-    writeFileSync(source, '')
-    truncateSync(source, bytes)
+    writeSource(join(site.memory, 'source'), bytes)
     return [
       copyArm(site, bytes, 'stack', "the file server of a node, on the node's stack", ours(site, directory)),
       asRival(

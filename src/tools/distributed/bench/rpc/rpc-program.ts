@@ -1,9 +1,11 @@
 /** The RPC program that `bench rpc` calls. `native-shims/bench/rpc-load.c` implements it too. */
+
 import { RpcClient } from '../../../../distributed/rpc/client/client.ts'
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../../../../distributed/rpc/stub-types.ts'
 import { type XdrCodec, XdrOpaque, xdrUint, xdrVoid } from '../../../../distributed/rpc/xdr/index.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
+import { wrongLength } from '../../../bench/harness/arrival.ts'
 import type { Calls, OneCall } from '../../../bench/harness/loads.ts'
 import { BLOB_BYTES } from '../../../bench/http/grpc.ts'
 
@@ -66,6 +68,7 @@ export async function callRpc(host: SocketHost, address: string, isBlob: boolean
     const view = await client.call(BLOB_CALL, BLOB_BYTES)
     const { length } = view
     view.free()
+    if (length !== BLOB_BYTES) throw wrongLength(length, BLOB_BYTES)
     return length
   }
   return { call: isBlob ? blob : () => client.call(NULL_CALL, undefined), end: () => client.close() }

@@ -22,8 +22,8 @@ export interface TlsIdentity extends CertifiedKey {
 export interface TlsCandidate {
   /** Accepts connections, and discards their data. @returns a function that gives the bytes received so far */
   serve(): Promise<() => number>
-  /** Sends on one connection until the process ends. */
-  flood(address: string): void
+  /** Sends on one connection until the process ends. @param onEnd - called if the connection ends before */
+  flood(address: string, onEnd: () => void): void
   /** Connects, and closes in order once both ends have finished the handshake. */
   shakeHands(address: string): Promise<void>
 }
@@ -54,8 +54,9 @@ export function stackCandidate(runtime: Runtime, trust: Trust): TlsCandidate {
       }
       return () => bytes
     },
-    flood(address) {
+    flood(address, onEnd) {
       const tcp = connect(address)
+      tcp.onEnd = tcp.onClosed = onEnd
       const released = (): void => {}
       tcp.onWritable = () => {
         while (tcp.sendOwned(CHUNK, released));
@@ -92,8 +93,8 @@ export function nodeCandidate({ key, chain, roots }: TlsIdentity): TlsCandidate 
       await once(server.listen(PORT), 'listening')
       return () => bytes
     },
-    flood(address) {
-      const socket = connect(address)
+    flood(address, onEnd) {
+      const socket = connect(address).on('error', onEnd).on('close', onEnd)
       const more = (): void => {
         for (let left = CHUNKS_PER_TURN; left > 0; left--) if (!socket.write(CHUNK)) return
         setImmediate(more)

@@ -22,6 +22,8 @@ export interface TlsEndOptions {
 
 export type TlsQuestion =
   | { readonly ask: 'flood' }
+  /** Whether the connection of the flood has ended. */
+  | { readonly ask: 'ended' }
   /** Bytes that the server receives, and the resources that it uses, during the window. */
   | ({ readonly ask: 'watch' } & Window)
   | ({ readonly ask: 'handshakes' | 'turns' | 'flight'; readonly inFlight: number } & LoadSeconds)
@@ -41,9 +43,14 @@ const candidate =
 const received = server === null ? await candidate.serve() : () => 0
 if (server === null && host !== null) await serveRpc(host)
 const meter = new Meter(null)
+let hasEnded = false
 
 answerQuestions(async (question: TlsQuestion): Promise<unknown> => {
-  if (question.ask === 'flood') return candidate.flood(server!)
+  if (question.ask === 'flood')
+    return candidate.flood(server!, () => {
+      hasEnded = true
+    })
+  if (question.ask === 'ended') return hasEnded
   if (question.ask === 'watch') return meter.window(question, received)
   // A result of 0 bytes makes the load read the clock after each call.
   if (question.ask === 'handshakes')

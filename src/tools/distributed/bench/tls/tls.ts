@@ -10,6 +10,7 @@ import {
   makeAuthority,
   makeRoot,
 } from '../../../../distributed/trust/certificates/issue.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
 import { HostRandom } from '../../../../stack/base/host-random.ts'
 import type { Used } from '../../../bench/end/meter.ts'
 import { type Arm, limitMsOf, timesOf } from '../../../bench/harness/harness.ts'
@@ -121,6 +122,8 @@ function loadOf(load: TlsLoad, client: TlsProcess, server: TlsProcess): Arm['run
       await client.ask({ ask: 'flood' })
       const [window, limitMs] = during(times)
       const used = await server.ask<Used>({ ask: 'watch', ...window }, limitMs)
+      if (await client.ask<boolean>({ ask: 'ended' }))
+        throw new StackError('ERR_HOST', 'a connection ended during the measurement')
       return {
         [BULK]: gbitOf(used.bytes, used.seconds),
         'processor ms/GB, receiver': (used.cpuUs * 1e6) / used.bytes,
