@@ -89,16 +89,17 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
          const put = (q, mp) => ${put}
          export default { name: 'own', hiwat: 65536, lowat: 16384, open: () => ({}), close: () => {}, ${procedures} }`,
       )
-      return run({ inproc: true, quick: true, rounds: 1, only: ['g', 'own'], plan: PLAN, module })
+      return run({ inproc: true, quick: true, rounds: 1, plan: PLAN, module })
     }
 
-    it('measures it beside the stack without it', async () => {
-      const { arms, missing: left } = await measured('putnext(q, mp)')
+    it('measures it beside the stack without it, and nothing else', async () => {
+      const { arms, missing: left, operations } = await measured('putnext(q, mp)')
       expect(arms.map(({ id, check }) => [id, check!.bytes])).toEqual([
         ['g', CHECK_BYTES],
         ['own', CHECK_BYTES],
       ])
       expect(left).toEqual([])
+      expect(operations).toEqual([])
     })
 
     it('does not measure a link that has lost its module to an exception', async () => {

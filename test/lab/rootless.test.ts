@@ -44,6 +44,16 @@ function asUser(): string[] {
 
 const reason = missing('shim', 'namespaces', 'tun') || toolsMissing()
 
+/** Copies each incoming block twice, in ways that the stack's counters miss. */
+const COPIER = `import { putnext } from 'putnext/streams'
+function put(q, mp) {
+  for (let bp = mp; bp !== null; bp = bp.cont)
+    Buffer.concat([Buffer.from(bp.bytes.subarray(bp.rptr, bp.wptr))])
+  putnext(q, mp)
+}
+export default { name: 'copier', hiwat: 9, lowat: 1, open() {}, close() {}, read: { put }, write: { put: putnext } }
+`
+
 const TEXT = `version: 1
 name: pnuser
 nodes:
@@ -148,6 +158,25 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(putnext('lab', 'down', 'pnuser')).toMatchObject({ code: 0 })
     expect(isAlive(record)).toBe(false)
     expect(readdirSync(join(state, 'putnext'))).toEqual([])
+  })
+
+  it("bench copies gets devices too, and counts a module's copies in each direction", () => {
+    const module = join(folder.path, 'copier.mjs')
+    writeFileSync(module, COPIER)
+    const { code, text } = putnextWithDevice(
+      'bench',
+      'copies',
+      '--quick',
+      '--rounds',
+      '1',
+      '--module',
+      module,
+    )
+    expect(code, text).toBe(0)
+    expect(text).toContain('the kernel at the other end of a device')
+    const copies = [...text.matchAll(/^\w+ing with your module: (\S+) copies/gm)]
+    expect(copies.map(([, perByte]) => Math.round(Number(perByte)))).toEqual([0, 2])
+    expect(text).toMatch(/^copier.mjs:4 .*receiving/m)
   })
 
   it('that fails takes all back, inside the user namespace too', () => {

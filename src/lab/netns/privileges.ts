@@ -80,6 +80,12 @@ export function tryUserNamespace(): Access {
   return { way: 'none', missing, remedy: 'run as root (sudo), or allow user namespaces' }
 }
 
+/** Finds out how this process can make namespaces and devices. A user namespace is tried out. */
+export function findAccess(needsTun: boolean, privileges: Privileges = readPrivileges()): Access {
+  const judged = judgeAccess(privileges, installedPrograms(), needsTun)
+  return judged.way === 'user-namespace' ? tryUserNamespace() : judged
+}
+
 /** @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy */
 export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> {
   const privileges = readPrivileges()
@@ -87,8 +93,7 @@ export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> 
     topology
   const needsTun =
     topology.nodes.some(node => node.kind !== 'linux') || (uplink !== undefined && uplinkVia === 'gateway')
-  const judged = judgeAccess(privileges, installedPrograms(), needsTun)
-  const access = judged.way === 'user-namespace' ? tryUserNamespace() : judged
+  const access = findAccess(needsTun, privileges)
   if (access.way !== 'none') return access
   throw new StackError('ERR_PERMISSION', `a lab in namespaces is not possible: ${access.missing}`, {
     hint: `${access.remedy}; or use --mode inproc, which needs no privileges`,

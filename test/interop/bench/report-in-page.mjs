@@ -120,3 +120,7 @@ export function figureHeights() {
 /** @param {string} font @returns {string} an expression: everything in one font */
 export const withFont = font =>
   `void document.head.append(Object.assign(document.createElement('style'), { textContent: '* { font-family: "${font}" !important }' }))`
+
+export function unfold() {
+  for (const one of document.querySelectorAll('details')) one.open = true
+}

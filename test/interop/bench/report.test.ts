@@ -107,6 +107,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
     writeFileSync(path, copiesPage(result))
     requests = []
     await page.goto(pathToFileURL(path).href)
+    await page.evaluate(inPage.unfold)
     opened = result
   }
   const show = async (size: Viewport, { dark = false, print = false } = {}): Promise<void> => {

@@ -13,6 +13,8 @@ import {
   PORT_SINK,
   PORT_SOURCE,
 } from '../end/services.ts'
+import type { StackOptions } from '../end/stack.ts'
+import type { WorkOptions } from '../end/work-program.ts'
 import { type ArmProcess, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
 import { ensurePair, RIGHT_KERNEL } from '../harness/network.ts'
 import { atEnd, FAR, NEAR, type PeerSite, runPeer } from '../harness/peers.ts'
@@ -52,19 +54,28 @@ export interface ArmTransfer {
   work?(load: CopiesWork, times: LoadTimes): Promise<Figures>
   /** The only kinds of work that it can do. */
   readonly onlyWork?: readonly string[]
+  /** Makes new processes for the workloads, in which the profiler can count. */
+  countable?(): ArmWorker
+}
+
+/** The processes that run an arm's workloads. */
+export interface ArmWorker {
+  readonly parts: readonly ArmProcess[]
+  /** The part that has the stack. */
+  readonly end: EndProcess
+  readonly options: Omit<WorkOptions, keyof CopiesWork>
 }
 
 /** Resources shared by the arms of one run. */
 export interface CopiesSite {
-  /** Null without root, in which case the arms use in-process wires and the loopback. */
+  /** Null without devices, in which case the arms use in-process wires and the loopback. */
   readonly site: BenchSite | null
   /** Directory for the sockets of IPC ports. */
   readonly directory: string
   /** Path of the workloads' file. */
   readonly file: string
-  /** Path of the module for the `own` arm, or null. */
-  readonly module: string | null
-  readonly moduleOptions?: unknown
+  /** Reason why the C programs are unavailable, or null. */
+  readonly noPeers: string | null
   /** For each arm, maps a service's usual port to its port on the loopback. */
   readonly ports: Readonly<Partial<Record<CopiesArmId, Readonly<Record<string, number>>>>>
 }
@@ -110,9 +121,9 @@ export function figuresOf(all: readonly EndUsed[]): Figures {
 function asked(
   program: EndProcess,
   beside: readonly EndProcess[],
-  peers: readonly PeerProcess[],
+  peers: readonly ArmProcess[],
   usualWay: Way = 'messages',
-): ArmTransfer & Required<Pick<ArmTransfer, 'check'>> {
+): ArmTransfer {
   return {
     parts: [...beside, program, ...peers],
     check: () => program.ask<CopiesCheck>({ ask: 'check' }, PATIENCE_MS * 2),
@@ -121,22 +132,32 @@ function asked(
       const others = beside.map(each => each.ask<EndUsed>({ ask: 'watch', ...window }, limitMs))
       // The windows of several processes must stay alike.
       const leastBytes = beside.length === 0 ? Math.min(LEAST_MESSAGES * bytes, LEAST_BYTES) : 1
-      const own = program.ask<EndUsed>({ ask: 'send', bytes, way, leastBytes, ...window }, limitMs)
+      const own = program.ask<EndUsed>(
+        { ask: 'send', bytes, way, leastBytes, drains: true, ...window },
+        limitMs + PATIENCE_MS,
+      )
       return figuresOf(await Promise.all([own, ...others]))
     },
     pingpong: ({ signal: _, ...times }) => program.ask({ ask: 'pingpong', ...times }, limitMsOf(times)),
   }
 }
 
+/** Node.js in place of the C programs, on the kernel's side of a device. */
+const nodePeer = (place: PeerSite): ArmProcess =>
+  new EndProcess(atEnd(place, 'near'), { program: { by: 'sockets', peer: FAR, isServer: true } })
+
 /** Sets up the link: a wire, or a device with services on the kernel's side. */
 function linkOf(
-  { site }: CopiesSite,
+  { site, noPeers }: CopiesSite,
   id: string,
-): { place: PeerSite | null; namespace: string | null; peers: PeerProcess[] } {
+): { place: PeerSite | null; namespace: string | null; peers: ArmProcess[] } {
   if (site === null) return { place: null, namespace: null, peers: [] }
   const place = devicePlace(site, `copies${id}`)
   const one = (mode: string, port: number): PeerProcess => service(atEnd(place, 'near'), mode, NEAR, port)
-  const peers = [one('sink', PORT_DISCARD), one('echo', PORT_ECHO), one('digest', PORT_DIGEST)]
+  const peers =
+    noPeers === null
+      ? [one('sink', PORT_DISCARD), one('echo', PORT_ECHO), one('digest', PORT_DIGEST)]
+      : [nodePeer(place)]
   return { place, namespace: place.namespace, peers }
 }
 
@@ -148,41 +169,44 @@ export function inProcess(shared: CopiesSite, id: InProcessArm): ArmTransfer {
   const { place, namespace, peers } = linkOf(shared, id)
   const steps = STEPS[id]
   const program = { by: 'messages', peer: NEAR, head: steps.head } as const
-  const own =
-    id === 'own' && shared.module !== null
-      ? { module: shared.module, moduleOptions: shared.moduleOptions }
-      : {}
-  return asked(
-    new EndProcess(side(place, 'far'), { stack: { namespace, steps, ...own }, program }),
-    [],
-    peers,
-  )
+  return asked(new EndProcess(side(place, 'far'), { stack: { namespace, steps }, program }), [], peers)
 }
 
 /**
  * As {@link inProcess}, with the workloads in a second process, so that they leave no traces in the first.
  * @param label - lower-case letters
  */
-export function working(shared: CopiesSite, label: string, arm: ArmWays & Partial<UserArm>): ArmTransfer {
-  const { site, file } = shared
+export function working(
+  shared: CopiesSite,
+  label: string,
+  arm: ArmWays & Partial<UserArm>,
+  module: Pick<StackOptions, 'module' | 'moduleOptions'> = {},
+): ArmTransfer {
+  const { site, file, noPeers } = shared
   const { read, write, steps = STEPS.g, path } = arm
   const end = (at: PeerSite | null, isRoomy: boolean): EndProcess =>
     new EndProcess(side(at, 'far'), {
-      stack: { namespace: at?.namespace ?? null, steps, isRoomy },
+      stack: { namespace: at?.namespace ?? null, steps, isRoomy, ...module },
       program: { by: 'messages', peer: NEAR, head: steps.head },
       ...(path === undefined ? {} : { arm: path }),
     })
   const link = linkOf(shared, label)
   const sender = asked(end(link.place, false), [], link.peers, write === 'copy' ? 'write' : write)
-  const place = site && devicePlace(site, `work${label}`)
-  const worker = end(place, true)
   const serve = ['serve', file, NEAR, String(PORT_SOURCE), String(PORT_SINK), HOUR]
-  const peers = place === null ? [] : [new PeerProcess(atEnd(place, 'near'), 'copy-work', serve)]
+  const peer = (place: PeerSite): ArmProcess =>
+    noPeers === null ? new PeerProcess(atEnd(place, 'near'), 'copy-work', serve) : nodePeer(place)
+  const worker = (purpose: string): ArmWorker => {
+    const place = site && devicePlace(site, `${purpose}${label}`)
+    const own = end(place, true)
+    return { end: own, parts: place === null ? [own] : [own, peer(place)], options: { file, read, write } }
+  }
+  const timed = worker('work')
   return {
     ...sender,
-    parts: [...sender.parts, worker, ...peers],
+    parts: [...sender.parts, ...timed.parts],
     work: (load, { signal: _, ...times }) =>
-      worker.ask({ ask: 'work', ...load, file, read, write, ...times }, limitMsOf(times)),
+      timed.end.ask({ ask: 'work', ...load, ...timed.options, ...times }, limitMsOf(times)),
+    countable: () => worker('count'),
   }
 }
 
@@ -223,10 +247,10 @@ export function linuxWork(shared: CopiesSite, id: LinuxArm | 'kernel'): ArmTrans
 
 /** Node's own sockets. */
 export function nodeSockets(shared: CopiesSite): ArmTransfer {
-  const { left, address, peers } = kernelPlace(shared, 'nodenet')
+  const { left, right, address, port, peers } = kernelPlace(shared, 'nodenet')
   const program = { by: 'sockets', peer: address, ports: shared.ports.nodenet ?? {} } as const
-  const { check: _, ...transfer } = asked(new EndProcess(left, { program }), [], peers)
-  return transfer
+  const digest = service(right, 'digest', address, port(PORT_DIGEST))
+  return asked(new EndProcess(left, { program }), [], [...peers, digest])
 }
 
 /** Converts processor load (CPU seconds per second) to nanoseconds per byte. */

@@ -29,7 +29,7 @@ import {
   type CopiesSeries,
   type CopiesWorkload,
 } from './copies-result.ts'
-import { ARM_TEXTS, armName, COMPARED, COPIES_ARMS, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
+import { ARM_TEXTS, armName, COMPARED, COPIES_ARMS, isUsers, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 
 export interface CopiesMeasured extends CopiesRun {
   /** A figure's scenario is its message size, its workload, or `turns`. Each way to write counts as an arm too. */
@@ -41,12 +41,16 @@ export interface CopiesMeasured extends CopiesRun {
 
 type ArmPair = Pick<CopiesComparison, 'arm' | 'against' | 'step'>
 
+/** Copies per byte from which a transfer no longer counts as one without copies. */
+const COPIED_SHARE = 0.5
+
 const CHAINS_GAIN = { figure: 'gbitPerSecond', arm: 'e', against: 'c', limit: { atLeast: 1.25 } }
 const CONTROL_LOSS = { figure: 'gbitPerSecond', arm: 'h', against: 'g', limit: { atMost: 1 } }
 export const COPIES_DEMANDS: readonly Demand[] = [CHAINS_GAIN, CONTROL_LOSS]
 
 export function copiesResult(measured: CopiesMeasured): CopiesResult {
-  const { figures, checks, modules, own = [], ...run } = measured
+  const { figures: timed, checks, modules, own = [], ...run } = measured
+  const figures = timed.map(figure => withCounted(figure, run))
   const { messageBytes } = run
   const arms = [
     ...COPIES_ARMS.map(id => ({ id, ...ARM_TEXTS[id] })),
@@ -79,6 +83,18 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
     requirements: requirementsOf(figures, comparisons, messageBytes),
     warnings: [...run.warnings, ...cautionsOf(measured, comparisons)],
   }
+}
+
+/**
+ * Corrects the copies in user space by the profiler's count. The stack's counters miss copies such as `Buffer.from`,
+ * and the profiler misses short ones, so the larger number is nearer to the truth.
+ */
+function withCounted(one: BenchFigure, { counted = [], messageBytes }: CopiesRun): BenchFigure {
+  // The file is sent in messages of the same size, and by the same call.
+  const name = one.scenario === String(messageBytes) ? 'file-1' : one.scenario
+  const found = counted.find(({ arm, workload }) => arm === one.arm && workload === name)
+  if (one.figure !== 'copiedUser' || found === undefined) return one
+  return { ...one, rounds: one.rounds.map(value => Math.max(value, found.perByte)) }
 }
 
 const summariesOf = (figures: readonly BenchFigure[], scenario: number | string, arm: string) =>
@@ -194,14 +210,15 @@ export function crossoverOf(
 ): CopiesCrossover | null {
   const sizes = sizesOf(figures, copying)
   if (sizes.length === 0 || sizesOf(figures, not).length === 0) return null
-  const ratios = sizes.flatMap(bytes => {
+  const ratios = sizes.flatMap((bytes): CopiesCrossover['ratios'] => {
     const over = samplesOf(figures, bytes, copying, 'cpuNsPerByte')
     const under = samplesOf(figures, bytes, not, 'cpuNsPerByte')
     if (over === null || under === null) return []
     const ratio = compareCommon(over, under)
-    return [{ bytes, ratio, verdict: orderOf(ratio.samples) }]
+    const isCopied = samplesOf(figures, bytes, not, 'copiedUser')?.some(perByte => perByte >= COPIED_SHARE)
+    return [{ bytes, ratio, verdict: orderOf(ratio.samples), ...(isCopied && { isCopied }) }]
   })
-  const contrary = ratios.findLastIndex(({ verdict }) => verdict !== 'faster')
+  const contrary = ratios.findLastIndex(({ verdict, isCopied }) => verdict !== 'faster' || isCopied)
   const copyWins = ratios.findLast(({ verdict }) => verdict === 'slower')
   return { bytes: ratios[contrary + 1]?.bytes ?? null, copyWinsUpTo: copyWins?.bytes ?? null, ratios }
 }
@@ -290,7 +307,11 @@ function cautionsOf(
       .filter(({ reason }) => reason.startsWith('it failed'))
       .map(({ id, reason }) => `${armName(id)} is not in this run: ${reason}`),
     ...comparisons
-      .filter(({ verdict, ratio }) => verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN)
+      // These ratios measure only sending, and a user's arm may change only receiving.
+      .filter(
+        ({ arm, verdict, ratio }) =>
+          !isUsers(arm) && verdict === 'unclear' && ratio.samples.length >= ROUNDS_MIN,
+      )
       .map(
         ({ arm, against }) =>
           `${armName(arm)} and ${armName(against)} cannot be distinguished: the rounds contradict each other`,

@@ -8,12 +8,21 @@ import type { Ratio, Summary } from '../harness/statistics.ts'
 export const COPIES_VERSION = 1
 
 /** A built-in way to move the same bytes. `copies-steps.ts` has their names, and says how they differ. */
-export type CopiesArmId = InProcessArm | LinuxArm | 'a' | 'b' | 'read-write' | 'kernel' | 'nodenet' | 'rawtun'
+export type CopiesArmId =
+  | InProcessArm
+  | LinuxArm
+  | 'a'
+  | 'b'
+  | 'own'
+  | 'read-write'
+  | 'kernel'
+  | 'nodenet'
+  | 'rawtun'
 
 export type LinuxArm = 'sendfile' | 'splice' | 'zerocopy' | 'uring'
 
 /** The arms whose stack is in the program's process. */
-export type InProcessArm = 'c' | 'd' | 'e' | 'f' | 'p' | 'q' | 'g' | 'h' | 'i' | 'own'
+export type InProcessArm = 'c' | 'd' | 'e' | 'f' | 'p' | 'q' | 'g' | 'h' | 'i'
 
 export type CopiesFigure = keyof typeof FIGURES
 
@@ -51,6 +60,21 @@ export interface CopiesWorkload extends CopiesWork {
   readonly title: string
   readonly arms: readonly Pick<CopiesArm, 'id' | 'name' | 'figures'>[]
   readonly comparisons: readonly CopiesComparison[]
+}
+
+/** The copies in user space that the profiler counted in one workload of one arm. */
+export interface CountedCopies {
+  readonly arm: string
+  readonly workload: string
+  /** Bytes copied for each byte delivered. */
+  readonly perByte: number
+  /** Largest first, without those that round to 0. */
+  readonly places: readonly {
+    readonly name: string
+    readonly file: string | null
+    readonly line: number | null
+    readonly perByte: number
+  }[]
 }
 
 /** An arm that could not be measured here. */
@@ -96,7 +120,13 @@ export interface CopiesCrossover {
   /** Largest size at which copying is clearly faster. Null if there is none. */
   readonly copyWinsUpTo: number | null
   /** For each size, time per byte with a copy divided by time without. Above 1, avoiding the copy wins. */
-  readonly ratios: readonly { readonly bytes: number; readonly ratio: Ratio; readonly verdict: ArmOrder }[]
+  readonly ratios: readonly {
+    readonly bytes: number
+    readonly ratio: Ratio
+    readonly verdict: ArmOrder
+    /** The stack copied most bytes of this size after all, so the ratio does not show the gain of zero copy. */
+    readonly isCopied?: true
+  }[]
 }
 
 /** How one arm compares with another: `unclear` if the confidence interval includes 1, or rounds are too few. */
@@ -146,6 +176,8 @@ export interface CopiesRun {
   readonly elapsedSeconds: number
   /** Size of the messages in `arms` and `comparisons`. */
   readonly messageBytes: number
+  /** For the user's arms and their baselines. Empty if the profiler cannot work; absent in results of earlier releases. */
+  readonly counted?: readonly CountedCopies[]
   readonly missing: readonly MissingArm[]
   readonly warnings: readonly string[]
 }

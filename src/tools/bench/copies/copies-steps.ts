@@ -56,7 +56,6 @@ export const STEPS: Readonly<Record<InProcessArm, CopySteps>> = {
   g: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
   h: { ...PASS, link: 'copy', offload: 'segmentation', mtu: MTU_DEFAULT },
   i: { ...PASS, offload: 'none', mtu: MTU_LARGE, hasIntegrity: true },
-  own: { ...PASS, offload: 'segmentation', mtu: MTU_DEFAULT },
 }
 
 /** `LINK_*` bits that the module on the link hides. */
@@ -113,7 +112,7 @@ export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
   q: {
     name: 'small-copied',
     title: 'packets of 1,500 bytes, a copy at every boundary',
-    what: 'As small-packets, with three copies: what they matter where packets are small.',
+    what: 'As small-packets, with a copy at each of the three boundaries.',
   },
   g: {
     name: 'standard',
@@ -164,6 +163,9 @@ export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
 /** The id of a user's arm is its name. */
 export const armName = (id: string): string => ARM_TEXTS[id as CopiesArmId]?.name ?? id
 
+/** Whether an arm runs the user's code, whose copies the stack's counters may miss. */
+export const isUsers = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
+
 /** Linux's ways to avoid a copy, with the work that each can do. They take no other load. */
 export const LINUX_WORK: Readonly<Record<LinuxArm, readonly CopiesWork['work'][]>> = {
   sendfile: ['file'],
@@ -181,6 +183,9 @@ export const WORKLOADS = (['file', 'relay', 'parse'] as const).flatMap(work => [
   { work, connections: 1, name: `${work}-1`, title: `${work}, 1 connection` },
   { work, connections: 100, name: `${work}-100`, title: `${work}, 100 connections` },
 ])
+
+/** The workloads that move data in one direction on one connection, by name. They measure a user's module. */
+export const DIRECTIONS: Readonly<Record<string, string>> = { 'file-1': 'sending', 'parse-1': 'receiving' }
 
 /** Pairs of neighbouring arms that are reported, each with the change from `against` to `arm`. */
 export const COMPARED: readonly {

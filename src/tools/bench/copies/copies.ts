@@ -1,6 +1,6 @@
 /**
  * `putnext bench copies`: measures the cost of copies, layers, processes and offload as arms of one experiment
- * (`copies-steps.ts`). As root it runs over TUN devices against the kernel, otherwise between two stacks in one
+ * (`copies-steps.ts`). It runs over TUN devices against the kernel if it can, otherwise between two stacks in one
  * process.
  */
 
@@ -9,14 +9,16 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { findAccess } from '../../../lab/netns/privileges.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { forShell } from '../../../stack/base/text/shell.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import { bytesText } from '../../plot/axis.ts'
-import { PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
+import { PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
 import { whyNoIntegrity } from '../end/stack.ts'
 import { workData } from '../end/work-data.ts'
+import { requireSameDigest } from '../harness/arrival.ts'
 import type { Arm, LoadTimes } from '../harness/harness.ts'
 import { describeMachine } from '../harness/machine.ts'
 import { buildPeers } from '../harness/peers.ts'
@@ -45,11 +47,13 @@ import type {
   CopiesArmId,
   CopiesCheck,
   CopiesResult,
+  CountedCopies,
   InProcessArm,
   LinuxArm,
   MissingArm,
 } from './copies-result.ts'
-import { ARM_TEXTS, armName, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
+import { ARM_TEXTS, armName, DIRECTIONS, isUsers, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
+import { countCopies } from './counting-pass.ts'
 
 export interface CopiesBenchOptions extends Omit<RoundOptions, 'seconds'> {
   /** Paths of the files of the user's arms. */
@@ -60,7 +64,7 @@ export interface CopiesBenchOptions extends Omit<RoundOptions, 'seconds'> {
   readonly inproc?: boolean
   /** Built-in arms to measure; all by default. */
   readonly only?: readonly CopiesArmId[]
-  /** Path of a module file for one more arm: `g` with this module on the link. */
+  /** Path of a module file for the arm `own`. Without `arms`, only `own` and its baseline `g` then run. */
   readonly module?: string
   /** Options for opening the module; by default those that its tests use. */
   readonly moduleOptions?: Readonly<Record<string, unknown>>
@@ -72,6 +76,8 @@ export interface CopiesBenchOptions extends Omit<RoundOptions, 'seconds'> {
 interface CopiesPlan {
   readonly rounds: number
   readonly workloads: typeof WORKLOADS
+  /** Fraction of the rounds that have the workloads. */
+  readonly workShare: number
   readonly sizes: readonly number[]
   readonly edgeSizes: readonly number[]
   /**
@@ -94,12 +100,14 @@ const MESSAGE_BYTES = 64 * 1024
 const START_SECONDS = 0.6
 const SLICE_EXTRA_SECONDS = 0.04
 const NEEDS_TWO_STACKS = 'the kernel cannot check the hash: "bench copies --inproc" measures it'
+const NODE_PEER = 'the other end runs on Node.js instead of C, which may limit the throughput'
 const LATE =
   'this machine is slow or busy: to end in time, workloads, round trips and other sizes were left out of the last rounds'
 
 const FULL: CopiesPlan = {
   rounds: 20,
   workloads: WORKLOADS,
+  workShare: 0.6,
   sizes: [64, 4_096, MESSAGE_BYTES, 1_048_576],
   edgeSizes: [64, 256, 1_024, 4_096, MESSAGE_BYTES, 1_048_576],
   mainSeconds: 0.1,
@@ -114,6 +122,7 @@ const FULL: CopiesPlan = {
 const QUICK: CopiesPlan = {
   rounds: 10,
   workloads: WORKLOADS,
+  workShare: 0.6,
   sizes: [64, 4_096, MESSAGE_BYTES],
   edgeSizes: [64, 512, 2_048, 8_192, MESSAGE_BYTES],
   mainSeconds: 0.05,
@@ -125,15 +134,30 @@ const QUICK: CopiesPlan = {
   firstWarmupSeconds: 0.3,
 }
 
+/** Changes to a plan for a run that measures only a module. It has few loads, so they can be longer. */
+const MODULE_ONLY: Partial<CopiesPlan> = {
+  workloads: WORKLOADS.filter(({ name }) => name in DIRECTIONS),
+  sizes: [MESSAGE_BYTES],
+  edgeSizes: [],
+  mainSeconds: 0.1,
+  seconds: 0.1,
+  workShare: 1,
+}
+
+/** Whether this process cannot have devices, but could have them in a user namespace, as a lab does. */
+export const needsUserNamespace = (): boolean =>
+  tryShim() !== null && findAccess(true).way === 'user-namespace'
+
 /**
  * Cleans up on failure.
  * @throws StackError `ERR_HOST` if an arm fails, `ERR_PROTOCOL` if the received bytes differ from those sent,
  * `ERR_BAD_ARGUMENT`; or the signal's abort reason
  */
 export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResult> {
-  const { quick = false, inproc = false, decideSeconds = 0, only, signal, onProgress } = options
-  const plan = { ...(quick ? QUICK : FULL), ...options.plan }
-  const { rounds = plan.rounds } = options
+  const { quick = false, inproc = false, decideSeconds = 0, signal, onProgress } = options
+  const isModuleOnly = options.module !== undefined && !options.arms?.length
+  const plan = { ...(quick ? QUICK : FULL), ...(isModuleOnly && MODULE_ONLY), ...options.plan }
+  const { rounds = plan.rounds, only = isModuleOnly ? ['g', 'own'] : undefined } = options
   if (!Number.isInteger(rounds) || rounds < 1)
     throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round')
   const own = await loadArms(options.arms ?? [])
@@ -146,18 +170,12 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   try {
     const file = join(directory, 'records')
     writeFileSync(file, workData())
-    const noPeers = await peersOrWhyNot(onProgress)
+    const noPeers = isModuleOnly && site === null ? null : await peersOrWhyNot(onProgress)
+    if (noPeers !== null && site !== null) warnings.add(`${NODE_PEER}: ${noPeers}`)
     // First, so that the estimate of the time left covers all that follows.
-    onProgress?.('timing modules and calls on messages')
-    const modules = await runModules({
-      rounds: Math.min(rounds, ROUNDS_MIN),
-      seconds: plan.moduleSeconds,
-      heapMessages: plan.heapMessages,
-      ...(signal === undefined ? {} : { signal }),
-    })
-    const ports = site === null ? await freePorts() : {}
-    const { module = null, moduleOptions } = options
-    const arms = transfersOf({ site, directory, file, ports, module, moduleOptions }, own, noPeers)
+    const modules = isModuleOnly ? null : await timeModules(plan, options)
+    const ports = site === null && !isModuleOnly ? await freePorts() : {}
+    const arms = transfersOf({ site, directory, file, ports, noPeers }, own, options)
       .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
       .flatMap(([id, make]) => {
         if (typeof make !== 'string') return [armOf(id, make(), plan, beside)]
@@ -177,6 +195,8 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       onProgress,
       onLate: () => warnings.add(LATE),
     })
+    const measured = arms.filter(({ name }) => figures.some(({ arm }) => arm === name))
+    const counted = await countAll(comparedWithUsers(measured, own), plan, options, warnings)
     return copiesResult({
       machine,
       commit: commitOfThis(),
@@ -189,6 +209,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       elapsedSeconds: (performance.now() - begun) / 1_000,
       messageBytes: MESSAGE_BYTES,
       figures,
+      counted,
       own,
       ...beside,
       modules,
@@ -200,8 +221,50 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   }
 }
 
+function timeModules(plan: CopiesPlan, options: CopiesBenchOptions): ReturnType<typeof runModules> {
+  const { rounds = plan.rounds, signal, onProgress } = options
+  onProgress?.('timing modules and calls on messages')
+  return runModules({
+    rounds: Math.min(rounds, ROUNDS_MIN),
+    seconds: plan.moduleSeconds,
+    heapMessages: plan.heapMessages,
+    ...(signal === undefined ? {} : { signal }),
+  })
+}
+
+/** @returns the user's arms and their baselines */
+function comparedWithUsers(arms: readonly RunningArm[], own: readonly UserArm[]): RunningArm[] {
+  const baselines = arms.map(({ name }) =>
+    name === 'own' ? 'g' : own.find(arm => arm.name === name)?.against,
+  )
+  return arms.filter(({ name }) => isUsers(name) || baselines.includes(name))
+}
+
+/** A failure is only a warning, because the times are still valid. */
+async function countAll(
+  arms: readonly RunningArm[],
+  { workloads }: CopiesPlan,
+  { signal, onProgress }: CopiesBenchOptions,
+  warnings: Set<string>,
+): Promise<CountedCopies[]> {
+  const counted: CountedCopies[] = []
+  for (const arm of workloads.length === 0 ? [] : arms) {
+    onProgress?.(`counting the copies of ${arm.title}`)
+    try {
+      counted.push(...(await countCopies(arm.name, arm.countable!(), workloads, signal)))
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!(error instanceof StackError)) throw error
+      warnings.add(`the copies of ${arm.title} could not be counted: ${error.message}`)
+    }
+  }
+  return counted
+}
+
 function openSite(warnings: Set<string>): BenchSite | null {
   try {
+    const access = findAccess(true)
+    if (access.way === 'none') throw new StackError('ERR_PERMISSION', access.missing)
     return new BenchSite(requirePrivileges())
   } catch (error) {
     if (!(error instanceof StackError)) throw error
@@ -227,7 +290,7 @@ async function freePorts(): Promise<CopiesSite['ports']> {
   // All stay open until the end, so that no port is chosen twice.
   const servers: Server[] = []
   for (const id of ['kernel', 'nodenet', ...Object.keys(LINUX_WORK)])
-    for (const port of [PORT_DISCARD, PORT_ECHO, PORT_SOURCE, PORT_SINK]) {
+    for (const port of [PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SOURCE, PORT_SINK]) {
       const server = createServer()
       servers.push(server)
       await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
@@ -268,30 +331,34 @@ function commandsOf(options: CopiesBenchOptions): string[] {
 
 type Made = readonly [string, (() => ArmTransfer) | string]
 
-/**
- * Lists each arm by id, with the reason if it cannot run here. Arms that are compared stand close together.
- * @param noPeers - the reason the C programs are unavailable, or null
- */
-function transfersOf(shared: CopiesSite, own: readonly UserArm[], noPeers: string | null): Made[] {
-  const { site } = shared
+const WITHOUT_COPIES = { read: 'messages', write: 'messages' } as const
+
+/** Lists each arm by id, with the reason if it cannot run here. Arms that are compared stand close together. */
+function transfersOf(
+  shared: CopiesSite,
+  own: readonly UserArm[],
+  { module, moduleOptions }: CopiesBenchOptions,
+): Made[] {
+  const { site, noPeers } = shared
   const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
-  const onLink = site === null ? (make: () => ArmTransfer): Made[1] => make : needsPeers
   const noHash = site === null ? whyNoIntegrity() : NEEDS_TWO_STACKS
   const behind = (id: 'a' | 'b'): Made => [
     id,
-    tryShim() === null ? 'the port needs the native addon' : onLink(() => behindPort(shared, id)),
+    tryShim() === null ? 'the port needs the native addon' : () => behindPort(shared, id),
   ]
-  const inside = (id: InProcessArm): Made => [id, onLink(() => inProcess(shared, id))]
+  const inside = (id: InProcessArm): Made => [id, () => inProcess(shared, id)]
   return [
     behind('a'),
     behind('b'),
     noHash === null ? inside('i') : ['i', noHash],
     ...(['c', 'd', 'e', 'f', 'p', 'q'] as const).map(inside),
-    ['read-write', onLink(() => working(shared, 'readwrite', { read: 'copy', write: 'copy' }))],
+    ['read-write', () => working(shared, 'readwrite', { read: 'copy', write: 'copy' })],
     inside('h'),
-    ['g', onLink(() => working(shared, 'g', { read: 'messages', write: 'messages' }))],
-    ...(shared.module === null ? [] : [inside('own')]),
-    ...own.map((arm, i): Made => [arm.name, onLink(() => working(shared, `user${'i'.repeat(i)}`, arm))]),
+    ['g', () => working(shared, 'g', WITHOUT_COPIES)],
+    ...(module === undefined
+      ? []
+      : [['own', () => working(shared, 'own', WITHOUT_COPIES, { module, moduleOptions })] as const]),
+    ...own.map((arm, i): Made => [arm.name, () => working(shared, `user${'i'.repeat(i)}`, arm)]),
     ['kernel', needsPeers(() => kernelSockets(shared))],
     ...Object.keys(LINUX_WORK).map((id): Made => [id, needsPeers(() => linuxWork(shared, id as LinuxArm))]),
     ['nodenet', needsPeers(() => nodeSockets(shared))],
@@ -306,8 +373,6 @@ interface Beside {
 }
 
 type RunningArm = Required<Omit<SharedArm, 'isRival'>> & ArmTransfer
-
-const isUsers = (id: string): boolean => id === 'own' || !(id in ARM_TEXTS)
 
 function missingArm(id: string, reason: string): MissingArm {
   return { id, title: ARM_TEXTS[id as CopiesArmId]?.title ?? id, reason }
@@ -325,20 +390,18 @@ function armOf(id: string, transfer: ArmTransfer, plan: CopiesPlan, beside: Besi
   let hasBegun = false
   const begin = async (): Promise<void> => {
     const check = await transfer.check?.()
-    if (check !== undefined && check.sent !== check.arrived)
-      throw new StackError(
-        'ERR_PROTOCOL',
-        `other bytes arrived (${check.arrived}) than were sent (${check.sent})`,
-      )
-    if (check !== undefined) beside.checks.set(id, check)
+    if (check !== undefined) {
+      requireSameDigest(check)
+      beside.checks.set(id, check)
+    }
     for (const workload of workloads) await transfer.work!(workload, brief)
     await transfer.send?.(MESSAGE_BYTES, { ...brief, warmupSeconds })
     hasBegun = true
   }
   const failed = (cause: StackError): void => {
     if (isUsers(id) && !hasBegun) throw carriesNothing(id, cause)
-    // A failing port, module or offer of the kernel does not invalidate the results of the other arms.
-    if (!isUsers(id) && !(id in LINUX_WORK) && id !== 'a' && id !== 'b')
+    // A failing port, arm file or offer of the kernel does not invalidate the results of the other arms.
+    if (id in ARM_TEXTS && !(id in LINUX_WORK) && id !== 'a' && id !== 'b')
       throw new StackError(cause.code, `${armName(id)}: ${cause.message}`, { cause })
     const why = cause.message.split('\n')[0]!.replace(/^copy-work .* --way=\w+: /, '')
     beside.missing.push(missingArm(id, `it failed: ${why}`))
@@ -376,7 +439,11 @@ function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScen
     ...plan.edgeSizes.map(writes),
     ...plan.workloads.map(workload => {
       const able = arms.filter(arm => canDo(arm, workload.work))
-      return { ...workload, share: 0.6, arms: each(able, (arm, times) => arm.work!(workload, times)) }
+      return {
+        ...workload,
+        share: plan.workShare,
+        arms: each(able, (arm, times) => arm.work!(workload, times)),
+      }
     }),
   ]
 }
@@ -387,6 +454,6 @@ function carriesNothing(id: string, cause: StackError): StackError {
   const why = /(?:^\w*Error|\w*Error: ).*/m.exec(cause.message)?.[0] ?? cause.message.split('\n')[0]
   return new StackError('ERR_PROTOCOL', `${what}: ${why}`, {
     cause,
-    hint: 'both put procedures of a module have to pass the same bytes on, as putnext(q, mp) does; "putnext module check FILE" tests the modules that a file exports',
+    hint: 'both put procedures of a module have to pass the same bytes on, as putnext(q, mp) does; a module that must be at both ends of a link needs --inproc; "putnext module check FILE" tests the modules that a file exports',
   })
 }

@@ -106,6 +106,8 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
   private readonly program: string
   private readonly options: object
   private readonly startTimeoutMs: number
+  /** Derives the program's variables from those of this process, at each start. */
+  environment = (inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv => inherited
 
   /** @param place - null for this process's namespace */
   constructor(place: PeerSite | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
@@ -121,6 +123,7 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
     const begin = (): ChildProcess =>
       fork(compiledFile(program), [JSON.stringify(options)], {
         execArgv: [...process.execArgv, STAYS_WARM],
+        env: this.environment(process.env),
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       })
     const child = this.begun(place === null ? begin() : insideNamespace(place.shim, place.namespace, begin))

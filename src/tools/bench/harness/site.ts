@@ -2,11 +2,20 @@
  * Creates a measurement's namespaces and links, and removes them when it ends or fails.
  * The next measurement removes any leftovers.
  */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isInside } from '../../../lab/netns/privileges.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { createNamespace, deleteNamespace, listNamespaces } from '../../../stack/host/namespace.ts'
+import { orThrow } from '../../../stack/host/host-error.ts'
+import {
+  createNamespace,
+  deleteNamespace,
+  listNamespaces,
+  NAMESPACE_LIMITS,
+  NETNS_DIRECTORY,
+} from '../../../stack/host/namespace.ts'
 import { LinkControl } from '../../../stack/host/netlink/links.ts'
 import { inspectTunNode, readPrivileges } from '../../../stack/host/privilege.ts'
 import { MEMORY_DIRECTORY } from '../../../stack/host/shared-memory.ts'
@@ -43,12 +52,13 @@ function isLeftOver(name: string, pattern: RegExp): boolean {
  * Removes leftovers of measurements whose process has exited. @returns the removed namespace names and directory paths
  */
 export function pruneSites(shim: Shim): string[] {
-  const namespaces = listNamespaces().filter(name => isLeftOver(name, NAMESPACE))
+  const namespaces = isInside() ? [] : listNamespaces().filter(name => isLeftOver(name, NAMESPACE))
   for (const name of namespaces) deleteNamespace(shim, name)
   const directories = [tmpdir(), MEMORY_DIRECTORY].flatMap(place =>
     readdirSync(place)
       .filter(name => isLeftOver(name, DIRECTORY))
-      .map(name => join(place, name)),
+      .map(name => join(place, name))
+      .filter(path => statSync(path, { throwIfNoEntry: false })?.uid === process.geteuid?.()),
   )
   for (const path of directories) rmSync(path, { recursive: true, force: true })
   return [...namespaces, ...directories]
@@ -74,10 +84,17 @@ export class BenchSite {
   /** Makes a namespace with its loopback up. @param label - lower-case letters */
   namespace(label: string): PeerSite {
     const name = `${PREFIX}-${process.pid}-${label}`
-    const namespace = createNamespace(this.shim, name)
+    const namespace = isInside() ? this.privateNamespace(name) : createNamespace(this.shim, name)
     this.names.push(name)
     this.control(namespace, control => control.setUp('lo'))
     return { shim: this.shim, namespace }
+  }
+
+  /** Only the machine's root can write to `/run/netns`, so a user namespace keeps its names in the site's directory. */
+  private privateNamespace(name: string): string {
+    const path = join(this.directory, name)
+    orThrow(this.shim.nsCreate(path), `make the network namespace ${name}`, NAMESPACE_LIMITS)
+    return path
   }
 
   /** Makes a directory for one of several nodes that run at once, since each has a control socket. */
@@ -112,7 +129,8 @@ export class BenchSite {
   close(): void {
     if (this.closed) return
     this.closed = true
-    for (const name of this.names) deleteNamespace(this.shim, name)
+    for (const name of this.names)
+      deleteNamespace(this.shim, name, isInside() ? this.directory : NETNS_DIRECTORY)
     for (const path of [this.directory, this.memory]) rmSync(path, { recursive: true, force: true })
   }
 }

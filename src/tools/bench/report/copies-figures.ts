@@ -10,22 +10,15 @@ import type {
   CopiesSeries,
   CopiesWorkload,
 } from '../copies/copies-result.ts'
-import { ARM_TEXTS, armName, LINUX_WORK, WORK_TITLES } from '../copies/copies-steps.ts'
+import { ARM_TEXTS, armName, isUsers, WORK_TITLES } from '../copies/copies-steps.ts'
 import { figureName, roundsOf } from '../harness/figures.ts'
 import { summarizeSamples } from '../harness/statistics.ts'
+import { copiesCell, medianCell } from './copies-cells.ts'
 import { type DotRow, dotPlot } from './dot-plot.ts'
 import { linePlot, type Panel } from './line-plot.ts'
 import { digits } from './numbers.ts'
 import { type BenchRun, runOf } from './run.ts'
-import {
-  type Cell,
-  cellOf,
-  NOT_APPLICABLE,
-  type ResultTable,
-  ratioCell,
-  scenarioTable,
-  verdictText,
-} from './tables.ts'
+import { type Cell, cellOf, type ResultTable, ratioCell, scenarioTable, verdictText } from './tables.ts'
 
 export interface ReportFigure {
   /** Unique in the page. Prefixes all ids in the figure's drawings. */
@@ -54,12 +47,6 @@ const BY_ARM: readonly (readonly [
   told: readonly CopiesFigure[],
 ])[] = [
   ['throughput', 'Throughput', ['gbitPerSecond'], ['cpuNsPerByte', 'userNsPerByte']],
-  [
-    'copied',
-    'Bytes copied for each byte delivered',
-    ['copiedStack'],
-    ['copiedEdge', 'copiedIpc', 'copiedIpcKernel', 'copiedKernel'],
-  ],
   ['latency', 'Round trip of one byte', ['p50Us', 'p99Us'], ['p999Us']],
   ['heap', 'The heap and its collector', ['heapBytesPerGb'], ['gcPausesPerGb', 'gcPauseMaxMs']],
   ['syscalls', 'System calls', ['syscallsPerMb'], []],
@@ -77,6 +64,7 @@ export function copiesFigures(result: CopiesResult): ReportFigure[] {
     ...result.series.map(series => seriesFigure(series)),
     crossoverFigure(result),
     operationsFigure(run),
+    copiedFigure(result),
     ...others,
   ].filter(({ tables }) => tables.some(({ rows }) => rows.length > 0))
 }
@@ -93,7 +81,7 @@ function armFigure(
   const plots = drawn.flatMap(name => {
     const rows = arms.flatMap((arm): DotRow[] => {
       const rounds = arm.figures[name]?.samples
-      return rounds === undefined ? [] : [{ id: arm.id, label: armName(arm.id), rounds }]
+      return rounds === undefined ? [] : [{ label: armName(arm.id), rounds }]
     })
     const plot = { id: `${id}-${name}`, title: figureName(name), axis: figureName(name), rows }
     return rows.length === 0 ? [] : [dotPlot(plot)]
@@ -102,15 +90,29 @@ function armFigure(
   return { id, title, plots, tables: [{ ...scenarioTable(run, scenario, [...drawn, ...reported]), caption }] }
 }
 
+const COPIED_BY_PLACE = ['copiedStack', 'copiedEdge', 'copiedIpc', 'copiedIpcKernel', 'copiedKernel'] as const
+
+/** The stack's counters. They would show too few copies for the user's arms, so those are left out. */
+function copiedFigure(result: CopiesResult): ReportFigure {
+  const builtIn = { ...result, arms: result.arms.filter(({ id }) => !isUsers(id)) }
+  const figure = (drawn: readonly CopiesFigure[], told: readonly CopiesFigure[]): ReportFigure =>
+    armFigure(builtIn, runOf(builtIn), 'copied', 'Bytes copied for each byte delivered', drawn, told)
+  // Results of early releases lack the sum.
+  const hasSum = builtIn.arms.some(({ figures }) => 'copiedUser' in figures)
+  return { ...figure([], COPIED_BY_PLACE), plots: figure([hasSum ? 'copiedUser' : 'copiedStack'], []).plots }
+}
+
 function stepsFigure({ comparisons }: CopiesResult): ReportFigure {
-  const reported = comparisons.map(one => ({
-    ...one,
-    label: `${armName(one.arm)} over ${armName(one.against)}: ${one.step}`,
-  }))
+  const reported = comparisons
+    .filter(({ arm }) => !isUsers(arm))
+    .map(one => ({
+      ...one,
+      label: `${armName(one.arm)} over ${armName(one.against)}: ${one.step}`,
+    }))
   const id = 'steps'
   const title = 'The gain of each step'
   const axis = 'throughput of the first over the second, in the same round'
-  const rows = reported.map(({ arm, label, ratio }) => ({ id: arm, label, rounds: ratio.samples }))
+  const rows = reported.map(({ label, ratio }) => ({ label, rounds: ratio.samples }))
   return {
     id,
     title,
@@ -135,14 +137,16 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigu
   const isSize = x.scale === 'log'
   const xs = [...new Set(lines.flatMap(({ points }) => points.map(point => point.x)))].sort((a, b) => a - b)
   const text = isSize ? bytesText : String
-  const all = lines.map(line => ({
-    id: line.id,
-    label: line.id in ARM_TEXTS ? armName(line.id) : line.title,
-    points: line.points.flatMap(point => {
-      const samples = point.y.samples.filter(Number.isFinite)
-      return samples.length === 0 ? [] : [{ x: point.x, ...summarizeSamples(samples) }]
-    }),
-  }))
+  const all = lines
+    .filter(line => figure !== 'copiedStack' || !isUsers(line.id))
+    .map(line => ({
+      id: line.id,
+      label: line.id in ARM_TEXTS ? armName(line.id) : line.title,
+      points: line.points.flatMap(point => {
+        const samples = point.y.samples.filter(Number.isFinite)
+        return samples.length === 0 ? [] : [{ x: point.x, ...summarizeSamples(samples) }]
+      }),
+    }))
   const panels: Panel[] = isSize
     ? PANELS.flatMap(({ title: question, ids }) => {
         const series = ids.flatMap(arm => all.filter(line => line.id === arm))
@@ -186,10 +190,10 @@ const crossoverFigure = ({ crossover }: CopiesResult): ReportFigure => ({
     {
       caption: 'Time per byte with a copy over time per byte without, by round: medians and intervals',
       head: ['size of a message', 'ratio', 'a write that does not copy is'],
-      rows: (crossover?.ratios ?? []).map(({ bytes, ratio, verdict }) => [
+      rows: (crossover?.ratios ?? []).map(({ bytes, ratio, verdict, isCopied }) => [
         bytesText(bytes),
         ratioCell(ratio),
-        verdictText(verdict),
+        isCopied ? 'not possible: TCP copies writes of this size' : verdictText(verdict),
       ]),
     },
   ],
@@ -201,7 +205,6 @@ function operationsFigure(run: BenchRun): ReportFigure {
   const title = 'The cost of a call on a message'
   if (calls === undefined) return { id, title, plots: [], tables: [] }
   const rows = calls.arms.map(({ name }) => ({
-    id: name,
     label: name,
     rounds: roundsOf(run.figures, 'calls', name, 'nanoseconds') ?? [],
   }))
@@ -214,21 +217,14 @@ export const missingTexts = ({ missing }: CopiesResult): string[] =>
 
 type WorkArm = CopiesWorkload['arms'][number]
 
-function medianCell(arm: WorkArm | undefined, name: CopiesFigure): Cell {
-  const value = arm?.figures[name]?.median ?? Number.NaN
-  return {
-    value: name.startsWith('copied') && value >= 0 ? value.toFixed(2).replace('.00', '') : digits(value),
-    range: '',
-  }
-}
-
 function workVerdict({ verdict }: CopiesComparison, { figures }: WorkArm): string {
   if (verdict !== 'copied') return verdictText(verdict)
   return `no gain: Linux copied ${digits(figures.copiedAfterAll?.median ?? Number.NaN)} % of the sends`
 }
 
 /** One figure for each kind of work. */
-export function workFigures({ workloads = [] }: CopiesResult): ReportFigure[] {
+export function workFigures(result: CopiesResult): ReportFigure[] {
+  const { workloads = [] } = result
   return Object.entries(WORK_TITLES).flatMap(([id, title]) => {
     const dots: DotRow[] = []
     const rows: Cell[][] = []
@@ -237,10 +233,12 @@ export function workFigures({ workloads = [] }: CopiesResult): ReportFigure[] {
         const label = `${armName(arm.id)} × ${connections}`
         const found = comparisons.find(one => one.arm === arm.id)
         const rounds = arm.figures.gbitPerSecond?.samples ?? []
-        dots.push({ id: arm.id in LINUX_WORK ? 'kernel' : arm.id, label, rounds })
+        dots.push({ label, rounds })
         rows.push([
           label,
-          ...WORK_FIGURES.map(name => medianCell(arm, name)),
+          ...WORK_FIGURES.map(name =>
+            name === 'copiedUser' ? copiesCell(result, arm) : medianCell(arm, name),
+          ),
           ...(found
             ? [armName(found.against), ratioCell(found.ratio), workVerdict(found, arm)]
             : ['', '', '']),
@@ -265,38 +263,15 @@ const WORK_HEAD = [
   'verdict',
 ]
 
-const ARM_FIGURES = ['cpuNsPerByte', 'copiedStack', 'copiedIpcKernel', 'syscallsPerMb', 'p50Us'] as const
+const ARM_FIGURES = ['cpuNsPerByte', 'copiedUser', 'copiedIpcKernel', 'syscallsPerMb', 'p50Us'] as const
 
 /** The main figures of the arms, narrow enough for a terminal. */
-export const armsTable = ({ arms }: CopiesResult): ResultTable => ({
-  caption: 'arms: medians, and copies of each byte',
-  head: ['', 'Gbit/s (range)', 'CPU ns/B', 'stack copies', 'IPC copies', 'I/O calls/MB', 'round trip µs'],
-  rows: arms.map(arm => [
+export const armsTable = (result: CopiesResult): ResultTable => ({
+  caption: 'Sending messages: medians, and copies of each byte',
+  head: ['', 'Gbit/s (range)', 'CPU ns/B', 'user copies', 'IPC copies', 'I/O calls/MB', 'round trip µs'],
+  rows: result.arms.map(arm => [
     armName(arm.id),
     arm.figures.gbitPerSecond ? cellOf(arm.figures.gbitPerSecond) : 'missing',
-    ...ARM_FIGURES.map(name => (name in arm.figures ? medianCell(arm, name) : NOT_APPLICABLE)),
+    ...ARM_FIGURES.map(name => (name === 'copiedUser' ? copiesCell(result, arm) : medianCell(arm, name))),
   ]),
 })
-
-/** One table for each of the user's arms. */
-export function beforeAndAfter(result: CopiesResult): ResultTable[] {
-  const loads = [
-    { ...result, title: `messages of ${bytesText(result.messageBytes)}` },
-    ...(result.workloads ?? []),
-  ]
-  return result.arms.flatMap(({ id, against, what }) => {
-    if (against === undefined) return []
-    const rows = loads.flatMap(({ title, arms, comparisons }) => {
-      const found = comparisons.find(({ arm }) => arm === id)
-      if (found === undefined) return []
-      const pair = [against, id].map(name => arms.find(arm => arm.id === name))
-      const both = (name: CopiesFigure): Cell[] => pair.map(arm => medianCell(arm, name))
-      const { ratio, verdict } = found
-      return [
-        [title, ...both('copiedUser'), ...both('gbitPerSecond'), ratioCell(ratio), verdictText(verdict)],
-      ]
-    })
-    const head = ['', 'copies before', 'after', 'Gbit/s before', 'after', 'ratio (interval)', 'verdict']
-    return [{ caption: `Before: ${armName(against)}. After: ${id}. ${what}`, head, rows }]
-  })
-}

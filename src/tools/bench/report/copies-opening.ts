@@ -1,4 +1,4 @@
-/** The opening of the report of `bench copies`: three sentences, and the rows of its picture. */
+/** The answer of `bench copies` for the built-in arms: three sentences, and the rows of its picture. */
 
 import { bytesText } from '../../plot/axis.ts'
 import { orderOf } from '../copies/copies-report.ts'
@@ -68,7 +68,9 @@ function copySentence(result: CopiesResult, copy: Ratio | undefined): string {
 
 function sizeSentence({ crossover }: CopiesResult): string {
   const { ratios = [], bytes = null, copyWinsUpTo = null } = crossover ?? {}
-  const paying = ratios.filter(({ verdict }) => verdict === 'faster').map(one => one.bytes)
+  const paying = ratios
+    .filter(({ verdict, isCopied }) => verdict === 'faster' && !isCopied)
+    .map(one => one.bytes)
   const wins = copyWinsUpTo === null ? '' : `; at ${bytesText(copyWinsUpTo)} copying is cheaper`
   if (paying.length === 0) return `This run finds no size at which avoiding a copy clearly pays${wins}.`
   if (bytes !== paying[0])

@@ -40,6 +40,17 @@ describe('bench/report/copies-page', () => {
     for (const section of sections) expect(section).toMatch(/<caption>[^<]+<\/caption>/)
   })
 
+  it('shows one chart with a legend, and folds the rest', () => {
+    const shown = page.replace(/<details>.*?<\/details>/gs, '')
+    expect(ids(shown)).toEqual(['slowdowns'])
+    expect(shown).toMatch(/>median<.*>one round<.*>range of rounds<.*>no difference</)
+  })
+
+  it('aligns n/a with the numbers of its column', () => {
+    expect(page).toContain('<td>n/a</td>')
+    expect(page).not.toContain('class="text">n/a')
+  })
+
   it('needs nothing from anywhere, and runs nothing', () => {
     expect(page).not.toMatch(/(src|href|action)="(?!#|data:)/)
     expect(page).not.toMatch(/url\((?!#)/)

@@ -4,10 +4,10 @@ import { counted } from '../../../stack/base/text/counted.ts'
 import { bytesText } from '../../plot/axis.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { armName } from '../copies/copies-steps.ts'
-import { moduleCost } from '../copies/module-cost.ts'
 import { timeText } from '../harness/progress.ts'
-import { beforeAndAfter, copiesFigures, missingTexts } from './copies-figures.ts'
-import { openingOf, SLOWDOWNS_TITLE, slowdownsOf } from './copies-opening.ts'
+import { answerOf, type CopiesAnswer } from './copies-answer.ts'
+import { copiesFigures, missingTexts } from './copies-figures.ts'
+import { SLOWDOWNS_TITLE } from './copies-opening.ts'
 import { dotPlot } from './dot-plot.ts'
 import { digits } from './numbers.ts'
 import { commandsBlock, list, pageMarkup, paragraph, type Section, tableMarkup } from './page.ts'
@@ -19,32 +19,26 @@ export function copiesPage(result: CopiesResult): string {
   const { machine, mode, quick, rounds, seconds, method, requirements, warnings } = result
   const where =
     mode === 'tun' ? 'over a TUN device, the kernel as the other end' : 'two stacks in one process, no device'
-  const cost = moduleCost(result)
+  const answer = answerOf(result)
   const day = machine.startedAt.slice(0, 10)
   const why = requirements.flatMap(({ name, why: reason }) => (reason === null ? [] : [`${name}: ${reason}`]))
-  const figures = copiesFigures(result).map(({ id, title, plots, tables }, i) => ({
+  const figures = copiesFigures(result).map(({ id, title, plots, tables }) => ({
     id: `figure-${id}`,
-    title: `${i + 1}. ${title}`,
+    title,
     body: [...plots.map(plot => `<figure>${plot}</figure>`), ...tables.map(tableMarkup)].join('\n'),
   }))
   return pageMarkup({
-    title: 'What copies cost',
+    title: answer.title,
     subtitle: `${quick ? 'A quick run' : 'A run'} of ${counted(rounds, 'round')}, ${seconds} s for each measurement; ${where}. ${machine.processor}, ${day}.`,
-    opening: openingMarkup(result),
+    opening: answerMarkup(answer, warnings),
     sections: [
-      {
-        id: 'in-short',
-        title: 'In short',
-        body: [
-          ...(cost === null ? [] : [paragraph(cost)]),
-          ...beforeAndAfter(result).map(tableMarkup),
-          requirements.length === 0 ? '' : tableMarkup(requirementsTable(runOf(result).requirements)),
-          list(why.map(withArmNames)),
-          warnings.length === 0 ? '' : `<div class="notice fine">${list(warnings)}</div>`,
-        ].join('\n'),
-      },
       armsSection(result),
       ...figures,
+      {
+        id: 'limits',
+        title: `Limits${requirements.some(({ verdict }) => verdict === 'missed') ? ': MISSED' : ''}`,
+        body: tableMarkup({ ...requirementsTable(runOf(result).requirements), notes: why.map(withArmNames) }),
+      },
       { id: 'method', title: 'How it was measured', body: list(method) },
       machineSection(result),
     ],
@@ -53,25 +47,27 @@ export function copiesPage(result: CopiesResult): string {
   })
 }
 
-function openingMarkup(result: CopiesResult): string {
-  const rows = slowdownsOf(result).map(({ id, label, ratio }) => ({ id, label, rounds: ratio.samples }))
+function answerMarkup(
+  { sentences, slowdowns, tables, notes }: CopiesAnswer,
+  warnings: readonly string[],
+): string {
+  const rows = slowdowns.map(({ label, ratio }) => ({ label, rounds: ratio.samples }))
   const axis = 'how many times as long the same transfer takes'
   const plot = { id: 'slowdowns', title: SLOWDOWNS_TITLE, axis, rows, isRatio: true }
   // A picture of one cost would compare nothing.
   const picture = rows.length < 2 ? '' : `<figure>${dotPlot(plot)}</figure>`
-  return [...openingOf(result).map(paragraph), picture].join('\n')
+  const cautions = `<div class="notice fine">${list([...notes, ...warnings])}</div>`
+  return [...sentences.map(paragraph), picture, ...tables.map(tableMarkup), cautions].join('\n')
 }
 
 function armsSection(result: CopiesResult): Section {
   const table: ResultTable = {
     caption: 'The variants, and the bytes that were sent through each and verified before timing began',
-    head: ['arm', 'what it is', 'compared'],
+    head: ['variant', 'description', 'test transfer'],
     rows: result.arms.map(({ id, what, check }) => [
       armName(id),
       withArmNames(what),
-      check === null
-        ? 'not ours: not compared'
-        : `${bytesText(check.bytes)}, alike (${check.sent.slice(0, 12)}…)`,
+      check === null ? 'none: it does not use Putnext' : `${bytesText(check.bytes)} arrived intact`,
     ]),
   }
   const body = [
@@ -81,7 +77,7 @@ function armsSection(result: CopiesResult): Section {
     tableMarkup(table),
     list(missingTexts(result)),
   ]
-  return { id: 'arms', title: 'The experiment', body: body.join('\n') }
+  return { id: 'arms', title: 'The variants', body: body.join('\n') }
 }
 
 function machineSection({ machine, commit, commands, elapsedSeconds }: CopiesResult): Section {

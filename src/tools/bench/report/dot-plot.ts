@@ -3,12 +3,10 @@
 import { axisOf } from '../../plot/axis.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, textWidth, wrap } from '../../plot/svg.ts'
 import { median } from '../harness/statistics.ts'
-import { mark, styleOf } from './marks.ts'
+import { mark, PLAIN } from './marks.ts'
 import { digits } from './numbers.ts'
 
 export interface DotRow {
-  /** Selects the row's style. */
-  readonly id: string
   readonly label: string
   readonly rounds: readonly number[]
 }
@@ -26,11 +24,11 @@ interface DotPlot {
 const WIDTH = 780
 const ROW_PADDING = 9
 const HEAD = 8
-const FOOT = 44
+const FOOT = 70
+const LEGEND_STEP = 140
 const GAP = 14
 const LABEL_CHARACTERS = 42
-const DESCRIPTION =
-  'Each dot is a round, the mark is the median, the line is the range. The table below has the numbers.'
+const DESCRIPTION = 'Each dot is a round, the mark is the median, the line is the range.'
 
 export function dotPlot({ id, title, axis: meaning, rows, isRatio = false }: DotPlot): string {
   let bottom = HEAD
@@ -63,25 +61,38 @@ export function dotPlot({ id, title, axis: meaning, rows, isRatio = false }: Dot
     ...(isRatio ? [line(axis.place(1), HEAD - 4, axis.place(1), bottom, 'equal')] : []),
     line(left, bottom, right, bottom, 'axis'),
     textAt((left + right) / 2, bottom + 36, meaning, 'middle', 'axis-title'),
+    ...legend(bottom + FOOT - 10, isRatio),
     ...placed.flatMap(row => {
-      const style = styleOf(row.id)
       const first = row.y - ((row.lines.length - 1) * LINE_HEIGHT) / 2 + 4
       const places = row.rounds.map(axis.place)
       const label = row.lines.map((text, i) =>
-        textAt(left - GAP, first + i * LINE_HEIGHT, text, 'end', `label t${style.tone}`),
+        textAt(left - GAP, first + i * LINE_HEIGHT, text, 'end', 'label'),
       )
       const drawn =
         places.length === 0
           ? []
           : [
-              line(Math.min(...places), row.y, Math.max(...places), row.y, `whisker t${style.tone}`),
-              ...places.map(cx =>
-                element('circle', { cx, cy: row.y, r: 2.2, class: `round t${style.tone}` }),
-              ),
-              mark(axis.place(row.middle), row.y, style),
+              line(Math.min(...places), row.y, Math.max(...places), row.y, 'whisker t0'),
+              ...places.map(x => dot(x, row.y)),
+              mark(axis.place(row.middle), row.y, PLAIN),
             ]
       return [...label, textAt(WIDTH, row.y + 4, row.number, 'end', 'value'), ...drawn]
     }),
   ]
   return drawing({ id, title, description: DESCRIPTION, width: WIDTH, height: bottom + FOOT, marks })
+}
+
+const dot = (cx: number, cy: number): string => element('circle', { cx, cy, r: 2.2, class: 'round t0' })
+
+function legend(y: number, isRatio: boolean): string[] {
+  const entries: [text: string, draw: (x: number) => string][] = [
+    ['median', x => mark(x, y, PLAIN)],
+    ['one round', x => dot(x, y)],
+    ['range of rounds', x => line(x - 8, y, x + 8, y, 'whisker t0')],
+  ]
+  if (isRatio) entries.push(['no difference', x => line(x, y - 7, x, y + 7, 'equal')])
+  return entries.flatMap(([text, draw], i) => {
+    const x = WIDTH - (entries.length - i) * LEGEND_STEP
+    return [draw(x), textAt(x + GAP, y + 4, text, 'start', 'tick')]
+  })
 }

@@ -23,7 +23,7 @@ const style = (
 
 const FINE = '2 3'
 const WIDE = '6 3'
-const PLAIN = style(0, 'circle')
+export const PLAIN = style(0, 'circle')
 
 const STYLES: Readonly<Record<string, Style>> = {
   write: style(1, 'triangle'),

@@ -23,15 +23,17 @@ export const PAGE_STYLE = `
 body { margin: 0 auto; padding: 3rem 1.5rem 5rem; max-width: 56rem; background: var(--ground); color: var(--ink);
   font: 1.0625rem/1.55 Charter, "Bitstream Charter", "Iowan Old Style", Georgia, "Liberation Serif", serif; }
 h1 { font-size: 1.9rem; line-height: 1.2; font-weight: 600; margin: 0 0 .4rem; }
-h2 { font-size: 1.25rem; line-height: 1.3; font-weight: 600; margin: 3.5rem 0 .6rem; }
+h2 { font-size: 1.25rem; line-height: 1.3; font-weight: 600; margin: 2.2rem 0 .6rem; }
 p, ul { margin: 0 0 .8rem; max-width: 44rem; }
 ul { padding-left: 1.2rem; }
 li { margin-bottom: .3rem; }
 a { color: var(--t0); }
 code, pre { font: .875em/1.5 ui-monospace, "SF Mono", Menlo, "Liberation Mono", monospace; }
 pre { overflow-x: auto; padding: .7rem .9rem; background: var(--band); }
-nav ol { columns: 2; column-gap: 2.5rem; padding-left: 0; list-style: none; font-size: .9375rem; max-width: none; }
-nav li { break-inside: avoid; }
+section { border-top: 1px solid var(--rule); }
+summary { padding: .35rem 0; cursor: pointer; }
+details[open] > summary { font-weight: 600; margin-bottom: .6rem; }
+footer { margin-top: 2rem; }
 figure { margin: 1.4rem 0 1.6rem; overflow-x: auto; }
 .subtitle, .fine { color: var(--faint); }
 .fine { font-size: .875rem; }
@@ -71,11 +73,12 @@ td .range { display: block; color: var(--faint); font-size: .9em; }
   :root { --ground: #fff; }
   @page { margin: 18mm 16mm; }
   body { padding: 0; max-width: none; font-size: 10.5pt; }
-  h2 { break-after: avoid; margin-top: 2rem; }
+  h2, summary { break-after: avoid; margin-top: 1rem; font-weight: 600; list-style: none; }
+  details::details-content { content-visibility: visible; }
   figure, tr { break-inside: avoid; }
   figure, .scroll { overflow: visible; }
   table { font-size: 7.5pt; min-width: 0; }
   th, td { padding-left: .5rem; }
-  nav, .screen { display: none; }
+  .screen { display: none; }
 }
 `

@@ -14,7 +14,7 @@ export interface Section {
 export interface Page {
   readonly title: string
   readonly subtitle: string
-  /** HTML markup that stands before the table of contents. */
+  /** HTML markup that stands before the sections, which are folded. */
   readonly opening: string
   readonly sections: readonly Section[]
   /** The data that the report was made from. */
@@ -31,15 +31,15 @@ export const list = (texts: readonly string[]): string =>
 export const commandsBlock = (commands: readonly string[]): string =>
   `<pre><code>${commands.map(escapeText).join('\n')}</code></pre>`
 
-function cellMarkup(cell: Cell): string {
+function cellMarkup(cell: Cell, isText: boolean): string {
   if (typeof cell !== 'string')
     return `<td>${escapeText(cell.value)}${cell.range === '' ? '' : `<span class="range">${escapeText(cell.range)}</span>`}</td>`
-  return `<td class="text">${escapeText(cell)}</td>`
+  return `<td${isText ? ' class="text"' : ''}>${escapeText(cell)}</td>`
 }
 
 export function tableMarkup({ caption, head, rows, notes = [] }: ResultTable): string {
-  const isText = (column: number): boolean =>
-    rows.some(row => typeof row[column] === 'string' && row[column] !== '')
+  // A word among numbers, such as `n/a`, is aligned as they are.
+  const isText = (column: number): boolean => rows.every(row => typeof row[column] === 'string')
   const headCells = head.map((text, column) =>
     text === ''
       ? '<td></td>'
@@ -47,7 +47,7 @@ export function tableMarkup({ caption, head, rows, notes = [] }: ResultTable): s
   )
   const body = rows.map(([name, ...cells]) => {
     const first = typeof name === 'string' ? name : (name?.value ?? '')
-    return `<tr><th scope="row">${escapeText(first)}</th>${cells.map(cellMarkup).join('')}</tr>`
+    return `<tr><th scope="row">${escapeText(first)}</th>${cells.map((cell, i) => cellMarkup(cell, isText(i + 1))).join('')}</tr>`
   })
   return `<div class="scroll"><table><caption>${escapeText(caption)}</caption>
 <thead><tr>${headCells.join('')}</tr></thead>
@@ -62,9 +62,9 @@ const scriptText = (text: string): string => text.replace(/</g, '\\u003c')
 export function pageMarkup({ title, subtitle, opening, sections, document, fileName }: Page): string {
   const json = JSON.stringify(document)
   const data = Buffer.from(json).toString('base64')
-  const contents = sections.map(({ id, title: text }) => `<li><a href="#${id}">${escapeText(text)}</a></li>`)
   const bodies = sections.map(
-    ({ id, title: text, body }) => `<section id="${id}">\n<h2>${escapeText(text)}</h2>\n${body}\n</section>`,
+    ({ id, title: text, body }) =>
+      `<section id="${id}"><details>\n<summary>${escapeText(text)}</summary>\n${body}\n</details></section>`,
   )
   return `<!doctype html>
 <html lang="en">
@@ -81,10 +81,8 @@ export function pageMarkup({ title, subtitle, opening, sections, document, fileN
 <p class="subtitle">${escapeText(subtitle)}</p>
 ${opening}
 </header>
-<nav aria-label="Contents"><ol>
-${contents.join('\n')}
-</ol></nav>
 <main>
+<h2>Details</h2>
 ${bodies.join('\n')}
 </main>
 <footer>

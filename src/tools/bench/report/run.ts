@@ -278,13 +278,18 @@ const crossed = (
   against: string,
   what: string,
 ): readonly Compared[] =>
-  (found?.ratios ?? []).map(({ bytes, ratio, verdict }) => ({
+  (found?.ratios ?? []).map(({ bytes, ratio, verdict, isCopied }) => ({
     name: `${what} of ${sizeName(bytes)}: time with a copy over time without`,
     scenario: sizeName(bytes),
     figure: 'cpuNsPerByte',
     arm,
     against,
     ratio,
-    verdict:
-      verdict === 'faster' ? 'not copying is faster' : verdict === 'slower' ? 'copying is faster' : verdict,
+    verdict: isCopied
+      ? 'both copy'
+      : verdict === 'faster'
+        ? 'not copying is faster'
+        : verdict === 'slower'
+          ? 'copying is faster'
+          : verdict,
   }))

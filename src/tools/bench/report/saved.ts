@@ -29,6 +29,7 @@ const ratio = v.object({ ratioOfMedians: number, medianOfRatios: number, min: nu
 const ratios = v.object({ window: ratio, pingpongP50: ratio })
 const comparisons = v.array(v.object({ arm: text, against: text, step: text, verdict: text, ratio }))
 const workArms = v.array(v.object({ id: text, figures }))
+const places = v.array(v.object({ name: text, file: v.nullable(text), line: number, perByte: v.number() }))
 const crossover = v.nullish(
   v.object({ ratios: v.array(v.object({ bytes: v.number(), ratio, verdict: text })) }),
 )
@@ -85,6 +86,7 @@ const SHAPES = {
     ),
     comparisons,
     workloads: v.optional(v.array(v.object({ name: text, title: text, arms: workArms, comparisons }))),
+    counted: v.optional(v.array(v.object({ arm: text, workload: text, places }))),
     crossover,
     chainCrossover: crossover,
     moduleSlope: v.nullish(summary),

@@ -280,9 +280,11 @@ const benchCopies: CommandSpec = {
     'The benchmark first measures transfers with different message sizes. It then measures three ' +
     'small applications: one serves a file, one relays the data that it receives, and one parses ' +
     'the data that it receives.\n\n' +
-    'As root, the benchmark uses TUN devices. Without root, or with --inproc, it uses two stacks ' +
-    'in one process. The run in one process has one extra variant, which measures the cost of ' +
-    'computing a keyed hash of each packet.\n\n' +
+    'With --module, the benchmark measures only your module. It reports the copies and the time that ' +
+    'the module adds, both for sending and for receiving.\n\n' +
+    'The benchmark uses TUN devices if you can start labs, with or without root. Otherwise, or with ' +
+    '--inproc, it uses two stacks in one process. The run in one process has one extra variant, which ' +
+    'measures the cost of computing a keyed hash of each packet.\n\n' +
     'For the arms and how to read the results, see docs/guides/copy-avoidance.md.',
   options: {
     arm: {
@@ -309,7 +311,7 @@ const benchCopies: CommandSpec = {
       short: 'm',
       value: 'FILE',
       summary:
-        'add a variant with this module on the link; with --inproc, both ends of the link get the module',
+        'compare a link that has this module with one that does not; with --inproc, both ends of the link get the module',
     },
     output: { type: 'string', short: 'o', value: 'FILE', summary: 'also write an HTML report to this file' },
     decide: DECIDE,
@@ -317,8 +319,8 @@ const benchCopies: CommandSpec = {
   },
   examples: [
     {
-      command: 'bench copies --quick --inproc --module hop/hop.mjs',
-      text: 'Measure the overhead of your own module',
+      command: 'bench copies --module hop/hop.mjs',
+      text: 'Measure the copies and the time of your own module',
     },
     {
       command: 'bench copies --quick --arm docs/examples/modules/arm.ts',
@@ -327,12 +329,12 @@ const benchCopies: CommandSpec = {
     { command: 'bench copies --quick -o copies.html', text: 'Write a report that you can open in a browser' },
     {
       command: 'bench copies --json > copies.json',
-      text: 'Save a full run as JSON (takes about three minutes as root)',
+      text: 'Save a full run as JSON (takes about three minutes)',
     },
   ],
   load: measuring(async () => {
-    const { run } = await import('../../bench/copies/copies.ts')
-    return { run: ({ only: _, ...given }) => run(given) }
+    const { run, needsUserNamespace } = await import('../../bench/copies/copies.ts')
+    return { run: ({ only: _, ...given }) => run(given), needsUserNamespace }
   }),
 }
 

@@ -1,5 +1,6 @@
 /** `putnext bench`: runs a measurement and prints its report. */
 
+import { runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import { checkWritable } from '../../../stack/host/file/write-error.ts'
 import { copiesText } from '../../bench/report/copies-text.ts'
@@ -28,7 +29,11 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
 }
 
 /** Loads the code of a benchmark. */
-export type Measure = () => Promise<{ run(options: Given): Promise<BenchReport> }>
+export type Measure = () => Promise<{
+  run(options: Given): Promise<BenchReport>
+  /** Whether the command must run again in a user namespace to get its devices. */
+  needsUserNamespace?(): boolean
+}>
 
 /** Resolves the module file's path. Also loads the file, so that a mistake is reported before anything is measured. */
 async function ownModule(name: string | undefined): Promise<string | null> {
@@ -44,7 +49,7 @@ export const bench =
   async ({ args, out, signal }) => {
     // Report progress first, because loading the code alone takes seconds on a busy machine.
     out.progress('preparing the measurement')
-    const { run } = await load()
+    const { run, needsUserNamespace } = await load()
     const file = args.string('output')
     const pages = file === undefined ? null : await import('./bench-report.ts')
     if (pages) checkWritable(file!)
@@ -58,6 +63,11 @@ export const bench =
       )
     const { options: moduleOptions } =
       words.length === 0 ? {} : (await import('../plumb/plumb.ts')).optionsOf(words)
+    if (!args.flag('inproc') && needsUserNamespace?.()) {
+      out.progressDone()
+      out.handOver()
+      return runInNewUserNamespace(signal)
+    }
     const report = await run({
       ...Object.fromEntries(
         NUMBERS.flatMap(name => {

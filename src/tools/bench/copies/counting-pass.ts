@@ -1,0 +1,73 @@
+/**
+ * Counts the copies of arms with the profiler, which also sees `Buffer.from` and the like. Counting slows a process
+ * down, so this pass has processes of its own, and times nothing.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { CopyPlace, CopyProfile } from '../../copies/profile.ts'
+import { CopyProfiler } from '../../copies/profiler.ts'
+import { PATIENCE_MS } from '../harness/harness.ts'
+import { measure } from '../harness/rounds.ts'
+import type { ArmWorker } from './copies-arms.ts'
+import { SHORTEST_COPY_BYTES } from './copies-method.ts'
+import type { CopiesWork, CountedCopies } from './copies-result.ts'
+import type { WORKLOADS } from './copies-steps.ts'
+
+/** Bytes that are moved before the count, because new connections and V8's compiler copy too. */
+const WARMUP_BYTES = 8 * 1024 * 1024
+const COUNTED_BYTES = 24 * 1024 * 1024
+
+/** @throws StackError if the profiler cannot work here, or the arm fails; or the signal's abort reason */
+export async function countCopies(
+  arm: string,
+  worker: ArmWorker,
+  workloads: typeof WORKLOADS,
+  signal: AbortSignal | undefined,
+): Promise<CountedCopies[]> {
+  const profiler = new CopyProfiler({ shortestBytes: SHORTEST_COPY_BYTES })
+  worker.end.environment = inherited => profiler.environment(inherited)
+  const counted: CountedCopies[] = []
+  const run = async (): Promise<Record<string, number>> => {
+    for (const workload of workloads) {
+      await move(worker, workload, WARMUP_BYTES)
+      const before = profiler.read()
+      // No process starts without copying.
+      if (before.copiedBytes === 0) throw new StackError('ERR_HOST', 'the profiler was not loaded')
+      const bytes = await move(worker, workload, COUNTED_BYTES)
+      counted.push({ arm, workload: workload.name, ...between(before, profiler.read(), bytes) })
+    }
+    return {}
+  }
+  try {
+    const once = { rounds: 1, seconds: 0, warmupSeconds: 0, stepSeconds: 0, signal, onProgress: undefined }
+    await measure([{ name: 'count', arms: [{ name: arm, title: arm, parts: worker.parts, run }] }], once)
+    return counted
+  } finally {
+    profiler.close()
+  }
+}
+
+/** @returns the bytes that arrived. None are under way any more. */
+async function move({ end, options }: ArmWorker, load: CopiesWork, leastBytes: number): Promise<number> {
+  let bytes = 0
+  while (bytes < leastBytes)
+    bytes += await end.ask<number>({ ask: 'move', ...load, ...options }, 4 * PATIENCE_MS)
+  return bytes
+}
+
+function between(
+  before: CopyProfile,
+  after: CopyProfile,
+  bytes: number,
+): Pick<CountedCopies, 'perByte' | 'places'> {
+  const perByte = (copied: number): number => Number((copied / bytes).toFixed(2))
+  const keyOf = ({ kind, name, file, line }: CopyPlace): string => JSON.stringify([kind, name, file, line])
+  const earlier = new Map(before.places.map(place => [keyOf(place), place.bytes]))
+  const places = after.places.map(place => {
+    const { name, file, line } = place
+    return { name, file, line, perByte: perByte(place.bytes - (earlier.get(keyOf(place)) ?? 0)) }
+  })
+  return {
+    perByte: perByte(after.copiedBytes - before.copiedBytes),
+    places: places.filter(place => place.perByte > 0).sort((one, other) => other.perByte - one.perByte),
+  }
+}

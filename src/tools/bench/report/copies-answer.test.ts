@@ -1,0 +1,83 @@
+import { expect, it } from 'vitest'
+import { copiesResult } from '../copies/copies-report.ts'
+import type { CopiesResult, CountedCopies } from '../copies/copies-result.ts'
+import type { BenchFigure } from '../harness/figures.ts'
+import { describeMachine } from '../harness/machine.ts'
+import { copiesPage } from './copies-page.ts'
+import { copiesText } from './copies-text.ts'
+
+const RUN = {
+  machine: describeMachine(),
+  commit: null,
+  commands: [],
+  mode: 'tun',
+  quick: true,
+  method: [],
+  rounds: 5,
+  seconds: 1,
+  elapsedSeconds: 1,
+  messageBytes: 65_536,
+  missing: [],
+  warnings: [],
+  checks: new Map(),
+  modules: null,
+} as const
+
+const STEADY = [10, 10, 10, 10, 10]
+const COUNTED: CountedCopies[] = [
+  { arm: 'own', workload: 'file-1', perByte: 0, places: [] },
+  {
+    arm: 'own',
+    workload: 'parse-1',
+    perByte: 2,
+    places: [{ name: 'put', file: '/a/own.mjs', line: 7, perByte: 2 }],
+  },
+]
+
+const load = (scenario: string, arm: string, rates: readonly number[], copies = 0): BenchFigure[] => [
+  { scenario, arm, figure: 'gbitPerSecond', rounds: rates },
+  { scenario, arm, figure: 'cpuNsPerByte', rounds: rates.map(rate => 8 / rate) },
+  { scenario, arm, figure: 'copiedUser', rounds: rates.map(() => copies) },
+]
+
+/** A module that slows down only receiving. @param copies - by the stack's counters */
+function withModule(counted: CountedCopies[], rounds = 5, copies = 0): CopiesResult {
+  const figures = [
+    ...['65536', 'file-1', 'parse-1'].flatMap(name => load(name, 'g', STEADY)),
+    ...['65536', 'file-1'].flatMap(name => load(name, 'own', [9, 11, 10, 9, 11])),
+    ...load('parse-1', 'own', [8, 8, 8, 7, 9], copies),
+  ].map(one => ({ ...one, rounds: one.rounds.slice(0, rounds) }))
+  return copiesResult({ ...RUN, counted, figures })
+}
+
+it("the terminal and the page open with a module's cost in both directions", () => {
+  const answer = [
+    'Sending with your module: 0 copies of each byte (0 without it). The difference in time is within the noise.',
+    'Receiving with your module: 2 copies of each byte (0 without it). The transfer takes 1.25 times as long.',
+  ]
+  const text = copiesText(withModule(COUNTED))
+  expect(text.split('\n', 2)).toEqual(answer)
+  expect(text).toMatch(/receiving +1.25 ×.* ░{32}█{8}\n░ the time without/)
+  expect(text).toMatch(/own.mjs:7 put +your module, receiving +2\n/)
+  expect(copiesPage(withModule(COUNTED))).toContain(`<p>${answer.join('</p>\n<p>')}</p>\n<figure>`)
+  expect(copiesText(withModule(COUNTED, 1))).toContain('1 round decides nothing')
+})
+
+it('without the profiler, no table shows 0 copies for a module', () => {
+  const text = copiesText(withModule([], 5, 1))
+  expect(text).toMatch(/^Sending with your module: the copies were not counted/)
+  expect(text).toMatch(/\nsending +0 +unknown .*\nreceiving +0 +≥ 1 /)
+  expect(text).toMatch(/\nyour-module .* unknown /)
+  expect(copiesPage(withModule([]))).not.toMatch(/<th scope="row">your-module.*<td>0<\/td>/)
+})
+
+it('claims no gain of zero copy for a size that TCP copies', () => {
+  const slow = STEADY.map(rate => rate / 2)
+  const figures = [
+    ...load('256', 'write', slow, 2),
+    ...load('256', 'sendOwned', STEADY, 1),
+    ...load('4096', 'write', slow, 1),
+    ...load('4096', 'sendOwned', STEADY),
+  ]
+  expect(copiesText(copiesResult({ ...RUN, figures }))).toMatch(/pays from writes of 4\sKiB on/)
+})

@@ -1,0 +1,156 @@
+/**
+ * The answer with which the report of `bench copies` opens, in a terminal and as a page. If the user brought a module
+ * or an arm, the answer is its cost. Otherwise it is the cost of a copy.
+ */
+import { basename } from 'node:path'
+import { bytesText } from '../../plot/axis.ts'
+import { SHORTEST_COPY_BYTES } from '../copies/copies-method.ts'
+import type { CopiesArm, CopiesComparison, CopiesResult, CopiesWorkload } from '../copies/copies-result.ts'
+import { armName, DIRECTIONS, isUsers } from '../copies/copies-steps.ts'
+import { compareCommon, type Ratio, ROUNDS_MIN, tooFewRounds } from '../harness/statistics.ts'
+import { copiesCell, isCounted, medianCell, perByteText } from './copies-cells.ts'
+import { openingOf, type Slowdown, slowdownsOf } from './copies-opening.ts'
+import { digits } from './numbers.ts'
+import { type ResultTable, ratioCell, verdictText } from './tables.ts'
+
+export interface CopiesAnswer {
+  readonly title: string
+  readonly sentences: readonly string[]
+  /** The rows of the chart. */
+  readonly slowdowns: readonly Slowdown[]
+  /** The numbers behind the answer, and the limits of those numbers. */
+  readonly tables: readonly ResultTable[]
+  readonly notes: readonly string[]
+}
+
+/** One load of a user's arm, beside its baseline. */
+interface ComparedLoad extends CopiesComparison {
+  readonly name: string
+  readonly title: string
+  readonly before: CopiesWorkload['arms'][number]
+  readonly after: CopiesWorkload['arms'][number]
+}
+
+const PLACES_MAX = 5
+const UNSEEN = `The count misses copies of less than ${SHORTEST_COPY_BYTES} bytes, and loops that copy byte by byte.`
+const UNCOUNTED =
+  "The profiler did not count this run. Putnext's own counters miss copies such as Buffer.from."
+const BOTH_ENDS =
+  'Without a device, a module on the link is at both ends. Each direction then includes both of its put procedures.'
+
+export function answerOf(result: CopiesResult): CopiesAnswer {
+  const users = result.arms
+    .filter(({ id }) => isUsers(id))
+    .map(arm => ({ arm, loads: loadsOf(result, arm.id) }))
+  const main = users.flatMap(({ loads }) => {
+    const directions = loads.filter(({ name }) => name in DIRECTIONS)
+    return directions.length > 0 ? directions : loads
+  })
+  if (main.length === 0)
+    return {
+      title: 'What copies cost',
+      sentences: openingOf(result),
+      slowdowns: slowdownsOf(result),
+      tables: [],
+      notes: [],
+    }
+  return {
+    title: `What your ${users.every(({ arm }) => arm.id === 'own') ? 'module' : 'code'} costs`,
+    sentences: main.map(
+      load =>
+        `${capitalized(directionOf(load))} with ${subjectOf(load)}: ${copiesClause(result, load)}. ${timeSentence(load)}`,
+    ),
+    slowdowns: main.map(load => ({
+      id: load.arm,
+      label: `${subjectOf(load)}, ${directionOf(load)}`,
+      ratio: slowdownOf(load),
+    })),
+    tables: [
+      placesTable(result, main),
+      ...users.map(({ arm, loads }) => beforeAndAfter(result, arm, loads)),
+    ].filter(({ rows }) => rows.length > 0),
+    notes: [
+      users.every(({ arm }) => isCounted(result, arm.id)) ? UNSEEN : UNCOUNTED,
+      ...(result.mode === 'wire' ? [BOTH_ENDS] : []),
+    ],
+  }
+}
+
+function loadsOf(result: CopiesResult, id: string): ComparedLoad[] {
+  const messages = { ...result, name: 'messages', title: `messages of ${bytesText(result.messageBytes)}` }
+  return [messages, ...(result.workloads ?? [])].flatMap(({ name, title, arms, comparisons }) => {
+    const found = comparisons.find(({ arm }) => arm === id)
+    const [before, after] = [found?.against, id].map(wanted => arms.find(arm => arm.id === wanted))
+    return found && before && after ? [{ ...found, name, title, before, after }] : []
+  })
+}
+
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+const subjectOf = ({ arm }: ComparedLoad): string => (arm === 'own' ? 'your module' : `"${arm}"`)
+const directionOf = ({ name, title }: ComparedLoad): string => DIRECTIONS[name] ?? title
+
+/** Inverts the ratio of the throughputs. */
+const slowdownOf = ({ ratio: { samples } }: ComparedLoad): Ratio =>
+  compareCommon(
+    samples.map(() => 1),
+    samples,
+  )
+
+function copiesClause(result: CopiesResult, { before, after }: ComparedLoad): string {
+  if (!isCounted(result, after.id)) return 'the copies were not counted'
+  const [without, own] = [before, after].map(arm => copiesCell(result, arm).value)
+  const baseline = after.id === 'own' ? 'without it' : `with "${armName(before.id)}"`
+  return `${own} ${own === '1' ? 'copy' : 'copies'} of each byte (${without} ${baseline})`
+}
+
+/** Claims only what the confidence interval supports. */
+function timeSentence(load: ComparedLoad): string {
+  const { medianOfRatios, samples } = slowdownOf(load)
+  if (samples.length < ROUNDS_MIN) return `As for the time, ${tooFewRounds(samples.length)}.`
+  if (load.verdict === 'unclear') return 'The difference in time is within the noise.'
+  return `The transfer takes ${digits(medianOfRatios)} times as long.`
+}
+
+function placesTable({ counted = [] }: CopiesResult, loads: readonly ComparedLoad[]): ResultTable {
+  const rows = loads.flatMap(load => {
+    const { places = [] } =
+      counted.find(({ arm, workload }) => arm === load.arm && workload === load.name) ?? {}
+    return places
+      .slice(0, PLACES_MAX)
+      .map(({ name, file, line, perByte }) => [
+        file === null ? name : `${basename(file)}${line === null ? '' : `:${line}`} ${name}`,
+        `${subjectOf(load)}, ${directionOf(load)}`,
+        { value: perByteText(perByte), range: '' },
+      ])
+  })
+  return { caption: 'The places that copy most', head: ['place', 'transfer', 'copies of each byte'], rows }
+}
+
+function beforeAndAfter(
+  result: CopiesResult,
+  { id, against = 'g', what }: CopiesArm,
+  loads: readonly ComparedLoad[],
+): ResultTable {
+  return {
+    caption: `Before: ${armName(against)}. After: ${armName(id)}. ${what}`,
+    head: [
+      '',
+      'copies before',
+      'after',
+      'CPU ns/B before',
+      'after',
+      'Gbit/s before',
+      'after',
+      'ratio of Gbit/s',
+      'verdict',
+    ],
+    rows: loads.map(({ name, title, before, after, ratio, verdict }) => [
+      id === 'own' && name in DIRECTIONS ? DIRECTIONS[name]! : title,
+      ...[before, after].map(arm => copiesCell(result, arm)),
+      ...[before, after].map(arm => medianCell(arm, 'cpuNsPerByte')),
+      ...[before, after].map(arm => medianCell(arm, 'gbitPerSecond')),
+      ratioCell(ratio),
+      verdictText(verdict),
+    ]),
+  }
+}

@@ -1,0 +1,27 @@
+/** Table cells with one median of an arm of `bench copies`. */
+import type { CopiesArm, CopiesFigure, CopiesResult } from '../copies/copies-result.ts'
+import { isUsers } from '../copies/copies-steps.ts'
+import { digits } from './numbers.ts'
+import { type Cell, NOT_APPLICABLE } from './tables.ts'
+
+type MeasuredArm = Pick<CopiesArm, 'id' | 'figures'>
+type NumberCell = Exclude<Cell, string>
+
+export const perByteText = (copies: number): string => copies.toFixed(2).replace('.00', '')
+
+export function medianCell({ figures }: MeasuredArm, name: CopiesFigure): NumberCell {
+  if (!(name in figures)) return { value: NOT_APPLICABLE, range: '' }
+  const value = figures[name]?.median ?? Number.NaN
+  return { value: name.startsWith('copied') && value >= 0 ? perByteText(value) : digits(value), range: '' }
+}
+
+/** Whether an arm's copies are known. For the user's code, that takes the profiler. */
+export const isCounted = ({ counted = [] }: CopiesResult, id: string): boolean =>
+  !isUsers(id) || counted.some(({ arm }) => arm === id)
+
+/** The copies in user space. Without the profiler, the counters are only a lower bound for the user's code. */
+export function copiesCell(result: CopiesResult, arm: MeasuredArm): NumberCell {
+  const cell = medianCell(arm, 'copiedUser')
+  if (isCounted(result, arm.id)) return cell
+  return { value: Number(cell.value) > 0 ? `≥ ${cell.value}` : 'unknown', range: '' }
+}
