@@ -35,7 +35,7 @@ export function plots() {
         return across > SLACK && along > box.height * 0.2 ? [`${name(one)} | ${name(other.one)}`] : []
       }),
     )
-    const marks = svg.querySelectorAll('.mark, .part, .nothing').length
+    const marks = svg.querySelectorAll('.mark:not(.legend *), .part, .nothing').length
     return {
       id: svg.getAttribute('aria-labelledby') ?? '',
       marks,

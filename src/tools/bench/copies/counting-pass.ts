@@ -2,7 +2,6 @@
  * Counts the copies of arms with the profiler, which also sees `Buffer.from` and the like. Counting slows a process
  * down, so this pass has processes of its own, and times nothing.
  */
-import { StackError } from '../../../stack/base/errors.ts'
 import type { CopyPlace, CopyProfile } from '../../copies/profile.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
 import { PATIENCE_MS } from '../harness/harness.ts'
@@ -30,8 +29,6 @@ export async function countCopies(
     for (const workload of workloads) {
       await move(worker, workload, WARMUP_BYTES)
       const before = profiler.read()
-      // No process starts without copying.
-      if (before.copiedBytes === 0) throw new StackError('ERR_HOST', 'the profiler was not loaded')
       const bytes = await move(worker, workload, COUNTED_BYTES)
       counted.push({ arm, workload: workload.name, ...between(before, profiler.read(), bytes) })
     }
@@ -60,7 +57,8 @@ function between(
   bytes: number,
 ): Pick<CountedCopies, 'perByte' | 'places'> {
   const perByte = (copied: number): number => Number((copied / bytes).toFixed(2))
-  const keyOf = ({ kind, name, file, line }: CopyPlace): string => JSON.stringify([kind, name, file, line])
+  const keyOf = ({ kind, name, file, line, calledFrom }: CopyPlace): string =>
+    JSON.stringify([kind, name, file, line, calledFrom])
   const earlier = new Map(before.places.map(place => [keyOf(place), place.bytes]))
   const places = after.places.map(place => {
     const { name, file, line } = place

@@ -43,7 +43,6 @@ const BOUNDARIES: Readonly<Record<InProcessArm, number>> = {
   g: 0,
   h: 1,
   i: 0,
-  own: 0,
 }
 
 for (const id of Object.keys(STEPS) as (keyof typeof STEPS)[]) {
@@ -91,7 +90,7 @@ export const seal = { name: 'seal', hiwat: 1, lowat: 0, open: () => 0, close: ()
 `,
     )
     try {
-      const { program, stack } = await programOf('own', { module: file })
+      const { program, stack } = await programOf('g', { module: file })
       const { sent, arrived } = await program.check()
       expect(arrived).toBe(sent)
       const link = [...stack.runtime.streams].find(({ name }) => name === 'link0')!

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { copiesPage } from './copies-page.ts'
+import { tableMarkup } from './page.ts'
 
 const SAMPLE = JSON.parse(
   readFileSync(new URL('../../../../test/bench/copies-sample.json', import.meta.url), 'utf8'),
@@ -47,8 +48,11 @@ describe('bench/report/copies-page', () => {
   })
 
   it('aligns n/a with the numbers of its column', () => {
-    expect(page).toContain('<td>n/a</td>')
-    expect(page).not.toContain('class="text">n/a')
+    const rows = [
+      ['one', { value: '1', range: '' }],
+      ['other', 'n/a'],
+    ]
+    expect(tableMarkup({ caption: '', head: ['', 'ns'], rows })).not.toContain('class="text"')
   })
 
   it('needs nothing from anywhere, and runs nothing', () => {

@@ -61,7 +61,7 @@ export function dotPlot({ id, title, axis: meaning, rows, isRatio = false }: Dot
     ...(isRatio ? [line(axis.place(1), HEAD - 4, axis.place(1), bottom, 'equal')] : []),
     line(left, bottom, right, bottom, 'axis'),
     textAt((left + right) / 2, bottom + 36, meaning, 'middle', 'axis-title'),
-    ...legend(bottom + FOOT - 10, isRatio),
+    element('g', { class: 'legend' }, ...legend(bottom + FOOT - 10, isRatio)),
     ...placed.flatMap(row => {
       const first = row.y - ((row.lines.length - 1) * LINE_HEIGHT) / 2 + 4
       const places = row.rounds.map(axis.place)
