@@ -10,6 +10,7 @@ import { run } from '../../src/tools/bench/copies/copies.ts'
 import { WORKLOADS } from '../../src/tools/bench/copies/copies-steps.ts'
 import { CHECK_BYTES } from '../../src/tools/bench/end/pattern.ts'
 import { copiesText } from '../../src/tools/bench/report/copies-text.ts'
+import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 
 const END = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const reason = missing('shim') || (existsSync(END) ? '' : 'dist is not built')
@@ -158,7 +159,10 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
     expect(each('g', 'copiedUser')).toEqual([0, 0, 0, 0, 0, 0])
     expect(each('read-write', 'copiedUser')).toEqual([1, 1, 2, 2, 1, 1])
     expect(each('private', 'copiedUser')).toEqual([0, 0, 1, 1, 1, 1])
-    expect(copiesText(result)).toMatch(/Before: standard. After: private.*parse, 1 connection +0 +1 /s)
+    const one = whyNoProfiler() === null ? '1' : '≥ 1'
+    expect(copiesText(result)).toMatch(
+      new RegExp(`Before: standard. After: private.*parse, 1 connection +0 +${one} `, 's'),
+    )
     for (const [id, figure, values] of [
       ['kernel', 'copiedKernel', [2, 2, 2, 2, 1, 1]],
       ['sendfile', 'copiedKernel', [0, 0]],

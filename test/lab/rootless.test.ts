@@ -20,6 +20,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isAlive, recordOf } from '../../src/lab/state/marks.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 import { freePort } from '../support/free-port.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -160,7 +161,8 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(readdirSync(join(state, 'putnext'))).toEqual([])
   })
 
-  it("bench copies gets devices too, and counts a module's copies in each direction", () => {
+  it("bench copies gets devices too, and counts a module's copies in each direction", ({ skip }) => {
+    skip(whyNoProfiler() !== null, whyNoProfiler() ?? '')
     const module = join(folder.path, 'copier.mjs')
     writeFileSync(module, COPIER)
     const { code, text } = putnextWithDevice(

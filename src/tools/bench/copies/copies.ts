@@ -255,7 +255,7 @@ async function countAll(
     } catch (error) {
       signal?.throwIfAborted()
       if (!(error instanceof StackError)) throw error
-      warnings.add(`the copies of ${arm.title} could not be counted: ${error.message}`)
+      warnings.add(`copies could not be counted: ${error.message}`)
     }
   }
   return counted

@@ -7,13 +7,15 @@ import { CopyProfiler } from '../../copies/profiler.ts'
 import { PATIENCE_MS } from '../harness/harness.ts'
 import { measure } from '../harness/rounds.ts'
 import type { ArmWorker } from './copies-arms.ts'
-import { SHORTEST_COPY_BYTES } from './copies-method.ts'
+import { NATIVE_NOISE, SHORTEST_COPY_BYTES } from './copies-method.ts'
 import type { CopiesWork, CountedCopies } from './copies-result.ts'
 import type { WORKLOADS } from './copies-steps.ts'
 
-/** Bytes that are moved before the count, because new connections and V8's compiler copy too. */
-const WARMUP_BYTES = 8 * 1024 * 1024
-const COUNTED_BYTES = 24 * 1024 * 1024
+/** Bytes that are moved before the count, because code copies more when it first runs. */
+const WARMUP_BYTES = 4 * 1024 * 1024
+const COUNTED_BYTES = 12 * 1024 * 1024
+/** V8's optimizing compilers copy several megabytes while they work. */
+const WITHOUT_OPTIMIZERS = ['--no-opt', '--no-maglev']
 
 /** @throws StackError if the profiler cannot work here, or the arm fails; or the signal's abort reason */
 export async function countCopies(
@@ -24,6 +26,7 @@ export async function countCopies(
 ): Promise<CountedCopies[]> {
   const profiler = new CopyProfiler({ shortestBytes: SHORTEST_COPY_BYTES })
   worker.end.environment = inherited => profiler.environment(inherited)
+  worker.end.flags = WITHOUT_OPTIMIZERS
   const counted: CountedCopies[] = []
   const run = async (): Promise<Record<string, number>> => {
     for (const workload of workloads) {
@@ -60,12 +63,14 @@ function between(
   const keyOf = ({ kind, name, file, line, calledFrom }: CopyPlace): string =>
     JSON.stringify([kind, name, file, line, calledFrom])
   const earlier = new Map(before.places.map(place => [keyOf(place), place.bytes]))
-  const places = after.places.map(place => {
-    const { name, file, line } = place
-    return { name, file, line, perByte: perByte(place.bytes - (earlier.get(keyOf(place)) ?? 0)) }
-  })
+  const added = after.places
+    .map(place => ({ ...place, bytes: place.bytes - (earlier.get(keyOf(place)) ?? 0) }))
+    .filter(place => place.kind !== 'native' || place.bytes >= NATIVE_NOISE * bytes)
+    .sort((one, other) => other.bytes - one.bytes)
   return {
-    perByte: perByte(after.copiedBytes - before.copiedBytes),
-    places: places.filter(place => place.perByte > 0).sort((one, other) => other.perByte - one.perByte),
+    perByte: perByte(added.reduce((sum, place) => sum + place.bytes, 0)),
+    places: added
+      .map(({ name, file, line, bytes: copied }) => ({ name, file, line, perByte: perByte(copied) }))
+      .filter(place => place.perByte > 0),
   }
 }

@@ -106,6 +106,8 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
   private readonly program: string
   private readonly options: object
   private readonly startTimeoutMs: number
+  /** Further options for Node.js. */
+  flags: readonly string[] = []
   /** Derives the program's variables from those of this process, at each start. */
   environment = (inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv => inherited
 
@@ -122,7 +124,7 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
     const { place, program, options } = this
     const begin = (): ChildProcess =>
       fork(compiledFile(program), [JSON.stringify(options)], {
-        execArgv: [...process.execArgv, STAYS_WARM],
+        execArgv: [...process.execArgv, STAYS_WARM, ...this.flags],
         env: this.environment(process.env),
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       })

@@ -52,7 +52,7 @@ function withModule(counted: CountedCopies[], rounds = 5, copies = 0): CopiesRes
 
 it("the terminal and the page open with a module's cost in both directions", () => {
   const answer = [
-    'Sending with your module: 0 copies of each byte (0 without it). The difference in time is within the noise.',
+    'Sending with your module: 0 copies of each byte (0 without it). No clear change in time (0.909 to 1.11 times as long).',
     'Receiving with your module: 2 copies of each byte (0 without it). The transfer takes 1.25 times as long.',
   ]
   const text = copiesText(withModule(COUNTED))

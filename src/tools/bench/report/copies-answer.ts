@@ -10,7 +10,7 @@ import { armName, DIRECTIONS, isUsers } from '../copies/copies-steps.ts'
 import { compareCommon, type Ratio, ROUNDS_MIN, tooFewRounds } from '../harness/statistics.ts'
 import { copiesCell, isCounted, medianCell, perByteText } from './copies-cells.ts'
 import { openingOf, type Slowdown, slowdownsOf } from './copies-opening.ts'
-import { digits } from './numbers.ts'
+import { digits, rangeText } from './numbers.ts'
 import { type ResultTable, ratioCell, verdictText } from './tables.ts'
 
 export interface CopiesAnswer {
@@ -78,7 +78,10 @@ export function answerOf(result: CopiesResult): CopiesAnswer {
 
 function loadsOf(result: CopiesResult, id: string): ComparedLoad[] {
   const messages = { ...result, name: 'messages', title: `messages of ${bytesText(result.messageBytes)}` }
-  return [messages, ...(result.workloads ?? [])].flatMap(({ name, title, arms, comparisons }) => {
+  const workloads = (result.workloads ?? []).filter(({ arms }) => arms.some(arm => arm.id === id))
+  // A module needs only one row for sending. In results of earlier releases, it has no workloads.
+  const loads = id === 'own' && workloads.length > 0 ? workloads : [messages, ...workloads]
+  return loads.flatMap(({ name, title, arms, comparisons }) => {
     const found = comparisons.find(({ arm }) => arm === id)
     const [before, after] = [found?.against, id].map(wanted => arms.find(arm => arm.id === wanted))
     return found && before && after ? [{ ...found, name, title, before, after }] : []
@@ -105,9 +108,10 @@ function copiesClause(result: CopiesResult, { before, after }: ComparedLoad): st
 
 /** Claims only what the confidence interval supports. */
 function timeSentence(load: ComparedLoad): string {
-  const { medianOfRatios, samples } = slowdownOf(load)
+  const { medianOfRatios, samples, interval, min, max } = slowdownOf(load)
   if (samples.length < ROUNDS_MIN) return `As for the time, ${tooFewRounds(samples.length)}.`
-  if (load.verdict === 'unclear') return 'The difference in time is within the noise.'
+  if (load.verdict === 'unclear')
+    return `No clear change in time (${rangeText(...(interval ?? [min, max]))} times as long).`
   return `The transfer takes ${digits(medianOfRatios)} times as long.`
 }
 
@@ -118,7 +122,7 @@ function placesTable({ counted = [] }: CopiesResult, loads: readonly ComparedLoa
     return places
       .slice(0, PLACES_MAX)
       .map(({ name, file, line, perByte }) => [
-        file === null ? name : `${basename(file)}${line === null ? '' : `:${line}`} ${name}`,
+        file === null || line === null ? name : `${basename(file)}:${line} ${name}`,
         `${subjectOf(load)}, ${directionOf(load)}`,
         { value: perByteText(perByte), range: '' },
       ])
@@ -137,9 +141,9 @@ function beforeAndAfter(
       '',
       'copies before',
       'after',
-      'CPU ns/B before',
+      'CPU ns/B',
       'after',
-      'Gbit/s before',
+      'Gbit/s',
       'after',
       'ratio of Gbit/s',
       'verdict',
