@@ -151,6 +151,8 @@ export async function runInproc(plan: UdpPlan): Promise<UdpInprocReport> {
   try {
     await forTime(WARMUP_MS, signal, () => pair.echo(window))
     await forTime(WARMUP_MS / 2, signal, () => pair.echo(1))
+    // The first datagrams were sent before the links were up.
+    pair.lost = 0
     const arm = { name: 'inproc', title: 'two stacks in one process', parts: [], run }
     const times = { rounds, seconds, warmupSeconds: 0, stepSeconds: 2 * seconds, signal, onProgress }
     const figures = await measure([{ name: 'udp', arms: [arm] }], times)
