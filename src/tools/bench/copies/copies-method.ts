@@ -1,7 +1,7 @@
 /** Size of the shortest copy that the profiler counts, in bytes. */
 export const SHORTEST_COPY_BYTES = 256
 /** Copies per byte below which a native function is not counted. V8 copies that much for its own purposes. */
-export const NATIVE_NOISE = 0.02
+export const NATIVE_NOISE = 0.05
 
 /** Description of how `bench copies` measures, included in its results. */
 export const METHOD: readonly string[] = [
@@ -11,7 +11,7 @@ export const METHOD: readonly string[] = [
   'Throughput counts the bytes that the other end acknowledged during the measurement. With a daemon or node:net, it counts the bytes that the stack accepted.',
   "Processor time is that of the program's process, of the daemon too where there is one: user and system, from getrusage(2). On a TUN device the other end's kernel receives within our write and is in it; its program is not. Of C on a raw device and of C on kernel sockets, the whole process.",
   'Copied bytes are the counters of the stack (every bulk move of bytes goes through one function): in the stack, at the edge of the program, at the IPC port; by the kernel are those between stack and device, or through the socket of the IPC port, as the driver reports them. The copies inside the sockets of the kernel are not counted.',
-  `For your module or variant and its baseline, the profiler of "putnext copies" counts the copies in user space. It runs each workload once more, in a process that is not timed. Native functions with less than ${NATIVE_NOISE} copies per byte are left out, because V8 copies that much for its own purposes. The count for serving a file also stands for messages of 64 KiB, which are sent in the same way.`,
+  `For your module or variant and its baseline, the profiler of "putnext copies" counts the copies in user space. It runs each workload twice more, in a process that is not timed, and takes the smaller count. Native functions with less than ${NATIVE_NOISE} copies per byte are left out, because V8 copies that much for its own purposes. The count for serving a file also stands for messages of 64 KiB, which are sent in the same way.`,
   'The heap is sampled every 20 ms, and its growth is added up. Memory that is collected between two samples is missed, and each sample allocates a few hundred bytes. Pauses are those that V8 reports.',
   'Reads and writes are those that the kernel counts for the process (/proc/PID/io), or those that its drivers report if they are more, as with batches through io_uring. Waiting (epoll) is not among them. Of C on kernel sockets, its own count.',
   'A round trip is one byte there and back, seen by the program. On TUN the loop of a node looks for the next packet some 100 µs before it sleeps, and so does C on a raw device. For raw-tun, a program on kernel sockets times the round trip.',
