@@ -10,6 +10,7 @@ import { run } from '../../src/tools/bench/copies/copies.ts'
 import { WORKLOADS } from '../../src/tools/bench/copies/copies-steps.ts'
 import { CHECK_BYTES } from '../../src/tools/bench/end/pattern.ts'
 import { copiesText } from '../../src/tools/bench/report/copies-text.ts'
+import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 
 const END = fileURLToPath(new URL('../../dist/bench/end.js', import.meta.url))
 const reason = missing('shim') || (existsSync(END) ? '' : 'dist is not built')
@@ -89,16 +90,17 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
          const put = (q, mp) => ${put}
          export default { name: 'own', hiwat: 65536, lowat: 16384, open: () => ({}), close: () => {}, ${procedures} }`,
       )
-      return run({ inproc: true, quick: true, rounds: 1, only: ['g', 'own'], plan: PLAN, module })
+      return run({ inproc: true, quick: true, rounds: 1, plan: PLAN, module })
     }
 
-    it('measures it beside the stack without it', async () => {
-      const { arms, missing: left } = await measured('putnext(q, mp)')
+    it('measures it beside the stack without it, and nothing else', async () => {
+      const { arms, missing: left, operations } = await measured('putnext(q, mp)')
       expect(arms.map(({ id, check }) => [id, check!.bytes])).toEqual([
         ['g', CHECK_BYTES],
         ['own', CHECK_BYTES],
       ])
       expect(left).toEqual([])
+      expect(operations).toEqual([])
     })
 
     it('does not measure a link that has lost its module to an exception', async () => {
@@ -157,7 +159,10 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
     expect(each('g', 'copiedUser')).toEqual([0, 0, 0, 0, 0, 0])
     expect(each('read-write', 'copiedUser')).toEqual([1, 1, 2, 2, 1, 1])
     expect(each('private', 'copiedUser')).toEqual([0, 0, 1, 1, 1, 1])
-    expect(copiesText(result)).toMatch(/Before: standard. After: private.*parse, 1 connection +0 +1 /s)
+    const one = whyNoProfiler() === null ? '1' : '≥ 1'
+    expect(copiesText(result)).toMatch(
+      new RegExp(`Before: standard. After: private.*parse, 1 connection +0 +${one} `, 's'),
+    )
     for (const [id, figure, values] of [
       ['kernel', 'copiedKernel', [2, 2, 2, 2, 1, 1]],
       ['sendfile', 'copiedKernel', [0, 0]],

@@ -35,7 +35,7 @@ export function plots() {
         return across > SLACK && along > box.height * 0.2 ? [`${name(one)} | ${name(other.one)}`] : []
       }),
     )
-    const marks = svg.querySelectorAll('.mark, .part, .nothing').length
+    const marks = svg.querySelectorAll('.mark:not(.legend *), .part, .nothing').length
     return {
       id: svg.getAttribute('aria-labelledby') ?? '',
       marks,
@@ -120,3 +120,7 @@ export function figureHeights() {
 /** @param {string} font @returns {string} an expression: everything in one font */
 export const withFont = font =>
   `void document.head.append(Object.assign(document.createElement('style'), { textContent: '* { font-family: "${font}" !important }' }))`
+
+export function unfold() {
+  for (const one of document.querySelectorAll('details')) one.open = true
+}

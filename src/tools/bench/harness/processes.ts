@@ -106,6 +106,10 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
   private readonly program: string
   private readonly options: object
   private readonly startTimeoutMs: number
+  /** Further options for Node.js. */
+  flags: readonly string[] = []
+  /** Derives the program's variables from those of this process, at each start. */
+  environment = (inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv => inherited
 
   /** @param place - null for this process's namespace */
   constructor(place: PeerSite | null, program: string, options: object, startTimeoutMs = START_TIMEOUT_MS) {
@@ -120,7 +124,8 @@ export class MeasuringProcess<Question extends object> extends AskedProcess<Ques
     const { place, program, options } = this
     const begin = (): ChildProcess =>
       fork(compiledFile(program), [JSON.stringify(options)], {
-        execArgv: [...process.execArgv, STAYS_WARM],
+        execArgv: [...process.execArgv, STAYS_WARM, ...this.flags],
+        env: this.environment(process.env),
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       })
     const child = this.begun(place === null ? begin() : insideNamespace(place.shim, place.namespace, begin))

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { copiesPage } from './copies-page.ts'
+import { tableMarkup } from './page.ts'
 
 const SAMPLE = JSON.parse(
   readFileSync(new URL('../../../../test/bench/copies-sample.json', import.meta.url), 'utf8'),
@@ -38,6 +39,20 @@ describe('bench/report/copies-page', () => {
     const sections = [...page.matchAll(/<section id="figure-[\s\S]*?<\/section>/g)].map(one => one[0])
     expect(sections).toHaveLength(13)
     for (const section of sections) expect(section).toMatch(/<caption>[^<]+<\/caption>/)
+  })
+
+  it('shows one chart with a legend, and folds the rest', () => {
+    const shown = page.replace(/<details>.*?<\/details>/gs, '')
+    expect(ids(shown)).toEqual(['slowdowns'])
+    expect(shown).toMatch(/>median<.*>one round<.*>range of rounds<.*>no difference</)
+  })
+
+  it('aligns n/a with the numbers of its column', () => {
+    const rows = [
+      ['one', { value: '1', range: '' }],
+      ['other', 'n/a'],
+    ]
+    expect(tableMarkup({ caption: '', head: ['', 'ns'], rows })).not.toContain('class="text"')
   })
 
   it('needs nothing from anywhere, and runs nothing', () => {
