@@ -1,7 +1,7 @@
 /** A profile as text for a terminal. */
 import { counted } from '../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../stack/base/text/size.ts'
-import type { CopyPlace, CopyProfile } from './profile.ts'
+import type { CopyProfile, ProfiledPlace } from './profile.ts'
 import type { TrafficChannel } from './table.ts'
 
 const PLACES_SHOWN = 15
@@ -21,7 +21,7 @@ const CHANNELS: Readonly<Record<TrafficChannel, string>> = {
 const total = (amounts: readonly { readonly bytes: number }[]): number =>
   amounts.reduce((sum, { bytes }) => sum + bytes, 0)
 
-function placeText({ kind, name, file, line, calledFrom }: CopyPlace, cwd: string): string {
+function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: string): string {
   const near = (path: string): string => (path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path)
   if (line === null) return name
   if (kind === 'putnext') return `Putnext ${name}`

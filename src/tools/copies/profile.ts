@@ -24,7 +24,7 @@ interface CopyAmount {
   readonly perByte: number | null
 }
 
-export type CopyPlace = CopyOrigin & CopyAmount
+export type ProfiledPlace = CopyOrigin & CopyAmount
 
 export interface ChannelTraffic extends CopyAmount {
   readonly channel: TrafficChannel
@@ -39,7 +39,7 @@ export interface CopyProfile {
   readonly copiedBytes: number
   readonly perByte: number | null
   /** Largest first. */
-  readonly places: readonly CopyPlace[]
+  readonly places: readonly ProfiledPlace[]
   /** The kernel's copies at sockets and devices. */
   readonly kernel: readonly ChannelTraffic[]
   readonly shortestBytes: number
@@ -74,7 +74,7 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
     settings.payloadBytes === undefined ? seen : { bytes: settings.payloadBytes, source: 'given' as const }
   const perByte = (bytes: number): number | null => (payload === null ? null : bytes / payload.bytes)
 
-  const byOrigin = new Map<string, CopyPlace>()
+  const byOrigin = new Map<string, ProfiledPlace>()
   for (const row of rows) {
     const origin = settings.originOf(row.key)
     if (origin === null) continue

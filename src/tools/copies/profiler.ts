@@ -2,7 +2,7 @@
  * The copy profiler. A preloaded library counts each call of memcpy by its caller. A preloaded script replaces the
  * copying calls of JavaScript, and counts them by their stack trace instead. Both write to one table in a file.
  */
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
@@ -14,7 +14,7 @@ import { libcName } from '../../stack/host/shim.ts'
 import { LIBRARY, openLibrary, PRELOAD, refusalFile, requireOption, TABLE_VARIABLE } from './library.ts'
 import { CopyOrigins } from './origins.ts'
 import { type CopyProfile, profileOf } from './profile.ts'
-import { emptyTable, rowsOf } from './table.ts'
+import { emptyTable, readRows } from './table.ts'
 
 const SHORTEST_BYTES = 256
 const NODE_HINT =
@@ -87,7 +87,7 @@ export class CopyProfiler {
     const refusal = readText(refusalFile(this.table))
     if (refusal !== '')
       throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: `${NODE_HINT}, and allow addons` })
-    const profile = profileOf(rowsOf(readFileSync(this.table)), {
+    const profile = profileOf(readRows(this.table), {
       shortestBytes: this.shortestBytes,
       payloadBytes,
       originOf: key => this.origins.of(key),

@@ -1,5 +1,6 @@
 /** Finds the function at an address of a 64-bit ELF file: elf(5). Unlike dladdr(3), it knows static functions too. */
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, openSync } from 'node:fs'
+import { readAt } from './read-at.ts'
 
 const HEADER = { sections: 40, sectionCount: 60, size: 64 }
 const SECTION = { type: 4, offset: 24, bytes: 32, link: 40, size: 64 }
@@ -9,19 +10,14 @@ const SHT_DYNSYM = 11
 const STT_FUNC = 2
 
 function readSymbolTable(fd: number): { symbols: Buffer; names: Buffer } {
-  const read = (offset: bigint, length: number | bigint): Buffer => {
-    const bytes = Buffer.alloc(Number(length))
-    readSync(fd, bytes, 0, bytes.length, offset)
-    return bytes
-  }
-  const header = read(0n, HEADER.size)
+  const header = readAt(fd, 0n, HEADER.size)
   const sections = Array.from({ length: header.readUInt16LE(HEADER.sectionCount) }, (_, index) =>
-    read(header.readBigUInt64LE(HEADER.sections) + BigInt(index * SECTION.size), SECTION.size),
+    readAt(fd, header.readBigUInt64LE(HEADER.sections) + BigInt(index * SECTION.size), SECTION.size),
   )
   const ofType = (type: number): Buffer | undefined =>
     sections.find(one => one.readUInt32LE(SECTION.type) === type)
   const contents = (section: Buffer): Buffer =>
-    read(section.readBigUInt64LE(SECTION.offset), section.readBigUInt64LE(SECTION.bytes))
+    readAt(fd, section.readBigUInt64LE(SECTION.offset), section.readBigUInt64LE(SECTION.bytes))
   const table = ofType(SHT_SYMTAB) ?? ofType(SHT_DYNSYM)!
   return { symbols: contents(table), names: contents(sections[table.readUInt32LE(SECTION.link)]!) }
 }

@@ -1,8 +1,16 @@
 /** The file in which a program's processes count their copies. native-shims/copy-count.h has the same layout. */
+import { closeSync, openSync } from 'node:fs'
+import { readAt } from './read-at.ts'
 
 const ROW_COUNT = 16_384
 const ROW = { bytes: 8, calls: 16, keyOffset: 24, keyBytes: 28, size: 32 }
-const TABLE = { shortestBytes: 0, option: 8, rows: 4_096, keys: 4_096 + ROW_COUNT * ROW.size }
+const TABLE = {
+  shortestBytes: 0,
+  usedKeyBytes: 4,
+  option: 8,
+  rows: 4_096,
+  keys: 4_096 + ROW_COUNT * ROW.size,
+}
 const KEYS_BYTES = 16 << 20
 
 /** The lines of a row's key. */
@@ -37,13 +45,28 @@ export function emptyTable(shortestBytes: number, option: string): Buffer {
   return table
 }
 
-export function rowsOf(table: Buffer): CountedRow[] {
+/** Reads the rows before the length of the keys, so that a running program adds no row whose key is missed. */
+function readUsedPart(path: string): [table: Buffer, keys: Buffer] {
+  const fd = openSync(path, 'r')
+  try {
+    const table = readAt(fd, 0, TABLE.keys)
+    return [
+      table,
+      readAt(fd, TABLE.keys, Math.min(KEYS_BYTES, readAt(fd, TABLE.usedKeyBytes, 4).readUInt32LE())),
+    ]
+  } finally {
+    closeSync(fd)
+  }
+}
+
+export function readRows(path: string): CountedRow[] {
+  const [table, keys] = readUsedPart(path)
   const rows: CountedRow[] = []
   for (let at = TABLE.rows; at < TABLE.keys; at += ROW.size) {
     const calls = Number(table.readBigInt64LE(at + ROW.calls))
     if (calls === 0) continue
-    const start = TABLE.keys + table.readUInt32LE(at + ROW.keyOffset)
-    const key: readonly string[] = table
+    const start = table.readUInt32LE(at + ROW.keyOffset)
+    const key: readonly string[] = keys
       .toString('utf8', start, start + table.readUInt32LE(at + ROW.keyBytes))
       .split('\n')
     rows.push({ key: key as RowKey, bytes: Number(table.readBigInt64LE(at + ROW.bytes)), calls })

@@ -2,7 +2,7 @@
  * Counts the copies of arms with the profiler, which also sees `Buffer.from` and the like. Counting slows a process
  * down, so this pass has processes of its own, and times nothing.
  */
-import type { CopyPlace, CopyProfile } from '../../copies/profile.ts'
+import type { CopyProfile, ProfiledPlace } from '../../copies/profile.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
 import { PATIENCE_MS } from '../harness/harness.ts'
 import { measure } from '../harness/rounds.ts'
@@ -65,7 +65,7 @@ function between(
   bytes: number,
 ): Pick<CountedCopies, 'perByte' | 'places'> {
   const perByte = (copied: number): number => Number((copied / bytes).toFixed(2))
-  const keyOf = ({ kind, name, file, line, calledFrom }: CopyPlace): string =>
+  const keyOf = ({ kind, name, file, line, calledFrom }: ProfiledPlace): string =>
     JSON.stringify([kind, name, file, line, calledFrom])
   const earlier = new Map(before.places.map(place => [keyOf(place), place.bytes]))
   const added = after.places
