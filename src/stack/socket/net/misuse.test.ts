@@ -135,6 +135,16 @@ describe('putnext/net: the calls without copies', () => {
     connection.close()
   })
 
+  it('a late takeMessages warns of buffered bytes that have no reader', async () => {
+    const [client, peer] = sockets as [Socket, Socket]
+    client.write('first')
+    while (peer.readableLength === 0) await new Promise(setImmediate)
+    const warning = new Promise<Error>(resolve => process.once('warning', resolve))
+    peer.takeMessages(() => {})
+    expect((await warning).message).toContain('socket.read()')
+    expect(String(peer.read())).toBe('first')
+  })
+
   it('takeMessages wins over `data`, which gets nothing from then on', async () => {
     const [client, peer] = sockets as [Socket, Socket]
     const data: string[] = []

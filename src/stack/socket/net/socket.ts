@@ -283,9 +283,21 @@ export class Socket extends NodeSocket {
     if (typeof callback !== 'function') throw argumentTypeError('callback', 'of type function', callback)
     this.#onMessages = callback
     if (this._handle !== null) this._handle.onMessages = callback
+    if (this.readableLength > 0) process.nextTick(() => this.#warnOfUnread())
     this.read(0)
     this._handle?.tcp?.readAgain()
     return this
+  }
+
+  /** Buffered bytes without a reader would stall the socket, or vanish at `resume`. */
+  #warnOfUnread(): void {
+    if (this.listenerCount('data') + this.listenerCount('readable') > 0) return
+    if (this.readableLength === 0 && !this.readableFlowing) return
+    process.emitWarning(
+      'takeMessages was called after the socket had buffered data, which getmsg will not return. ' +
+        'Call it before any await, or take that data with socket.read()',
+      'PutnextWarning',
+    )
   }
 
   /**
