@@ -41,8 +41,9 @@ const ofParts: CopySize = (result, _, [parts]) =>
     parts.reduce((sum: number, part: Uint8Array) => sum + part.length, 0),
   )
 
-/** The library sees no copy of bytes onto themselves. */
-const ofCopy: CopySize = (bytes, self, [target]) => (target === self ? null : bytes)
+/** Bytes are not copied onto themselves. */
+const ofCopy: CopySize = (bytes, self, [target, to = 0, from = 0]) =>
+  target === self && to === from ? 0 : bytes
 
 /** Such a call is a loop, and the calls within it are counted by themselves. */
 export const runsProgramCode = (call: string, args: readonly unknown[]): boolean =>

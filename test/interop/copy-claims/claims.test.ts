@@ -90,12 +90,14 @@ describe.skipIf(reason !== '')(titled('copies over TUN devices', reason), () => 
 
     it.each(CLAIMS)('%s: %s makes %i copies at each end', async (protocol, call, claimed) => {
       let after = profiler.read()
+      let allReceived = 0
       for (const size of SIZES.filter(each => protocol !== 'udp' || each <= DATAGRAM_BYTES_MAX)) {
         const count = Math.min(256, Math.ceil(MIB / 4 / size))
         const sent = count * size
         const before = after
         const { received, bySender, byReceiver } = await ask({ protocol, call, size, count })
         after = profiler.read()
+        allReceived += received
         const seen = copiedBytes(after) - copiedBytes(before)
         const expectNear = (what: string, bytes: number, expected: number): void =>
           expect.soft(Math.abs(bytes - expected) / sent, `${what}, ${size} bytes`).toBeLessThan(TOLERANCE)
@@ -116,6 +118,7 @@ describe.skipIf(reason !== '')(titled('copies over TUN devices', reason), () => 
         )
         expectNear('the profiler against the claim', seen, claimed * (sent + received))
       }
+      expect(allReceived).toBeGreaterThan(MIB / 2)
     })
   })
 })
