@@ -27,6 +27,8 @@ export abstract class BlockWriter {
   /** Bytes in the blocks before the current one, and the start of the current block. */
   private before = 0
   private begin = 0
+  /** Bytes up to the end of the last block that `link` appended; 0 if there is none. */
+  private linkedEnd = 0
   private readonly borrows: boolean
 
   constructor(arena: Arena, borrows = false) {
@@ -64,6 +66,7 @@ export abstract class BlockWriter {
     this.limit = 0
     this.begin = 0
     this.before = 0
+    this.linkedEnd = 0
     if (head !== null) freemsg(head)
   }
 
@@ -146,6 +149,7 @@ export abstract class BlockWriter {
     this.tail!.cont = block
     this.tail = block
     this.before += block.wptr - block.rptr
+    this.linkedEnd = this.before
     this.at = 0
     this.limit = 0
     this.begin = 0
@@ -161,8 +165,9 @@ export abstract class BlockWriter {
   /** The first block is small; later ones are larger. */
   private nextBlock(size: number, headroom: number): void {
     const { head, arena } = this
-    // Only a few fields may follow a linked block before the next one, so they get no large block.
-    if (head !== null && this.limit !== 0)
+    // The next linked block may end this one after a few bytes, so blocks between links only double.
+    if (this.linkedEnd > 0) size = Math.max(size, Math.min(this.size - this.linkedEnd, SUPER_BLOCK_BYTES))
+    else if (head !== null)
       size = Math.max(size, this.size < FRAME_BLOCK_BYTES ? FRAME_BLOCK_BYTES : SUPER_BLOCK_BYTES)
     const block = arena.spares(size + headroom) ? allocb(arena, size, headroom) : null
     if (block === null) this.refuseBuffers()
