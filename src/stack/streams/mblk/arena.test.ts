@@ -22,6 +22,18 @@ function takeAll(arena: Arena, size: number, sizeClass: number): Mblk[] {
 }
 
 describe('mblk/arena', () => {
+  it.each([null, 'passed'] as const)('keeps no outside memory alive in a freed view (keeper %s)', keeper => {
+    const arena = small()
+    const outside = new Uint8Array(8)
+    const mp = esballoc(arena, outside, () => {})!
+    const views = [dupb(mp)!, mp]
+    for (const view of views) {
+      view.keeper = keeper
+      freeb(view)
+    }
+    expect(views.some(view => view.bytes === outside)).toBe(false)
+  })
+
   it.each([
     [0, HEADER_BLOCK_BYTES],
     [HEADER_BLOCK_BYTES, HEADER_BLOCK_BYTES],

@@ -373,6 +373,8 @@ export class Arena {
     mp.cont = null
     if (mp.keeper !== null) mp = this.retire(mp)
     if (mp !== dblk.own) {
+      // A pooled view must not keep outside memory from the garbage collector.
+      if (dblk.sizeClass === null) mp.bytes = this.bytes
       this.viewsInUse--
       mp.next = this.freeView
       this.freeView = mp
@@ -400,6 +402,7 @@ export class Arena {
     }
     const successor = this.retired[this.retiredAt]!
     this.retired[this.retiredAt] = mp
+    mp.bytes = this.bytes
     this.retiredAt = (this.retiredAt + 1) & (RETIRED_MAX - 1)
     successor.dblk = dblk
     successor.bytes = dblk.bytes
