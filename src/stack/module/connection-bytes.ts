@@ -1,5 +1,5 @@
 /** Moves a connection module's data out of messages and back into them. The module never sees the arena's memory. */
-import { ADOPT_BYTES, adopt } from '../streams/mblk/adopt.ts'
+import { ADOPT_BYTES, adopt, pieceBytes } from '../streams/mblk/adopt.ts'
 import { allocb, esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'
@@ -64,10 +64,21 @@ export function messageOfParts(arena: Arena, parts: readonly Uint8Array[]): Mblk
   return head
 }
 
-const messageOf = (arena: Arena, bytes: Uint8Array): Mblk | null =>
-  adopt(arena, bytes) ??
-  messageFrom(arena, bytes, 0, bytes.length, 'stack') ??
-  esballoc(arena, bytes, () => {})
+function messageOf(arena: Arena, bytes: Uint8Array): Mblk | null {
+  let head: Mblk | null = null
+  for (let end = bytes.length; end > 0; ) {
+    const start = end - pieceBytes(end)
+    const mp = adopt(arena, bytes, start, end) ?? messageFrom(arena, bytes, start, end, 'stack')
+    if (mp === null) {
+      if (head !== null) freemsg(head)
+      return esballoc(arena, bytes, () => {})
+    }
+    mp.cont = head
+    head = mp
+    end = start
+  }
+  return head
+}
 
 function gather(arena: Arena, parts: readonly Uint8Array[], size: number): Mblk | null {
   const mp = allocb(arena, size, HEADROOM_BYTES)

@@ -2,7 +2,7 @@
  * A program's writes on their way into the stack. Data is copied once, since the program may change it as soon as the
  * write completes. The pieces of one `_writev`, however small, are gathered into large blocks. Lent chunks are not copied.
  */
-import { ADOPT_BYTES, adopt } from '../../streams/mblk/adopt.ts'
+import { ADOPT_BYTES, adopt, pieceBytes } from '../../streams/mblk/adopt.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes, writeText } from '../../streams/mblk/copy.ts'
@@ -163,8 +163,7 @@ export class Outbox {
     const chunk = this.chunks[this.index]!
     if (!this.isGiven || chunk.length < ADOPT_BYTES) return null
     const rest = chunk.length - offset
-    // An end that is too short to be adopted stays with the block before it.
-    const size = rest < BLOCK_BYTES + ADOPT_BYTES ? rest : BLOCK_BYTES
+    const size = pieceBytes(rest)
     const mp = adopt(this.arena, chunk, offset, offset + size)
     if (mp === null) return null
     this.offset = size === rest ? 0 : offset + size

@@ -1,9 +1,12 @@
 /** Turns a large buffer that a layer has made for itself into a block, instead of copying it into the arena. */
-import type { Arena } from './arena.ts'
+import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from './arena.ts'
 import type { Mblk } from './mblk.ts'
 
 /** Length below which a copy is cheaper than a block outside the arena, in bytes. */
 export const ADOPT_BYTES = 32 * 1024
+/** Largest piece, in bytes. A module must be able to copy a block into one from `allocb`. */
+const PIECE_BYTES_MAX = SUPER_BLOCK_BYTES - HEADROOM_BYTES
+const PIECE_BYTES = 64 * 1024
 /** Most adopted memory, as a part of the arena's size. TCP's memory limits count only the arena's blocks. */
 const ARENA_PART = 1 / 4
 
@@ -32,6 +35,10 @@ export function adopt(arena: Arena, bytes: Uint8Array, start = 0, end = bytes.le
   adopted.bytes += length
   return mp
 }
+
+/** Bytes for the next block of a buffer that has `rest` bytes left. The end stays long enough to be adopted. */
+export const pieceBytes = (rest: number): number =>
+  rest <= PIECE_BYTES_MAX ? rest : Math.min(PIECE_BYTES, rest - ADOPT_BYTES)
 
 /** Makes an adopted block count as shared for all its life, so that a module copies it before writing to it. */
 export function makeReadOnly({ dblk }: Mblk): void {
