@@ -192,10 +192,18 @@ export class Arena {
    * @returns null if `size` is too large or no block is left
    */
   take(size: number): UniqueMblk | null {
+    // V8 inlines only so much code, so all but the most common case stays out of this method.
+    const dblk = size <= FRAME_BLOCK_BYTES ? this.classes[size <= HEADER_BLOCK_BYTES ? 0 : 1]!.free : null
+    return dblk === null ? this.takeOther(size) : this.takeFree(dblk)
+  }
+
+  private takeOther(size: number): UniqueMblk | null {
     if (size > FRAME_BLOCK_BYTES && size <= MEDIUM_BYTES_MAX) return this.takeMedium(size)
-    const best = this.classes[size <= HEADER_BLOCK_BYTES ? 0 : size <= FRAME_BLOCK_BYTES ? 1 : 2]!
-    const dblk = best.free !== null && size <= SUPER_BLOCK_BYTES ? best.free : this.findBlock(size)
-    if (dblk === null) return null
+    const dblk = this.findBlock(size)
+    return dblk === null ? null : this.takeFree(dblk)
+  }
+
+  private takeFree(dblk: Dblk): UniqueMblk {
     const sizeClass = dblk.sizeClass!
     sizeClass.free = dblk.link
     if (++sizeClass.inUse > sizeClass.peak) sizeClass.peak = sizeClass.inUse
@@ -367,8 +375,7 @@ export class Arena {
   /** Frees an `Mblk`, and its data block too if that was the last reference. Only `freeb` calls this. */
   giveBack(mp: Mblk): void {
     const dblk = mp.dblk
-    if (mp.live === false) throw new AssertionError('freeb: the block is already free')
-    if (mp.queued) throw new AssertionError('freeb: the message is still on a queue')
+    if (mp.live === false || mp.queued) throw cannotFree(mp)
     mp.live = false
     mp.cont = null
     if (mp.keeper !== null) mp = this.retire(mp)
@@ -382,7 +389,7 @@ export class Arena {
     if (--dblk.ref > dblk.outsideRefs) return
     const sizeClass = dblk.sizeClass
     if (sizeClass === null) return this.releaseForeign(dblk)
-    if (this.poison) dblk.bytes.fill(POISON, dblk.base, dblk.lim)
+    if (this.poison) poisonBlock(dblk)
     sizeClass.inUse--
     if (dblk.split !== null) return this.releasePart(dblk.split, dblk)
     dblk.link = sizeClass.free
@@ -593,4 +600,16 @@ export class Arena {
       throw new AssertionError(`a freed ${dblk.sizeClass!.name} block was written at byte ${i - dblk.base}`)
     }
   }
+}
+
+// These rare steps are functions, so that `giveBack` stays short enough for V8 to inline it.
+
+function cannotFree({ live }: Mblk): AssertionError {
+  return new AssertionError(
+    `freeb: ${live ? 'the message is still on a queue' : 'the block is already free'}`,
+  )
+}
+
+function poisonBlock({ bytes, base, lim }: Dblk): void {
+  bytes.fill(POISON, base, lim)
 }
