@@ -37,15 +37,15 @@ function printedTrace(below: AnyFunction): string {
 }
 
 export class CallCounter {
-  private readonly library: CountingLibrary
+  private readonly native: CountingLibrary
   private readonly shortestBytes: number
   private readonly identify: (below: AnyFunction) => string = runInNewContext(TRACE_IDENTITY)
   private readonly rows = new Map<string, number>()
   /** A counted call is running. The calls that it makes belong to it. */
   private isInCall = false
 
-  constructor(library: CountingLibrary, shortestBytes: number) {
-    this.library = library
+  constructor(native: CountingLibrary, shortestBytes: number) {
+    this.native = native
     this.shortestBytes = shortestBytes
   }
 
@@ -57,24 +57,24 @@ export class CallCounter {
 
   private counting(original: AnyFunction, call: string, size: CopySize): AnyFunction {
     const counter = this
-    const { library, shortestBytes } = this
-    const withinRow = library.rowOf(`within\n${call}`)
+    const { native, shortestBytes } = this
+    const withinRow = native.rowOf(`within\n${call}`)
     function counted(this: unknown, ...args: unknown[]): unknown {
       if (counter.isInCall || runsProgramCode(call, args)) return Reflect.apply(original, this, args)
       counter.isInCall = true
-      library.divert()
+      native.divert()
       try {
         const result = Reflect.apply(original, this, args)
-        const seen = library.resume()
+        const seen = native.resume()
         // The copies of the counting itself are left out.
-        library.divert()
+        native.divert()
         const bytes = Math.max(0, size(result, this, args) ?? seen)
-        if (bytes >= shortestBytes) library.add(counter.rowOf(call, counted), bytes)
-        if (seen > bytes) library.add(withinRow, seen - bytes)
+        if (bytes >= shortestBytes) native.add(counter.rowOf(call, counted), bytes)
+        if (seen > bytes) native.add(withinRow, seen - bytes)
         return result
       } finally {
         counter.isInCall = false
-        library.resume()
+        native.resume()
       }
     }
     return Object.defineProperties(counted, {
@@ -88,7 +88,7 @@ export class CallCounter {
     let row = this.rows.get(identity)
     if (row === undefined) {
       if (this.rows.size === TRACES_MAX) this.rows.clear()
-      row = this.library.rowOf(`script\n${call}\n${printedTrace(below)}`)
+      row = this.native.rowOf(`script\n${call}\n${printedTrace(below)}`)
       this.rows.set(identity, row)
     }
     return row

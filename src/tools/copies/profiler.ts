@@ -44,7 +44,7 @@ export class CopyProfiler {
   /** The temporary folder that {@link close} removes. */
   readonly folder: string
   private readonly table: string
-  private readonly library: string
+  private readonly preloaded: string
   private readonly option = requireOption(distFile(PRELOAD))
   private readonly shortestBytes: number
   private readonly origins: CopyOrigins
@@ -56,9 +56,9 @@ export class CopyProfiler {
     this.origins = new CopyOrigins(openLibrary(library).demangle)
     this.folder = mkdtempSync(resolve(SEPARATOR.test(tmpdir()) ? '/tmp' : tmpdir(), 'putnext-copies-'))
     this.table = join(this.folder, 'table')
-    this.library = SEPARATOR.test(library) ? join(this.folder, LIBRARY) : library
+    this.preloaded = SEPARATOR.test(library) ? join(this.folder, LIBRARY) : library
     try {
-      if (this.library !== library) symlinkSync(library, this.library)
+      if (this.preloaded !== library) symlinkSync(library, this.preloaded)
       // A sparse file would end the program with SIGBUS on a full disk.
       writeFileSync(this.table, emptyTable(shortestBytes, this.option))
     } catch (error) {
@@ -73,7 +73,7 @@ export class CopyProfiler {
     return {
       ...env,
       [TABLE_VARIABLE]: this.table,
-      LD_PRELOAD: ahead(this.library, 'LD_PRELOAD'),
+      LD_PRELOAD: ahead(this.preloaded, 'LD_PRELOAD'),
       NODE_OPTIONS: ahead(this.option, 'NODE_OPTIONS'),
     }
   }
