@@ -33,6 +33,8 @@ const PAUSE_MS_MIN = 100
 const PAUSE_MS_MAX = 5_000
 /** Time between the reports of a node that downloads, in ms. */
 const DOWNLOAD_REPORT_MS = 4_000
+/** Time before the first of them, in ms. Its handshake must not wait behind the queue that builds up on a slow link. */
+const FIRST_REPORT_MS = 500
 /** Longest time that an assignment waits for services that are starting, in ms. Then the node restarts for it. */
 const STARTING_MS = 5_000
 
@@ -286,8 +288,8 @@ export class CentreFollower implements NodeFollower {
     // On the same connection, a report would time out behind a piece of the package, and end the download.
     const beside = openCentreLink(this.host, this.settings.address, this.stores)
     const report = async (): Promise<null> => {
-      for (;;) {
-        await pause(this.node.runtime, DOWNLOAD_REPORT_MS, signal)
+      for (let ms = FIRST_REPORT_MS; ; ms = DOWNLOAD_REPORT_MS) {
+        await pause(this.node.runtime, ms, signal)
         if (signal.aborted) return null
         const current = await beside.follow({ ...this.report(), isUrgent: true }, signal).catch(() => next)
         if (current?.id !== next.id) return null
