@@ -1,7 +1,16 @@
 /** Plants a marked secret in each place that takes one, and searches all that commands, ports and pages give out. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { request } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -14,6 +23,7 @@ import { COMMANDS, GROUPS } from '../../src/entry/commands.ts'
 import { controlRoutes } from '../../src/node/control/routes.ts'
 import { optionsWith } from '../../src/node/services/option-effects.ts'
 import { tryShim } from '../../src/stack/host/shim.ts'
+import { ROOT } from '../project/tree.ts'
 import { runLine, type Said } from '../support/cli/run-line.ts'
 import { freePort } from '../support/free-port.ts'
 import { MAIN } from '../support/kept-process.ts'
@@ -25,6 +35,11 @@ const [OF_FILE, OF_CENTRE] = ['MARKEDinFile0123456789', 'MARKEDatCentre012345678
 const NUMBER = 918_273_645_546_372
 const CODE = 'c0dec0de-c0dec0de-c0dec0de-c0dec0de'
 const MARK = new RegExp(`.{0,80}(?:MARKED|PRIVATE KEY|${NUMBER}|${CODE}).{0,20}`)
+
+const DRIVER = `import { defineDriver } from 'putnext/driver'
+  import { freemsg } from 'putnext/streams'
+  export default defineDriver({ name: 'modem', open: () => null, send: mp => freemsg(mp),
+    settings: options => ({ password: options.value('password') }) })`
 
 /** Commands that do not run here, by their name or their group's. */
 const NOT_RUN = {
@@ -134,6 +149,9 @@ async function startNodes(): Promise<{ pagePort: number }> {
   writeFileSync(at('app.mjs'), '')
   writeFileSync(at('root.crt'), own.root)
   writeFileSync(at('shop.mjs'), 'export default { start: () => ({}) }')
+  writeFileSync(at('modem.mjs'), DRIVER)
+  mkdirSync(at('node_modules'))
+  symlinkSync(ROOT, at('node_modules/putnext'))
   writeFileSync(at('wg.conf'), `[Interface]\nPrivateKey = ${`A${OF_FILE}`.padEnd(43, 'A')}=\n`, {
     mode: 0o600,
   })
@@ -148,7 +166,11 @@ async function startNodes(): Promise<{ pagePort: number }> {
         centre: `127.0.0.1:${port}`,
         trust: { ...own, certificate: own.certificate + own.key, allow: { console: ['node:*'] } },
       },
-      links: [wire('10.0.0.2/24'), { name: 'wg', driver: 'wireguard', file: 'wg.conf' }],
+      links: [
+        wire('10.0.0.2/24'),
+        { name: 'wg', driver: 'wireguard', file: 'wg.conf' },
+        { name: 'modem', driver: { './modem.mjs': { password: OF_FILE } } },
+      ],
       ...{ autopush: { tun: modules }, power: { on: command, off: command, state: command } },
       audit: { directory: 'n1-audit' },
       services: {
