@@ -10,6 +10,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { buildPeers, peerPath } from '../../../src/tools/bench/harness/peers.ts'
+import { BLOB_BYTES } from '../../../src/tools/bench/http/grpc.ts'
 
 const run = promisify(execFile)
 const compiler = findProgram(['cc', 'gcc', 'clang'])
@@ -22,10 +23,11 @@ int fsync(int fd) { return usleep(${OPERATION_MS * 1_000}); }
 int fdatasync(int fd) { return fsync(fd); }
 `
 
-/** An accepted reply (RFC 5531 §9) whose result is an empty opaque value. */
-function replyTo(call: Buffer): Buffer {
-  const reply = Buffer.alloc(32)
-  reply.writeUInt32BE(0x8000_0000 + 28)
+/** An accepted reply (RFC 5531 §9) whose result is an opaque value of so many bytes. */
+function replyTo(call: Buffer, bytes: number): Buffer {
+  const reply = Buffer.alloc(32 + bytes)
+  reply.writeUInt32BE(0x8000_0000 + 28 + bytes)
+  reply.writeUInt32BE(bytes, 28)
   call.copy(reply, 4, 4, 8)
   reply.writeUInt32BE(1, 8)
   return reply
@@ -58,7 +60,9 @@ describe.skipIf(reason !== '')(titled('load programs on a slow machine', reason)
   ] as const)('rpc-load %s counts calls that outlast the period', async ([mode, calls], { skip }) => {
     skip(!existsSync(peerPath('rpc-load')), 'no libtirpc-dev')
     await using server = createServer(socket =>
-      socket.on('data', call => setTimeout(() => socket.write(replyTo(call)), OPERATION_MS)),
+      socket.on('data', call =>
+        setTimeout(() => socket.write(replyTo(call, mode === 'bulk' ? BLOB_BYTES : 0)), OPERATION_MS),
+      ),
     )
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const { port } = server.address() as AddressInfo

@@ -78,11 +78,11 @@ describe('the fallacies of distributed computing', () => {
     expect(ours).toMatchObject({ isWell: true, figures: { tookMs: 400 } })
   })
 
-  it('3-bandwidth: without a bound, pictures fill the memory and get old; with one they stay fresh', async () => {
+  it('3-bandwidth: without a bound, pictures pile up and get old; with one they stay fresh', async () => {
     const { naive, ours } = await story('3-bandwidth')
     expect(naive!.isWell).toBe(false)
     expect(naive!.figures['oldestMs']).toBeGreaterThan(5_000)
-    expect(naive!.figures['noMemory']).toBeGreaterThan(0)
+    expect(naive!.figures).toMatchObject({ shown: 200, waitingMax: 105 })
     expect(ours).toMatchObject({ isWell: true, figures: { noMemory: 0, late: 0, waitingMax: 2 } })
     expect(ours!.figures['oldestMs']).toBeLessThan(250)
     expect(ours!.figures['shown']).toBeGreaterThan(80)
