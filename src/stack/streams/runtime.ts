@@ -10,6 +10,7 @@ import type { Random } from '../base/prng.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
+import { Deviations } from './deviations.ts'
 import { ModuleFailures } from './failures.ts'
 import { LeakWatch } from './leak-watch.ts'
 import { LinkedSet } from './linked-set.ts'
@@ -152,6 +153,8 @@ export class Runtime {
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
   /** The modules that have failed, and were neither replaced nor dismissed. */
   readonly failures = new ModuleFailures()
+  /** The drops, delays and failures that no setting asked for. */
+  readonly deviations = new Deviations(() => this.wallMs())
   readonly leaks = new LeakWatch()
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since

@@ -1,0 +1,47 @@
+/** The verdict of a run: was this the experiment that was asked for? */
+
+/**
+ * The ways in which a run can differ from its settings.
+ * - `memory`: packets were dropped for lack of memory.
+ * - `overrun`: packets were dropped by a queue that no setting describes, such as the kernel's in front of a device.
+ * - `late`: a link delivered its packets late.
+ * - `cpu`: a process was saturated, so the CPU set the rate.
+ * - `code`: a user's code failed.
+ * - `network`: the real network between machines lost or delayed frames.
+ * - `cap`: a documented limit of Putnext set a result.
+ * - `skipped`: something that was asked for was left out or replaced.
+ */
+export type DeviationKind = 'memory' | 'overrun' | 'late' | 'cpu' | 'code' | 'network' | 'cap' | 'skipped'
+
+/** Something that Putnext dropped, delayed, replaced or skipped, although no setting asked for it. */
+export interface Deviation {
+  readonly kind: DeviationKind
+  /** The node; absent in a node's own verdict, and for the lab as a whole. */
+  readonly node?: string
+  /** The link, module or other part. */
+  readonly place: string
+  /** The size, as a number of `unit`s. It only grows. */
+  readonly count: number
+  /** A singular noun, such as `packet`. */
+  readonly unit: string
+  /** What happened, without the count: `dropped for lack of memory`. */
+  readonly text: string
+  readonly remedy: string
+  /** Time of the last occurrence, in ms since 1970. */
+  readonly lastMs: number
+}
+
+/** The measured error of one direction of a link in real time, even if it is harmless. */
+export interface LinkLateness {
+  readonly node?: string
+  readonly place: string
+  readonly packets: number
+  readonly meanUs: number
+  readonly maxUs: number
+}
+
+/** The result of a run's check of itself. Without deviations, the run was the experiment that was asked for. */
+export interface Verdict {
+  readonly deviations: readonly Deviation[]
+  readonly lateness: readonly LinkLateness[]
+}
