@@ -140,6 +140,16 @@ export class FlowDecider implements GatewayPart {
     const error = thrown instanceof Error ? thrown : new Error(inspect(thrown), { cause: thrown })
     const text = `refused ${flow.protocol} to ${flow.name ?? flow.address}, port ${flow.port}: ${error.message}`
     this.counters.failed++
+    // Without permission, the host sends no pings. All other errors come from a function, a mock or a module.
+    const isBarred = (error as StackError).code === 'ERR_PERMISSION'
+    node.runtime.deviations.note({
+      kind: isBarred ? 'skipped' : 'code',
+      place: 'gateway',
+      count: 1,
+      unit: 'flow',
+      text,
+      remedy: 'remove the cause of the error, and repeat the run',
+    })
     node.events.add('error', 'gateway.failed', text)
     // In a tick of its own, so that a listener that throws cannot leave a relay half way.
     if (options.onError === undefined) process.emitWarning(text, 'PutnextWarning')

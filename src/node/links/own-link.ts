@@ -2,9 +2,11 @@
  * A link with a user's driver. Its stream outlives the driver's instances, so that a failure or a reload keeps the
  * link's addresses, routes and modules. Only nodes with such a link load this file.
  */
+
 import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { textOf } from '../../stack/base/user-code.ts'
+import { failureOf, reportCodeFault } from '../../stack/streams/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
@@ -132,7 +134,11 @@ class OwnLink implements HostedDriver {
     const place = placeOfError(this.info, error)
     const text = (error instanceof Error && error.stack) || reason
     runtime.counters['module-faults']++
-    runtime.event('error', 'stream.module-fault', `${name}/${module} threw, so ${name} is down: ${text}`)
+    reportCodeFault(
+      runtime,
+      { module, stream: name, reason, place, noun: 'driver' },
+      `${name}/${module} threw, so ${name} is down: ${text}`,
+    )
     runtime.failures.note({ module, stream: name, reason, place, isStopped: true, kind: 'driver' })
     this.stop(reason)
   }
@@ -149,8 +155,9 @@ class OwnLink implements HostedDriver {
       try {
         if (lower === (only ?? lower)) stream.unlink(id)
       } catch (error) {
-        if (!this.hasFailed)
-          stream.runtime.event('error', 'stream.close-fault', `${stream.name}: ${textOf(error)}`)
+        if (this.hasFailed) continue
+        const failure = { ...failureOf(stream.bottom, error), noun: 'driver' }
+        reportCodeFault(stream.runtime, failure, `${stream.name}: ${failure.reason}`, 'stream.close-fault')
       }
   }
 

@@ -2,9 +2,11 @@
  * Errors from a user's modules that were thrown outside their procedures, in timers and promises, and so reach only the
  * process. The module is removed, like one that throws in its `put`, and every node keeps running.
  */
+
 import { pathToFileURL } from 'node:url'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
+import { reportCodeFault } from '../../stack/streams/code-failure.ts'
 import { isOutdated } from '../../stack/streams/fallen.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import { placeOfError } from '../../stack/streams/open-error.ts'
@@ -126,5 +128,7 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   const names = [...new Set(files.flatMap(({ modules }) => modules.map(({ name }) => name)))]
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-  runtime.event('error', 'stream.module-fault', `${who} did not catch an error: ${text}`)
+  const place = placeOfError(files[0]?.modules[0] ?? {}, error)
+  const failure = { module: names.join(' or '), stream: NO_STREAM, reason: textOf(error), place }
+  reportCodeFault(runtime, failure, `${who} did not catch an error: ${text}`)
 }

@@ -2,9 +2,12 @@
 
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { textOf } from '../../stack/base/user-code.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import type { ListenOptions } from '../../stack/socket/stream-listener.ts'
 import { admitsPlainText } from '../../stack/socket/trusted.ts'
+import { noteCodeFailure } from '../../stack/streams/code-failure.ts'
+import { placeOfError } from '../../stack/streams/open-error.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { gateOf } from '../../stack/transport/gate.ts'
@@ -195,7 +198,7 @@ export class RunningServices {
   }
 
   private async stopOne(service: Started): Promise<void> {
-    const { name, running } = service
+    const { running } = service
     if (this.isEnded) return
     this.started = this.started.filter(each => each !== service)
     for (const step of [
@@ -206,8 +209,16 @@ export class RunningServices {
       try {
         await step()
       } catch (error) {
-        this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
+        this.reportCloseFault(service, error)
       }
+  }
+
+  private reportCloseFault({ name, hosted, running }: Started, error: unknown): void {
+    const { runtime } = this.node
+    const [reason, place] = [textOf(error), placeOfError(running, error)]
+    if (hosted !== null)
+      noteCodeFailure(runtime, { noun: 'service', module: hosted, stream: 'services', reason, place })
+    runtime.event('error', `${name}.ended`, reason)
   }
 
   /** Runs work that loads code. Virtual time stands still meanwhile. */
@@ -299,12 +310,12 @@ export class RunningServices {
   async close(): Promise<void> {
     if (this.isEnded) return
     this.isEnded = true
-    for (const { name, info, running } of this.lastFirst())
+    for (const service of this.lastFirst())
       try {
-        for (const work of this.closing(info)) await work
-        await running.close?.()
+        for (const work of this.closing(service.info)) await work
+        await service.running.close?.()
       } catch (error) {
-        this.node.runtime.event('error', `${name}.ended`, (error as Error).message)
+        this.reportCloseFault(service, error)
       }
     for (const work of this.closing(null)) await work
   }

@@ -1,11 +1,10 @@
 /** Has a module pass on its data before a change of the plumbing, and resets a connection that loses some. */
-import { textOf } from '../base/user-code.ts'
+import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
 import { makeError } from './condition.ts'
 import { noteFailure } from './fallen.ts'
 import { lastPassed } from './last-passed.ts'
 import { M_DATA } from './mblk/types.ts'
 import type { AnyQueue } from './module.ts'
-import { placeOfError } from './open-error.ts'
 import { put } from './putnext.ts'
 import { getq, putq, QUEUE_MESSAGES_MAX } from './queue.ts'
 
@@ -39,7 +38,17 @@ export function resetConnection(stream: Stream, reason: string | null, isClosing
   const end = connectionOf(stream)
   if (end === null || (isClosing && end.reason !== null)) return
   const { runtime } = stream
-  if (reason !== null) runtime.event('warn', 'stream.data-lost', `${stream.name} is reset, because ${reason}`)
+  if (reason !== null) {
+    runtime.deviations.note({
+      kind: 'code',
+      place: listedName(stream),
+      count: 1,
+      unit: 'connection',
+      text: `reset, because ${reason}`,
+      remedy: 'let the module pass on all its data in "close", and repeat the run',
+    })
+    runtime.event('warn', 'stream.data-lost', `${stream.name} is reset, because ${reason}`)
+  }
   const mp = reason === null || isClosing ? null : makeError(runtime.arena, 'ERR_PLUMBING', reason)
   if (mp !== null) put(stream.top, mp)
   if (isClosing) end.silent = true
@@ -59,10 +68,10 @@ function serve(q: AnyQueue): void {
     else q.keeper.run('service', q.service, q, q)
   } catch (error) {
     const text = `${q.holderName} while popped: ${error instanceof Error ? error.stack : String(error)}`
-    q.stream.runtime.event('error', 'stream.module-fault', text)
+    const { reason, place, ...names } = failureOf(q, error)
+    reportCodeFault(q.stream.runtime, { ...names, reason, place }, text)
     // On a link, the module is about to go, and only packets are lost.
-    if (isByteStream(q.stream))
-      noteFailure(q, { reason: textOf(error), place: placeOfError(q.info, error) }, false)
+    if (isByteStream(q.stream)) noteFailure(q, { reason, place }, false)
     resetConnection(q.stream, `the module ${q.info.name} failed`)
   }
 }

@@ -56,6 +56,22 @@ function passing(): number {
 
 const replaceWith = (info: AnyModule): void => stream.insert(info, undefined, stream.find('probe'))
 
+it('keeps a failure in the verdict after the module is replaced, and adds a fault of close', () => {
+  fail()
+  const close = (): never => {
+    throw new Error('a second\n  bug')
+  }
+  replaceWith({ ...fixed, close })
+  expect(test.runtime.failures.list()).toEqual([])
+  const found = (count: number, reason: string) => {
+    const text = new RegExp(`^of the module wall on link at /.*fallen.test.ts:\\d+: ${reason}$`)
+    return [{ kind: 'code', place: 'link/wall', count, text: expect.stringMatching(text) }]
+  }
+  expect(test.runtime.deviations.read().deviations).toMatchObject(found(1, 'a bug'))
+  stream.close()
+  expect(test.runtime.deviations.read().deviations).toMatchObject(found(2, 'a second bug'))
+})
+
 it.each<[FaultPolicy | undefined, FaultPolicy | undefined, number]>([
   [undefined, undefined, 2],
   ['stop', undefined, 0],

@@ -1,5 +1,7 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
+
 import { builtIn } from './built-in.ts'
+import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
 import { givenPolicy, notePolicy, openedWith, policyOf } from './instance.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from './link-info.ts'
@@ -7,7 +9,6 @@ import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { M_DATA, M_PCPROTO, M_PROTO } from './mblk/types.ts'
 import type { AnyModule, AnyQueue } from './module.ts'
-import { placeOfError } from './open-error.ts'
 import { putnext } from './putnext.ts'
 
 type Stream = AnyQueue['stream']
@@ -34,12 +35,13 @@ export function reportFault(
   isModule: boolean,
 ): Pick<ModuleFailure, 'reason' | 'place'> {
   const { runtime } = q.stream
-  const reason = error instanceof Error ? error.message : String(error)
+  const failure = failureOf(q, error)
   const outcome = isModule ? ` ${OUTCOMES[policyOf(q.isRead ? q : q.other)]}` : ''
-  const text = (error instanceof Error ? error.stack : null) ?? `module ${q.info.name} failed: ${reason}`
+  const text =
+    (error instanceof Error ? error.stack : null) ?? `module ${q.info.name} failed: ${failure.reason}`
   runtime.counters['module-faults']++
-  runtime.event('error', 'stream.module-fault', `${q.holderName}${outcome}: ${text}`)
-  return { reason, place: placeOfError(q.info, error) }
+  reportCodeFault(runtime, failure, `${q.holderName}${outcome}: ${text}`)
+  return { reason: failure.reason, place: failure.place }
 }
 
 /** @returns the read queues of the stream's failed modules, in the order in which they threw */
@@ -77,9 +79,6 @@ export function noteFailure(
   const failure = { module: info.name, stream: listedName(stream), ...cause }
   stream.runtime.failures.note({ ...failure, isStopped: isStopped && stream.isNamed })
 }
-
-/** The name under which the failures on a stream are listed. */
-export const listedName = (stream: Stream): string => (stream.isNamed ? stream.name : stream.driver.name)
 
 /** True if a reload has replaced this version of a module. Its failures are then no news. */
 export const isOutdated = ({ registry }: Stream['runtime'], info: AnyModule): boolean =>

@@ -1,5 +1,7 @@
 /** A module instance's open options, and its closing. */
+
 import type { StackError } from '../base/errors.ts'
+import { failureOf, reportCodeFault } from './code-failure.ts'
 import type { AnyQueue, FaultPolicy } from './module.ts'
 import { dropDeferred, FLUSHALL, flushq, getq } from './queue.ts'
 import { isDatagramSocket, isListener } from './stream-kinds.ts'
@@ -75,7 +77,12 @@ export function closeModule(read: AnyQueue): void {
     // The message that a module failed on is already free, which its `close` cannot know.
     if (read.keeper?.hasFailed && (error as StackError | null)?.code === 'ERR_MODULE_FAULT') return
     const text = (error instanceof Error && error.stack) || String(error)
-    read.stream.runtime.event('error', 'stream.close-fault', `${read.holderName}: ${text}`)
+    reportCodeFault(
+      read.stream.runtime,
+      failureOf(read, error),
+      `${read.holderName}: ${text}`,
+      'stream.close-fault',
+    )
   }
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { StackError } from '../base/errors.ts'
+import { failureOf, noteCodeFailure } from './code-failure.ts'
 import type { ModuleKeeper } from './keeper.ts'
 import type { Arena } from './mblk/arena.ts'
 import type { Mblk } from './mblk/mblk.ts'
@@ -91,6 +92,7 @@ function judge(runtime: Runtime, suspect: Suspect, stale: readonly Mblk[]): void
     const error = new StackError('ERR_MODULE_FAULT', `memory is full: the module ${text}`)
     error.stack = `${error.name}: ${error.message}`
     if (!queue.removed) return queue.stream.moduleFault(queue, error)
+    noteCodeFailure(runtime, failureOf(queue, error))
     runtime.event('error', 'module.leak', `memory is full, so Putnext frees them: ${queue.info.name} ${text}`)
     for (const mp of oldest) runtime.arena.salvage(mp)
   } else if (stale.length > before && (queue.removed || !isBlocked(queue)) && ++suspect.growths >= GROWTHS) {

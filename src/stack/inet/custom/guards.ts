@@ -1,10 +1,12 @@
 /** Keeps the exceptions and timers of a user's protocol from outliving or harming the stack. */
+
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
 import { isPromise, warnOfPromise } from '../../streams/async-hook.ts'
 import { misuse, shown } from '../../streams/checked/misuse.ts'
+import { reportCodeFault } from '../../streams/code-failure.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ProtocolDefinition, ProtocolTimer } from './types.ts'
 
@@ -13,24 +15,30 @@ type Definition = Pick<ProtocolDefinition, 'name' | 'over'>
 const NO_ASYNC =
   'remove "async", since its arguments are valid only until it returns; to act later, use a timer'
 
+const protocolFailure = (definition: Definition, cause: unknown) => ({
+  module: definition.name,
+  stream: 'ip' in definition.over ? 'ip' : 'udp',
+  reason: textOf(cause),
+  place: placeIn(definition, cause),
+})
+
 /** Counts and logs an exception from a user's code. @returns the error for its program */
 export function protocolFault(runtime: Runtime, definition: Definition, cause: unknown): StackError {
   const { name } = definition
   runtime.counters['module-faults']++
-  runtime.event('error', 'stream.module-fault', `${name} threw: ${(cause as Error)?.stack ?? textOf(cause)}`)
-  const text = withPlace(`${name} failed: ${textOf(cause)}`, placeIn(definition, cause))
+  const failure = protocolFailure(definition, cause)
+  reportCodeFault(
+    runtime,
+    { ...failure, noun: 'protocol' },
+    `${name} threw: ${(cause as Error)?.stack ?? failure.reason}`,
+  )
+  const text = withPlace(`${name} failed: ${failure.reason}`, failure.place)
   return new StackError('ERR_MODULE_FAULT', text, { cause })
 }
 
 /** As {@link protocolFault}, for a protocol that is running. It is listed as failed until it is installed again. */
 export function recordFault(runtime: Runtime, definition: Definition, cause: unknown): StackError {
-  runtime.failures.note({
-    module: definition.name,
-    stream: 'ip' in definition.over ? 'ip' : 'udp',
-    reason: textOf(cause),
-    place: placeIn(definition, cause),
-    isStopped: false,
-  })
+  runtime.failures.note({ ...protocolFailure(definition, cause), isStopped: false })
   return protocolFault(runtime, definition, cause)
 }
 

@@ -1,4 +1,5 @@
 /** Keeps a failed queue in `runtime.failures` for as long as either direction of its link drops everything. */
+import { noteCodeFailure } from '../../streams/code-failure.ts'
 import type { ModuleFailure } from '../../streams/failures.ts'
 import type { Stream } from '../../streams/stream.ts'
 
@@ -12,6 +13,7 @@ export function noteQueueFailure(stream: Stream, failure: QueueFailure): void {
   const known = failed.get(stream) ?? new Set()
   if (known.has(failure))
     for (const one of failures.list()) if (one.module === failure.module && one.stream === stream.name) return
+  if (!known.has(failure)) noteCodeFailure(stream.runtime, { ...failure, stream: stream.name, noun: 'queue' })
   failed.set(stream, known.add(failure))
   failures.note({ ...failure, stream: stream.name, isStopped: true, kind: 'queue' })
 }

@@ -6,6 +6,7 @@
 import type { IpAddress } from '../../../base/address/address.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { Timer } from '../../../base/timers.ts'
+import { noteCodeFailure } from '../../../streams/code-failure.ts'
 import { noteFailure, reportFault } from '../../../streams/fallen.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -125,7 +126,9 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   }
 
   controlFailed(module: string, reason: string, place: string | null): void {
-    this.runtime.failures.note({ module, stream: 'tcp', reason, place, isStopped: false })
+    const failure = { module, stream: 'tcp', reason, place }
+    noteCodeFailure(this.runtime, { ...failure, noun: 'congestion control' })
+    this.runtime.failures.note({ ...failure, isStopped: false })
   }
 
   faulted(tcb: Tcb, error: unknown): void {
