@@ -96,4 +96,5 @@ export {
 } from '../node/plumbing/plumbing.ts'
 export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
 export type { OwnService } from '../node/services/own/start.ts'
+export type { Deviation, DeviationKind, LinkLateness, Verdict } from '../stack/base/verdict.ts'
 export { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../stack/host/socket-file.ts'

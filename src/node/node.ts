@@ -9,6 +9,7 @@ import { StackError } from '../stack/base/errors.ts'
 import { Prng } from '../stack/base/prng.ts'
 import { counted } from '../stack/base/text/counted.ts'
 import type { Instant } from '../stack/base/time.ts'
+import type { Verdict } from '../stack/base/verdict.ts'
 import { IS_BUNDLED, PACKAGE_ROOT } from '../stack/host/package-path.ts'
 import { makeSharedMemory, type SharedMemory } from '../stack/host/shared-memory.ts'
 import { loadShim } from '../stack/host/shim.ts'
@@ -381,6 +382,11 @@ export class Node {
   /** Returns the modules that have failed, and were neither replaced nor dismissed. */
   failedModules(): FailedModule[] {
     return this.whole?.failedModules() ?? failedModulesOf(this.runtime)
+  }
+
+  /** Returns the ways in which the node has deviated from its settings since it started. */
+  verdict(): Verdict {
+    return this.whole?.verdict() ?? this.runtime.deviations.read()
   }
 
   /**

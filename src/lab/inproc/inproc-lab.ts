@@ -13,8 +13,10 @@ import { nameModules } from '../../node/modules/module-names.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { afterRealTime } from '../../stack/host/idle.ts'
-import { letRequestsPass } from '../../stack/machine/host.ts'
+import { HostMachine, letRequestsPass } from '../../stack/machine/host.ts'
+import type { Deviations } from '../../stack/streams/deviations.ts'
 import { endingTurn, startingWaves } from '../file/dependencies.ts'
 import { labActions } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -29,6 +31,7 @@ import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
 import { keepInFlight } from './in-flight.ts'
 import type { LiveLab } from './lab-port.ts'
+import { LabVerdicts } from './lab-verdicts.ts'
 import { LabWatch } from './lab-watch.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 import { withPlace } from './start-error.ts'
@@ -57,6 +60,9 @@ export class InprocLab implements LiveLab {
   /** Not for programs. */
   certifier: InprocCertifier | undefined
   readonly watch: LabWatch
+  /** The deviations of the lab as a whole. In a simulation they are the world's. */
+  readonly deviations: Deviations
+  private readonly verdicts: LabVerdicts
   private temporary: string | null = null
   private isClosed = false
   /** Resolves when no `for=` is being undone, which may start a node. */
@@ -79,6 +85,9 @@ export class InprocLab implements LiveLab {
     this.options = options
     this.watch = options.watch ?? new LabWatch(topology)
     this.place = options.place ?? this.thisProcess
+    this.verdicts =
+      this.place.verdicts ?? new LabVerdicts(this.place.virtualMs ?? (() => new HostMachine(null).wallMs()))
+    this.deviations = this.verdicts.own
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
     this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
@@ -162,6 +171,8 @@ export class InprocLab implements LiveLab {
     const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })
+      // A program's place may not report the creation.
+      if (this.place.verdicts === undefined) this.verdicts.created(started)
       this.router.update(node.name)
       if (sockets === null) return null
       const { ControlPort } = await import('../../node/control/control.ts')
@@ -186,6 +197,7 @@ export class InprocLab implements LiveLab {
       if (name === 'stream.wrong-packet') this.options.say?.(`${config.name}: ${text}`)
     }
     const onCreated = (node: Node): void => {
+      this.verdicts.created(node)
       this.watch.started(node)
       if (config.verify) node.events.listen(report)
     }
@@ -258,6 +270,11 @@ export class InprocLab implements LiveLab {
   /** Not for programs: see {@link WireFaults.noteSkew}. */
   noteSkew(node: string): void {
     this.faults.noteSkew(node)
+  }
+
+  /** Returns the deviations of the lab and of all its nodes, including those that have ended. */
+  verdict(): Verdict {
+    return this.verdicts.read()
   }
 
   linkStatus(): WireStatus {
@@ -378,7 +395,7 @@ export class InprocLab implements LiveLab {
   }
 
   private async endNode(name: string, isOrderly: boolean): Promise<void> {
-    this.node(name)
+    const node = this.node(name)
     const { port } = this.running.get(name)!
     this.running.delete(name)
     this.router.changed()
@@ -386,6 +403,7 @@ export class InprocLab implements LiveLab {
     if (!isOrderly) this.watch.ended(name)
     await port?.close()
     await (isOrderly ? this.place.stop(name) : this.place.kill(name))
+    this.verdicts.ended(node)
     this.watch.ended(name)
   }
 

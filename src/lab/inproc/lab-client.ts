@@ -1,5 +1,8 @@
 /** The client of a single-process lab's control port (`lab-port.ts`). */
+
 import { ControlClient } from '../../node/control/client.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import type { WireStatus } from './wire-faults.ts'
@@ -23,8 +26,17 @@ export function askLab(
 }
 
 /**
- * The port also has `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose plumbing is wanted.
+ * The port also has `GET /verdict`, `GET /watch`, `POST /pace` with a number, and `POST /look` with a node whose
+ * plumbing is wanted.
  * `POST /watch` asks for no packets, in a way that the labs of earlier versions answer too.
  */
 export const labClient = (directory: LabDirectory, answerMs = ANSWER_MS): ControlClient =>
   new ControlClient(directory.socket(WHOLE_LAB), answerMs)
+
+export async function askInprocVerdict(directory: LabDirectory, answerMs?: number): Promise<Verdict> {
+  const verdict = await labClient(directory, answerMs)
+    .verdict()
+    .catch(() => null)
+  // The labs of earlier versions answer with the state of their wires.
+  return verdict?.deviations === undefined ? unreadVerdict(Date.now()) : verdict
+}

@@ -5,6 +5,7 @@ import { errorAnswer, readText, sendJson } from '../../node/control/control.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { createServer } from '../../stack/host/node-http.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -25,6 +26,7 @@ export interface LiveLab {
   /** The current impairments, cuts and partition of the lab's wires. */
   linkStatus(): WireStatus
   faultState(): FaultState
+  verdict?(): Verdict
   /**
    * Executes an event now.
    * @param what - the event in lab file syntax, such as `cut n1--n2`
@@ -82,6 +84,7 @@ export async function openLabPort(lab: LiveLab, directory: LabDirectory): Promis
   const server = createServer(async (request, response) => {
     try {
       if (request.url === '/watch') return sendNews(lab, response, request.method !== 'POST')
+      if (request.url === '/verdict') return sendJson(response, 200, lab.verdict?.())
       await obey(lab, request)
       sendJson(response, 200, { ...lab.linkStatus(), state: lab.faultState() })
     } catch (error) {

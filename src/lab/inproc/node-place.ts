@@ -8,6 +8,7 @@ import { supervisorOf } from '../file/plugin-settings.ts'
 import type { LifeListener, LoadSupervisor, Supervisor } from '../plugin.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import { LabWires } from './in-flight.ts'
+import type { LabVerdicts } from './lab-verdicts.ts'
 import { StartQueue } from './start-queue.ts'
 
 /** Runs a lab's nodes, in real time or in a simulation's virtual time. */
@@ -26,6 +27,8 @@ export interface InprocPlace {
   readonly after?: (ms: number, callback: () => void) => void
   /** The true time of day in a simulation, in ms since 1970. */
   readonly virtualMs?: () => number
+  /** Not for programs: the verdicts of a simulation's world. */
+  readonly verdicts?: LabVerdicts
 }
 
 /** A program's own way to run the nodes of an `InprocLab`, for its option `place`. */

@@ -1,6 +1,8 @@
 /** Merges the reports of a lab's machines into one. Each list of reports is in the order of the machines. */
 
 import { withFailures } from '../../node/base/failed-module.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { CLEAN_VERDICT, uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
 import type { FaultState, FileDifference } from '../file/events/differences.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { machineOf } from '../topology/placement.ts'
@@ -49,6 +51,9 @@ function mergeLinks(topology: Topology, reports: readonly LabStatus[]): LabStatu
   })
 }
 
+export const mergeVerdicts = ({ machines }: Topology, verdicts: readonly Verdict[]): Verdict =>
+  uniteVerdicts(verdicts.map((verdict, at) => verdictAt({ machine: machines!.names[at]! }, verdict)))
+
 export function mergeStatus(
   directory: LabDirectory,
   topology: Topology,
@@ -84,5 +89,9 @@ export function mergeStatus(
     ...(isVerified && { wrongPackets: reports.flatMap(({ wrongPackets }) => wrongPackets ?? []) }),
     ...(queueFaults.length > 0 && { queueFaults }),
     ...withFailures(failures),
+    verdict: mergeVerdicts(
+      topology,
+      reports.map(({ verdict = CLEAN_VERDICT }) => verdict),
+    ),
   }
 }

@@ -1,11 +1,12 @@
 /** The status of a lab's nodes and links. */
 
 import { withFailures } from '../../node/base/failed-module.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { differencesOf, type FaultState, type FileDifference } from '../file/events/differences.ts'
 import type { Partition } from '../file/events/partition.ts'
 import type { LinkImpairment } from '../file/impairments.ts'
-import { askLab } from '../inproc/lab-client.ts'
+import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
 import { faultState } from '../netns/apply-event.ts'
 import { cableState } from '../netns/cable.ts'
 import { CONTROL_TIMEOUT_MS, controlAnswers } from '../netns/health.ts'
@@ -21,12 +22,14 @@ import { type ProcessState, processState } from '../netns/node-faults.ts'
 import { routerState } from '../netns/router-state.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { gatewayState } from '../netns/uplink-gateway.ts'
+import { askVerdict } from '../netns/verdicts.ts'
 import { type JournalSummary, readJournal, summarize } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { endsHere, farDevice, isFarPair, machineOf, nodesHere } from '../topology/placement.ts'
 import { hasCable, lowerOf, withStackedCuts } from '../topology/stacked-links.ts'
 import {
+  FABRIC,
   type LabLink,
   type LabMode,
   type LabNode,
@@ -95,6 +98,8 @@ export interface LabStatus {
   readonly queueFaults?: readonly string[]
   /** Present if modules have failed, until they are replaced or dismissed. */
   readonly failedModules?: readonly LabFailure[]
+  /** The deviations from the lab's settings since it came up. */
+  readonly verdict?: Verdict
 }
 
 /** The current addresses of the nodes that answer. */
@@ -238,9 +243,11 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
   const status = await statusOf(lab.topology, nodes, faultState(lab), link =>
     isMade(lab.topology, link, summary),
   )
+  const silent = nodes.flatMap(({ name, healthy }) => (healthy ? [] : name))
   return {
     ...status,
     ...(await askModuleFaults(lab.directory, lab.topology, status)),
+    verdict: await askVerdict(lab, cableProblem === null ? silent : [...silent, FABRIC]),
     ...(lab.topology.machines !== undefined && { machines: [await machineStatus(lab)] }),
     ...(cable !== 'unused' && { cable }),
     ...(cableProblem !== null && { cableProblem }),
@@ -269,7 +276,8 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
     }
   })
   const status = await statusOf(topology, await Promise.all(asked), state, () => true)
-  return { ...status, ...(await askModuleFaults(directory, topology, status)) }
+  const verdict = await askInprocVerdict(directory, CONTROL_TIMEOUT_MS)
+  return { ...status, ...(await askModuleFaults(directory, topology, status)), verdict }
 }
 
 export function isHealthy(status: LabStatus): boolean {

@@ -1,4 +1,5 @@
 /** Applies an event to a lab in namespaces: for `lab fault`, for the page, and for `lab up --play`. */
+
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { plainEvents } from '../file/events/plain-events.ts'
@@ -14,6 +15,7 @@ import { updateTunnels } from './relay.ts'
 import { routerState, startRouter } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 import { updateUplink } from './uplink.ts'
+import { saveVerdict } from './verdicts.ts'
 
 type ApplyFault = (lab: RunningLab, target: string, event: LabEvent, signal?: AbortSignal) => unknown
 
@@ -41,7 +43,10 @@ const FAULTS: Partial<Record<LabAction, ApplyFault>> = {
     if (['running', 'paused'].includes(processState(lab, node))) await killNode(lab, node)
     await startAgain(lab, node, signal)
   },
-  pause: (lab, node) => pauseNode(lab, node),
+  pause: async (lab, node) => {
+    await saveVerdict(lab, node)
+    pauseNode(lab, node)
+  },
   continue: (lab, node) => continueNode(lab, node),
 }
 

@@ -1,4 +1,5 @@
 /** Starts, updates and reads a lab's cable process (`../cable/main.ts`). It runs from the first link that needs it. */
+
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
@@ -14,6 +15,7 @@ import { FABRIC, type LabLink } from '../topology/topology.ts'
 import { logTail } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
 import { startFailure } from './start-failure.ts'
+import { saveVerdict } from './verdicts.ts'
 
 /** Longest wait for the start and for an update, and for a reading, in ms. */
 const [UPDATE_MS, READ_MS] = [60_000, 2_000]
@@ -71,8 +73,10 @@ export async function updateCable(lab: RunningLab, link: LabLink | null = null):
       hint: 'to change impairments, first restart it with: putnext lab up --reconfigure FILE',
     })
   if (cable === null && cableState(lab) === 'unused' && !(link && needsCable(lab.topology, link))) return
-  if (cable !== null && !isDeepStrictEqual(cable.code, lab.topology.code))
+  if (cable !== null && !(isAlive(cable) && isDeepStrictEqual(cable.code, lab.topology.code))) {
+    await saveVerdict(lab, FABRIC)
     await endProcesses(() => [cable].filter(isAlive))
+  }
   const ends = lab.topology.links.flatMap(({ ends }) => ends).length
   const client = new ControlClient(cableSocket(lab.directory), UPDATE_MS + ends * END_MS)
   const starts = cableState(lab) !== 'running'

@@ -22,6 +22,7 @@ import { startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow } from './live-impairments.ts'
 import { prepareNode, type StartedNode, startNode } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
+import { saveVerdict } from './verdicts.ts'
 
 const notRunning = (lab: RunningLab, name: string): StackError =>
   new StackError('ERR_NOT_FOUND', `the node ${name} of ${lab.name} does not run`, {
@@ -51,6 +52,7 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
   if (isRunningHost(lab, name)) return await stopHost(lab, name, orderly ? 'stop' : 'kill')
   const node = lab.stackNode(name)
   const records = processesOf(lab, node)
+  await saveVerdict(lab, name)
   const how = orderly ? ({ action: 'stop' } as const) : {}
   lab.record(journal => journal.write({ kind: 'stopped', node: node.name, ...how, us: hostNowUs() }))
   await endProcesses(() => records.filter(isAlive), orderly ? 2_000 : 0)
@@ -61,6 +63,7 @@ export async function powerOffNode(lab: RunningLab, name: string): Promise<void>
   if (isRunningHost(lab, name)) return await stopHost(lab, name, 'power-off')
   const node = lab.stackNode(name)
   const records = processesOf(lab, node)
+  await saveVerdict(lab, name)
   lab.record(journal =>
     journal.write({ kind: 'stopped', node: node.name, action: 'power-off', us: hostNowUs() }),
   )
@@ -87,6 +90,7 @@ export async function startStackAgain(
   const node = lab.stackNode(name)
   if (lab.process(node.name) !== null)
     throw new StackError('ERR_ALREADY', `the node ${node.name} of ${lab.name} runs already`)
+  await saveVerdict(lab, name)
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, lab.summary()) }
   await prepareNode(place, node)
   const ports = await openHostPorts(node)

@@ -7,6 +7,7 @@ import { declaredServices } from '../../node/config/services.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { optionTexts, readEvent } from '../file/events/events.ts'
@@ -230,6 +231,7 @@ export class Simulation implements LiveLab, WholeStage {
       playOf: action => this.playOf(action),
       after: (ms, callback) => world.at(world.nowMs + ms, callback),
       virtualMs: () => START_WALL_MS + world.nowMs,
+      verdicts: world.verdicts,
     }
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
     reserveArenas(topology.nodes.length, arenaBytes(topology))
@@ -257,6 +259,10 @@ export class Simulation implements LiveLab, WholeStage {
 
   get watch(): LabWatch {
     return this.lab.watch
+  }
+
+  verdict(): Verdict {
+    return this.world.verdict()
   }
 
   linkStatus(): WireStatus {

@@ -12,6 +12,7 @@ import { type CloseReport, type CreationListener, Node } from '../../node/node.t
 import { StackError } from '../../stack/base/errors.ts'
 import { requireNode } from '../../stack/base/other-runtime.ts'
 import { type Clock, type Instant, instant } from '../../stack/base/time.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import type { WireOptions } from '../../stack/driver/wire.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
@@ -19,9 +20,10 @@ import { M_DATA } from '../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
 import { LabWires } from '../inproc/in-flight.ts'
+import { LabVerdicts } from '../inproc/lab-verdicts.ts'
 import type { LifeListener, LoadSupervisor, Supervisor } from '../plugin.ts'
 import { keepArena, takeArena } from './arenas.ts'
-import { VirtualMachine, VirtualTime } from './machine.ts'
+import { START_WALL_MS, VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
 import { type PacketListener, Trace } from './trace.ts'
 
@@ -65,6 +67,10 @@ export class World {
   readonly queueFaults = new Set<string>()
   /** The same for the first modules that have failed. */
   readonly moduleFaults = new Set<string>()
+  /** Not for programs. */
+  readonly verdicts = new LabVerdicts(() => START_WALL_MS + this.nowMs)
+  /** The deviations of the lab as a whole. Each node has its own. */
+  readonly deviations = this.verdicts.own
   private readonly time = new VirtualTime()
   private readonly machines = new Map<string, VirtualMachine>()
   private readonly processors = new Map<Clock, VirtualProcessor>()
@@ -92,6 +98,11 @@ export class World {
   /** Milliseconds since the start. */
   get nowMs(): number {
     return this.time.elapsed / 1_000
+  }
+
+  /** Returns the deviations of the world and of all its nodes, including those that have ended. */
+  verdict(): Verdict {
+    return this.verdicts.read()
   }
 
   /** Returns the machine with this name, creating it on first use. */
@@ -122,6 +133,7 @@ export class World {
     let life: Node | undefined
     const noteLife: CreationListener = node => {
       life = node
+      this.verdicts.created(node)
       onCreated?.(node)
     }
     // Leave out the event's text: error texts differ between Node versions.
@@ -260,7 +272,9 @@ export class World {
     this.machine(name).disk.losePower()
   }
 
-  private ended({ name, runtime }: Node, { arenaWhole, arena }: CloseReport): void {
+  private ended(node: Node, { arenaWhole, arena }: CloseReport): void {
+    const { name, runtime } = node
+    this.verdicts.ended(node)
     if (arenaWhole) keepArena(runtime.arena)
     else this.leaks.push(`${name}: ${JSON.stringify(arena)}`)
   }

@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ERROR_CODES, type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
@@ -121,6 +122,11 @@ export class ControlClient {
 
   status(): Promise<NodeStatus> {
     return this.json('GET', '/status')
+  }
+
+  /** Returns the ways in which the node has deviated from its settings since it started. */
+  verdict(): Promise<Verdict> {
+    return this.json('GET', '/verdict')
   }
 
   /** False if the node does not run. A busy or paused node counts as running. */

@@ -29,6 +29,12 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   },
   {
     method: 'GET',
+    path: '/verdict',
+    summary: 'deviations from the settings, and the lateness of links',
+    run: ({ node }) => readWhole(node, ['verdict'], () => node.verdict()),
+  },
+  {
+    method: 'GET',
     path: '/names',
     summary: 'names that the node knows, and its name servers',
     run: ({ node }) => ({ hosts: node.hosts, dns: nameServersOf(node.config, node.links.values()) }),

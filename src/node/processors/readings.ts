@@ -22,6 +22,7 @@ const READERS = {
     common: [...runtime.streams].filter(isCommon).map(({ name }) => name),
   }),
   failures: ({ node }: NodeShare) => failedModulesOf(node.runtime),
+  verdict: ({ node }: NodeShare) => node.runtime.deviations.read(),
   counters: countersOf,
   metrics: (share: NodeShare) => stackFamilies(share.node.runtime, countersOf(share)),
   copies: ({ node }: NodeShare) => node.runtime.arena.copies,

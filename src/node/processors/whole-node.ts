@@ -1,6 +1,10 @@
 /** A node with several processors as one: the first processor reads and changes all of them through this. */
+
 import { sumCounters } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
@@ -70,13 +74,14 @@ export class WholeNode {
     return this.readings.during(topics, read)
   }
 
-  status(): Pick<NodeStatus, 'arena' | 'network' | 'processors' | 'failedModules'> {
+  status(): Pick<NodeStatus, 'arena' | 'network' | 'processors' | 'failedModules' | 'verdict'> {
     const all = [readOwn(this.share, 'status'), ...this.readings.of('status')]
     const known = all.filter(one => one !== undefined)
     return {
       arena: sumCounters(known.map(({ arena }) => arena)),
       network: uniteNetworks(known.map(({ network }) => network)),
       ...withFailures(uniteFailures(known.map(({ failedModules = [] }) => failedModules))),
+      verdict: this.unite(known.map(({ verdict = {} }) => verdict)),
       processors: all.map((one, index) => ({
         index,
         ...workOf(one),
@@ -91,6 +96,15 @@ export class WholeNode {
 
   failedModules(): FailedModule[] {
     return uniteFailures(this.ofAll('failures'))
+  }
+
+  verdict(): Verdict {
+    return this.unite(this.ofAll('verdict'))
+  }
+
+  private unite(verdicts: readonly Partial<Verdict>[]): Verdict {
+    const silent = this.readings.others.filter(({ isLate }) => isLate)
+    return uniteVerdicts([...verdicts, ...silent.map(() => unreadVerdict(Date.now()))])
   }
 
   async dismissFailures({ stream, module }: FailureChoice): Promise<FailedModule[]> {

@@ -1,5 +1,6 @@
 /** The status of a node: what `GET /status` answers, and the report of its end. */
 
+import type { Verdict } from '../../stack/base/verdict.ts'
 import type { NameServers } from '../../stack/inet/ether/link-configurer.ts'
 import type { ArenaState } from '../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
@@ -44,6 +45,8 @@ export interface NodeStatus {
   readonly network: unknown
   /** Present if modules have failed, until they are replaced or dismissed. */
   readonly failedModules?: readonly FailedModule[]
+  /** The node's deviations from its settings since it started. Nodes of 0.5.0 and earlier do not report it. */
+  readonly verdict?: Verdict
   /** Counters of the gateway, if the node has one. */
   readonly gateway?: PartCounters
   /** Only a node with several processors has it. */
@@ -56,7 +59,7 @@ export interface CloseReport {
   readonly arena: ArenaState
 }
 
-type StackStatus = Pick<NodeStatus, 'arena' | 'network' | 'processors' | 'failedModules'>
+type StackStatus = Pick<NodeStatus, 'arena' | 'network' | 'processors' | 'failedModules' | 'verdict'>
 
 interface DescribedStack {
   readonly runtime: Runtime
@@ -75,6 +78,7 @@ export const stackStatus = ({ runtime, network }: DescribedStack): StackStatus =
   arena: { bytes: runtime.arena.bytes.length, blocksInUse: runtime.arena.state().blocksInUse },
   network: network.describe(),
   ...withFailures(failedModulesOf(runtime)),
+  verdict: runtime.deviations.read(),
 })
 
 export function nodeStatus(node: DescribedNode, version: string): NodeStatus {

@@ -18,6 +18,8 @@ export interface Deviation {
   readonly kind: DeviationKind
   /** The node; absent in a node's own verdict, and for the lab as a whole. */
   readonly node?: string
+  /** The node's machine, in a lab on several machines. */
+  readonly machine?: string
   /** The link, module or other part. */
   readonly place: string
   /** The size, as a number of `unit`s. It only grows. */
@@ -34,6 +36,7 @@ export interface Deviation {
 /** The measured error of one direction of a link in real time, even if it is harmless. */
 export interface LinkLateness {
   readonly node?: string
+  readonly machine?: string
   readonly place: string
   readonly packets: number
   readonly meanUs: number

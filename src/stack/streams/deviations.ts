@@ -1,5 +1,7 @@
 /** The one place to which all parts of a stack report their deviations from the user's settings. */
+
 import type { Deviation, Verdict } from '../base/verdict.ts'
+import { uniteVerdicts } from '../base/verdict-sum.ts'
 
 /** Most deviations that a stack lists. Beyond that, those of a kind are added up under one place. */
 export const DEVIATIONS_MAX = 256
@@ -30,10 +32,9 @@ export class Deviations {
 
   /** The verdict since the stack started. */
   read(): Verdict {
-    const probed = [...this.probes].map(probe => probe())
-    return {
-      deviations: [...this.noted.values(), ...probed.flatMap(({ deviations = [] }) => deviations)],
-      lateness: probed.flatMap(({ lateness = [] }) => lateness),
-    }
+    return uniteVerdicts([
+      { deviations: [...this.noted.values()] },
+      ...[...this.probes].map(probe => probe()),
+    ])
   }
 }

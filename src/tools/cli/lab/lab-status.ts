@@ -27,6 +27,7 @@ import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
+import { showVerdict } from '../verdict.ts'
 
 function statusText(status: LabStatus, out: Output): string {
   const nodes = status.nodes.map(node => [
@@ -84,6 +85,7 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
   if (word !== undefined && !new LabDirectory(names[0]!).exists) throw noSuchLab(names[0]!)
   const labs: unknown[] = []
   let healthy = true
+  const verdicts: (() => boolean)[] = []
   const texts: string[] = []
   for (const name of names) {
     const directory = new LabDirectory(name)
@@ -106,6 +108,7 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
       continue
     }
     healthy &&= isHealthy(status)
+    verdicts.push(() => showVerdict(out, status.verdict!, {}))
     labs.push({ condition, ...status })
     texts.push(statusText(status, out))
   }
@@ -113,5 +116,6 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
   if (word === undefined)
     for (const ended of endedLabs(stateDirectory())) out.warn(whyLabEnded(ended) ?? ended.lab)
   out.report({ labs }, texts.join('\n\n'))
+  for (const show of verdicts) if (!show()) healthy = false
   return healthy ? undefined : EXIT_CHECK_FAILED
 }

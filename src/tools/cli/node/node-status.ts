@@ -13,6 +13,7 @@ import { counted } from '../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { type StatusText, toolPlugins } from '../plugin.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import { showVerdict } from '../verdict.ts'
 
 /** Error codes from querying a node that no longer exists. */
 const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
@@ -28,6 +29,7 @@ export const nodeStatus: CommandRun = async invocation => {
   const lines = out.json ? [] : await statusLines(invocation, status)
   for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
   out.report(events === undefined ? status : { ...status, events }, lines.join('\n'))
+  if (status.verdict !== undefined) showVerdict(out, status.verdict, {})
 }
 
 async function statusLines({ args, host }: Invocation, status: NodeStatus): Promise<string[]> {

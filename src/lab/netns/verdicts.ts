@@ -1,0 +1,82 @@
+/** The verdict of a lab's processes on this machine. That of a process is saved before a fault ends or pauses it. */
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { ControlClient } from '../../node/control/client.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
+import type { JournalSummary, ProcessRecord } from '../state/journal.ts'
+import { isAlive, isPaused } from '../state/marks.ts'
+import { nodesHere } from '../topology/placement.ts'
+import { FABRIC } from '../topology/topology.ts'
+import { CONTROL_TIMEOUT_MS } from './health.ts'
+import type { RunningLab } from './running-lab.ts'
+
+/** Longest delay of a fault by a node that does not answer, in ms. */
+const SAVE_MS = 1_000
+
+/** A reading of one process. A later one replaces it. */
+interface ProcessVerdict {
+  readonly process: string
+  readonly verdict: Verdict
+}
+
+const fileOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts')
+const idOf = ({ pid, startTime }: ProcessRecord): string => `${pid} ${startTime}`
+const recordOf = (summary: JournalSummary, node: string): ProcessRecord | null =>
+  node === FABRIC ? summary.cable : (summary.processes.get(node) ?? null)
+
+const isFaulted = (summary: JournalSummary, node: string, record: ProcessRecord): boolean =>
+  summary.stopped.has(node) || (isAlive(record) && isPaused(record))
+
+function readSaved(lab: RunningLab): ProcessVerdict[] {
+  if (!existsSync(fileOf(lab))) return []
+  // The last piece is empty, or a line that is being written.
+  const lines = readFileSync(fileOf(lab), 'utf8').split('\n').slice(0, -1)
+  return lines.map(line => JSON.parse(line))
+}
+
+/** @returns null if the process has ended, is paused, or does not answer */
+async function ask(
+  lab: RunningLab,
+  node: string,
+  record: ProcessRecord,
+  ms: number,
+): Promise<Verdict | null> {
+  if (!isAlive(record) || isPaused(record)) return null
+  return await new ControlClient(lab.directory.socket(node), ms).verdict().catch(() => null)
+}
+
+/** Saves the verdict of a node or of the cable process, which is about to be ended, paused or replaced. */
+export async function saveVerdict(lab: RunningLab, node: string): Promise<void> {
+  const summary = lab.summary()
+  const record = recordOf(summary, node)
+  if (record === null || lab.topology.nodes.some(one => one.name === node && one.kind === 'linux')) return
+  const process = idOf(record)
+  const answer = await ask(lab, node, record, SAVE_MS)
+  const saved = readSaved(lab).findLast(one => one.process === process)?.verdict
+  if (answer === null && saved !== undefined && isFaulted(summary, node, record)) return
+  const unread = verdictAt({ node }, unreadVerdict(Date.now(), 'verdict of an earlier process'))
+  const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
+  appendFileSync(fileOf(lab), `${JSON.stringify({ process, verdict } satisfies ProcessVerdict)}\n`)
+}
+
+/**
+ * The verdict since the lab came up.
+ * @param silent - processes that are known not to answer, and are not asked again
+ */
+export async function askVerdict(lab: RunningLab, silent: readonly string[] = []): Promise<Verdict> {
+  const summary = lab.summary()
+  const stacks = nodesHere(lab.topology).flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
+  const verdicts = new Map(readSaved(lab).map(({ process, verdict }) => [process, verdict]))
+  const asked = [...stacks, FABRIC].map(async node => {
+    const record = recordOf(summary, node)
+    if (record === null) return []
+    const answer = silent.includes(node) ? null : await ask(lab, node, record, CONTROL_TIMEOUT_MS)
+    if (answer !== null) verdicts.delete(idOf(record))
+    else if (isFaulted(summary, node, record) && verdicts.has(idOf(record))) return []
+    return [verdictAt({ node }, answer ?? unreadVerdict(Date.now()))]
+  })
+  const answers = (await Promise.all(asked)).flat()
+  return uniteVerdicts([...verdicts.values(), ...answers])
+}

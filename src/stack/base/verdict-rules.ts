@@ -1,0 +1,78 @@
+/** Decides which deviations fail a run, and describes them. */
+import { StackError } from './errors.ts'
+import { counted } from './text/counted.ts'
+import type { Deviation, DeviationKind, Verdict } from './verdict.ts'
+import { UNREAD_PLACE } from './verdict-sum.ts'
+
+export const DEVIATION_KINDS = [
+  ...(['memory', 'overrun', 'late', 'cpu'] as const),
+  ...(['code', 'network', 'cap', 'skipped'] as const),
+] satisfies DeviationKind[]
+
+/** Most deviations that a command prints. */
+const SHOWN_MAX = 12
+
+export interface VerdictRules {
+  /** The time in which a lab takes a measurement. Without it, only `isStrict` makes failures. */
+  readonly measures?: 'real' | 'virtual' | undefined
+  /** The kinds that the lab asks for. They are neither warnings nor failures. */
+  readonly expect?: readonly DeviationKind[] | undefined
+  /** Turns warnings into failures. */
+  readonly isStrict?: boolean | undefined
+}
+
+export interface JudgedVerdict {
+  readonly failures: readonly Deviation[]
+  readonly warnings: readonly Deviation[]
+}
+
+export function judgeVerdict({ deviations }: Verdict, rules: VerdictRules = {}): JudgedVerdict {
+  const { measures, expect = [], isStrict = false } = rules
+  const fails = ({ kind }: Deviation): boolean =>
+    isStrict || (kind === 'code' && measures !== undefined) || (kind === 'memory' && measures === 'virtual')
+  const unexpected = deviations.filter(({ kind }) => !expect.includes(kind))
+  return { failures: unexpected.filter(fails), warnings: unexpected.filter(one => !fails(one)) }
+}
+
+/** Stands for the verdict of a process that does not answer, so that its silence is not taken for a clean verdict. */
+export const unreadVerdict = (lastMs: number, place = UNREAD_PLACE): Verdict => ({
+  deviations: [
+    {
+      kind: 'skipped',
+      place,
+      count: 1,
+      unit: 'report',
+      text: 'missing, because the process did not answer',
+      remedy: 'look in its log for the reason, and repeat the run',
+      lastMs,
+    },
+  ],
+  lateness: [],
+})
+
+/** The place and size of a deviation, in one line. */
+export function deviationText({ machine, node, place, count, unit, text }: Deviation): string {
+  const owner = node !== undefined && machine !== undefined ? `${node} of ${machine}` : (node ?? machine)
+  return `${owner === undefined ? '' : `${owner}: `}${place}: ${counted(count, unit)} ${text}`
+}
+
+/** One text for each remedy: a line for each deviation, and then the remedy. A long list is cut. */
+export function deviationTexts(deviations: readonly Deviation[]): string[] {
+  const byRemedy = new Map<string, string[]>()
+  // The first of each kind is shown even in a list that is cut.
+  const firsts = DEVIATION_KINDS.flatMap(kind => deviations.find(one => one.kind === kind) ?? [])
+  const shown = new Set([...new Set([...firsts, ...deviations])].slice(0, SHOWN_MAX))
+  for (const one of deviations.filter(one => shown.has(one)))
+    byRemedy.set(one.remedy, [...(byRemedy.get(one.remedy) ?? []), deviationText(one)])
+  const texts = [...byRemedy].map(([remedy, lines]) => [...lines, `hint: ${remedy}`].join('\n  '))
+  const more = deviations.length - shown.size
+  return more === 0 ? texts : [...texts, `and ${counted(more, 'more deviation')}; --json lists all`]
+}
+
+/** The error of a run that has failures. */
+export function verdictError(failures: readonly Deviation[]): StackError {
+  const first = failures.find(({ kind }) => kind === 'code') ?? failures[0]!
+  const more = failures.length === 1 ? '' : ` (and ${counted(failures.length - 1, 'more deviation')})`
+  const code = first.kind === 'code' ? 'ERR_MODULE_FAULT' : 'ERR_DEVIATION'
+  return new StackError(code, deviationText(first) + more, { hint: first.remedy })
+}

@@ -1,0 +1,71 @@
+/** Sums and differences of verdicts. */
+import type { Deviation, LinkLateness, Verdict } from './verdict.ts'
+
+export const CLEAN_VERDICT: Verdict = { deviations: [], lateness: [] }
+
+/** The place of the deviation that stands for a process whose own verdict could not be read. */
+export const UNREAD_PLACE = 'verdict'
+
+const placeKey = ({ machine, node, place }: Deviation | LinkLateness): string => `${machine} ${node} ${place}`
+
+/** Identifies a deviation while its count grows. */
+export const deviationKey = (one: Deviation): string => `${one.kind} ${one.unit} ${placeKey(one)}`
+
+function summed<T>(all: readonly T[], keyOf: (one: T) => string, add: (a: T, b: T) => T): T[] {
+  const sums = new Map<string, T>()
+  for (const one of all) {
+    const sum = sums.get(keyOf(one))
+    sums.set(keyOf(one), sum === undefined ? one : add(sum, one))
+  }
+  return [...sums.values()]
+}
+
+/** @param sign - -1 to subtract `b`. The maximum stays, since it cannot be undone. */
+function addLateness(a: LinkLateness, b: LinkLateness, sign = 1): LinkLateness {
+  const packets = a.packets + sign * b.packets
+  const totalUs = Math.max(0, a.packets * a.meanUs + sign * b.packets * b.meanUs)
+  return {
+    ...a,
+    packets,
+    meanUs: packets && Math.round(totalUs / packets),
+    maxUs: Math.max(a.maxUs, b.maxUs),
+  }
+}
+
+/** Adds up the entries of the same kind and place. The latest occurrence gives the text. */
+export const uniteVerdicts = (verdicts: readonly Partial<Verdict>[]): Verdict => ({
+  deviations: summed(
+    verdicts.flatMap(({ deviations = [] }) => deviations),
+    deviationKey,
+    (a, b) => ({ ...(a.lastMs > b.lastMs ? a : b), count: a.count + b.count }),
+  ),
+  lateness: summed(
+    verdicts.flatMap(({ lateness = [] }) => lateness),
+    placeKey,
+    addLateness,
+  ),
+})
+
+/** Names the node or machine in each entry. */
+export const verdictAt = (where: Pick<Deviation, 'node' | 'machine'>, verdict: Verdict): Verdict => ({
+  deviations: verdict.deviations.map(one => ({ ...where, ...one })),
+  lateness: verdict.lateness.map(one => ({ ...where, ...one })),
+})
+
+/** The verdict of the time between two readings. A count that has fallen belongs to a process that started again. */
+export function verdictBetween(before: Verdict, after: Verdict): Verdict {
+  const counts = new Map(before.deviations.map(one => [deviationKey(one), one.count]))
+  const links = new Map(before.lateness.map(one => [placeKey(one), one]))
+  return {
+    deviations: after.deviations.flatMap(one => {
+      const count = one.count - (counts.get(deviationKey(one)) ?? 0)
+      if (count < 0 || one.place === UNREAD_PLACE) return one
+      return count === 0 ? [] : { ...one, count }
+    }),
+    lateness: after.lateness.flatMap(one => {
+      const earlier = links.get(placeKey(one))
+      if (earlier === undefined || earlier.packets > one.packets) return one
+      return earlier.packets === one.packets ? [] : addLateness(one, earlier, -1)
+    }),
+  }
+}
