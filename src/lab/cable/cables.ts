@@ -6,7 +6,13 @@ import { nameModules } from '../../node/modules/module-names.ts'
 import type { Node } from '../../node/node.ts'
 import { namespaceIdentity } from '../../stack/host/namespace.ts'
 import { macOfEnd } from '../file/end-mac.ts'
-import { impairedNow, impairOf, isImpairedInCable, SegmentRates } from '../file/impairments.ts'
+import {
+  impairedNow,
+  impairOf,
+  isImpairedInCable,
+  randomStreamOf,
+  SegmentRates,
+} from '../file/impairments.ts'
 import { cableModules } from '../file/link-modules.ts'
 import { portName } from '../file/pieces.ts'
 import type { CableReading } from '../netns/cable.ts'
@@ -89,7 +95,8 @@ export class Cables {
         this.spans.set(key, { link: link.name, span })
         for (const [at, { node }] of ends.entries()) {
           const isOwn = node !== FABRIC && isImpairedInCable(topology, link)
-          span.impair(at, isOwn ? impairOf(link, node) : null, isOwn ? this.rates.of(link, node) : null)
+          const medium = isOwn ? this.rates.of(link, node) : null
+          span.impair(at, isOwn ? impairOf(link, node) : null, medium, randomStreamOf(topology, link, node))
         }
       }
     } catch (error) {

@@ -9,6 +9,7 @@ import { ControlPort, errorAnswer, readText, sendJson } from '../../node/control
 import { tuneCompiler } from '../../node/loop/tune-compiler.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
 import { Node } from '../../node/node.ts'
+import { seedOf } from '../../stack/base/prng.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
@@ -28,7 +29,7 @@ const ARENA_BYTES = Math.min(2 ** 30, Math.floor(totalmem() / 4))
 export async function runCable(name: string, state: string): Promise<void> {
   const openLab = (): RunningLab => new RunningLab(name, loadShim(), state, true)
   const lab = openLab()
-  const { seed, code } = lab.topology
+  const { seed, code, machines } = lab.topology
 
   new Uncaught(blameModules).others = error => {
     console.error(error)
@@ -38,7 +39,8 @@ export async function runCable(name: string, state: string): Promise<void> {
     validNodeConfig({
       version: 1,
       name: FABRIC,
-      seed,
+      // Users' modules on two machines must not draw the same numbers.
+      seed: seedOf(seed, `${FABRIC} ${machines?.here ?? 0}`),
       arena: { size: ARENA_BYTES },
       ...modulesConfig(code ?? {}),
       ...(code?.verify && { verify: true }),

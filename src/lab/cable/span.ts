@@ -143,7 +143,7 @@ export class CableSpan {
   }
 
   /** Sets the impairment of the frames that an end sends. @param medium - the rate that it shares with others */
-  impair(at: number, impair: ImpairInput | null, medium: SharedNumber | null): void {
+  impair(at: number, impair: ImpairInput | null, medium: SharedNumber | null, randomStream: string): void {
     if (impair === null && this.stages.flat().length === 0) return this.closeDirection(at)
     // `putnext plumb` can take the module away.
     if (this.directions[at]?.q.removed) this.closeDirection(at)
@@ -151,13 +151,13 @@ export class CableSpan {
     const { q } = direction
     if (!isDeepStrictEqual(direction.impair, impair)) {
       // New values must not disturb the medium that this end may be leaving.
-      q.state.out.shareRate(null)
-      q.info.configure!(q, { ...impair, direction: 'out', reset: true })
+      q.state.shareRate(null)
+      q.info.configure!(q, { ...impair, direction: 'out', randomStream, reset: true })
     }
     const { delay } = q.state.options.out
     direction.short = delay > 0 && delay < AWAKE_BELOW_US && availableParallelism() > 1 ? q.state : null
     direction.impair = impair
-    q.state.out.shareRate(medium)
+    q.state.shareRate(medium)
   }
 
   restartTrace(senders: readonly string[]): void {

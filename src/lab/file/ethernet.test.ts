@@ -27,7 +27,11 @@ describe('lab/ethernet', () => {
           ? ethernetConfigOf(topology, node, { control: false, ipc: '' })
           : inprocConfigOf(topology, node, wiresOf(topology), null)
       const own = ['null', { impair: { delay: '1ms' } }]
-      const below = ['ether', 'null', { impair: { loss: '1%', direction: 'out' } }]
+      const below = [
+        'ether',
+        'null',
+        { impair: { loss: '1%', direction: 'out', randomStream: '1 a--b from a' } },
+      ]
       expect(links.map(({ name, modules = [] }) => [name, modules])).toEqual([
         ['self', []],
         ['eth0', [...own, 'capture', ...below]],

@@ -71,9 +71,14 @@ export function stackImpairment(topology: Topology, link: LabLink, node: string)
   const out = impairOf(link, node)
   const host = topology.mode === 'netns' && link.ends.find(end => nodeOf(topology, end.node).kind === 'linux')
   const back = host ? impairOf(link, host.node) : null
-  if (back === null) return out && { ...out, direction: 'out' }
-  return out === back ? { ...out, direction: 'both' } : { out: out ?? {}, in: back }
+  const randomStream = randomStreamOf(topology, link, node)
+  if (back === null) return out && { ...out, direction: 'out', randomStream }
+  return { ...(out === back ? { ...out, direction: 'both' } : { out: out ?? {}, in: back }), randomStream }
 }
+
+/** The name of a direction's random numbers. It is the same in every mode, and on every machine. */
+export const randomStreamOf = ({ seed }: Topology, link: LabLink, sender: string): string =>
+  `${seed} ${link.name} from ${sender}`
 
 /** A segment is one medium, whose members share its rate. A member with another rate has that one to itself. */
 export class SegmentRates {

@@ -5,13 +5,12 @@
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
-import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { asHostRoute } from '../topology/addressing.ts'
 import { hasCable } from '../topology/stacked-links.ts'
 import type { LabLink, LabNode, Topology } from '../topology/topology.ts'
+import { arenaBytes } from './arena-sizes.ts'
 import { endModules } from './ethernet.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
-import { impairSteps } from './impairments.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
 import { driverKeys } from './own-links.ts'
 import { carriesFrames, type WireFinder, wireRoutes } from './routes/wire-routes.ts'
@@ -22,11 +21,6 @@ export interface PlannedWire {
   readonly link: LabLink
   readonly nodes: readonly [string, string]
 }
-
-/** Total packet memory for all nodes, then the minimum and maximum per node. Each node has its own arena. */
-const ARENAS_BYTES = 512 * 1024 * 1024
-const ARENA_BYTES_MIN = 8 * 1024 * 1024
-const ARENA_BYTES_MAX = 64 * 1024 * 1024
 
 /** Maximum length of a node's link names. */
 const LINK_NAME_MAX = 15
@@ -59,28 +53,6 @@ export function wireFinder(wires: readonly PlannedWire[], node: string): WireFin
     const wire = own.find(one => one.link === link && one.nodes.includes(to))
     return wire === undefined ? null : wireLinkName(own, wire, node)
   }
-}
-
-/** The rate for which a link without `rate` gets memory, in bits per second. */
-const USUAL_RATE = 1e9
-
-/** Whether a full link holds more data than the smallest arena has room for. */
-export function isLongAndFast(impair: LabLink['impair']): boolean {
-  const { out, in: back } = parseImpairOptions(impair)
-  return [out, back].some(({ rate, delay }) => ((rate || USUAL_RATE) * delay) / 8e6 > ARENA_BYTES_MIN / 8)
-}
-
-const arenaSizes = new WeakMap<Topology, number>()
-
-/** Arena size per node. Most simulations get the minimum, since each restarted node allocates a new arena. */
-export function arenaBytes(topology: Topology): number {
-  if (arenaSizes.has(topology)) return arenaSizes.get(topology)!
-  const { nodes, links, mode, lengthensLinks } = topology
-  const isSmall =
-    mode === 'sim' && !lengthensLinks && !links.flatMap(impairSteps).some(([impair]) => isLongAndFast(impair))
-  const share = isSmall ? 0 : Math.floor(ARENAS_BYTES / nodes.length)
-  arenaSizes.set(topology, Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share)))
-  return arenaSizes.get(topology)!
 }
 
 /**
@@ -120,7 +92,7 @@ export function inprocConfigOf(
     version: 1,
     name: node.name,
     seed: nodeSeed(topology, node),
-    arena: { size: arenaBytes(topology) },
+    arena: { size: arenaBytes(topology, node.name) },
     control: sockets?.control ?? false,
   }
   if (node.kind === 'switch') return { ...common, kind: 'switch', links } as NodeConfigInput

@@ -11,13 +11,12 @@ import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { Complain, Complaint } from '../topology/complaints.ts'
 import { hostField } from '../topology/kernel-host.ts'
 import type { LabInput } from '../topology/schema.ts'
-import { findLink, type LabEvent, type LabMode, type Topology } from '../topology/topology.ts'
+import type { LabMode, Topology } from '../topology/topology.ts'
 import { asCopy } from './copies.ts'
 import { droppedByEvents } from './events/dropped-by-events.ts'
 import { expandLab } from './expand/expand.ts'
 import { applyDefaults } from './expand/node-defaults.ts'
 import { spellOutRanges } from './expand/ranges.ts'
-import { isLongAndFast } from './inproc-wiring.ts'
 import { idleKeys } from './key-support.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
@@ -76,7 +75,6 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   )
   const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
-  const lengthensLinks = mode === 'sim' && events?.some(event => lengthensLink(event, expanded))
   const topology = {
     ...expanded,
     nodes,
@@ -84,7 +82,6 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...(input.variables && { variables }),
     ...(code && { code }),
     ...(events && { events }),
-    ...(lengthensLinks && { lengthensLinks }),
   }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const complain: Complain = (path, message) => void complaints.push({ path, message })
@@ -109,15 +106,6 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ])
       options.warn(problemText(name, file.problem(path, message)))
   return options.seed === undefined ? placed : { ...placed, seed: options.seed }
-}
-
-function lengthensLink({ action, targets, options }: LabEvent, topology: Topology): boolean {
-  if (action !== 'impair') return false
-  const { delay, rate, preset } = {
-    ...('keep' in options && findLink(topology, targets[0]!)!.impair),
-    ...options,
-  }
-  return isLongAndFast({ delay: delay || undefined, rate: rate || undefined, preset: preset || undefined })
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The node file of a lab's stack node: what `putnext node run` is given in the node's namespace. */
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { seedOf } from '../../stack/base/prng.ts'
 import type { NodeKeys } from '../plugin.ts'
 import { familyOf } from '../topology/addressing.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
@@ -24,7 +25,7 @@ function defaultRoutes(node: LabNode): { to: string; via: string; link: string }
 
 /** A node's seed, which is distinct per node and stable across runs. */
 export function nodeSeed(topology: Topology, node: LabNode): number {
-  return (topology.seed * 1_000 + topology.nodes.indexOf(node)) % Number.MAX_SAFE_INTEGER
+  return seedOf(topology.seed, node.name)
 }
 
 /** Where a node's sockets are. */

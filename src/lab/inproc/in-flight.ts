@@ -7,6 +7,7 @@ import { instant } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import type { WireEnd } from '../../stack/driver/wire.ts'
 import { Impair, ImpairLine } from '../../stack/module/impair/impair.ts'
+import { Spill, unpark } from '../../stack/module/impair/spill.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
@@ -16,6 +17,7 @@ import type { ImpairInput } from '../topology/schema.ts'
 
 class Arrivals {
   private readonly line = new ImpairLine('packets in flight')
+  private readonly spill = new Spill()
   private readonly timer = new Timer(() => this.deliver())
   private readonly q: AnyQueue
 
@@ -40,7 +42,7 @@ class Arrivals {
         putnext(q.other, out.line.shift())
         for (let sent = this.q.last; sent !== null && sent !== before; sent = this.q.last) {
           rmvq(this.q, sent)
-          this.line.add(sent, instant(due + offsetUs))
+          this.line.add(this.spill.park(sent), instant(due + offsetUs))
         }
         this.take(lowestFirst, level, due + offsetUs)
       }
@@ -51,8 +53,10 @@ class Arrivals {
     const { line, q } = this
     const { clock, timers } = q.stream.runtime
     while (line.firstDue !== null && (all || line.firstDue <= clock.now())) {
-      if (!q.stream.isClosed && bcanput(q, line.firstBand)) putq(q, line.shift())
-      else freemsg(line.shift())
+      const mp = unpark(line.shift())
+      if (mp === null) continue
+      if (!q.stream.isClosed && bcanput(q, mp.band)) putq(q, mp)
+      else freemsg(mp)
     }
     if (line.firstDue !== null) timers.arm(this.timer, line.firstDue)
   }

@@ -2,6 +2,7 @@
 
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { SharedNumber } from '../../stack/base/shared-number.ts'
 import { checkQueues, ownQueuesOf } from '../../stack/module/impair/disciplines.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
@@ -10,7 +11,14 @@ import type { Queue } from '../../stack/streams/queue.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { checkPartition, groupOf, type Partition } from '../file/events/partition.ts'
-import { impairOf, impairSteps, rateOf, SegmentRates, withImpairment } from '../file/impairments.ts'
+import {
+  impairOf,
+  impairSteps,
+  randomStreamOf,
+  rateOf,
+  SegmentRates,
+  withImpairment,
+} from '../file/impairments.ts'
 import { type PlannedWire, wireLinkName } from '../file/inproc-wiring.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { withStackedCuts } from '../topology/stacked-links.ts'
@@ -36,6 +44,8 @@ export class WireFaults {
   /** The links with their current impairments, by name. */
   private readonly links: Map<string, LabLink>
   private readonly rates = new SegmentRates()
+  /** A member of a segment has a wire to each other member, but only one `limit`. */
+  private readonly fills = new Map<string, SharedNumber>()
   /** Cut links by name, each with the node whose packets are dropped, or null for all. */
   private readonly down = new Map<string, string | null>()
   private partition: Partition | null = null
@@ -159,16 +169,23 @@ export class WireFaults {
     if (end === undefined) return
     const { stream } = end
     const there = this.instanceAt(stream, wire, name)
-    const options = { ...impair, direction: 'out' }
+    const options = {
+      ...impair,
+      direction: 'out',
+      randomStream: randomStreamOf(this.topology, wire.link, name),
+    }
     // New values must not disturb the medium that this end may be leaving.
-    there?.state.out.shareRate(null)
+    there?.state.shareRate(null)
     if (there !== null && impair !== null) there.info.configure?.(there, { ...options, reset: true })
     else if (there !== null) stream.remove(there)
     else if (impair !== null) stream.insert(IMPAIR, options, stream.bottom.next!)
     const instance: Queue<Impair> | null = impair === null ? null : (there ?? stream.bottom.next)
     this.instances.set(stream, instance)
-    if (wire.link.kind === 'segment')
-      instance?.state.out.shareRate(this.rates.of(this.link(wire.link.name), name))
+    if (wire.link.kind !== 'segment' || instance === null) return
+    instance.state.shareRate(this.rates.of(this.link(wire.link.name), name))
+    const member = `${wire.link.name} ${name}`
+    if (!this.fills.has(member)) this.fills.set(member, new SharedNumber())
+    instance.state.out.shareLimit(this.fills.get(member)!)
   }
 
   /**

@@ -16,9 +16,9 @@ const kept: Arena[] = []
  * Allocates the arenas of a large lab before its nodes fill the heap. Each 64 MiB of arenas cost a full garbage
  * collection, so allocating them one by one takes quadratic time.
  */
-export function reserveArenas(count: number, sizeBytes: number): void {
-  if (count <= KEPT_MAX) return
-  const memories = Array.from({ length: count }, () => new Uint8Array(sizeBytes & ~63))
+export function reserveArenas(sizesBytes: readonly number[]): void {
+  if (sizesBytes.length <= KEPT_MAX) return
+  const memories = sizesBytes.map(sizeBytes => new Uint8Array(sizeBytes & ~63))
   kept.splice(0, kept.length, ...memories.map(memory => new Arena({ memory })))
 }
 

@@ -8,11 +8,11 @@ import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { arenaBytes } from '../file/arena-sizes.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { optionTexts, readEvent } from '../file/events/events.ts'
 import { endingEvents } from '../file/events/plain-events.ts'
-import { arenaBytes } from '../file/inproc-wiring.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
@@ -234,7 +234,7 @@ export class Simulation implements LiveLab, WholeStage {
       verdicts: world.verdicts,
     }
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
-    reserveArenas(topology.nodes.length, arenaBytes(topology))
+    reserveArenas(topology.nodes.map(({ name }) => arenaBytes(topology, name)))
     this.lab = await InprocLab.start(topology, { say, place, watch, ...(sockets && { sockets }) })
     this.findings = new LabFindings(watch, players, [world.queueFaults, world.moduleFaults])
     world.onRest = () => {

@@ -192,6 +192,8 @@ export class VirtualMachine implements Machine {
   private readonly holds = new Set<object>()
   /** The disk's count when the holds began. */
   private deaths = 0
+  /** Number of starts. The world's count would make a node's ports depend on the other nodes. */
+  private lives = 0
 
   constructor(world: VirtualTime, seed: number) {
     this.world = world
@@ -225,10 +227,9 @@ export class VirtualMachine implements Machine {
   }
 
   beginLife(): Incarnation {
-    const number = this.world.nextLife()
     return {
-      number,
-      identity: new Prng(Math.imul(number, SEED_STRIDE) ^ this.seed),
+      number: this.world.nextLife(),
+      identity: new Prng(Math.imul(++this.lives, SEED_STRIDE) ^ this.seed),
       random: new Prng(this.seed),
       disk: this.disk.mount(),
     }

@@ -11,6 +11,7 @@ import type { NodeConfig } from '../../node/config/config.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { requireNode } from '../../stack/base/other-runtime.ts'
+import { seedOf } from '../../stack/base/prng.ts'
 import { type Clock, type Instant, instant } from '../../stack/base/time.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { WireOptions } from '../../stack/driver/wire.ts'
@@ -109,7 +110,7 @@ export class World {
   machine(name: string): VirtualMachine {
     let machine = this.machines.get(name)
     if (machine === undefined) {
-      machine = new VirtualMachine(this.time, this.seed * 1_000 + this.machines.size)
+      machine = new VirtualMachine(this.time, seedOf(this.seed, `machine ${name}`))
       this.machines.set(name, machine)
       this.processors.set(machine.clock, machine.processor)
     }

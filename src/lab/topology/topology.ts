@@ -250,7 +250,7 @@ export interface Topology {
   readonly uplinkSubnet?: string
   /** Events for mode `sim` and for `--play`, in the order of the file; absent for none. */
   readonly events?: readonly LabEvent[]
-  /** Set in mode `sim` if an event of the file makes a link so long that the nodes need more memory. */
+  /** @deprecated Never set: the memory of a node does not depend on the settings of links. */
   readonly lengthensLinks?: true
 }
 

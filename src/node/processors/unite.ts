@@ -66,8 +66,7 @@ const IP: UniteRules = {
 const QUEUE = record({ bytes: sum, messages: sum, full: (values: boolean[]) => values.includes(true) })
 const INSTANCE: UniteRules = { counters: sumCounters, copied: sumCounters, read: QUEUE, write: QUEUE }
 
-/** Each processor counts the backlog that all share. */
-const BACKLOG = record({ bytes: (values: number[]) => Math.max(...values) })
+const BACKLOG = record({ bytes: sum })
 
 /** The state that Putnext's own modules show among their settings, by module. */
 const SETTINGS: ReadonlyMap<string, UniteRules> = new Map([

@@ -24,7 +24,7 @@ export function rateQueueOf(
   const count = (name: string): number => counters[`${side}-${name}`] ?? 0
   const marked = count('marked')
   const dropped = DROPS.reduce((sum, name) => sum + count(name), marked)
-  return { rate, queued, bytes: Math.max(0, count('bytes') - queued), dropped, marked }
+  return { rate, queued, bytes: count('bytes'), dropped, marked }
 }
 
 export function rateQueuesOf(

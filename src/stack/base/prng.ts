@@ -52,3 +52,11 @@ export class Prng implements Random {
     return (this.int32() >>> 0) / 4_294_967_296
   }
 }
+
+/** Derives the seed of a named part, such as a node or a link. It does not depend on the other parts or their order. */
+export function seedOf(seed: number, name: string): number {
+  // FNV-1a over the seed's digits and the name.
+  let hash = 0x811c9dc5
+  for (const character of `${seed} ${name}`) hash = Math.imul(hash ^ character.codePointAt(0)!, 0x01000193)
+  return hash >>> 0
+}

@@ -51,6 +51,8 @@ export interface ImpairSettings {
   readonly ecn: boolean
   /** Most bytes that wait or are on their way. Beyond `limit` packets, each counts as a block of 2 KiB at least. */
   readonly limitBytes: number
+  /** False if `limitBytes` is the default, which bounds only the delayed packets. */
+  readonly hasLimitBytes: boolean
   readonly partition: boolean
 }
 
@@ -66,6 +68,8 @@ export interface ImpairOptions {
   readonly from: readonly MacAddress[]
   /** Seed for this instance's random numbers; null to draw them from the runtime's generator. */
   readonly seed: number | null
+  /** Name from which the random numbers are derived if there is no seed. A lab names its seed, the link and the sender. */
+  readonly randomStream: string | null
 }
 
 /** The settings of a direction that passes all packets unchanged and without delay. */
@@ -92,6 +96,7 @@ export const NO_IMPAIRMENT: ImpairSettings = {
   interval: 100_000,
   ecn: true,
   limitBytes: 64 * 1024 * 1024,
+  hasLimitBytes: false,
   partition: false,
 }
 
@@ -102,6 +107,7 @@ export const IMPAIR_DEFAULTS: ImpairOptions = {
   match: [],
   from: [],
   seed: null,
+  randomStream: null,
 }
 
 const TIME_MAX_US = 3_600_000_000
@@ -212,7 +218,7 @@ const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = {
   partition: [flag, 'true or false'],
 }
 
-const TOP_KEYS = ['direction', 'match', 'from', 'seed', 'out', 'in', 'reset'] as const
+const TOP_KEYS = ['direction', 'match', 'from', 'seed', 'randomStream', 'out', 'in', 'reset'] as const
 
 function bad(key: string, value: unknown, expected: string): StackError {
   return new StackError(
@@ -316,6 +322,9 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
   }
   const seed = record['seed'] === undefined ? before.seed : whole(0, 2 ** 32 - 1)(record['seed'])
   if (seed === undefined) throw bad('seed', record['seed'], 'a whole number below 2^32')
+  const randomStream = record['randomStream'] ?? before.randomStream
+  if (randomStream !== null && typeof randomStream !== 'string')
+    throw bad('randomStream', randomStream, 'a name')
   return {
     out: side('out'),
     in: side('in'),
@@ -323,6 +332,7 @@ export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_
     match: record['match'] === undefined ? before.match : readMatch(record['match']),
     from: record['from'] === undefined ? before.from : readFrom(record['from']),
     seed: seed as number | null,
+    randomStream,
   }
 }
 
@@ -332,9 +342,15 @@ function usualLimit({ rate, traceData, delay }: ImpairSettings): number {
   return Math.min(LIMIT_MAX, Math.max(NO_IMPAIRMENT.limit, packets))
 }
 
-/** Room for that queue and for the packets on their way. */
-const usualBytes = ({ rate, delay }: ImpairSettings): number =>
-  Math.min(2 ** 31, Math.max(NO_IMPAIRMENT.limitBytes, Math.ceil((rate * 4 * delay) / 8e6)))
+/** Room for the packets on their way. */
+const usualBytes = ({ rate, traceData, delay, jitter }: ImpairSettings): number =>
+  Math.min(
+    2 ** 31,
+    Math.max(
+      NO_IMPAIRMENT.limitBytes,
+      Math.ceil(((traceData?.meanRate ?? rate) * 4 * (delay + jitter)) / 8e6),
+    ),
+  )
 
 const refusal = (text: string): StackError => new StackError('ERR_BAD_CONFIG', `impair: ${text}`)
 const hasRate = ({ rate, traceData }: ImpairSettings): boolean => rate > 0 || traceData !== null
@@ -378,8 +394,8 @@ function changed(before: ImpairSettings, changes: readonly Partial<ImpairSetting
   // At least one packet passes between two bursts.
   if (after.lossBurst > 0 && after.loss > after.lossBurst / (after.lossBurst + 1) && after.loss < 1)
     throw refusal(`a loss of ${percent(after.loss)} needs a longer lossBurst than ${after.lossBurst}`)
-  if (changes.every(({ limitBytes }) => limitBytes === undefined) && before.limitBytes === usualBytes(before))
-    Object.assign(after, { limitBytes: usualBytes(after) })
+  const hasLimitBytes = before.hasLimitBytes || changes.some(({ limitBytes }) => limitBytes !== undefined)
+  Object.assign(after, hasLimitBytes ? { hasLimitBytes } : { limitBytes: usualBytes(after) })
   const isUsual = changes.every(({ limit }) => limit === undefined) && before.limit === usualLimit(before)
   return isUsual || after.queueBytes + after.queueTime > 0 ? { ...after, limit: usualLimit(after) } : after
 }
@@ -436,8 +452,12 @@ export function withUnits(written: Readonly<Record<string, unknown>>): Record<st
 
 /** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */
 function describeSettings(settings: ImpairSettings): Record<string, unknown> {
-  const usual = { ...NO_IMPAIRMENT, limit: usualLimit(settings), limitBytes: usualBytes(settings) }
-  const { traceData: _, queueBytes, queueTime, ...plain } = settings
+  const { traceData: _, queueBytes, queueTime, hasLimitBytes, ...plain } = settings
+  const usual = {
+    ...NO_IMPAIRMENT,
+    limit: usualLimit(settings),
+    limitBytes: hasLimitBytes ? null : settings.limitBytes,
+  }
   const limit = queueBytes > 0 ? `${queueBytes}b` : queueTime > 0 ? inMs(queueTime) : settings.limit
   const named = Object.entries({
     ...plain,

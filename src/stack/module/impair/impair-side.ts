@@ -1,12 +1,7 @@
 /**
- * One direction of an impaired link. Delayed packets wait in a bounded delay queue. Due packets go through the module's
- * queue, so flow control applies to the delay queue too.
- *
- * A queue's discipline chooses a packet when the link is free, and holds the others. The choices of `dropTail` are known
- * in advance, so it is not called: a packet gets its due time when it arrives, and enters the delay queue at once.
- * Calling it would cost a second timer for each packet and split every super-packet. It would also change results:
- * waiting packets would follow a new rate or delay, and the members of a segment would no longer share one backlog.
- * Otherwise both ways give the same times and drops, which bottleneck.test.ts checks.
+ * One direction of an impaired link. A packet meets chance (loss, duplication, corruption), then the bottleneck if the
+ * link has a rate, and then the delay line. Due packets go through the module's queue, so flow control applies to the
+ * delay line too.
  */
 
 import { type Counters, makeCounters } from '../../base/counters.ts'
@@ -14,24 +9,19 @@ import { Prng, type Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { earlier, type Instant, instant } from '../../base/time.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
-import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
+import { segment } from '../../streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { bcanput, bcanputnext, putq } from '../../streams/queue.ts'
 import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
-import { dropTail } from './discipline.ts'
-import { chooseQueue, ownQueuesOf } from './disciplines.ts'
-import { framingBytes } from './flow-fields.ts'
+import { Bottleneck } from './bottleneck.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
+import { exceedsBounds, exceedsLimitBytes, Overflows } from './link-capacity.ts'
 import { LossModel } from './loss-model.ts'
-import { forgetQueueFailure, noteQueueFailure } from './queue-failures.ts'
-import { QueueRunner } from './queue-runner.ts'
-import { spill } from './spill.ts'
-import { Transmitter } from './transmitter.ts'
+import { Spill, unpark } from './spill.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
@@ -40,7 +30,7 @@ const SHORT_DELAY_US = 5_000
 
 const COUNTERS = [
   'packets',
-  /** Bytes of the packets that were not dropped. */
+  /** Bytes of the packets that the link has sent. */
   'bytes',
   'delayed',
   'lost',
@@ -77,11 +67,9 @@ export class ImpairSide {
   private harmless = true
   private settings: ImpairSettings
   private readonly loss = new LossModel()
-  private readonly transmitter: Transmitter
-  /** Null for drop-tail. */
-  private queue: QueueRunner | null = null
-  /** When the link takes the next packet from `queue`. */
-  private freeAt = 0 as Instant
+  private readonly rate: Bottleneck
+  private readonly spill = new Spill()
+  private readonly overflows: Overflows
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
@@ -89,14 +77,30 @@ export class ImpairSide {
   private heldLeft = 0
   private heldUntil = 0 as Instant
 
-  constructor(q: AnyQueue, settings: ImpairSettings, seed: number, sentAt = new SharedNumber()) {
+  constructor(q: AnyQueue, settings: ImpairSettings, random: Random, medium = new SharedNumber()) {
     this.q = q
-    this.transmitter = new Transmitter(sentAt)
     this.line = new ImpairLine(`${q.holderName} delay line`)
+    this.overflows = new Overflows(q.stream)
     this.settings = settings
     this.harmless = isHarmless(settings)
-    this.random = new Prng(seed)
-    this.changeQueue(q.stream.runtime.clock.now(), false)
+    this.random = random
+    this.rate = new Bottleneck(
+      q.stream,
+      {
+        holderName: q.holderName,
+        counters: this.counters,
+        random: () => this.random,
+        onDrop: mp => this.observer?.drop(mp),
+        onSent: (mp, at) => this.delay(mp, at),
+        cut: (mp, packets, each) => void this.cut(mp, packets, each),
+      },
+      medium,
+    )
+    this.rate.change(settings, this.now)
+  }
+
+  private get now(): Instant {
+    return this.q.stream.runtime.clock.now()
   }
 
   /** Whether no impairment is active and no packet is queued, so that packets pass straight through. */
@@ -106,98 +110,75 @@ export class ImpairSide {
 
   /** All that this direction holds. */
   get waiting(): { packets: number; bytes: number } {
-    const { line, queue } = this
-    return { packets: line.packets + (queue?.packets ?? 0), bytes: line.bytes + (queue?.bytes ?? 0) }
+    const { line, rate } = this
+    return { packets: line.packets + rate.packets, bytes: line.bytes + rate.bytes }
+  }
+
+  /** Brings the counters and {@link waiting} up to date. It passes no packet on, and changes no result. */
+  settle(now: Instant): void {
+    this.rate.serve(now)
   }
 
   /** The bytes in front of the rate, without those that are only delayed, and the current rate in bit/s. */
   bottleneck(now: Instant): { bytes: number; rate: number } {
-    const { transmitter, queue, line } = this
-    // The backlog is that of all processors, and outlasts a flush.
-    const bytes = Math.min(line.bytes, transmitter.backlog(now)) + (queue?.bytes ?? 0)
-    return { bytes, rate: transmitter.rateAt(now) }
+    this.rate.serve(now)
+    return { bytes: this.rate.backlog(now), rate: this.rate.rateAt(now) }
   }
 
   /** The reason why the queue drops everything; null if it works. */
   get queueFault(): string | null {
-    return this.queue?.fault ?? null
+    return this.rate.fault
   }
 
   /** Shares the rate or trace with all that get the same number; each keeps its queue. Null ends that. */
   shareRate(medium: SharedNumber | null): void {
-    this.transmitter.share(medium, this.q.stream.runtime.clock.now())
+    this.rate.shareRate(medium, this.now)
+  }
+
+  /** Shares `limit` with all that get the same number, since they are parts of one sender's queue. */
+  shareLimit(fill: SharedNumber): void {
+    this.rate.shareLimit(fill)
   }
 
   reseed(seed: number): void {
-    this.random = new Prng(seed)
+    this.drawFrom(new Prng(seed))
   }
 
-  /** Applies new settings to future packets. A partition drops the queued packets; removing the delay delivers them. */
+  drawFrom(random: Random): void {
+    this.rate.serve(this.now)
+    this.random = random
+  }
+
+  /**
+   * Applies new settings to all packets that are not sent yet. A partition drops the delayed packets too, and removing
+   * the delay delivers them.
+   */
   change(settings: ImpairSettings, now: Instant): void {
-    this.serve(now)
-    const isSameQueue = settings.queue === this.settings.queue
+    this.rate.serve(now)
+    if (settings.partition) this.counters.partitioned += this.discard()
     this.settings = settings
     this.harmless = isHarmless(settings)
-    if (settings.partition) this.counters.partitioned += this.discard()
-    this.changeQueue(now, isSameQueue)
-    if (settings.delay + settings.jitter === 0 && !this.transmitter.isLimited) this.expire(now, true)
+    this.rate.change(settings, now)
+    if (settings.delay + settings.jitter === 0 && !this.rate.isLimited) this.expire(now, true)
   }
 
-  private changeQueue(now: Instant, isSameQueue: boolean): void {
-    if (!this.transmitter.change(this.settings, now)) this.freeAt = now
-    const { runtime, name } = this.q.stream
-    const chosen = chooseQueue(this.settings, ownQueuesOf(runtime))
-    if (isSameQueue && this.queue?.discipline === chosen.discipline) {
-      this.queue.options = chosen.options
-      return
-    }
-    this.endQueue()
-    if (chosen.discipline === dropTail) return
-    this.queue = new QueueRunner(chosen, {
-      holderName: this.q.holderName,
-      counters: this.counters,
-      random: () => this.random,
-      rateAt: at => this.transmitter.rateAt(at),
-      onDrop: mp => this.observer?.drop(mp),
-      onFault: text =>
-        runtime.event('error', 'impair.queue-fault', `${name} drops all packets, since ${text}`),
-      onStopped: failure => noteQueueFailure(this.q.stream, failure),
-    })
-  }
-
-  private endQueue(): void {
-    this.emptyQueue()
-    const failure = this.queue?.end()
-    if (failure) forgetQueueFailure(this.q.stream, failure)
-    this.queue = null
-  }
-
-  /** Moves all packets of the discipline to the delay queue. */
+  /** Moves all packets of the queue to the delay line, with the times of the present rate. */
   emptyQueue(): void {
-    this.queue?.drain(mp => this.transmit(mp))
+    this.rate.serve(this.now)
+    this.rate.sendAll()
   }
 
   /** Starts the trace anew, if there is one. Packets that wait for an opportunity get the first new ones. */
   restartTrace(now: Instant): void {
-    const { line, settings, transmitter } = this
-    if (settings.traceData === null) return
-    this.serve(now)
-    transmitter.rewind(now)
-    this.freeAt = now
-    const delayed: [Mblk, Instant][] = []
-    for (let due = line.firstDue; due !== null; due = line.firstDue) delayed.push([line.shift(), due])
-    for (const [mp, due] of delayed) {
-      const isSent = due <= now + settings.delay + settings.jitter
-      if (!isSent) this.freeAt = instant(transmitter.send(1, messageBytes(mp) - this.uncounted(mp), now))
-      line.add(mp, isSent ? due : this.dueAt(this.freeAt, now))
-    }
+    if (this.settings.traceData !== null) this.rate.restartTrace(now)
   }
 
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
   arrive(mp: Mblk, now: Instant): void {
     const { settings, random, counters } = this
+    this.rate.serve(now)
     const packets = packetsIn(mp)
-    if (packets > 1 && !this.takesWhole(mp, packets, now)) return this.split(mp, packets, now)
+    if (packets > 1 && this.splits(mp, packets, now)) return
     counters.packets += packets
     if (settings.partition) return this.drop(mp, 'partitioned')
     if (this.loss.loses(settings, random)) return this.drop(mp, 'lost')
@@ -209,16 +190,24 @@ export class ImpairSide {
     this.enter(twice, now)
   }
 
-  private takesWhole(mp: Mblk, packets: number, now: Instant): boolean {
-    if (actsByChance(this.settings) || this.queue !== null || this.settings.traceData !== null) return false
-    return this.transmitter.hasRoom(packets, messageBytes(mp), now)
+  /** Lets a super-packet arrive in pieces, unless it can stay whole. @param mp - consumed if the result is true */
+  private splits(mp: Mblk, packets: number, now: Instant): boolean {
+    const { rate } = this
+    let each = actsByChance(this.settings) ? 1 : rate.piecePackets(mp)
+    if (each >= packets && rate.isLimited && !rate.fits(packets, messageBytes(mp), now)) each = 1
+    if (each >= packets) return false
+    this.splitAt = now
+    const missing = this.cut(mp, each, this.onSegment)
+    this.counters.packets += missing
+    return true
   }
 
-  private split(mp: Mblk, packets: number, now: Instant): void {
-    this.splitAt = now
-    const missing = packets - segment(mp, linkBytesOf(mp), messageBytes(mp), this.onSegment)
-    this.counters.packets += missing
+  /** @returns the number of packets for which no block was left */
+  private cut(mp: Mblk, each: number, emit: (piece: Mblk) => void): number {
+    const packets = packetsIn(mp)
+    const missing = Math.max(0, packets - each * segment(mp, linkBytesOf(mp), messageBytes(mp), emit, each))
     this.counters['dropped-no-buffers'] += missing
+    return missing
   }
 
   private corrupt(mp: Mblk, now: Instant): void {
@@ -235,92 +224,69 @@ export class ImpairSide {
   }
 
   private enter(mp: Mblk, now: Instant): void {
-    const { line } = this
-    const size = messageBytes(mp)
-    this.observer?.arrive(mp, now)
-    if (this.queue !== null) return this.enterQueue(this.queue, mp, now)
-    if (!this.transmitter.hasRoom(1, size, now) || this.isFull(line.packets, line.bytes + size))
-      return this.drop(mp, 'dropped-limit')
-    this.counters.bytes += size
+    const { line, rate } = this
     const packets = packetsIn(mp)
-    const repeated = packets === 1 ? 0 : (packets - 1) * (mp.csumStart + segmentHeaderBytes(mp, mp.csumStart))
-    const due = this.dueAt(this.transmitter.send(packets, size + repeated - this.uncounted(mp), now), now)
-    if (due <= now && line.packets === 0 && bcanput(this.q, mp.band)) return this.release(mp, now)
-    this.counters.delayed += packets
-    line.add(spill(this.q, mp), due)
+    this.observer?.arrive(mp, now)
+    if (!this.admits(packets, messageBytes(mp), now)) return this.drop(mp, 'dropped-limit')
+    const isAlone = line.packets === 0 && !rate.isBusy
+    if (rate.isLimited) {
+      rate.enqueue(rate.isBusy ? this.spill.park(mp) : mp, now)
+      while (rate.sheds && (rate.overflows || this.isFull(-1, 0)) && rate.shed());
+      rate.serve(now)
+    } else this.delay(mp, now)
+    if (!isAlone || line.packets === 0 || line.firstDue! > now || !bcanput(this.q, line.firstBand)) return
+    // The packet did not have to wait after all.
+    this.counters.delayed -= packets
+    this.release(line.shift(), now)
   }
 
-  private enterQueue(queue: QueueRunner, mp: Mblk, now: Instant): void {
-    this.serve(now)
-    if (this.freeAt < now) this.freeAt = now
-    const sheds = queue.discipline.shed !== undefined
-    if (!sheds && !this.fits(queue, messageBytes(mp), now)) return this.drop(mp, 'dropped-limit')
-    queue.enqueue(mp, now)
-    while (sheds && queue.packets > 0 && this.overflows(queue)) queue.shed()
-    this.serve(now)
+  private admits(packets: number, bytes: number, now: Instant): boolean {
+    const { line, rate, settings } = this
+    if (!rate.sheds && ((rate.isLimited && !rate.fits(packets, bytes, now)) || this.isFull(0, bytes)))
+      return false
+    if (!exceedsBounds(settings, line.packets + rate.packets, line.bytes + bytes, rate.bytes)) return true
+    // A receiver that is paused, or does not read, explains the drop.
+    if (bcanput(this.q, line.firstBand)) this.overflows.add(packets)
+    return false
   }
 
-  /** The limit of drop-tail, which includes the packet that is being sent. */
-  private fits({ packets, bytes }: QueueRunner, size: number, now: Instant): boolean {
-    const { transmitter, line } = this
-    if (this.isFull(line.packets + packets, line.bytes + bytes + size)) return false
-    if (transmitter.queueBytes === 0) return packets + (this.freeAt > now ? 1 : 0) < this.settings.limit
-    const backlog = transmitter.backlog(now) + bytes
-    return backlog === 0 || backlog + size <= transmitter.queueBytes
-  }
-
-  private overflows({ packets, bytes }: QueueRunner): boolean {
-    const { queueBytes } = this.transmitter
-    if (queueBytes === 0 ? packets > this.settings.limit : packets > 1 && bytes > queueBytes) return true
-    return this.isFull(this.line.packets + packets - 1, this.line.bytes + bytes)
-  }
-
-  /** Takes packets from the queue, each at the time when the link became free, however late this call is. */
-  private serve(now: Instant): void {
-    const { queue } = this
-    while (queue !== null && this.freeAt <= now) {
-      const mp = queue.dequeue(this.freeAt)
-      if (mp === null) return
-      this.transmit(mp)
-    }
-  }
-
-  private transmit(mp: Mblk): void {
-    const size = messageBytes(mp)
-    const start = this.freeAt
-    this.freeAt = instant(this.transmitter.send(1, size - this.uncounted(mp), start))
-    this.counters.bytes += size
-    this.counters.delayed++
-    this.line.add(spill(this.q, mp), this.dueAt(this.freeAt, start))
-  }
-
-  /** The opportunities of a trace are for IP packets, as in Mahimahi. */
-  private uncounted(mp: Mblk): number {
-    return this.settings.traceData === null ? 0 : framingBytes(mp)
-  }
-
-  /** @param packets - held before a new one. @param bytes - held with it */
+  /** Applies the user's `limitBytes`. The arguments are added to the packets and bytes that are held. */
   private isFull(packets: number, bytes: number): boolean {
-    const { limit, limitBytes } = this.settings
-    // A small packet holds a whole block, too.
-    return bytes > limitBytes || (packets >= limit && packets * FRAME_BLOCK_BYTES >= limitBytes)
+    const { line, rate } = this
+    return exceedsLimitBytes(
+      this.settings,
+      line.packets + rate.packets + packets,
+      line.bytes + rate.bytes + bytes,
+    )
   }
 
-  private dueAt(sentAt: number, now: Instant): Instant {
-    const { settings } = this
-    let due = sentAt + settings.delay
+  /** The delay without jitter, in µs. */
+  private get delayUs(): number {
+    const { delay } = this.settings
     // Some delay is left, because only a timer that runs corrects the estimate.
-    if (settings.delay < SHORT_DELAY_US) due -= Math.min(0.9 * settings.delay, this.transit)
-    if (settings.jitter > 0) due += settings.jitter * (2 * this.random.unit() - 1)
+    return delay < SHORT_DELAY_US ? delay - Math.min(0.9 * delay, this.transit) : delay
+  }
+
+  /** Puts a packet that has been sent into the delay line. @param mp - consumed */
+  private delay(mp: Mblk, sentAt: Instant): void {
+    const { jitter, jitterReorder } = this.settings
+    const delayUs = this.delayUs + (jitter > 0 ? jitter * (2 * this.random.unit() - 1) : 0)
     // Round the delay, not the due time, because the host's clock has fractional microseconds.
-    due = now + Math.max(0, Math.round(due - now))
+    const due = sentAt + Math.max(0, Math.round(delayUs))
     const last = this.line.lastDue
-    return instant(last !== null && last > due && !settings.jitterReorder ? last : due)
+    this.counters.bytes += messageBytes(mp)
+    this.counters.delayed += packetsIn(mp)
+    this.line.add(
+      due > sentAt || last !== null ? this.spill.park(mp) : mp,
+      instant(last !== null && last > due && !jitterReorder ? last : due),
+    )
   }
 
   /** Releases a due packet, unless it is chosen for reordering. */
-  private release(mp: Mblk, now: Instant): void {
+  private release(parked: Mblk, now: Instant): void {
     const { settings } = this
+    const mp = this.unpark(parked)
+    if (mp === null) return
     const chosen = settings.reorder > 0 && this.random.unit() < settings.reorder
     if (chosen && this.held === null) {
       this.counters.reordered++
@@ -335,6 +301,12 @@ export class ImpairSide {
     if (this.held !== null && this.heldLeft <= 0) this.releaseHeld()
   }
 
+  private unpark(parked: Mblk): Mblk | null {
+    const mp = unpark(parked)
+    if (mp === null) this.counters['dropped-no-buffers']++
+    return mp
+  }
+
   private releaseHeld(): void {
     const mp = this.held
     if (mp === null || !bcanput(this.q, mp.band)) return
@@ -345,7 +317,7 @@ export class ImpairSide {
   /** Releases due packets, or all packets if `all` is set, while the queue has room. */
   expire(now: Instant, all = false): void {
     const { line } = this
-    this.serve(now)
+    this.rate.serve(now)
     for (let due = line.firstDue; due !== null && (all || due <= now); due = line.firstDue) {
       if (!bcanput(this.q, line.firstBand)) return
       this.release(line.shift(), now)
@@ -355,19 +327,22 @@ export class ImpairSide {
 
   /** When to call {@link expire} next; null if no packet is waiting, or while the module's queue is full. */
   pollAt(): Instant | null {
-    const due = earlier(
-      this.line.firstDue,
-      this.queue !== null && this.queue.packets > 0 ? this.freeAt : null,
-    )
-    const first = due !== null && bcanput(this.q, this.line.firstBand) ? due : null
+    const { line, rate } = this
+    let due = line.firstDue
+    if (rate.isBusy) {
+      const leastUs = rate.isContended ? 0 : Math.max(0, Math.round(this.delayUs - this.settings.jitter))
+      due = earlier(due, instant(rate.freeAt + leastUs))
+    }
+    const first = due !== null && bcanput(this.q, line.firstBand) ? due : null
     if (this.held === null || !bcanput(this.q, this.held.band)) return first
     return earlier(first, this.heldUntil)
   }
 
   /** Frees all queued packets. @returns the number freed */
   discard(): number {
-    let count = this.queue?.packets ?? 0
-    this.queue?.discard()
+    const { now } = this
+    this.rate.serve(now)
+    let count = this.rate.discard(now)
     while (this.line.packets > 0) {
       const mp = this.line.shift()
       count += packetsIn(mp)
@@ -385,8 +360,14 @@ export class ImpairSide {
    */
   finish(): void {
     const { q, line } = this
-    this.endQueue()
-    while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) putnext(q, line.shift())
+    // A segment's other members must not wait for these packets.
+    this.shareRate(null)
+    this.emptyQueue()
+    this.rate.endQueue()
+    while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) {
+      const mp = this.unpark(line.shift())
+      if (mp !== null) putnext(q, mp)
+    }
     const { held } = this
     if (held !== null && line.packets === 0 && q.first === null && bcanputnext(q, held.band)) {
       this.held = null

@@ -169,7 +169,7 @@ describe('driver/impair: time', () => {
     [{ delay: '1ms' }, 0, { packets: 10, delayed: 10 }, 1],
     [{ rate: '8mbit', limit: 4 }, 0, { packets: 10, 'dropped-limit': 6 }, 4],
     [{ rate: '8mbit', limit: 4 }, 14, { packets: 10, 'dropped-limit': 6 }, 4],
-    [{ rate: '8mbit', limit: 10 }, 0, { packets: 10, delayed: 10, 'dropped-limit': 0 }, 1],
+    [{ rate: '8mbit', limit: 10 }, 0, { packets: 10, delayed: 10, 'dropped-limit': 0 }, 10],
     [{ loss: '100%' }, 0, { packets: 10, lost: 10 }, 0],
   ])(
     'an incoming super-packet counts as its packets: %j, link header %i',

@@ -3,19 +3,20 @@
  * a bounded queue, or a partition. It applies to either direction or both, and to all packets or only certain remote
  * addresses. Randomness is seeded, so the same packets at the same times get the same treatment.
  *
- * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance, a trace
- * or a queue's discipline decides, or only a part fits the queue.
+ * A super-packet counts as the packets that it stands for. It is delayed as a whole, and split if chance or a rate
+ * decides about it.
  *
  * While an impairment other than delay applies to outgoing packets, the module hides TSO and
  * USO from the link's capabilities.
  *
- * On a node with several processors, the instances on one link share its rate. Each has a queue of its own, and draws
- * other random numbers from the same seed.
+ * On a node with several processors, the instances on one link share its rate and its `limit`. Each runs its own
+ * discipline, and draws other random numbers from the same seed.
  */
 
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { towardsMedian } from '../../base/running-median.ts'
+import type { SharedNumber } from '../../base/shared-number.ts'
 import type { Instant } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { builtIn } from '../../streams/built-in.ts'
@@ -60,6 +61,7 @@ import {
   parseImpairOptions,
 } from './impair-options.ts'
 import { ImpairSide, pass } from './impair-side.ts'
+import { randomStreams } from './random-streams.ts'
 
 export { ImpairLine } from './impair-line.ts'
 
@@ -96,16 +98,14 @@ export class Impair {
     this.options = checkQueues(options, ownQueuesOf(this.runtime))
     const { siblings } = this.runtime
     const name = instanceName(q)
-    const seed = this.ownSeed(options.seed ?? this.runtime.random.int32())
-    this.out = new ImpairSide(outward, options.out, seed, siblings?.number(`${name} out`))
-    this.in = new ImpairSide(outward.other, options.in, ~seed, siblings?.number(`${name} in`))
+    const [sent, received] = randomStreams(this.runtime, options)
+    this.out = new ImpairSide(outward, options.out, sent, siblings?.number(`${name} out`))
+    this.in = new ImpairSide(outward.other, options.in, received, siblings?.number(`${name} in`))
+    if (siblings !== null) {
+      this.out.shareLimit(siblings.number(`${name} out queue`))
+      this.in.shareLimit(siblings.number(`${name} in queue`))
+    }
     this.timer = this.runtime.timer(q, now => this.expire(now))
-  }
-
-  /** With equal seeds, all processors would lose their n-th packet. */
-  private ownSeed(seed: number): number {
-    const index = this.runtime.siblings?.index ?? 0
-    return index === 0 ? seed : seed ^ Math.imul(index, 0x9e3779b1)
   }
 
   sideOf(q: Queue<Impair>): ImpairSide {
@@ -160,9 +160,12 @@ export class Impair {
   change(options: ImpairOptions): void {
     checkQueues(options, ownQueuesOf(this.runtime))
     const before = this.masked
-    if (options.seed !== null && options.seed !== this.options.seed) {
-      this.out.reseed(this.ownSeed(options.seed))
-      this.in.reseed(~this.ownSeed(options.seed))
+    const { seed, randomStream } = options
+    const isSameSource = seed === this.options.seed && randomStream === this.options.randomStream
+    if (!isSameSource && (seed ?? randomStream) !== null) {
+      const [sent, received] = randomStreams(this.runtime, options)
+      this.out.drawFrom(sent)
+      this.in.drawFrom(received)
     }
     this.options = options
     const now = this.runtime.clock.now()
@@ -173,6 +176,12 @@ export class Impair {
     const capabilities = this.link.capabilities & ~this.masked
     const mp = makeLinkInfo(this.runtime.arena, { ...this.link, capabilities })
     if (mp !== null) putnext(this.q, mp)
+  }
+
+  /** Shares the rate of outgoing packets with the other members of a segment. Null ends that. */
+  shareRate(medium: SharedNumber | null): void {
+    this.out.shareRate(medium)
+    this.arm()
   }
 
   /** Starts the traces of these directions anew. */
@@ -295,6 +304,8 @@ function request(q: Queue<Impair>, mp: Mblk): void {
 
 function counters(impair: Impair): Counters {
   const named: Counters = {}
+  impair.out.settle(impair.runtime.clock.now())
+  impair.in.settle(impair.runtime.clock.now())
   for (const [name, side] of [['out', impair.out] as const, ['in', impair.in] as const])
     for (const [counter, value] of Object.entries(side.counters)) named[`${name}-${counter}`] = value
   return named
@@ -302,8 +313,8 @@ function counters(impair: Impair): Counters {
 
 function describe({ options, out, in: into, runtime }: Impair): Record<string, unknown> {
   const now = runtime.clock.now()
-  const waiting = { out: out.waiting, in: into.waiting }
   const bottleneck = { out: out.bottleneck(now), in: into.bottleneck(now) }
+  const waiting = { out: out.waiting, in: into.waiting }
   const queueFault = out.queueFault ?? into.queueFault
   return {
     ...describeImpairOptions(options),

@@ -16,6 +16,8 @@ export class PacketHandle implements QueuedPacket {
   bytes = 0
   /** The size that the queue has counted, even if the discipline changes `bytes`. */
   countedBytes = 0
+  /** More than 1 for a super-packet, which only drop-tail gets. */
+  countedPackets = 1
   arrivedUs = 0
   tag = 0
   next: QueuedPacket | null = null

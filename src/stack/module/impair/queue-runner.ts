@@ -11,7 +11,14 @@ import { endLoan } from '../../streams/mblk/lend.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
-import type { AnyDiscipline, LinkQueue, QueuedPacket, QueueOptions } from './discipline.ts'
+import { packetsIn } from '../impair-packet.ts'
+import {
+  type AnyDiscipline,
+  dropTail,
+  type LinkQueue,
+  type QueuedPacket,
+  type QueueOptions,
+} from './discipline.ts'
 import { type ChosenQueue, placeInQueue, refusePromise } from './disciplines.ts'
 import { isEcnCapable, markCongestion } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
@@ -41,7 +48,6 @@ function problemOf(packet: unknown): string {
 export class QueueRunner implements LinkQueue, Holder {
   readonly holderName: string
   readonly discipline: AnyDiscipline
-  readonly salt: number
   options: QueueOptions
   state: unknown
   nowUs = 0
@@ -55,6 +61,8 @@ export class QueueRunner implements LinkQueue, Holder {
   private readonly link: QueueLink
   private readonly earlyDrops: DropCounter
   private drops: DropCounter
+  private drawnSalt: number | null = null
+  private heldMessages = 0
   private heldPackets = 0
   private heldBytes = 0
   private arrivals = 0
@@ -67,8 +75,7 @@ export class QueueRunner implements LinkQueue, Holder {
     this.discipline = discipline
     this.options = options
     this.link = link
-    this.handles = new HandlePool(discipline !== fqCodel)
-    this.salt = link.random().int32()
+    this.handles = new HandlePool(discipline !== fqCodel && discipline !== dropTail)
     this.drops = this.earlyDrops = discipline === fqCodel ? 'dropped-codel' : 'dropped-early'
     this.init()
   }
@@ -80,6 +87,16 @@ export class QueueRunner implements LinkQueue, Holder {
 
   get bytes(): number {
     return this.heldBytes
+  }
+
+  get hasSuperPackets(): boolean {
+    return this.heldPackets > this.heldMessages
+  }
+
+  /** The salt of the flows' hashes. */
+  get salt(): number {
+    this.drawnSalt ??= this.link.random().int32()
+    return this.drawnSalt
   }
 
   get bitsPerSecond(): number {
@@ -105,7 +122,7 @@ export class QueueRunner implements LinkQueue, Holder {
     return `LinkQueue ${discipline.name} { packets: ${packets}, bytes: ${bytes}, nowUs: ${nowUs}, options: ${JSON.stringify(this.options)} }`
   }
 
-  /** @param mp - consumed; no super-packet */
+  /** @param mp - consumed; no super-packet, except for drop-tail */
   enqueue(mp: Mblk, now: number): void {
     const handle = this.hold(mp, now)
     if (this.failure !== null) {
@@ -240,13 +257,15 @@ export class QueueRunner implements LinkQueue, Holder {
     const handle = this.handles.take()
     handle.message = mp
     handle.bytes = handle.countedBytes = messageBytes(mp)
+    handle.countedPackets = packetsIn(mp)
     handle.arrivedUs = now
     handle.tag = 0
     handle.isMarked = handle.isLent = false
     handle.owner = this
     handle.serial = this.arrivals++
     mp.at = this
-    this.heldPackets++
+    this.heldMessages++
+    this.heldPackets += handle.countedPackets
     this.heldBytes += handle.countedBytes
     return handle
   }
@@ -256,7 +275,8 @@ export class QueueRunner implements LinkQueue, Holder {
     this.handles.giveBack(handle)
     if (handle.isLent) endLoan(handle.message)
     handle.message.at = null
-    this.heldPackets--
+    this.heldMessages--
+    this.heldPackets -= handle.countedPackets
     this.heldBytes -= handle.countedBytes
     return handle.message
   }

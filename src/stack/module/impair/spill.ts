@@ -1,53 +1,51 @@
 /**
- * A long, fast link holds more packets than an arena has blocks. In front of a wire that copies each packet into the
- * receiver's arena anyway, the rest can wait on the heap. The link's `limitBytes` bounds that memory.
+ * A long queue or a long, fast link holds more packets than an arena has blocks. The rest wait on the heap, packed
+ * without gaps, and return to the arena when they leave the link.
  */
 
-import { copyHead, esballoc, freemsg } from '../../streams/mblk/alloc.ts'
-import { copyBytes } from '../../streams/mblk/copy.ts'
+import { copyHead, freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { AnyQueue } from '../../streams/module.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
+import { copymsg, readMessage } from '../../streams/mblk/pullup.ts'
 
-/** Use of the arena from which packets leave it, in per cent. It is below the use at which UDP drops its input. */
-const SPILL_PERCENT = 60
+/** Size of the pieces in which the heap is used, in bytes. The collector frees one after its last packet. */
+const CHUNK_BYTES = 256 * 1024
+const NO_CHUNK = new Uint8Array(0)
 
+/** The free routine of all spilled packets, by which they are recognised. */
 const leaveToCollector = (): void => {}
 
-/** The state of the driver `wire` has the arena that it copies to. */
-const endsInCopy = ({ isRead, next }: AnyQueue): boolean =>
-  !isRead && next?.info.name === 'wire' && (next.state as { copiesTo?: unknown }).copiesTo != null
+/** Each direction has its own, since a packet with a long delay keeps its whole chunk alive. */
+export class Spill {
+  private chunk = NO_CHUNK
+  private usedBytes = 0
 
-/**
- * Moves a packet that is about to be delayed out of an arena that is filling up.
- * @param q - the queue from which it will be passed on
- * @param mp - consumed
- */
-export function spill(q: AnyQueue, mp: Mblk): Mblk {
-  const { arena } = mp.dblk
-  if (arena.isRoomy || arena.fullness < SPILL_PERCENT || !endsInCopy(q)) return mp
-  const copy = copyToHeap(mp)
-  if (copy === null) return mp
-  freemsg(mp)
-  return copy
+  /**
+   * Moves a packet that is about to wait out of its arena, before other parts of the stack begin to save memory.
+   * @param mp - consumed; returned as it is if the arena tracks too many outside blocks already
+   */
+  park(mp: Mblk): Mblk {
+    const { arena, freeRoutine } = mp.dblk
+    if (arena.isRoomy || freeRoutine === leaveToCollector) return mp
+    const size = messageBytes(mp)
+    if (this.usedBytes + size > this.chunk.length) {
+      this.chunk = new Uint8Array(Math.max(CHUNK_BYTES, size))
+      this.usedBytes = 0
+    }
+    const copy = arena.wrap(this.chunk, leaveToCollector, this.usedBytes, this.usedBytes + size)
+    if (copy === null) return mp
+    readMessage(mp, 0, this.chunk, this.usedBytes, size, 'stack')
+    copyHead(copy, mp)
+    copy.wptr = this.usedBytes += size
+    freemsg(mp)
+    return copy
+  }
 }
 
-/** @param mp - borrowed @returns null if the arena tracks too many outside blocks already */
-function copyToHeap(mp: Mblk): Mblk | null {
-  const { arena } = mp.dblk
-  let head: Mblk | null = null
-  let tail: Mblk | null = null
-  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
-    const bytes = new Uint8Array(bp.wptr - bp.rptr)
-    const copy = esballoc(arena, bytes, leaveToCollector)
-    if (copy === null) {
-      if (head !== null) freemsg(head)
-      return null
-    }
-    copyBytes(arena, 'stack', bytes, 0, bp.bytes, bp.rptr, bytes.length)
-    copyHead(copy, bp)
-    if (tail === null) head = copy
-    else tail.cont = copy
-    tail = copy
-  }
-  return head
+/** Brings a packet back into its arena. @param mp - consumed @returns null if no block is left */
+export function unpark(mp: Mblk): Mblk | null {
+  if (mp.dblk.freeRoutine !== leaveToCollector) return mp
+  const copy = copymsg(mp)
+  freemsg(mp)
+  return copy
 }

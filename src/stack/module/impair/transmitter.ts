@@ -1,107 +1,105 @@
 /**
- * Computes when a link with a rate or a trace has sent each packet. The times follow from each other and not from
- * timers, so a late timer costs none of the rate.
+ * Computes when a link with a rate or a trace has sent a packet. The times follow from each other and not from timers,
+ * so a late timer costs none of the rate.
  */
 import type { SharedNumber } from '../../base/shared-number.ts'
 import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
 import { OPPORTUNITY_BYTES } from './rate-trace.ts'
 
-const US_BITS = 8_000_000
-/** Index of the shared number of a rate: when the backlog will be sent. */
+/** Divides a rate in bit/s into bytes per µs. */
+export const US_BITS = 8_000_000
+/** Index of the shared number of a rate: when the last packet will be sent. */
 const SENT_AT = 0
 /** Indexes of those of a trace: when it began, and its bytes that are used or missed. */
 const TRACE_START = 0
 const TRACE_BYTES = 1
 
 export class Transmitter {
-  /** Whether the link has a rate or a trace. */
-  isLimited = false
-  /** Size of the queue in bytes; 0 if it counts packets. */
-  queueBytes = 0
   private settings = NO_IMPAIRMENT
   /** All processors of a node send over one link, and so do all members of a segment. */
   private shared: SharedNumber
   private readonly own: SharedNumber
-  /** When each of the last `limit` packets leaves the queue; a ring whose oldest is `oldest`. */
-  private leavesAt = new Float64Array(0)
-  private oldest = 0
+  /** The medium, its two numbers and the size in bytes of this transmitter's last packet. */
+  private lastMedium: SharedNumber
+  private readonly last = new Float64Array(2)
+  private lastBytes = 0
 
   constructor(shared: SharedNumber) {
-    this.shared = this.own = shared
+    this.shared = this.own = this.lastMedium = shared
   }
 
+  /** False if the last packet was sent on another medium, so that the present one has no time reserved for it. */
+  get isOnLastMedium(): boolean {
+    return this.lastMedium === this.shared
+  }
+
+  /** The state goes along, so that a new medium neither restarts a trace nor grants another burst. */
   share(medium: SharedNumber | null, now: number): void {
+    const { value } = this.shared
     if (this.shared === (medium ?? this.own)) return
     this.shared = medium ?? this.own
-    const { traceData, partition } = this.settings
-    if (medium === null || (traceData === null ? partition : medium.value[TRACE_BYTES] === 0))
-      this.restart(now)
+    if (medium === null) this.own.value.set(value)
+    else if (medium.value[0] === 0 && medium.value[1] === 0) medium.value[0] = Math.min(value[0]!, now)
   }
 
-  private restart(now: number): void {
+  /** @returns true if the rate or the trace is another one, so that the last packet needs a new time */
+  change(settings: ImpairSettings, now: number): boolean {
+    const { rate, burst, traceData } = this.settings
     const { value } = this.shared
-    if (this.settings.traceData === null) value[SENT_AT] = Math.min(value[SENT_AT]!, now)
+    this.settings = settings
+    if (settings.rate === rate && settings.traceData?.packed === traceData?.packed) return false
+    // The unused part of a burst is kept in bytes.
+    const saved = Math.min(burst, (Math.max(0, now - value[SENT_AT]!) * rate) / US_BITS)
+    const credit = rate === 0 && traceData === null ? settings.burst : saved
+    if (settings.rate > 0) value[SENT_AT] = now - (credit * US_BITS) / settings.rate
     else value[TRACE_START] = Math.floor(now)
     value[TRACE_BYTES] = 0
+    return true
   }
 
-  /** Forgets the backlog, unless the rate or trace stays the same. @returns whether the backlog is kept */
-  change(settings: ImpairSettings, now: number): boolean {
-    const rate = settings.traceData?.meanRate ?? settings.rate
-    const isSame =
-      settings.rate === this.settings.rate && settings.traceData?.packed === this.settings.traceData?.packed
-    const isKept = isSame && rate > 0 && !settings.partition
-    this.settings = settings
-    // A trace plays on through a partition, which only empties the queue.
-    if (!isKept) this.restart(isSame && settings.traceData !== null ? this.shared.value[TRACE_START]! : now)
-    this.isLimited = rate > 0
-    this.queueBytes = settings.queueBytes + (settings.queueTime * rate) / US_BITS
-    if (isKept && this.leavesAt.length === settings.limit) return true
-    this.leavesAt = new Float64Array(this.isLimited ? settings.limit : 0)
-    this.oldest = 0
-    return isKept
-  }
-
-  /** Whether a drop-tail queue has room. A single packet always fits an empty one. */
-  hasRoom(packets: number, bytes: number, now: number): boolean {
-    if (!this.isLimited) return true
-    const { limit } = this.settings
-    if (this.queueBytes === 0)
-      return packets <= limit && this.leavesAt[(this.oldest + packets - 1) % limit]! <= now
-    const backlog = this.backlog(now)
-    return backlog + bytes <= this.queueBytes || (backlog === 0 && packets === 1)
-  }
-
-  /** Starts the trace anew, and forgets the backlog. */
+  /** Starts the trace anew. */
   rewind(now: number): void {
-    this.restart(now)
-    this.leavesAt.fill(0)
+    this.shared.value[TRACE_START] = Math.floor(now)
+    this.shared.value[TRACE_BYTES] = 0
   }
 
-  /** Adds packets to the backlog. @returns when their last byte is sent */
-  send(packets: number, bytes: number, now: number): number {
-    if (!this.isLimited) return now
-    const { rate, burst, traceData, limit } = this.settings
+  /** Gives back the time of the last packet, which is no longer sent, unless another packet follows it. */
+  abort(now: number): void {
     const { value } = this.shared
-    this.shared.lock()
+    if (value[0] !== this.last[0] || value[1] !== this.last[1]) return
+    const { rate, traceData } = this.settings
+    if (traceData !== null) value[TRACE_BYTES]! -= this.unsent(now)
+    else if (rate > 0) value[SENT_AT]! -= (this.unsent(now) * US_BITS) / rate
+  }
+
+  /** Reserves the link for a packet, from `start` or as soon as it is free. @returns when the last byte is sent */
+  send(bytes: number, start: number): number {
+    const { rate, burst, traceData } = this.settings
+    if (rate === 0 && traceData === null) return start
+    const { shared, last } = this
+    const { value } = shared
+    shared.lock()
     if (traceData === null)
-      value[SENT_AT] = Math.max(value[SENT_AT]!, now - (burst * US_BITS) / rate) + (bytes * US_BITS) / rate
-    else value[TRACE_BYTES] = Math.max(value[TRACE_BYTES]!, this.offeredBefore(now)) + bytes
-    const sentAt = Math.max(now, this.sentAt())
-    this.shared.unlock()
-    for (let i = 0; i < packets; i++) {
-      this.leavesAt[this.oldest] = sentAt
-      this.oldest = (this.oldest + 1) % limit
-    }
-    return sentAt
+      value[SENT_AT] = Math.max(value[SENT_AT]!, start - (burst * US_BITS) / rate) + (bytes * US_BITS) / rate
+    else value[TRACE_BYTES] = Math.max(value[TRACE_BYTES]!, this.offeredBefore(value, start)) + bytes
+    last[0] = value[0]!
+    last[1] = value[1]!
+    shared.unlock()
+    this.lastMedium = shared
+    this.lastBytes = bytes
+    if (traceData === null) return Math.max(start, last[SENT_AT]!)
+    const opportunity = Math.max(0, Math.ceil(last[TRACE_BYTES]! / OPPORTUNITY_BYTES) - 1)
+    return Math.max(start, last[TRACE_START]! + traceData.timeOf(opportunity))
   }
 
-  /** Bytes that are still to be sent. */
-  backlog(now: number): number {
-    const { value } = this.shared
-    if (this.sentAt() <= now) return 0
-    if (this.settings.traceData !== null) return value[TRACE_BYTES]! - this.offeredBefore(now)
-    return Math.round(((value[SENT_AT]! - now) * this.settings.rate) / US_BITS)
+  /** Bytes of the last packet that are still to be sent. Call it only while that packet is being sent. */
+  unsent(now: number): number {
+    const { last, settings } = this
+    const bytes =
+      settings.traceData === null
+        ? ((last[SENT_AT]! - now) * settings.rate) / US_BITS
+        : last[TRACE_BYTES]! - this.offeredBefore(last, now)
+    return Math.max(0, Math.min(this.lastBytes, bytes))
   }
 
   /** The current rate in bits per second. */
@@ -109,15 +107,7 @@ export class Transmitter {
     return this.settings.traceData?.rateAt(now - this.shared.value[TRACE_START]!) ?? this.settings.rate
   }
 
-  private sentAt(): number {
-    const { value } = this.shared
-    const { traceData } = this.settings
-    if (traceData === null) return value[SENT_AT]!
-    const used = Math.ceil(value[TRACE_BYTES]! / OPPORTUNITY_BYTES)
-    return value[TRACE_START]! + (used === 0 ? 0 : traceData.timeOf(used - 1))
-  }
-
-  private offeredBefore(now: number): number {
-    return OPPORTUNITY_BYTES * this.settings.traceData!.countBefore(now - this.shared.value[TRACE_START]!)
+  private offeredBefore(numbers: Float64Array, now: number): number {
+    return OPPORTUNITY_BYTES * this.settings.traceData!.countBefore(now - numbers[TRACE_START]!)
   }
 }

@@ -21,7 +21,7 @@ import {
   UDP_CSUM_OFFSET,
   UDP_HEADER_SIZE,
 } from '../../base/wire.ts'
-import { freemsg } from './alloc.ts'
+import { copyHead, freemsg } from './alloc.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
 import { pullupmsg } from './pullup.ts'
 import { segmentOf } from './segments.ts'
@@ -46,6 +46,7 @@ export function segmentHeaderBytes(mp: BorrowedMblk, headerBytes: number): numbe
  * @param linkBytes - size of the link header in front of IP's
  * @param size - packet size in bytes
  * @param emit - receives each packet, owned, with its size
+ * @param each - packets that stay together, as a smaller super-packet
  * @returns the number of packets emitted, which is too low if blocks ran out
  */
 export function segment(
@@ -53,6 +54,7 @@ export function segment(
   linkBytes: number,
   size: number,
   emit: (mp: Mblk, size: number) => void,
+  each = 1,
 ): number {
   const { csumStart, gsoSize } = mp
   const headerBytes = csumStart + segmentHeaderBytes(mp, csumStart)
@@ -63,11 +65,12 @@ export function segment(
   }
   let count = 0
   try {
-    for (let done = headerBytes; done < size; done += gsoSize) {
-      const part = Math.min(gsoSize, size - done)
+    for (let done = headerBytes; done < size; done += each * gsoSize) {
+      const part = Math.min(each * gsoSize, size - done)
       const header = segmentOf(whole, headerBytes, done, part, size)
       if (header === null) break
-      adapt(header, linkBytes, count, headerBytes - csumStart + part)
+      adapt(header, linkBytes, count * each, headerBytes - csumStart + part)
+      if (part > gsoSize) copyHead(header, whole)
       emit(header, headerBytes + part)
       count++
     }

@@ -1,0 +1,302 @@
+/**
+ * The queue and the rate of one direction. Every packet takes the same way: it waits in the queue's discipline, is
+ * chosen when the link is free, and leaves when its last byte is sent. Only that one packet has a time, so a new rate
+ * applies to all bytes that are not sent yet.
+ *
+ * The steps need no timer of their own. {@link Bottleneck.serve} makes up for them before anything reads or changes
+ * the state, each with the time at which it was due.
+ */
+import type { SharedNumber } from '../../base/shared-number.ts'
+import { type Instant, instant } from '../../base/time.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
+import { segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
+import type { Stream } from '../../streams/stream.ts'
+import { packetsIn } from '../impair-packet.ts'
+import { dropTail } from './discipline.ts'
+import { type ChosenQueue, chooseQueue, ownQueuesOf } from './disciplines.ts'
+import { framingBytes } from './flow-fields.ts'
+import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
+import { forgetQueueFailure, noteQueueFailure } from './queue-failures.ts'
+import { type QueueLink, QueueRunner } from './queue-runner.ts'
+import { Transmitter, US_BITS } from './transmitter.ts'
+
+/**
+ * Longest time in µs that a super-packet may take on a link in real time. Its packets arrive together with the last
+ * one, so this is the largest error. Single packets would cost more CPU time than a fast link leaves.
+ */
+export const SUPER_US_MAX = 250
+
+/** The direction around a bottleneck. */
+export interface BottleneckOwner extends Pick<QueueLink, 'holderName' | 'counters' | 'random' | 'onDrop'> {
+  /** @param mp - consumed */
+  onSent(mp: Mblk, at: Instant): void
+  /** Cuts a super-packet into pieces of `packets` each. @param mp - consumed */
+  cut(mp: Mblk, packets: number, each: (piece: Mblk) => void): void
+}
+
+const headerBytesOf = (mp: BorrowedMblk): number => mp.csumStart + segmentHeaderBytes(mp, mp.csumStart)
+
+export class Bottleneck {
+  /** True if the link has a rate or a trace. */
+  isLimited = false
+  /** True from the arrival of a packet until the link finds the queue empty. */
+  isBusy = false
+  /** When the link has sent its packet, and takes the next one. */
+  freeAt = 0 as Instant
+  private queue: QueueRunner
+  private sending: Mblk | null = null
+  private sendingPackets = 0
+  private sendingBytes = 0
+  /** The exact time behind `freeAt`, which is rounded to µs. */
+  private sentAt = 0
+  private settings = NO_IMPAIRMENT
+  /** Size of the queue in bytes; 0 if it counts packets. */
+  private queueBytes = 0
+  private readonly stream: Stream
+  private readonly owner: BottleneckOwner
+  private readonly transmitter: Transmitter
+  private isOnSegment = false
+  /** The packets and bytes in all queues of one sender, such as those of its processors; null if it has only this. */
+  private fill: SharedNumber | null = null
+  /** This queue's part of `fill`. */
+  private filledPackets = 0
+  private filledBytes = 0
+
+  constructor(stream: Stream, owner: BottleneckOwner, medium: SharedNumber) {
+    this.stream = stream
+    this.owner = owner
+    this.transmitter = new Transmitter(medium)
+    this.queue = this.runnerOf({ discipline: dropTail, options: {} })
+  }
+
+  /** Number of packets, including the one that is being sent. */
+  get packets(): number {
+    return this.queue.packets + this.sendingPackets
+  }
+
+  get bytes(): number {
+    return this.queue.bytes + this.sendingBytes
+  }
+
+  get fault(): string | null {
+    return this.queue.fault
+  }
+
+  /** True if {@link serve} must be called at `freeAt`, since others compete for the link then. */
+  get isContended(): boolean {
+    return (this.isOnSegment || this.fill !== null) && this.queue.packets > 0
+  }
+
+  /** Bytes that are still to be sent. */
+  backlog(now: Instant): number {
+    return this.queue.bytes + Math.round(this.unsent(now))
+  }
+
+  rateAt(now: Instant): number {
+    return this.transmitter.rateAt(now)
+  }
+
+  /** Shares the rate or trace. The members take turns, one packet each. */
+  shareRate(medium: SharedNumber | null, now: Instant): void {
+    this.serve(now)
+    const unsent = this.unsent(now)
+    this.isOnSegment = medium !== null
+    this.transmitter.share(medium, now)
+    if (medium !== null && !this.transmitter.isOnLastMedium) this.sendRest(unsent, now)
+  }
+
+  /** Counts the packets of all queues that get the same number against `limit`. */
+  shareLimit(fill: SharedNumber): void {
+    this.fill = fill
+    this.publish()
+  }
+
+  change(settings: ImpairSettings, now: Instant): void {
+    const { traceData, rate, queueBytes, queueTime } = settings
+    this.serve(now)
+    const unsent = this.unsent(now)
+    const isSameQueue = settings.queue === this.settings.queue
+    const isNewRate = this.transmitter.change(settings, now)
+    this.settings = settings
+    this.isLimited = rate > 0 || traceData !== null
+    this.queueBytes = queueBytes + (queueTime * (traceData?.meanRate ?? rate)) / US_BITS
+    if (isNewRate) this.sendRest(unsent, now)
+    const chosen = chooseQueue(settings, ownQueuesOf(this.stream.runtime))
+    const mustCut = isNewRate && this.queue.hasSuperPackets
+    if (isSameQueue && this.queue.discipline === chosen.discipline && !mustCut)
+      this.queue.options = chosen.options
+    else this.replaceQueue(chosen, now)
+    this.serve(now)
+  }
+
+  restartTrace(now: Instant): void {
+    this.serve(now)
+    const unsent = this.unsent(now)
+    this.transmitter.rewind(now)
+    this.sendRest(unsent, now)
+  }
+
+  /** The number of a super-packet's packets that may stay together. @param mp - borrowed */
+  piecePackets(mp: BorrowedMblk): number {
+    if (!this.isLimited) return Number.POSITIVE_INFINITY
+    // Virtual time is exact, and only drop-tail treats all packets alike.
+    if (this.stream.runtime.processorUsage === null || this.queue.discipline !== dropTail) return 1
+    const bytes = (SUPER_US_MAX * this.settings.rate) / US_BITS
+    return Math.max(1, Math.floor(bytes / (headerBytesOf(mp) + mp.gsoSize)))
+  }
+
+  /** True if the discipline makes room itself, after a packet has entered. */
+  get sheds(): boolean {
+    return this.queue.discipline.shed !== undefined
+  }
+
+  /** Applies the limit of drop-tail, which includes the packet that is being sent. One packet always fits. */
+  fits(packets: number, bytes: number, now: Instant): boolean {
+    const { fill, queue } = this
+    if (this.queueBytes === 0)
+      return (fill?.value[0] ?? queue.packets) + this.sendingPackets + packets <= this.settings.limit
+    const backlog = (fill?.value[1] ?? queue.bytes) + Math.round(this.unsent(now))
+    return backlog + bytes <= this.queueBytes || (backlog === 0 && packets === 1)
+  }
+
+  /** True if a discipline that sheds is over its limit. */
+  get overflows(): boolean {
+    const { packets, bytes } = this.queue
+    return this.queueBytes === 0 ? packets > this.settings.limit : packets > 1 && bytes > this.queueBytes
+  }
+
+  /** @returns false if the queue is empty */
+  shed(): boolean {
+    if (this.queue.packets === 0) return false
+    this.queue.shed()
+    return true
+  }
+
+  /** Call {@link serve} before and after. @param mp - consumed */
+  enqueue(mp: Mblk, now: Instant): void {
+    this.queue.enqueue(mp, now)
+    if (this.fill !== null) this.publish()
+    if (this.isBusy) return
+    this.isBusy = true
+    this.sentAt = this.freeAt = now
+  }
+
+  /** Does all that was due until `now`. */
+  serve(now: Instant): void {
+    while (this.isBusy && this.freeAt <= now) {
+      this.endSending()
+      const mp = this.queue.dequeue(this.freeAt)
+      if (mp === null) this.isBusy = false
+      else this.beginSending(mp)
+    }
+    if (this.fill !== null) this.publish()
+  }
+
+  /** Gives all packets their times at once, in the order of their arrival. The link stays busy until the last one. */
+  sendAll(): void {
+    this.endSending()
+    this.queue.drain(mp => {
+      this.beginSending(mp)
+      this.endSending()
+    })
+    this.publish()
+  }
+
+  /** Frees all packets. @returns their number */
+  discard(now: Instant): number {
+    const { packets, sending } = this
+    this.queue.discard()
+    this.publish()
+    if (this.isBusy) this.transmitter.abort(now)
+    this.isBusy = false
+    this.hold(null)
+    if (sending !== null) freemsg(sending)
+    return packets
+  }
+
+  /** Call it when the link no longer uses its discipline. */
+  endQueue(): void {
+    const failure = this.queue.end()
+    if (failure) forgetQueueFailure(this.stream, failure)
+  }
+
+  private unsent(now: Instant): number {
+    return this.sending === null ? 0 : this.transmitter.unsent(now)
+  }
+
+  private beginSending(mp: Mblk): void {
+    this.hold(mp)
+    const { sendingPackets, sendingBytes } = this
+    const repeated = sendingPackets === 1 ? 0 : (sendingPackets - 1) * headerBytesOf(mp)
+    // The opportunities of a trace are for IP packets, as in Mahimahi.
+    const uncounted = this.settings.traceData === null ? 0 : framingBytes(mp)
+    this.reserve(sendingBytes + repeated - uncounted)
+  }
+
+  /** Gives the packet that is being sent a new time, after the rate or the medium has changed. */
+  private sendRest(bytes: number, now: Instant): void {
+    if (this.sending === null) return
+    this.sentAt = this.freeAt = now
+    if (bytes > 0) this.reserve(bytes)
+  }
+
+  private reserve(bytes: number): void {
+    this.sentAt = this.transmitter.send(bytes, this.sentAt)
+    this.freeAt = instant(Math.max(this.freeAt, Math.round(this.sentAt)))
+  }
+
+  private endSending(): void {
+    const { sending } = this
+    if (sending === null) return
+    this.hold(null)
+    this.owner.onSent(sending, this.freeAt)
+  }
+
+  private hold(mp: Mblk | null): void {
+    if (this.sending !== null) this.sending.at = null
+    if (mp !== null) mp.at = this.queue
+    this.sending = mp
+    this.sendingPackets = mp === null ? 0 : packetsIn(mp)
+    this.sendingBytes = mp === null ? 0 : messageBytes(mp)
+  }
+
+  /** The waiting packets enter the new queue in the order of their arrival. */
+  private replaceQueue(chosen: ChosenQueue, now: Instant): void {
+    const waiting: Mblk[] = []
+    this.queue.drain(mp => waiting.push(mp))
+    this.endQueue()
+    this.queue = this.runnerOf(chosen)
+    const enqueue = (mp: Mblk): void => this.queue.enqueue(mp, now)
+    for (const mp of waiting)
+      if (packetsIn(mp) === 1 || packetsIn(mp) <= this.piecePackets(mp)) enqueue(mp)
+      else this.owner.cut(mp, this.piecePackets(mp), enqueue)
+  }
+
+  private runnerOf(chosen: ChosenQueue): QueueRunner {
+    const { stream } = this
+    return new QueueRunner(chosen, {
+      ...this.owner,
+      rateAt: at => this.transmitter.rateAt(at),
+      onFault: text =>
+        stream.runtime.event(
+          'error',
+          'impair.queue-fault',
+          `${stream.name} drops all packets, since ${text}`,
+        ),
+      onStopped: failure => noteQueueFailure(stream, failure),
+    })
+  }
+
+  private publish(): void {
+    const { fill, queue } = this
+    if (fill === null || (queue.packets === this.filledPackets && queue.bytes === this.filledBytes)) return
+    fill.lock()
+    fill.value[0]! += queue.packets - this.filledPackets
+    fill.value[1]! += queue.bytes - this.filledBytes
+    fill.unlock()
+    this.filledPackets = queue.packets
+    this.filledBytes = queue.bytes
+  }
+}

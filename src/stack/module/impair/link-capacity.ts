@@ -1,0 +1,59 @@
+/** How much one direction of a link may hold: by the user's `limitBytes`, and by Putnext's own bounds. */
+import type { VerdictProbe } from '../../streams/deviations.ts'
+import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
+import type { Stream } from '../../streams/stream.ts'
+import type { ImpairSettings } from './impair-options.ts'
+
+/** Most packets in a direction. An arena tracks 262,144 outside blocks. */
+export const HELD_PACKETS_MAX = 250_000
+const HELD_BYTES_MAX = 2 ** 31
+
+/** @param packets - held before a new one. @param bytes - held with it */
+export function exceedsLimitBytes(settings: ImpairSettings, packets: number, bytes: number): boolean {
+  const { hasLimitBytes, limit, limitBytes } = settings
+  // A small packet holds a whole block, too.
+  return (
+    hasLimitBytes && (bytes > limitBytes || (packets >= limit && packets * FRAME_BLOCK_BYTES >= limitBytes))
+  )
+}
+
+/** The default of `limitBytes` bounds only the delayed packets, so that a queue holds what its `limit` says. */
+export function exceedsBounds(
+  { hasLimitBytes, limitBytes }: ImpairSettings,
+  packets: number,
+  delayedBytes: number,
+  queuedBytes: number,
+): boolean {
+  if (packets >= HELD_PACKETS_MAX || delayedBytes + queuedBytes > HELD_BYTES_MAX) return true
+  return !hasLimitBytes && delayedBytes > limitBytes
+}
+
+/** Counts the packets that were dropped at Putnext's own bounds, until the verdict is read. */
+export class Overflows {
+  private readonly stream: Stream
+  private packets = 0
+
+  constructor(stream: Stream) {
+    this.stream = stream
+  }
+
+  add(packets: number): void {
+    if (this.packets === 0) this.stream.runtime.deviations.probes.add(this.report)
+    this.packets += packets
+  }
+
+  private readonly report: VerdictProbe = () => {
+    const { name, runtime } = this.stream
+    runtime.deviations.note({
+      kind: 'memory',
+      place: `link ${name}`,
+      count: this.packets,
+      unit: 'packet',
+      text: 'dropped, because the link held as much as its memory allows',
+      remedy: 'give the link a rate or a shorter queue, or set limitBytes',
+    })
+    runtime.deviations.probes.delete(this.report)
+    this.packets = 0
+    return {}
+  }
+}
