@@ -10,8 +10,8 @@ import { hasImportedFiles } from '../node/modules/module-loader.ts'
 async function simulate(topology: Topology): Promise<void> {
   // The check calls a user's queue, which may change the variables of its file.
   await checkOwnOptions(workerData as string, topology)
-  const { iperf, traffic } = await simulateLab(topology, { isStrict: true })
-  parentPort!.once('message', simulate).postMessage({ iperf, traffic, isSpent: hasImportedFiles() })
+  const { iperf, traffic, verdict } = await simulateLab(topology, { isStrict: true })
+  parentPort!.once('message', simulate).postMessage({ iperf, traffic, verdict, isSpent: hasImportedFiles() })
 }
 
 parentPort!.once('message', simulate)

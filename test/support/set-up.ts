@@ -12,6 +12,9 @@ if (!file.startsWith('src/stack/')) {
   await import('../../src/entry/with-plugins.ts')
 }
 
+// No test may depend on the machine's load. The verdict in `--json` still has these kinds, and a test may unset this.
+process.env['PUTNEXT_EXPECT'] = 'late,overrun,cpu,network'
+
 fc.configureGlobal({ seed: RUN_SEED })
 restartRandom(file)
 beforeEach(({ task }) => restartRandom(task.fullName))

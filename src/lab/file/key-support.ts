@@ -57,7 +57,7 @@ const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyNeed[]> =>
 export const KEY_SUPPORT = {
   lab: table(
     [
-      'version name seed mode ethernet addressing variables defaults modules verify routing nodes links events',
+      'version name seed mode ethernet addressing variables defaults modules verify expect routing nodes links events',
     ],
     ['uplink', namespaces],
     ['autopush', usedDriver],

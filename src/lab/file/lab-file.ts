@@ -82,6 +82,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...(input.variables && { variables }),
     ...(code && { code }),
     ...(events && { events }),
+    ...(input.expect && { expect: input.expect }),
   }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const complain: Complain = (path, message) => void complaints.push({ path, message })

@@ -1,5 +1,8 @@
-/** Puts the results of a simulated lab's programs and the faults of its modules on the timeline, each when it is known. */
+/** Puts the results of a simulated lab's programs and its deviations on the timeline, each when it is known. */
 
+import { VerdictFindings } from '../../node/watch/verdict-findings.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import type { LabWatch } from '../inproc/lab-watch.ts'
 import type { Player, ResultLine } from '../player/player.ts'
 
@@ -9,15 +12,17 @@ const LOOK_US = 100_000
 export class LabFindings {
   private readonly watch: LabWatch
   private readonly players: readonly Player[]
-  private readonly faults: readonly ReadonlySet<string>[]
+  private readonly verdict: () => Verdict
+  private readonly deviations: VerdictFindings
   /** The keys of the findings that are shown. */
   private readonly shown = new Set<unknown>()
   private lookAtUs = 0
 
-  constructor(watch: LabWatch, players: readonly Player[], faults: readonly ReadonlySet<string>[]) {
+  constructor(watch: LabWatch, players: readonly Player[], verdict: () => Verdict, rules: VerdictRules) {
     this.watch = watch
     this.players = players
-    this.faults = faults
+    this.verdict = verdict
+    this.deviations = new VerdictFindings(rules)
   }
 
   /** Shows the results that are new, if it is time to look. */
@@ -30,13 +35,12 @@ export class LabFindings {
 
   /** Shows the results that sum up a run. */
   conclude(): void {
-    this.showNew()
+    this.showNew(true)
     for (const line of this.players.flatMap(player => player.summary?.() ?? [])) this.watch.find(line)
   }
 
-  private showNew(): void {
-    for (const text of this.faults.flatMap(texts => [...texts]))
-      this.showOnce(text, { text, isProblem: true })
+  private showNew(isLast = false): void {
+    for (const finding of this.deviations.news(this.verdict(), isLast)) this.watch.find(finding)
     for (const [key, line] of this.players.flatMap(player => player.findings?.() ?? []))
       this.showOnce(key, line)
   }

@@ -8,6 +8,7 @@ import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { checkVerdict, VerdictError, type VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { arenaBytes } from '../file/arena-sizes.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -69,6 +70,8 @@ export interface SimulationReport extends PlayerReports {
   readonly trace: string
   /** The events that commands caused. Put them in a lab file's `events` to repeat the run. */
   readonly commands: readonly string[]
+  /** The ways in which the run deviated from the lab's settings, without failing. */
+  readonly verdict: Verdict
 }
 
 /** Time that a run goes on after its last event, in ms. */
@@ -86,7 +89,7 @@ export const notSimulated = (): string[] =>
 
 /**
  * Runs a lab from start to end.
- * @throws StackError if a node cannot be started, or a user's queue fails; Error if memory was leaked
+ * @throws StackError if a node cannot be started, or the run fails its verdict; Error if memory was leaked
  */
 export async function simulateLab(
   topology: Topology,
@@ -151,6 +154,8 @@ export interface SimulationPlace {
   readonly isSilent?: boolean
   /** A watch that is followed from the lab's start. */
   readonly watch?: LabWatch | undefined
+  /** Decide which deviations fail the run. Default: those for a lab's measurement. */
+  readonly rules?: VerdictRules
 }
 
 /** A started lab, initially at time zero. */
@@ -176,6 +181,7 @@ export class Simulation implements LiveLab, WholeStage {
   private ending = false
   readonly random: Random
   private readonly mayPlay: (event: LabEvent) => boolean
+  private readonly rules: VerdictRules
 
   /** @throws StackError of a node that cannot be started */
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
@@ -190,10 +196,11 @@ export class Simulation implements LiveLab, WholeStage {
 
   private constructor(
     topology: Topology,
-    { world, say, mayPlay = () => true }: SimulationPlace,
+    { world, say, mayPlay = () => true, rules }: SimulationPlace,
     players: readonly (new (stage: WholeStage) => Player)[],
   ) {
     this.mayPlay = mayPlay
+    this.rules = rules ?? { measures: 'virtual', expect: topology.expect }
     this.say = say
     this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, say)) }
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
@@ -236,7 +243,7 @@ export class Simulation implements LiveLab, WholeStage {
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
     reserveArenas(topology.nodes.map(({ name }) => arenaBytes(topology, name)))
     this.lab = await InprocLab.start(topology, { say, place, watch, ...(sockets && { sockets }) })
-    this.findings = new LabFindings(watch, players, [world.queueFaults, world.moduleFaults])
+    this.findings = new LabFindings(watch, players, () => world.verdict(), this.rules)
     world.onRest = () => {
       this.findings.look()
       watch.report()
@@ -410,7 +417,7 @@ export class Simulation implements LiveLab, WholeStage {
     return Promise.all(this.players.map(player => player.ask?.()))
   }
 
-  /** @throws StackError `ERR_MODULE_FAULT` if a module or a user's queue has failed */
+  /** @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed, `ERR_DEVIATION` for other failures */
   async end(): Promise<SimulationReport> {
     const { world, players, commands } = this
     // A paused machine could not shut down.
@@ -426,9 +433,20 @@ export class Simulation implements LiveLab, WholeStage {
     this.ending = true
     await this.lab.close()
     const trace = await world.end()
-    const [fault] = [...world.queueFaults, ...world.moduleFaults]
-    if (fault !== undefined) throw new StackError('ERR_MODULE_FAULT', fault)
+    const verdict = world.verdict()
+    // A failed queue has a message of its own, which programs may match.
+    const [fault] = this.rules.expect?.includes('code') ? [] : world.queueFaults
+    if (fault !== undefined) throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault)
+    checkVerdict(verdict, this.rules)
     const reports: PlayerReports = Object.assign({}, ...players.map(player => player.report?.()))
-    return { seed: this.topology.seed, seconds, ...reports, packets: world.trace.packets, trace, commands }
+    return {
+      seed: this.topology.seed,
+      seconds,
+      ...reports,
+      packets: world.trace.packets,
+      trace,
+      commands,
+      verdict,
+    }
   }
 }

@@ -6,7 +6,6 @@
 
 import { AsyncResource } from 'node:async_hooks'
 import { EventLog, type NodeEvent } from '../../node/base/event-log.ts'
-import { failureText } from '../../node/base/failed-module.ts'
 import type { NodeConfig } from '../../node/config/config.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -27,9 +26,6 @@ import { keepArena, takeArena } from './arenas.ts'
 import { START_WALL_MS, VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
 import { type PacketListener, Trace } from './trace.ts'
-
-/** Most failures of modules that a run remembers. */
-const MODULE_FAULTS_MAX = 64
 
 export interface WorldOptions {
   /** Seed of everything random. */
@@ -66,8 +62,6 @@ export class World {
   onRest: (() => void) | null = null
   /** The reasons for which users' queues have failed. */
   readonly queueFaults = new Set<string>()
-  /** The same for the first modules that have failed. */
-  readonly moduleFaults = new Set<string>()
   /** Not for programs. */
   readonly verdicts = new LabVerdicts(() => START_WALL_MS + this.nowMs)
   /** The deviations of the lab as a whole. Each node has its own. */
@@ -130,10 +124,7 @@ export class World {
       throw new StackError('ERR_ALREADY', `the node ${name} runs already`)
     const machine = this.machine(name)
     const events = new EventLog(() => machine.wallMs())
-    // A module can fail while its node starts.
-    let life: Node | undefined
     const noteLife: CreationListener = node => {
-      life = node
       this.verdicts.created(node)
       onCreated?.(node)
     }
@@ -141,8 +132,6 @@ export class World {
     events.listen(event => {
       this.trace.event(`${this.time.now()} ${name} ${event.level} ${event.name}`)
       if (event.name === 'impair.queue-fault') this.queueFaults.add(`${name}: ${event.text}`)
-      // A stack lists a failure right after it has logged it.
-      if (event.name === 'stream.module-fault') queueMicrotask(() => this.noteFailures(life!, event.text))
       this.onEvent?.(name, event)
     })
     const load = supervisorOf(config)
@@ -156,13 +145,6 @@ export class World {
     })
     this.running.set(name, node)
     return node
-  }
-
-  /** @param logged - the text of the event, for a failure that the node does not list */
-  private noteFailures(node: Node, logged: string): void {
-    const texts = node.failedModules().map(one => failureText({ ...one, count: 1 }))
-    for (const text of texts.length > 0 ? texts : logged.split('\n', 1))
-      if (this.moduleFaults.size < MODULE_FAULTS_MAX) this.moduleFaults.add(`${node.name}: ${text}`)
   }
 
   private async startKept(

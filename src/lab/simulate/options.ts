@@ -1,8 +1,10 @@
 /** The options of simulated tests. They are checked as lab files are. */
+
 import * as v from 'valibot'
 import { ConfigError, ConfigFile } from '../../node/config/yaml-reader.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
+import { DEVIATION_KINDS } from '../../stack/base/verdict-rules.ts'
 import { impairSchema } from '../topology/impair-schema.ts'
 
 const TIME = "must be a time, as '20min', or milliseconds"
@@ -33,6 +35,10 @@ export const simulateSchema = v.strictObject({
   record: v.optional(v.boolean()),
   /** Runs each passing seed again, and fails if the two runs differ. */
   twice: v.optional(v.boolean(), false),
+  /** Fails a seed whose verdict has a warning. */
+  strict: v.optional(v.boolean()),
+  /** The kinds of deviation that the test asks for. They cause no warning. */
+  expect: v.optional(v.array(v.picklist(DEVIATION_KINDS))),
   /** Maximum virtual duration of a file operation or other background work. */
   workTime: v.optional(
     v.pipe(ms, v.minValue(0.01, 'must be at least 10us'), v.maxValue(6e4, 'must be at most 1min')),

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { declaredServices } from '../../node/config/services.ts'
 import type { Node } from '../../node/node.ts'
 import { Prng } from '../../stack/base/prng.ts'
+import { checkVerdict, type VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { readEvent } from '../file/events/events.ts'
 import { endingEvents, plainEvents, repeatCut } from '../file/events/plain-events.ts'
 import { Simulation } from '../sim/lab.ts'
@@ -32,6 +33,11 @@ interface HostSettings {
 
 const usesRealFiles = ({ services }: LabNode): boolean =>
   declaredServices().some(([name, info]) => info.usesRealFiles && services[name])
+
+export const rulesOfTest = ({ strict, expect }: SimulateSettings): VerdictRules => ({
+  isStrict: strict,
+  expect,
+})
 
 export class SeedRun {
   readonly settings: SimulateSettings
@@ -72,7 +78,13 @@ export class SeedRun {
     const topology = meshOf(settings, settings.lab.nodes ?? {}, seed)
     return new SeedRun(
       settings,
-      await Simulation.start(topology, { world, say() {}, isSilent: true, onStarted: joinLan }),
+      await Simulation.start(topology, {
+        world,
+        say() {},
+        isSilent: true,
+        onStarted: joinLan,
+        rules: rulesOfTest(settings),
+      }),
       driver,
       folder,
     )
@@ -250,6 +262,7 @@ export class SeedRun {
       if (life && exitCodeOf(life) && !supervisor?.failure)
         throw new Error(`host ${name}: the program set exit code ${exitCodeOf(life)}`)
     }
+    checkVerdict(this.stage.verdict(), rulesOfTest(this.settings))
   }
 
   /** Ends the recording, the test's body and all programs at once. */

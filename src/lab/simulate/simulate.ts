@@ -1,5 +1,9 @@
 /** Runs a test for each seed, and repeats a failing one to explain it. */
+
 import type { TimelineEntry } from '../../node/watch/entries.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { deviationTexts, judgeVerdict } from '../../stack/base/verdict-rules.ts'
+import { deviationKey } from '../../stack/base/verdict-sum.ts'
 import { Turns } from '../base/turns.ts'
 import { eventText } from '../file/events/events.ts'
 import { type SeedList, seedsIn, shardOf } from '../sim/seeds.ts'
@@ -34,7 +38,7 @@ import { patchPrograms } from './program/program.ts'
 import { formatStacks } from './program/stacks.ts'
 import { RunRecorder } from './recorder.ts'
 import { asError, lastWordsOf, saveRecording, signatureOf, withMessage } from './report.ts'
-import { SeedRun } from './run.ts'
+import { rulesOfTest, SeedRun } from './run.ts'
 import { type AbortSignals, untilAborted } from './runner/abort.ts'
 import { type CallingTest, followTests } from './runner/calling-test.ts'
 import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
@@ -68,6 +72,8 @@ export interface SeedResult<T = unknown> {
   readonly ms: number
   /** The result of the test's function. */
   readonly value: T
+  /** The ways in which the run deviated from its settings. */
+  readonly verdict: Verdict
 }
 
 type TestBody<T = unknown> = (sim: Sim) => T | Promise<T>
@@ -172,7 +178,8 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
     watch.find({ text: error.message, isProblem: true })
   }
   formatStacks(value)
-  const result = { seed, hash: world.trace.text, packets: world.trace.packets, ms: world.nowMs, value }
+  const { text: hash, packets } = world.trace
+  const result = { seed, hash, packets, ms: world.nowMs, value, verdict: world.verdict() }
   signal.removeEventListener('abort', abort)
   warning.removeEventListener('abort', recorder.start)
   await run.close().finally(() => patches.undo())
@@ -253,10 +260,20 @@ function numbersIn(variable: string): number[] | undefined {
   return text ? text.split(',').map(Number) : undefined
 }
 
+/** @param warned - the deviations of the test's earlier seeds, which are not repeated */
+function warnOfVerdict(test: SimulatedTest, { seed, verdict }: SeedResult, warned: Set<string>): void {
+  const news = judgeVerdict(verdict, rulesOfTest(test)).warnings.filter(one => !warned.has(deviationKey(one)))
+  for (const one of news) warned.add(deviationKey(one))
+  for (const text of deviationTexts(news))
+    process.emitWarning(`seed ${seed}: ${text}`, { code: 'PUTNEXT_DEVIATION' })
+}
+
 async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
   const results: SeedResult[] = []
+  const warned = new Set<string>()
   for (const seed of seedsToRun(test)) {
     const outcome = await runInTurn(test, seed)
+    warnOfVerdict(test, outcome.result, warned)
     if (outcome.error !== undefined) throw await explained({ ...test, isExplaining: true }, outcome)
     if (test.twice) await checkRepeats(test, outcome)
     results.push(outcome.result)

@@ -9,6 +9,7 @@ import { dnsSchema, macSchema, processorsSchema, tcpSchema, withKeys } from '../
 import type { KeySet } from '../../node/plugin.ts'
 import { byName } from '../../node/services/options.ts'
 import { isPort, splitPortMapping } from '../../stack/base/address/port-mapping.ts'
+import { DEVIATION_KINDS } from '../../stack/base/verdict-rules.ts'
 import { isCidr } from './addressing.ts'
 import { impairSchema } from './impair-schema.ts'
 import { hostEntries, namedTexts } from './kernel-host.ts'
@@ -316,6 +317,10 @@ const labEntries = {
   verify: v.pipe(
     v.optional(v.boolean()),
     v.description('Check the lengths and checksums of the packets that each module on a link passes on'),
+  ),
+  expect: v.pipe(
+    v.optional(v.array(v.picklist(DEVIATION_KINDS))),
+    v.description('Kinds of deviation that the lab asks for. They neither fail a run nor cause a warning'),
   ),
 }
 

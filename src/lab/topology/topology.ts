@@ -2,6 +2,7 @@
 
 import type { SigningConfig } from '../../node/base/code-source.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { DeviationKind } from '../../stack/base/verdict.ts'
 import type { HostSettings } from './kernel-host.ts'
 import type { LinkValues } from './link-keys.ts'
 import type { GivenNumbers } from './numbers.ts'
@@ -242,6 +243,8 @@ export interface Topology {
   readonly outage?: LabOutage
   /** The file's `modules`, for the cable process; absent for none. */
   readonly code?: Pick<LabNode, 'load' | 'signing' | 'verify'>
+  /** The kinds of deviation that the file asks for; absent for none. */
+  readonly expect?: readonly DeviationKind[]
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
   /** Kind of the uplink. If absent, it is `nat` for root and `gateway` for other users. */

@@ -2,8 +2,10 @@
  * Entries: all that is known about a watched lab. Nodes send them, a recording has one on each line, and a
  * `Timeline` is made from them. `us` is the time in µs on a clock that all nodes share.
  */
+
 import type { Mark } from '../../stack/base/mark.ts'
 import type { TcpSample } from '../../stack/base/tcp-sample.ts'
+import type { Deviation } from '../../stack/base/verdict.ts'
 import type { FailedModule } from '../base/failed-module.ts'
 
 export interface OutlineNode {
@@ -173,6 +175,10 @@ export interface FindingEntry {
   readonly isProblem: boolean
   /** The key that it concerns. */
   readonly key?: string
+  /** Present if it comes from the verdict. The count is a total, so a later finding with the same key replaces it. */
+  readonly deviation?: Deviation
+  /** True for a problem that does not fail the run. */
+  readonly isWarning?: boolean
 }
 
 /** Entries that stand on the timeline. */

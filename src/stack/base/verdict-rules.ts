@@ -69,10 +69,26 @@ export function deviationTexts(deviations: readonly Deviation[]): string[] {
   return more === 0 ? texts : [...texts, `and ${counted(more, 'more deviation')}; --json lists all`]
 }
 
-/** The error of a run that has failures. */
-export function verdictError(failures: readonly Deviation[]): StackError {
+/** The error of a run that has failed its verdict. */
+export class VerdictError extends StackError {
+  readonly verdict: Verdict
+
+  constructor(verdict: Verdict, ...rest: ConstructorParameters<typeof StackError>) {
+    super(...rest)
+    this.verdict = verdict
+  }
+}
+
+export function verdictError(failures: readonly Deviation[], verdict: Verdict): VerdictError {
   const first = failures.find(({ kind }) => kind === 'code') ?? failures[0]!
   const more = failures.length === 1 ? '' : ` (and ${counted(failures.length - 1, 'more deviation')})`
   const code = first.kind === 'code' ? 'ERR_MODULE_FAULT' : 'ERR_DEVIATION'
-  return new StackError(code, deviationText(first) + more, { hint: first.remedy })
+  return new VerdictError(verdict, code, deviationText(first) + more, { hint: first.remedy })
+}
+
+/** @returns the warnings @throws VerdictError if the verdict has failures */
+export function checkVerdict(verdict: Verdict, rules: VerdictRules): readonly Deviation[] {
+  const { failures, warnings } = judgeVerdict(verdict, rules)
+  if (failures.length > 0) throw verdictError(failures, verdict)
+  return warnings
 }

@@ -76,8 +76,8 @@ describe('the rules of a verdict', () => {
   })
 
   it('names failed code first', () => {
-    expect(verdictError(all.deviations).code).toBe('ERR_MODULE_FAULT')
-    expect(verdictError([deviation('memory', 2)])).toMatchObject({
+    expect(verdictError(all.deviations, all).code).toBe('ERR_MODULE_FAULT')
+    expect(verdictError([deviation('memory', 2)], all)).toMatchObject({
       code: 'ERR_DEVIATION',
       message: 'a--b: 2 packets lost',
       hint: 'try less',

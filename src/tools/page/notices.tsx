@@ -1,4 +1,4 @@
-/** Failed actions, a lost connection, events that were left out, and the findings of checkers. */
+/** Failed actions, a lost connection, events that were left out, the findings of checkers, and the verdict. */
 import { signal } from '@preact/signals'
 import type { VNode } from 'preact'
 import type { ShownEvent } from '../timeline/answers.ts'
@@ -10,9 +10,10 @@ import { latestLeader } from './timeline/turns.ts'
 /** Most problems that are shown at a time. */
 const PROBLEMS_MAX = 3
 
-/** Ids of the newest problem and the newest good finding that the user has dismissed. Older ones go with them. */
-const dismissed = { bad: signal(-1), good: signal(-1) }
-const kindOf = ({ isProblem }: ShownEvent): 'bad' | 'good' => (isProblem ? 'bad' : 'good')
+/** Ids of the newest finding of each kind that the user has dismissed. Older ones go with them. */
+const dismissed = { bad: signal(-1), warn: signal(-1), good: signal(-1) }
+const kindOf = ({ isProblem, isWarning }: ShownEvent): keyof typeof dismissed =>
+  isWarning ? 'warn' : isProblem ? 'bad' : 'good'
 
 const Dismiss = ({ run }: { readonly run: () => void }): VNode => (
   <button type="button" class="dismiss" aria-label="Dismiss" title="Dismiss" onClick={run}>
@@ -35,7 +36,10 @@ function Finding({ finding }: { readonly finding: ShownEvent }): VNode {
 
 export function Notices(): VNode {
   const leftOut = now.value?.extent.leftOut ?? 0
-  const findings = (now.value?.findings ?? []).filter(one => one.id > dismissed[kindOf(one)].value)
+  const all = (now.value?.findings ?? []).filter(one => one.id > dismissed[kindOf(one)].value)
+  const findings = all.filter(({ isWarning }) => !isWarning)
+  // A deviation that has grown is reported again, with the same key.
+  const warnings = new Map(all.filter(({ isWarning }) => isWarning).map(one => [one.key, one]))
   const problems = findings.filter(({ isProblem }) => isProblem)
   const leader = latestLeader.value
   return (
@@ -58,6 +62,9 @@ export function Notices(): VNode {
         </p>
       )}
       {(problems.length > 0 ? problems.slice(0, PROBLEMS_MAX) : findings.slice(-1)).map(finding => (
+        <Finding key={finding.id} finding={finding} />
+      ))}
+      {[...warnings.values()].slice(-PROBLEMS_MAX).map(finding => (
         <Finding key={finding.id} finding={finding} />
       ))}
       <span class="spoken" role="status">

@@ -8,7 +8,7 @@ import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { writeError } from '../../stack/host/file/write-error.ts'
 import { tryShim } from '../../stack/host/shim.ts'
-import type { SweepRow } from './rows.ts'
+import type { SweepRun } from './verdicts.ts'
 
 export const RECORD_VERSION = 1
 
@@ -139,8 +139,8 @@ export class SweepFolder {
     return this.lengths[run] !== 0
   }
 
-  add(run: number, rows: readonly SweepRow[]): void {
-    const line = Buffer.from(`${JSON.stringify({ run, rows })}\n`)
+  add(run: number, result: SweepRun): void {
+    const line = Buffer.from(`${JSON.stringify({ run, ...result })}\n`)
     try {
       appendFileSync(this.journal, line)
     } catch (error) {
@@ -149,13 +149,13 @@ export class SweepFolder {
     this.index(run, line.length)
   }
 
-  /** The rows of each finished run, in the order of the plan. */
-  *runs(): Generator<readonly SweepRow[]> {
+  /** The finished runs, in the order of the plan. */
+  *runs(): Generator<SweepRun> {
     for (const [run, length] of this.lengths.entries()) {
       if (length === 0) continue
       const line = Buffer.allocUnsafe(length)
       readSync(this.journal, line, 0, length, this.offsets[run]!)
-      yield JSON.parse(line.toString()).rows
+      yield JSON.parse(line.toString())
     }
   }
 

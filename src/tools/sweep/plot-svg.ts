@@ -94,6 +94,8 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
         marks.push(element('path', { d }))
       }
       marks.push(shape(at, up(mean)))
+      if (series.deviating.has(value))
+        counts.push(textAt(at + 8, up(mean) - 6, '!', 'start', 'title deviating'))
     }
     // A value without a result leaves a gap.
     isJoined = point !== undefined && x.scale !== 'categories'
@@ -136,6 +138,8 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
     notes.push('Some requests got no answer; these times are those of the others.')
   if (drawn.some(marks => marks.includes('tick short')))
     notes.push(`A label n/${all.seeds} marks a value at which only n runs measured this figure.`)
+  if (drawn.some(marks => marks.includes('title deviating')))
+    notes.push('A "!" marks a point with a run that deviated.')
   if (wanted.length > SERIES_MAX) notes.push(`${wanted.length - SERIES_MAX} more series are not plotted.`)
   const lines = notes.flatMap(note => wrap(note, NOTE_CHARACTERS))
   const right = x.end + AREA.inset

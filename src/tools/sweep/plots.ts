@@ -14,6 +14,8 @@ export interface SweepSeries {
   readonly beside: string | null
   /** The points of each figure, by the value on the x axis. */
   readonly figures: Map<string, Map<string, RunningMean>>
+  /** The values on the x axis at which the verdict of a run has warnings. */
+  readonly deviating: Set<string>
 }
 
 export interface SweepPlot {
@@ -50,9 +52,10 @@ export class SweepPlots {
     this.others = others
   }
 
-  add(row: SweepRow): void {
+  add(row: SweepRow, isDeviating = false): void {
     const kind = String(row['kind'] ?? '')
     const series = this.seriesFor(kind, row, this.others, null)
+    if (isDeviating) series.deviating.add(String(row[this.x]))
     if (Number(row['answered']) < Number(row['sent'])) this.unanswered.add(kind)
     if ('flow' in row) this.kinds.set(String(row['flow']), kind)
     for (const [figure, value] of Object.entries(row)) {
@@ -129,7 +132,8 @@ export class SweepPlots {
     const values = variables.flatMap(name => (name in row ? `${name}=${row[name]}` : [])).join(' ')
     const flow = this.x === 'flow' ? '' : String(row['flow'] ?? '')
     const key = JSON.stringify([kind, values, flow, beside])
-    if (!this.series.has(key)) this.series.set(key, { kind, values, flow, beside, figures: new Map() })
+    if (!this.series.has(key))
+      this.series.set(key, { kind, values, flow, beside, figures: new Map(), deviating: new Set() })
     return this.series.get(key)!
   }
 }

@@ -1,10 +1,14 @@
 /** Writes the table, the plots and their page from the runs in a sweep's folder. */
+
 import { createWriteStream } from 'node:fs'
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { counted } from '../../stack/base/text/counted.ts'
 import { csvLine } from '../../stack/base/text/csv.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { deviationTexts, type VerdictRules } from '../../stack/base/verdict-rules.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { writeError } from '../../stack/host/file/write-error.ts'
 import { escapeText } from '../plot/svg.ts'
@@ -13,6 +17,7 @@ import { combinationText, type SweepPlan } from './plan.ts'
 import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
 import type { SweepRow } from './rows.ts'
+import { judgeRun, type SweepRun } from './verdicts.ts'
 
 /** Most failures that are named outside the table. */
 const FAILURES_SHOWN = 5
@@ -26,12 +31,21 @@ export interface SweepSummary {
   /** Names of the SVG files. */
   readonly plots: readonly string[]
   readonly warnings: readonly string[]
+  /** Number of runs that have results, and warnings in their verdict. */
+  readonly deviating: number
+  /** The sum of the verdicts of all runs. */
+  readonly verdict: Verdict
 }
 
-async function writeTable(folder: SweepFolder, columns: readonly string[]): Promise<void> {
+async function writeTable(
+  folder: SweepFolder,
+  columns: readonly string[],
+  rowsOf: (run: SweepRun) => readonly SweepRow[],
+): Promise<void> {
   function* lines(): Generator<string> {
     yield csvLine(columns)
-    for (const rows of folder.runs()) for (const row of rows) yield csvLine(columns.map(name => row[name]))
+    for (const run of folder.runs())
+      for (const row of rowsOf(run)) yield csvLine(columns.map(name => row[name]))
   }
   const [path, draft] = [join(folder.path, 'results.csv'), join(folder.path, '.results.tmp')]
   try {
@@ -72,25 +86,34 @@ export async function writeResults(
   plan: SweepPlan,
   record: SweepRecord,
   besides: ReadonlyMap<string, readonly SweepRow[]>,
+  rules: VerdictRules,
 ): Promise<SweepSummary> {
+  // A variable keeps its name, as it does beside a field of a flow.
+  const ofVerdict = Object.hasOwn(plan.values, 'verdict') ? 'flow.verdict' : 'verdict'
   const naming = [...Object.keys(plan.values), 'seed']
   const columns = new Set([...naming, 'kind', 'flow'])
   const plots = new SweepPlots(plan)
   const failures: string[] = []
   const capped = new Set<unknown>()
-  let failed = 0
-  for (const rows of folder.runs()) {
+  let [failed, deviating] = [0, 0]
+  let [verdict, warned] = [CLEAN_VERDICT, CLEAN_VERDICT]
+  for (const one of folder.runs()) {
+    const { rows, warnings: deviations } = judgeRun(one, rules, ofVerdict)
+    verdict = uniteVerdicts([verdict, one.verdict ?? {}])
+    warned = uniteVerdicts([warned, { deviations }])
+    if (deviations.length > 0) deviating++
     for (const row of rows) {
-      for (const column of Object.keys(row)) if (column !== 'failed') columns.add(column)
+      for (const column of Object.keys(row))
+        if (column !== 'failed' && column !== ofVerdict) columns.add(column)
       if (row['isCapped'] === 'true') capped.add(row['flow'])
-      plots.add(row)
+      plots.add(row, deviations.length > 0)
     }
     const bad = rows.find(row => 'failed' in row)
     if (bad === undefined || ++failed > FAILURES_SHOWN) continue
     const run = combinationText(Object.fromEntries(naming.map(name => [name, String(bad[name])])))
     failures.push([run, bad['flow'], bad['failed']].filter(Boolean).join(': '))
   }
-  await writeTable(folder, [...columns, 'failed'])
+  await writeTable(folder, [...columns, ofVerdict, 'failed'], run => judgeRun(run, rules, ofVerdict).rows)
 
   const { runs, seeds } = plan
   const caption = [
@@ -102,17 +125,39 @@ export async function writeResults(
   const warnings = [...capped].map(
     flow => `The limit of a simulated sender set the throughput of ${flow}: give a link or the event a rate.`,
   )
+  const kinds = [...new Set(warned.deviations.map(({ kind }) => kind))].join(', ')
+  if (deviating > 0)
+    warnings.push(
+      `${deviating} of ${counted(runs, 'run')} deviated from the lab's settings (${kinds}); see the column verdict of results.csv.`,
+    )
   caption.push(...warnings)
+  const details = deviationTexts(warned.deviations)
+  warnings.push(...details)
   if (folder.finished < runs) caption.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)
   for (const [file, rows] of besides) {
     if (!plots.addBeside(file, rows) && plots.plots.size > 0)
       warnings.push(`${file} is not plotted: none of its columns is a figure of results.csv`)
     const lost = rows.filter(row => 'failed' in row).length
     if (lost > 0) caption.push(`Left out of ${file}: ${counted(lost, 'failed row')}.`)
+    const marked = rows.filter(row => !('failed' in row) && (row[ofVerdict] ?? 'ok') !== 'ok').length
+    if (marked > 0)
+      caption.push(`${file} has ${counted(marked, 'row')} that deviated from the lab's settings.`)
   }
   const ordered = [...plots.plots].sort(([a], [b]) => Number(isMain(b)) - Number(isMain(a)))
   const svgs = new Map(ordered.map(([name, plot]) => [`${name}.svg`, plotSvg(plots, plot, caption)]))
   for (const [name, svg] of svgs) replaceFile(join(folder.path, name), svg)
-  replaceFile(join(folder.path, 'index.html'), pageOf(record, [...caption.slice(1), ...failures], svgs))
-  return { runs, finished: folder.finished, failed, failures, plots: [...svgs.keys()], warnings }
+  replaceFile(
+    join(folder.path, 'index.html'),
+    pageOf(record, [...caption.slice(1), ...failures, ...details], svgs),
+  )
+  return {
+    runs,
+    finished: folder.finished,
+    failed,
+    failures,
+    plots: [...svgs.keys()],
+    warnings,
+    deviating,
+    verdict,
+  }
 }

@@ -2,6 +2,7 @@
 
 import { StackError } from '../../stack/base/errors.ts'
 import { csvText } from '../../stack/base/text/csv.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import type { Combination } from './plan.ts'
 
 /** Cells by column. An empty cell is absent. */
@@ -10,6 +11,7 @@ export type SweepRow = Readonly<Record<string, string | number>>
 export interface FlowReports {
   readonly iperf: readonly object[]
   readonly traffic: readonly object[]
+  readonly verdict?: Verdict
 }
 
 function flatten(report: object, prefix = ''): [string, string | number][] {
@@ -21,14 +23,17 @@ function flatten(report: object, prefix = ''): [string, string | number][] {
   })
 }
 
+export const withoutFigures = (row: SweepRow): SweepRow =>
+  Object.fromEntries(
+    Object.entries(row).filter(([column, cell]) => typeof cell === 'string' || column === 'seed'),
+  )
+
 /** Returns a row for each flow. A failed flow keeps no number, since none was measured to the end. */
 export function flowRows({ iperf, traffic }: FlowReports): SweepRow[] {
   const rows = [...iperf, ...traffic].map((report): SweepRow => {
     const { kind = 'iperf', name, ...fields } = Object.fromEntries(flatten(report))
-    const kept = Object.entries(fields).filter(
-      ([, value]) => !('failed' in fields) || typeof value === 'string',
-    )
-    return { kind, flow: name ?? `${fields['from']}->${fields['to']}`, ...Object.fromEntries(kept) }
+    const kept = 'failed' in fields ? withoutFigures(fields) : fields
+    return { kind, flow: name ?? `${fields['from']}->${fields['to']}`, ...kept }
   })
   return rows.length > 0 ? rows : [{ failed: 'the run measured nothing: it needs an event iperf or ping' }]
 }

@@ -26,6 +26,8 @@ export interface ShownEvent {
   readonly isRetransmission?: boolean
   /** True for a finding that says that something is wrong. */
   readonly isProblem?: boolean
+  /** True for such a finding if it does not fail the run. */
+  readonly isWarning?: boolean
   /** The role that the node takes with this event: "leader". */
   readonly role?: string
 }

@@ -66,6 +66,7 @@ export class Describer {
       ...(this.isLost(place) && { isLost: true }),
       ...(table.has(place, REPEATED) && { isRetransmission: true }),
       ...(entry?.type === 'finding' && { isProblem: entry.isProblem }),
+      ...(entry?.type === 'finding' && entry.isWarning && { isWarning: true }),
     }
   }
 

@@ -91,6 +91,11 @@ const instance = shape({
   copied: counters,
 })
 
+const deviation = shape({
+  ...{ kind: text, place: text, count, unit: text, text, remedy: text, lastMs: time },
+  ...{ node: optional(text), machine: optional(text) },
+})
+
 const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new Map(
   Object.entries({
     packet: {
@@ -164,7 +169,14 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
     },
     tunnel: { us: time, machine: text, lost: count },
     fault: { us: time, action: text, targets: texts, options },
-    finding: { us: time, text, isProblem: flag, key: optional(text) },
+    finding: {
+      us: time,
+      text,
+      isProblem: flag,
+      key: optional(text),
+      deviation: optional(deviation),
+      isWarning: optional(flag),
+    },
   } satisfies { [Entry in TimelineEntry as Entry['type']]: Record<Exclude<keyof Entry, 'type'>, Guard> }),
 )
 

@@ -73,6 +73,8 @@ class CauseFinder {
     else if (entry.type === 'mark') this.ofMark(place, entry, depth)
     else if (entry.type === 'fault') this.ofFault(place, depth)
     else if (depth > 1) return
+    else if (entry.type === 'finding' && entry.deviation !== undefined)
+      this.root = 'No setting asked for this, so results from this time may be wrong.'
     else if (entry.type === 'finding') this.ofFinding(place, entry.isProblem)
     else this.root = 'The node had more events than it may report.'
   }

@@ -2,6 +2,7 @@
 
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
+import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'
 import type { LabControls } from './service/shown.ts'
 
 export interface Feed {
@@ -12,6 +13,10 @@ export interface Feed {
   readonly controls: LabControls | null
   /** Set to false before {@link run} if no packets and no plumbing are needed. The sink may still get some. */
   hasPackets?: boolean
+  /** The kinds of deviation that the lab asks for. */
+  readonly expect?: readonly DeviationKind[] | undefined
+  /** Reads the verdict of a lab or node that runs without this feed. It never rejects. */
+  verdict?(): Promise<Verdict>
   /** Does the slow first steps of {@link run}, for a caller that limits its time. `run` must follow. */
   prepare?(signal: AbortSignal): Promise<void>
   /**

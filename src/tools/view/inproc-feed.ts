@@ -1,13 +1,15 @@
 /** Runs a lab in this process, in real time. */
 
-import { runInForeground, untilAborted } from '../../lab/inproc/inproc-foreground.ts'
+import { runInForeground } from '../../lab/inproc/inproc-foreground.ts'
 import { InprocLab } from '../../lab/inproc/inproc-lab.ts'
 import { REPORT_MS } from '../../lab/inproc/lab-port.ts'
 import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import type { Feed } from './feed.ts'
 import { outlineOf } from './outline.ts'
 import { OwnControls } from './own-controls.ts'
+import { followVerdict } from './verdict-follower.ts'
 
 /**
  * @param state - the state directory in which other commands find the lab. With null, they do not
@@ -24,12 +26,15 @@ export function inprocFeed(topology: Topology, state: string | null, say: (text:
       watch.follow(sink, this.hasPackets)
       const reports = setInterval(() => watch.report(), REPORT_MS)
       try {
-        const onUp = (lab: InprocLab): void => controls.attach(lab, lab)
+        const onUp = (lab: InprocLab): Promise<void> => {
+          controls.attach(lab, lab)
+          const source = { expect: topology.expect, verdict: async () => lab.verdict() }
+          return followVerdict(source, sink, signal, CLEAN_VERDICT)
+        }
         if (state !== null) await runInForeground(topology, { say, signal, state, watch, onUp })
         else {
           const lab = await InprocLab.start(topology, { say, watch })
-          onUp(lab)
-          await untilAborted(signal)
+          await onUp(lab)
           await lab.close()
         }
       } finally {

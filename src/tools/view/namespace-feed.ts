@@ -1,15 +1,19 @@
 /** Follows a lab in namespaces: the entries of its nodes and of its kernels, and its faults. */
+
 import { setMaxListeners } from 'node:events'
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { PlumbingTurns } from '../../lab/base/plumbing-turns.ts'
 import { RunningLab } from '../../lab/netns/running-lab.ts'
+import { askVerdict } from '../../lab/netns/verdicts.ts'
 import { nodesHere } from '../../lab/topology/placement.ts'
 import { TUN_DEVICE } from '../../lab/topology/topology.ts'
 import type { EntrySink, Outline, TimelineEntry } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { INBOUND } from '../../node/watch/rate-queues.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { verdictAt } from '../../stack/base/verdict-sum.ts'
 import { EntryMerger } from '../timeline/merge.ts'
 import { CableFollower, followCableFailures } from './cable-follower.ts'
 import { type Feed, finding } from './feed.ts'
@@ -20,6 +24,7 @@ import { namespaceControls } from './namespace-controls.ts'
 import { PagePings } from './node-commands.ts'
 import { outlineOf } from './outline.ts'
 import type { LabControls } from './service/shown.ts'
+import { followVerdict } from './verdict-follower.ts'
 import { WatchFollower } from './watch-follower.ts'
 
 const LOOK_MS = 100
@@ -65,6 +70,16 @@ export class NamespaceFeed implements Feed {
     this.controls = namespaceControls(() => this.lab, this.pings, lookAtPlumbing)
   }
 
+  get expect(): Feed['expect'] {
+    return this.lab.topology.expect
+  }
+
+  async verdict(): Promise<Verdict> {
+    const { machines } = this.lab.topology
+    const verdict = await askVerdict(this.lab)
+    return machines === undefined ? verdict : verdictAt({ machine: machines.names[machines.here!]! }, verdict)
+  }
+
   async run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void> {
     while (await this.follow(sink, signal, onOutline !== undefined)) {
       const { name, site, directory } = this.lab
@@ -94,6 +109,7 @@ export class NamespaceFeed implements Feed {
       followKernels(lab, take, ended.signal, this.hasPackets),
       cable.run(lab.directory, merger.take, ended.signal),
       followCableFailures(lab.directory, merger.take, ended.signal),
+      followVerdict(this, merger.take, ended.signal),
     )
     try {
       for (let { changes } = faults; !signal.aborted && !faults.isGone; await delay(LOOK_MS)) {

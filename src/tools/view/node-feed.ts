@@ -4,9 +4,12 @@ import { cidrAddress } from '../../lab/topology/cidr-address.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { refusePace } from './abilities.ts'
 import type { Feed } from './feed.ts'
 import { portControls } from './port-controls.ts'
+import { followVerdict } from './verdict-follower.ts'
 import { WatchFollower } from './watch-follower.ts'
 
 const PLUMBING_MS = 1_000
@@ -18,7 +21,9 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
   const running = Object.entries(services).flatMap(([service, config]) => (config ? [service] : []))
   let follower: WatchFollower | null = null
   const look = (): void => follower?.lookAtPlumbing()
+  const verdict = (): Promise<Verdict> => client.verdict().catch(() => unreadVerdict(Date.now()))
   return {
+    verdict,
     outline: {
       name,
       mode: 'node',
@@ -55,7 +60,9 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
           sink([{ type: 'finding', us: hostNowUs(), text: message, isProblem: true }]),
       })
       const looks = setInterval(look, PLUMBING_MS)
-      await follower.run(signal).finally(() => clearInterval(looks))
+      await Promise.all([follower.run(signal), followVerdict({ verdict }, sink, signal)]).finally(() =>
+        clearInterval(looks),
+      )
     },
   }
 }

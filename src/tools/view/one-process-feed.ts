@@ -1,6 +1,6 @@
 /** Follows a lab that runs in one other process, in real time or as a paced simulation. */
 
-import { askLab, labClient } from '../../lab/inproc/lab-client.ts'
+import { askInprocVerdict, askLab, labClient } from '../../lab/inproc/lab-client.ts'
 import type { LabNews } from '../../lab/inproc/lab-port.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
@@ -10,6 +10,10 @@ import type { Feed } from './feed.ts'
 import { labNodeClient } from './lab-clients.ts'
 import { outlineOf } from './outline.ts'
 import { portControls } from './port-controls.ts'
+import { followVerdict } from './verdict-follower.ts'
+
+/** Longest wait for the lab's verdict, in ms. */
+const VERDICT_MS = 10_000
 
 export function oneProcessFeed(directory: LabDirectory, topology: Topology): Feed {
   const { mode } = topology
@@ -17,7 +21,9 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
   // A lab that does not answer has ended, and `run` reports that.
   const send = (path: string, value: unknown): void => void client.json('POST', path, value).catch(() => {})
   let pace: number | null = null
+  const source = { expect: topology.expect, verdict: () => askInprocVerdict(directory, VERDICT_MS) }
   return {
+    ...source,
     outline: outlineOf(topology),
     origin: mode === 'sim' ? `virtual time, seed ${topology.seed}` : 'one process',
     controls: {
@@ -34,6 +40,9 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
     },
     async run(sink, signal) {
       const method = this.hasPackets === false ? 'POST' : 'GET'
+      const ended = new AbortController()
+      // A simulation reports its deviations by itself, in virtual time.
+      const followed = mode === 'sim' ? null : followVerdict(source, sink, ended.signal)
       try {
         for await (const news of client.follow<Partial<LabNews>>(method, '/watch', undefined, signal)) {
           if (news.entries === undefined)
@@ -46,6 +55,9 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
       } catch (error) {
         const hasEnded = error instanceof StackError && error.code === 'ERR_HANGUP'
         if (!signal.aborted && !hasEnded) throw error
+      } finally {
+        ended.abort()
+        await followed
       }
     },
   }

@@ -1,6 +1,8 @@
 /** Follows a lab on several machines, by merging the entries of all its machines. */
+
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { spreadStatus } from '../../lab/inspect/spread.ts'
 import { readJournal, summarize } from '../../lab/state/journal.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { whyLabEnded } from '../../lab/state/launcher-state.ts'
@@ -9,6 +11,8 @@ import { machineOf } from '../../lab/topology/placement.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { EntryMerger } from '../timeline/merge.ts'
 import { type Feed, finding } from './feed.ts'
 import { MachineFollower } from './machine-follower.ts'
@@ -28,6 +32,8 @@ export class SpreadFeed implements Feed {
   hasPackets = true
   readonly origin: string
   readonly controls: LabControls
+  readonly expect: Feed['expect']
+  readonly verdict: () => Promise<Verdict>
   private readonly directory: LabDirectory
   private readonly machines: readonly string[]
   private readonly pings = new PagePings()
@@ -36,6 +42,12 @@ export class SpreadFeed implements Feed {
 
   constructor(directory: LabDirectory, topology: Topology) {
     this.directory = directory
+    this.expect = topology.expect
+    this.verdict = () =>
+      spreadStatus(directory, topology).then(
+        ({ verdict }) => verdict!,
+        () => unreadVerdict(Date.now()),
+      )
     this.machines = topology.machines!.names
     this.outline = outlineOf(topology)
     this.origin = `namespaces on ${this.machines.length === 1 ? this.machines[0] : `${this.machines.length} machines`}`

@@ -1,5 +1,6 @@
 /** A node on the device of a guest, with its gateway. */
 
+import type { Verdict } from '../../../stack/base/verdict.ts'
 import { withLength } from '../../../stack/host/guest/subnets.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { FailedModule } from '../../base/failed-module.ts'
@@ -43,6 +44,8 @@ export interface GuestNode {
   readonly player: EventPlayer
   /** The failed modules that the node had at its close; undefined until then. */
   readonly lastFailures?: readonly FailedModule[] | undefined
+  /** The node's verdict just before it closed, when its link still had its lateness. */
+  readonly lastVerdict?: Verdict | undefined
   /** Delivers the data that ended programs have sent, and closes all. */
   close(limitMs?: number): Promise<void>
 }
@@ -135,10 +138,12 @@ export async function startGuestNode(
   // Only running programs keep the process alive, and the close.
   node.loop.holds.countStreams(false)
   let lastFailures: readonly FailedModule[] | undefined
+  let lastVerdict: Verdict | undefined
   const close = async (): Promise<void> => {
     node.loop.hold()
     // A stream that closes forgets its failures.
     lastFailures ??= node.failedModules()
+    lastVerdict ??= node.verdict()
     await gateway.close()
     await node.close()
     await port?.close()
@@ -170,6 +175,9 @@ export async function startGuestNode(
     player,
     get lastFailures() {
       return lastFailures
+    },
+    get lastVerdict() {
+      return lastVerdict
     },
     close: limitMs => finish(limitMs).finally(close),
   }

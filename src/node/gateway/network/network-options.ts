@@ -36,6 +36,7 @@ const SCHEMAS = {
     name: v.string(),
     modules: v.array(v.unknown()),
     mtu: whole(1_280, 65_535),
+    strict: v.boolean(),
   }),
   spawn: optional({
     ...ofPrograms,

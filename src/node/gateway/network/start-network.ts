@@ -2,8 +2,11 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import { requireNode } from '../../../stack/base/other-runtime.ts'
+import type { Verdict } from '../../../stack/base/verdict.ts'
+import { checkVerdict, deviationTexts, type VerdictRules } from '../../../stack/base/verdict-rules.ts'
 import type { GuestProgram, GuestSpawnOptions } from '../../../stack/host/guest/guest.ts'
 import type { NodeEvent } from '../../base/event-log.ts'
+import { expectedKinds } from '../../base/expected-deviations.ts'
 import { type FailedModule, failureText, isOnLink } from '../../base/failed-module.ts'
 import type { Node } from '../../node.ts'
 import type { GatewayCall } from '../decide.ts'
@@ -36,6 +39,8 @@ export type GuestNetworkOptions = Pick<
 > & {
   /** Faults at a time after the start of the first program, such as `at 5s: cut db:5432 for=3s`. */
   readonly events?: readonly string[] | undefined
+  /** Makes `close` reject if the network's verdict has a warning, such as late packets. */
+  readonly strict?: boolean | undefined
 }
 
 const warn: WarnOfFault = (code, text) => process.emitWarning(text, 'PutnextWarning', code)
@@ -70,9 +75,11 @@ export class GuestNetwork {
   readonly published: readonly PublishedPort[]
   private readonly network: OpenNetwork
   private readonly running: GuestNode
+  private readonly rules: VerdictRules
   private isClosing = false
 
-  constructor(network: OpenNetwork, running: GuestNode) {
+  constructor(network: OpenNetwork, running: GuestNode, rules: VerdictRules = {}) {
+    this.rules = rules
     this.node = running.node
     this.calls = running.gateway.decider.calls
     this.certificate = network.root?.certificate ?? null
@@ -95,6 +102,11 @@ export class GuestNetwork {
   /** The modules that have failed, and were neither replaced nor dismissed. They stay listed after `close`. */
   get failedModules(): readonly FailedModule[] {
     return this.running.lastFailures ?? this.node.failedModules()
+  }
+
+  /** Returns the ways in which the network has deviated from its settings. They stay listed after `close`. */
+  verdict(): Verdict {
+    return this.running.lastVerdict ?? this.node.verdict()
   }
 
   /** Starts a program, by default with pipes. @throws StackError if it cannot be started */
@@ -145,7 +157,8 @@ export class GuestNetwork {
   /**
    * Kills the programs that are still running, and stops the node. In between, it waits at most `timeout` ms to deliver
    * the data that the programs have sent.
-   * @throws StackError `ERR_MODULE_FAULT` from the first call, after all is closed, if a module of the link has failed
+   * @throws StackError `ERR_MODULE_FAULT` from the first call, after all is closed, if a module of the link has failed;
+   * with `strict`, also for any other deviation
    */
   async close(options: { readonly timeout?: number } = {}): Promise<void> {
     checkNetworkOptions('close', options)
@@ -159,6 +172,11 @@ export class GuestNetwork {
       throw new StackError('ERR_MODULE_FAULT', failureText(failure), {
         hint: 'fix the module; if the failure is intended, call network.node.dismissFailures() before the close',
       })
+    // Failed code has had its warning when it failed.
+    const warnings = isFirst
+      ? checkVerdict(this.verdict(), this.rules).filter(({ kind }) => kind !== 'code')
+      : []
+    for (const text of deviationTexts(warnings)) warn('PUTNEXT_DEVIATION', text)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -175,10 +193,11 @@ export async function startNetwork(options: GuestNetworkOptions = {}): Promise<G
   checkNetworkOptions('startNetwork', options)
   requireNode('putnext/gateway', process.versions)
   checkRealTimers()
-  const { events = [], ...plan } = options
+  const { events = [], strict, ...plan } = options
+  const rules = { isStrict: strict, expect: expectedKinds() }
   const network = await openNetwork({ ...plan, timed: readFaultEvents(events) }, async () => NODE_CODE, warn)
   try {
-    return new GuestNetwork(network, await network.startNode())
+    return new GuestNetwork(network, await network.startNode(), rules)
   } catch (error) {
     await network.close()
     throw error

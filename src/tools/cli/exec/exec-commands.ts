@@ -1,6 +1,8 @@
 /** Declaration of `putnext exec`; see {@link CommandSpec}. */
+
 import type { CommandSpec, OptionSpec } from '../command.ts'
 import { PRESET_VALUES } from '../lab/impair-values.ts'
+import { STRICT_OPTION } from '../strict-option.ts'
 
 const one = (value: string, summary: string): OptionSpec => ({ type: 'string', value, summary })
 const many = (value: string, summary: string): OptionSpec => ({ ...one(value, summary), repeat: true })
@@ -82,6 +84,7 @@ export const EXEC_COMMAND: CommandSpec = {
         'these addresses',
     ),
     limit: many('KEY=NUMBER', 'change a resource limit of the relay, as in connections=50000'),
+    strict: STRICT_OPTION,
     'close-timeout': {
       type: 'duration',
       value: 'TIME',

@@ -9,13 +9,15 @@ import {
 } from '../../../node/gateway/network/open-network.ts'
 import { openRulesFile } from '../../../node/gateway/rules/rules-file.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
+import { CLEAN_VERDICT } from '../../../stack/base/verdict-sum.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
 import { setIdFailure } from '../../../stack/host/guest/errors.ts'
 import { exitLike, type GuestExit, GuestStartError } from '../../../stack/host/guest/guest.ts'
 import { wasHangupIgnored } from '../../../stack/host/guest/inherited.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_FAILED, ExitError } from '../exit-codes.ts'
+import { EXIT_CHECK_FAILED, EXIT_FAILED, ExitError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
+import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 import { type ExecPlan, loadExecNode, planExec } from './exec-plan.ts'
 
 /** Time that a program gets to end before the node is loaded, in ms. Loading cannot be interrupted. */
@@ -31,6 +33,7 @@ export const exec: CommandRun = async invocation => {
   if (ignoresHangup) process.on('SIGHUP', () => {})
   const plan = await planExec(invocation)
   const { options, listFile } = plan
+  const rules = verdictRules(invocation)
   try {
     const writeList = listFile === undefined ? null : listWriter(out, listFile)
     const load: LoadNodeCode = async () => (await loadExecNode(host, plan)).NODE_CODE
@@ -44,12 +47,15 @@ export const exec: CommandRun = async invocation => {
     const failures = network.running?.lastFailures ?? []
     for (const failure of failures) out.warn(failureText(failure))
     if (failures.length > 0) out.note(FAILURE_HINT)
+    const verdict = network.running?.lastVerdict ?? CLEAN_VERDICT
+    const hasPassed = showVerdict(out, verdict, rules, isAmong(failures))
     out.report({
       command: args.rest,
       exitCode: exit.shellCode,
       signal: exit.signal,
       ...listed,
       ...withFailures(failures),
+      verdict,
     })
     const stopping = failures.find(({ isStopped }) => isStopped)
     if (exit.status === 0 && (stopping !== undefined || drain?.lost)) {
@@ -60,6 +66,10 @@ export const exec: CommandRun = async invocation => {
       )
       endWith?.(() => process.exit(EXIT_FAILED))
       return EXIT_FAILED
+    }
+    if (exit.status === 0 && !hasPassed) {
+      endWith?.(() => process.exit(EXIT_CHECK_FAILED))
+      return EXIT_CHECK_FAILED
     }
     if (exit.status !== 0)
       out.failed({ code: 'ERR_FAILED', message: `the program ended with ${exit.signal ?? exit.shellCode}` })

@@ -1,5 +1,7 @@
 /** Declarations of the `lab` commands; see {@link CommandSpec}. */
+
 import type { ArgumentSpec, CommandSpec, OptionSpec } from '../command.ts'
+import { STRICT_OPTION } from '../strict-option.ts'
 import { LAB_RECORD } from '../view/view-commands.ts'
 import { FAULT_FLAGS } from './fault-flags.ts'
 import { IMPAIR_VALUES } from './impair-values.ts'
@@ -71,6 +73,7 @@ const up: CommandSpec = {
         "run the lab file's scheduled events, such as faults, in real time, and leave the lab up " +
         'afterwards',
     },
+    strict: STRICT_OPTION,
     name: {
       type: 'string',
       value: 'NAME',
@@ -213,6 +216,10 @@ const sweep: CommandSpec = {
         'add the data in this CSV file to the plots, such as a reference curve or the results of another ' +
         'sweep',
     },
+    strict: {
+      ...STRICT_OPTION,
+      summary: 'count a run as failed if its verdict has a warning, such as late packets',
+    },
     jobs: {
       type: 'integer',
       value: 'N',
@@ -257,8 +264,11 @@ const status: CommandSpec = {
   description:
     'The output also lists the faults that are currently injected. The exit code is 3 if a node is ' +
     'unhealthy, if a module has failed and was neither replaced nor dismissed, or if a module has ' +
-    'produced invalid packets.',
+    'produced invalid packets.\n\n' +
+    'Warnings give the verdict: what Putnext has dropped, delayed or skipped since the lab came up, ' +
+    'although no setting asked for it.',
   arguments: [{ ...LAB_ARGUMENT, optional: true }],
+  options: { strict: STRICT_OPTION },
   examples: [
     { command: 'lab status', text: 'Show the status of all labs' },
     { command: 'lab status pair --json', text: 'Show the status of one lab as JSON' },

@@ -1,14 +1,20 @@
 /** `lab up --play`: the events of a lab file in real time. */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import { eventWords } from '../../../lab/file/events/events.ts'
 import { endingEvents, traceRestarts } from '../../../lab/file/events/plain-events.ts'
+import { askInprocVerdict } from '../../../lab/inproc/lab-client.ts'
 import { askFailedModules, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { askQueueFaults } from '../../../lab/inspect/queue-faults.ts'
 import { canApply } from '../../../lab/netns/apply-event.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
+import { askVerdict } from '../../../lab/netns/verdicts.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { LabEvent, Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { Verdict } from '../../../stack/base/verdict.ts'
+import { checkVerdict, unreadVerdict, VerdictError } from '../../../stack/base/verdict-rules.ts'
+import { verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
 import { iperfObstacle } from './played-iperf.ts'
 import { type WorkloadReports, Workloads } from './workloads.ts'
@@ -22,7 +28,14 @@ const WORKLOADS = ['ping', 'stop-ping', 'iperf']
 export interface PlayedLab {
   /** Null for a lab in this process. */
   readonly running: RunningLab | null
+  /** True if the lab was up before this command, and may have a past of its own. */
+  readonly wasUp?: boolean
   apply(event: LabEvent): Promise<void>
+}
+
+export interface PlayedReports extends WorkloadReports {
+  /** The verdict of the time in which the events were played. */
+  readonly verdict: Verdict
 }
 
 const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
@@ -45,16 +58,20 @@ export function playableEvents(topology: Topology, warn: (text: string) => void)
 
 /**
  * Plays one event after the other. An impossible one is reported and skipped, together with its end.
- * @throws StackError `ERR_MODULE_FAULT` if a module or a user's queue has failed
+ * @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed
  */
 export async function playEvents(
   topology: Topology,
   lab: PlayedLab,
   say: (text: string) => void,
   signal: AbortSignal,
-): Promise<WorkloadReports> {
+): Promise<PlayedReports> {
   const workloads = new Workloads(topology, lab.running, signal)
   const due = [...(topology.events ?? [])]
+  const directory = lab.running?.directory ?? new LabDirectory(topology.name)
+  const readVerdict = (): Promise<Verdict> =>
+    lab.running ? askVerdict(lab.running) : askInprocVerdict(directory)
+  const before = lab.wasUp ? await readVerdict() : withoutStart(await readVerdict())
   // The traces have run while the nodes started.
   for (const restart of traceRestarts(topology)) await lab.apply(restart)
   const beganMs = performance.now()
@@ -79,10 +96,28 @@ export async function playEvents(
   }
   if (workloads.isPinging) await reach(nowMs() + PINGS_GO_ON_MS)
   const reports = await workloads.end()
-  const directory = lab.running?.directory ?? new LabDirectory(topology.name)
-  const [queueFault] = await askQueueFaults(directory, topology, Date.now() - nowMs())
-  if (queueFault !== undefined) throw new StackError('ERR_MODULE_FAULT', queueFault)
-  const [failure] = await askFailedModules(directory, topology.nodes)
-  if (failure !== undefined) throw new StackError('ERR_MODULE_FAULT', labFailureText(failure))
-  return reports
+  const isGone = lab.running?.summary().id !== id
+  const verdict = verdictBetween(before, isGone ? unreadVerdict(Date.now()) : await readVerdict())
+  // A module that failed before the first event is missing from this verdict, and from the measurement too.
+  const fault = topology.expect?.includes('code')
+    ? undefined
+    : await askFault(directory, topology, Date.now() - nowMs())
+  if (fault !== undefined) throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault)
+  checkVerdict(verdict, { measures: 'real', expect: topology.expect })
+  return { ...reports, verdict }
 }
+
+async function askFault(
+  directory: LabDirectory,
+  topology: Topology,
+  sinceMs: number,
+): Promise<string | undefined> {
+  const [queueFault] = await askQueueFaults(directory, topology, sinceMs)
+  return queueFault ?? (await askFailedModules(directory, topology.nodes)).map(labFailureText)[0]
+}
+
+/** Code that failed or was skipped while a lab started for a measurement belongs to that measurement. */
+const withoutStart = ({ deviations, lateness }: Verdict): Verdict => ({
+  deviations: deviations.filter(({ kind }) => kind !== 'code' && kind !== 'skipped'),
+  lateness,
+})

@@ -23,11 +23,13 @@ import { isInOneProcess, type Topology } from '../../../lab/topology/topology.ts
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
+import type { Deviation } from '../../../stack/base/verdict.ts'
+import { UNREAD_PLACE } from '../../../stack/base/verdict-sum.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
-import type { CommandRun } from '../command.ts'
+import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { showVerdict } from '../verdict.ts'
+import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 
 function statusText(status: LabStatus, out: Output): string {
   const nodes = status.nodes.map(node => [
@@ -79,7 +81,26 @@ async function statusOf(directory: LabDirectory, topology: Topology, out: Output
   return await labStatus(new RunningLab(topology.name, loadShim()))
 }
 
-export const labStatusCommand: CommandRun = async ({ args, out }) => {
+/** @returns whether the verdict has passed */
+function showVerdictOf(
+  status: LabStatus,
+  { expect }: Topology,
+  invocation: Invocation,
+  isOneOfMany: boolean,
+): boolean {
+  const { out } = invocation
+  // The text already names failed modules, and processes that do not answer.
+  const isShown = (one: Deviation): boolean =>
+    isAmong(status.failedModules)(one) || (one.place === UNREAD_PLACE && !isHealthy(status))
+  const deviations = status.verdict!.deviations.flatMap(one => {
+    if (isShown(one)) return []
+    return isOneOfMany ? { ...one, node: [status.name, one.node].filter(Boolean).join('/') } : one
+  })
+  return showVerdict(out, { deviations, lateness: [] }, verdictRules(invocation, expect))
+}
+
+export const labStatusCommand: CommandRun = async invocation => {
+  const { args, out } = invocation
   const word = args.optional('LAB')
   const names = word === undefined ? knownLabs() : [await labNameOf(word)]
   if (word !== undefined && !new LabDirectory(names[0]!).exists) throw noSuchLab(names[0]!)
@@ -108,7 +129,7 @@ export const labStatusCommand: CommandRun = async ({ args, out }) => {
       continue
     }
     healthy &&= isHealthy(status)
-    verdicts.push(() => showVerdict(out, status.verdict!, {}))
+    verdicts.push(() => showVerdictOf(status, topology, invocation, names.length > 1))
     labs.push({ condition, ...status })
     texts.push(statusText(status, out))
   }

@@ -142,7 +142,7 @@ describe('lab sweep', () => {
     )
     expect(said.code).toBe(3)
     const failed = 'the simulation ended without a result'
-    expect(read('failed/results.csv')).toBe(`seed,kind,flow,failed\n1,,,${failed}\n2,,,${failed}\n`)
+    expect(read('failed/results.csv')).toBe(`seed,kind,flow,verdict,failed\n1,,,,${failed}\n2,,,,${failed}\n`)
     expect(read('failed/index.html')).toContain('2 of 2 runs failed')
   })
 })

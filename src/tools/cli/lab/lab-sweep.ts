@@ -1,4 +1,5 @@
 /** `lab sweep`. */
+
 import { availableParallelism, release, type } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -24,6 +25,7 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
 import { tryStartAll } from '../node/try-start.ts'
 import type { Output } from '../output.ts'
+import { verdictRules } from '../verdict.ts'
 import { variablesOf } from './set-option.ts'
 import { checkPlayable, realTimeRunner } from './sweep-real-time.ts'
 
@@ -35,6 +37,7 @@ export const labSweep: CommandRun = async invocation => {
   const plan = planSweep(variablesOf(args.strings('set')), parseSeeds(seeds, '--seeds '))
   const besides = new Map(args.strings('beside').map(file => [file, parseCsv(file, readTextFile(file))]))
   for (const [file, rows] of besides) new SweepPlots(plan).checkBeside(file, rows)
+  const rules = verdictRules(invocation)
   const inputs = inputsOf(invocation)
   const first = await checkAll(plan, inputs, invocation)
   const { mode } = first
@@ -68,7 +71,7 @@ export const labSweep: CommandRun = async invocation => {
         ? Array.from({ length: jobs }, () => new SimRunner(args.required('FILE')))
         : [realTimeRunner(path, out)]
     await runSweep({ plan, inputs, folder, runners, signal, onFinished: showProgress(plan, folder, out) })
-    return report(await writeResults(folder, plan, record, besides), path, out)
+    return report(await writeResults(folder, plan, record, besides, rules), path, out)
   } finally {
     await folder.close()
   }

@@ -15,15 +15,18 @@ import { machineOf } from '../../../lab/topology/placement.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
+import type { Verdict } from '../../../stack/base/verdict.ts'
+import { VerdictError } from '../../../stack/base/verdict-rules.ts'
+import { CLEAN_VERDICT } from '../../../stack/base/verdict-sum.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import type { PlayedLab } from './lab-play.ts'
+import { showVerdict, verdictRules } from '../verdict.ts'
+import type { PlayedLab, PlayedReports } from './lab-play.ts'
 import { variablesOf } from './set-option.ts'
 import { timed } from './timed.ts'
 import { workloadExitCode, workloadLines } from './workload-results.ts'
-import type { WorkloadReports } from './workloads.ts'
 
 function describe(topology: Topology): object {
   const machines = topology.machines?.names
@@ -78,8 +81,27 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
 }
 
 export const labUp: CommandRun = async invocation => {
-  const { args, out, signal } = invocation
+  const { args, out } = invocation
   const topology = readTopology(invocation)
+  const hasVerdict = !args.flag('dry-run') && (topology.mode !== 'netns' || args.flag('play'))
+  if (verdictRules(invocation).isStrict && !hasVerdict)
+    throw new UsageError(
+      '--strict has no effect, because this command runs no experiment',
+      `use it with --play, with --mode sim or inproc, or later: putnext lab status ${topology.name} --strict`,
+    )
+  return await upOrRun(topology, invocation).catch(error => {
+    if (error instanceof VerdictError && out.json)
+      out.report({ name: topology.name, mode: topology.mode, verdict: error.verdict })
+    throw error
+  })
+}
+
+/** Prints a run's verdict. @returns whether it has passed */
+const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation): boolean =>
+  showVerdict(invocation.out, verdict, verdictRules(invocation, expect))
+
+async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
+  const { args, out, signal } = invocation
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
   await checkOwnOptions(args.required('FILE'), topology)
@@ -113,12 +135,16 @@ export const labUp: CommandRun = async invocation => {
   const running = new RunningLab(topology.name, shim)
   const isFine = result === 'up' || reportState(running.name, await labStatus(running), invocation)
   if (!isFine && result === 'already') return EXIT_FAILED
-  const played = await play?.({ running, apply: event => applyEvent(running, event, signal) })
+  const played = await play?.({
+    running,
+    wasUp: result !== 'up',
+    apply: event => applyEvent(running, event, signal),
+  })
   if (played === undefined) return
-  out.report({ ...describe(topology), result, ...played })
+  out.report({ ...describe(topology), result, ...played.reports })
   if (running.directory.exists)
     say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
-  return signal.aborted ? EXIT_INTERRUPTED : workloadExitCode(played, out)
+  return signal.aborted ? EXIT_INTERRUPTED : exitCodeOf(played, out)
 }
 
 /** Names the faults of a lab that was up before. @returns whether it is healthy */
@@ -131,10 +157,19 @@ function reportState(lab: string, status: LabStatus, { out }: Invocation): boole
   return isHealthy(status)
 }
 
-type PlayFile = (lab: PlayedLab) => Promise<WorkloadReports>
+interface JudgedReports {
+  readonly reports: PlayedReports
+  readonly hasPassed: boolean
+}
+
+const exitCodeOf = ({ reports, hasPassed }: JudgedReports, out: Output): number =>
+  workloadExitCode(reports, out) || (hasPassed ? EXIT_DONE : EXIT_CHECK_FAILED)
+
+type PlayFile = (lab: PlayedLab) => Promise<JudgedReports>
 
 /** Names the options and events that a lab in real time leaves out. @returns null unless it is to play the others */
-async function preparePlay(topology: Topology, { args, out, signal }: Invocation): Promise<PlayFile | null> {
+async function preparePlay(topology: Topology, invocation: Invocation): Promise<PlayFile | null> {
+  const { args, out, signal } = invocation
   if (topology.mode === 'sim') return null
   const warn = (text: string): void => void (isInside() || out.warn(text))
   for (const option of ['seconds', 'pace'])
@@ -149,7 +184,7 @@ async function preparePlay(topology: Topology, { args, out, signal }: Invocation
   return async lab => {
     const reports = await playEvents({ ...topology, events }, lab, eventPrinter(out), signal)
     for (const line of workloadLines(reports)) out.line(line)
-    return reports
+    return { reports, hasPassed: passes(topology, reports.verdict, invocation) }
   }
 }
 
@@ -174,23 +209,24 @@ async function dryRun(topology: Topology, { args, out, host }: Invocation): Prom
       out.note(`dry run: ${line}`)
 }
 
-async function runHere(
-  topology: Topology,
-  play: PlayFile | null,
-  { out, signal }: Invocation,
-): Promise<number> {
+async function runHere(topology: Topology, play: PlayFile | null, invocation: Invocation): Promise<number> {
+  const { out, signal } = invocation
   await out.beginDaemon()
   const { runInForeground } = await import('../../../lab/inproc/inproc-foreground.ts')
-  let played: WorkloadReports | undefined
+  let played: JudgedReports | undefined
+  let readVerdict = (): Verdict => CLEAN_VERDICT
   await runInForeground(topology, {
     say: timed(out),
     signal,
     onUp: async lab => {
+      readVerdict = () => lab.verdict()
       played = await play?.({ running: null, apply: event => lab.perform(event) })
     },
   })
-  out.report({ ...describe(topology), result: 'ended', ...played })
-  return played === undefined ? EXIT_DONE : workloadExitCode(played, out)
+  const verdict = readVerdict()
+  out.report({ ...describe(topology), result: 'ended', verdict, ...played?.reports })
+  if (played !== undefined) return exitCodeOf(played, out)
+  return passes(topology, verdict, invocation) ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
 /** Played events are the result, so they are output instead of progress. */
@@ -199,7 +235,8 @@ const eventPrinter =
   (text: string): void =>
     out.json || out.quiet ? out.note(text) : out.line(text)
 
-async function simulate(topology: Topology, { args, out, signal }: Invocation): Promise<number> {
+async function simulate(topology: Topology, invocation: Invocation): Promise<number> {
+  const { args, out, signal } = invocation
   const { simulateLab } = await import('../../../lab/sim/lab.ts')
   const { withSite } = await import('../../../lab/inproc/inproc-foreground.ts')
   const say = eventPrinter(out)
@@ -221,5 +258,5 @@ async function simulate(topology: Topology, { args, out, signal }: Invocation): 
     { name: topology.name, mode: topology.mode, ...report },
     [...lines, `${report.packets} packets in ${report.seconds} s, trace ${report.trace}`].join('\n'),
   )
-  return workloadExitCode(report, out)
+  return exitCodeOf({ reports: report, hasPassed: passes(topology, report.verdict, invocation) }, out)
 }

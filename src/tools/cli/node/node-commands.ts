@@ -2,6 +2,7 @@
 
 import { FAULT_POLICIES } from '../../../node/base/fault-policy.ts'
 import { type CommandSpec, NODE, TIMER_MS_MAX } from '../command.ts'
+import { STRICT_OPTION } from '../strict-option.ts'
 
 const nodeRun: CommandSpec = {
   name: 'node run',
@@ -84,9 +85,15 @@ const nodeStop: CommandSpec = {
 const nodeStatus: CommandSpec = {
   name: 'node status',
   summary: 'show the status of one running node, or list all nodes',
-  description: 'Each module that has failed gets a warning, until it is replaced or dismissed.',
+  description:
+    'Each module that has failed gets a warning, until it is replaced or dismissed. ' +
+    'Further warnings give the verdict: what the node has dropped, delayed or skipped since it started, ' +
+    'although no setting asked for it.',
   arguments: [{ ...NODE, optional: true }],
-  options: { events: { type: 'flag', summary: "also show the node's most recent events" } },
+  options: {
+    events: { type: 'flag', summary: "also show the node's most recent events" },
+    strict: STRICT_OPTION,
+  },
   examples: [
     { command: 'node status', text: 'List the nodes that run on this machine' },
     { command: 'node status inetd/n1 --events', text: 'Show one node and its recent events' },

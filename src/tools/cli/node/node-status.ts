@@ -10,10 +10,14 @@ import type { NodeStatus } from '../../../node/node.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
+import type { Deviation } from '../../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../../stack/base/verdict-rules.ts'
+import { CLEAN_VERDICT, UNREAD_PLACE, uniteVerdicts, verdictAt } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
+import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import { type StatusText, toolPlugins } from '../plugin.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { showVerdict } from '../verdict.ts'
+import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 
 /** Error codes from querying a node that no longer exists. */
 const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
@@ -29,7 +33,10 @@ export const nodeStatus: CommandRun = async invocation => {
   const lines = out.json ? [] : await statusLines(invocation, status)
   for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
   out.report(events === undefined ? status : { ...status, events }, lines.join('\n'))
-  if (status.verdict !== undefined) showVerdict(out, status.verdict, {})
+  const { verdict = CLEAN_VERDICT, failedModules } = status
+  return showVerdict(out, verdict, verdictRules(invocation), isAmong(failedModules))
+    ? undefined
+    : EXIT_CHECK_FAILED
 }
 
 async function statusLines({ args, host }: Invocation, status: NodeStatus): Promise<string[]> {
@@ -85,7 +92,8 @@ function processorLine(processor: NonNullable<NodeStatus['processors']>[number])
 const dnsText = ({ servers, search }: NodeStatus['dns']): string =>
   servers.join(', ') + (search.length === 0 ? '' : `; search ${search.join(', ')}`)
 
-async function allNodes({ out, host }: Invocation): Promise<void> {
+async function allNodes(invocation: Invocation): Promise<number | undefined> {
+  const { out, host } = invocation
   const asked = knownNodes(host.env).map(async name => {
     try {
       const status = await new ControlClient(resolveNode(name, host.env)).status()
@@ -104,6 +112,19 @@ async function allNodes({ out, host }: Invocation): Promise<void> {
     return `${name}: process ${status.pid}, up ${status.uptimeSeconds.toFixed(1)} s${warnings.join('')}`
   })
   out.report({ nodes }, (await Promise.all(lines)).join('\n') || 'no node is running')
+  const verdicts = nodes.map(({ name: node, alive, status }) =>
+    verdictAt(
+      { node },
+      status?.verdict ?? (alive && status === null ? unreadVerdict(Date.now()) : CLEAN_VERDICT),
+    ),
+  )
+  const failures = nodes.flatMap(
+    ({ name: node, status }) => status?.failedModules?.map(one => ({ ...one, node })) ?? [],
+  )
+  const isShown = (one: Deviation): boolean => one.place === UNREAD_PLACE || isAmong(failures)(one)
+  return showVerdict(out, uniteVerdicts(verdicts), verdictRules(invocation), isShown)
+    ? undefined
+    : EXIT_CHECK_FAILED
 }
 
 export const nodeStop: CommandRun = async invocation => {

@@ -5,11 +5,14 @@ import type { ConnectionEntry, TimelineEntry } from '../../../node/watch/entries
 import { StackError } from '../../../stack/base/errors.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
+import { verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { groupsOf } from '../../timeline/bottleneck.ts'
 import { bitsText, usText } from '../../timeline/figures.ts'
 import { lacksSamples, limitOf, type TcpLimit } from '../../timeline/tcp-limit.ts'
 import type { Feed } from '../../view/feed.ts'
 import type { Invocation } from '../command.ts'
+import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
+import { showVerdict, verdictRules } from '../verdict.ts'
 import { feedAround } from './find-feed.ts'
 
 /** Longest wait for the node's first report, in ms. */
@@ -26,9 +29,12 @@ interface ListedConnection extends Omit<ConnectionEntry, 'type' | 'node' | 'us' 
   readonly limit: Pick<TcpLimit, 'cause' | 'text' | 'links'> & { readonly link: string | null }
 }
 
-export async function connections(invocation: Invocation): Promise<void> {
+export async function connections(invocation: Invocation): Promise<number | undefined> {
   const { feed, node } = await feedAround(invocation)
+  const rules = verdictRules(invocation, feed.expect)
+  const before = feed.verdict!()
   const entries = await collect(feed, node, invocation)
+  const verdict = verdictBetween(...(await Promise.all([before, feed.verdict!()])))
   const queues = entries.filter(entry => entry.type === 'queue')
   const tunnels = entries.filter(entry => entry.type === 'tunnel')
   const ends = endsAt(node, entries)
@@ -39,10 +45,11 @@ export async function connections(invocation: Invocation): Promise<void> {
   })
   listed.sort((one, other) => (other.rate ?? 0) - (one.rate ?? 0))
   const isPartial = ends.some(({ own }) => own.some(one => one.isPartial))
-  invocation.out.report({ node, connections: listed, isPartial }, () =>
+  invocation.out.report({ node, connections: listed, isPartial, verdict }, () =>
     listed.length === 0 ? `${node} has no TCP connections` : textOf(listed),
   )
   if (isPartial) invocation.out.note(`${node} has many connections, so some may be missing here`)
+  return showVerdict(invocation.out, verdict, rules) ? undefined : EXIT_CHECK_FAILED
 }
 
 /** The samples of both ends of each connection of a node. */
@@ -80,7 +87,7 @@ async function collect(
     else done.abort()
   }
   const take = (entry: TimelineEntry): void => {
-    if (entry.type === 'finding' && entry.isProblem) out.warn(entry.text)
+    if (entry.type === 'finding' && entry.isProblem && entry.deviation === undefined) out.warn(entry.text)
     if (KEPT.includes(entry.type) && kept.push(entry) >= SAMPLES_MAX) done.abort()
     if (
       hasAnswered ||

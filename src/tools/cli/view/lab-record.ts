@@ -1,9 +1,13 @@
 /** `putnext lab record`. */
+
 import type { EntrySink } from '../../../node/watch/entries.ts'
+import type { Deviation } from '../../../stack/base/verdict.ts'
+import { CLEAN_VERDICT, deviationKey, verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { isSeriesFile, RecordingFile } from '../../view/recording-file.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { WorkloadReports } from '../lab/workloads.ts'
+import { showVerdict } from '../verdict.ts'
 import { findFeed } from './find-feed.ts'
 
 const PROGRESS_MS = 200
@@ -21,8 +25,8 @@ class SeriesFaults {
   readonly take: EntrySink = entries => {
     for (const entry of entries)
       if (entry.type === 'finding' && entry.isProblem) {
-        this.hasFailed = true
-        this.warn(entry.text)
+        this.hasFailed ||= !entry.isWarning
+        if (entry.deviation === undefined) this.warn(entry.text)
       } else if (entry.type === 'connection' && entry.isPartial && !this.crowded.has(entry.node)) {
         this.crowded.add(entry.node)
         this.warn(`${entry.node} has many connections, so some may be missing`)
@@ -49,11 +53,17 @@ export const labRecord: CommandRun = async invocation => {
   const isSeries = isSeriesFile(path)
   feed.hasPackets = !isSeries
   const faults = new SeriesFaults(text => out.warn(text))
+  const deviations = new Map<string, Deviation>()
   const take: EntrySink = entries => {
+    for (const entry of entries)
+      if (entry.type === 'finding' && entry.deviation)
+        deviations.set(deviationKey(entry.deviation), entry.deviation)
     if (isSeries) faults.take(entries)
     file.take(entries)
   }
   await feed.prepare?.(signal)
+  const readVerdict = async () => (await feed.verdict?.()) ?? CLEAN_VERDICT
+  const before = out.json ? readVerdict() : null
   const isLive = feed.controls !== null
   const over = new AbortController()
   const limit = isLive && seconds !== undefined ? setTimeout(() => over.abort(), seconds * 1_000) : undefined
@@ -71,8 +81,12 @@ export const labRecord: CommandRun = async invocation => {
   }
   if (isSeries && file.entries === 0)
     out.warn('nothing was sampled: no TCP connection was open, and no link has a rate')
+  // The deviations are those of the recording, which are known even if the lab has gone down.
+  const { lateness } = before === null ? CLEAN_VERDICT : verdictBetween(await before, await readVerdict())
+  const verdict = { deviations: [...deviations.values()], lateness }
+  showVerdict(out, verdict, {})
   out.report(
-    { file: path, entries: file.entries, seconds: file.seconds },
+    { file: path, entries: file.entries, seconds: file.seconds, verdict },
     isSeries ? sum() : `${sum()}; see them with: putnext view ${path}`,
   )
   return faults.hasFailed ? EXIT_FAILED : exitCode

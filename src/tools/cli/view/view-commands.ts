@@ -1,6 +1,8 @@
 /** Declarations of `view`, `connections` and `lab record`; see {@link CommandSpec}. */
+
 import type { CommandSpec, OptionSpec } from '../command.ts'
 import { SET_OPTION } from '../lab/set-option.ts'
+import { STRICT_OPTION } from '../strict-option.ts'
 import { PAGE_OPTIONS } from './page-options.ts'
 
 const RUN_OPTIONS: Readonly<Record<string, OptionSpec>> = {
@@ -132,6 +134,7 @@ const connections: CommandSpec = {
       summary: 'number of seconds to observe the connections',
       fallback: '2',
     },
+    strict: STRICT_OPTION,
   },
   examples: [{ command: 'connections pair/n1', text: 'List the connections of n1, fastest first' }],
   load: async () => (await import('./connections.ts')).connections,

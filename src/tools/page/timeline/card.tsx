@@ -25,8 +25,10 @@ export function toneOf({
   text,
   isLost,
   isProblem,
+  isWarning,
   isRetransmission,
 }: ShownEvent): 'bad' | 'again' | 'calm' | undefined {
+  if (isWarning) return 'again'
   if (isLost || isProblem) return 'bad'
   if (isRetransmission) return 'again'
   return kind === 'fault' && !HARMFUL.test(text) ? 'calm' : undefined

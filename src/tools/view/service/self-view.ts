@@ -1,5 +1,6 @@
 /** A node as its own page shows it, for `services.view`. */
 
+import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
 import { configured } from '../../../node/config/services.ts'
 import { currentAddresses } from '../../../node/network/live-addresses.ts'
@@ -8,17 +9,21 @@ import { changeStream, type PlumbedNode } from '../../../node/plumbing/joints.ts
 import type { Outline } from '../../../node/watch/entries.ts'
 import { hostNowUs } from '../../../node/watch/host-clock.ts'
 import { NodeWatch, type WatchedNode } from '../../../node/watch/node-watch.ts'
+import { VerdictFindings } from '../../../node/watch/verdict-findings.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { Verdict } from '../../../stack/base/verdict.ts'
+import { verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { Timeline } from '../../timeline/timeline.ts'
 import { captureOn, streamChangeOf } from './page-joints.ts'
 import type { SelfView, SelfViewOptions } from './shown.ts'
 
 const REPORT_MS = 50
+const VERDICT_MS = 1_000
 /** Most events that are kept. A page may stay open for weeks, and they take the memory of a node that has other work. */
 const EVENTS_MAX = 100_000
 
 export type SelfViewedNode = WatchedNode &
-  PlumbedNode & { readonly config: NodeConfig; readonly network: Network }
+  PlumbedNode & { readonly config: NodeConfig; readonly network: Network; verdict?(): Verdict }
 
 function outlineOf(node: SelfViewedNode): Outline {
   const { name, config } = node
@@ -43,9 +48,22 @@ function outlineOf(node: SelfViewedNode): Outline {
   }
 }
 
+/** Shows the deviations from now on. */
+function watchVerdict(node: SelfViewedNode, timeline: Timeline): NodeJS.Timeout {
+  const findings = new VerdictFindings({ measures: 'real', expect: expectedKinds() })
+  const read = (): Verdict => node.verdict?.() ?? node.runtime.deviations.read()
+  const before = read()
+  const look = (): void => {
+    const news = findings.news(verdictBetween(before, read()))
+    timeline.add(news.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
+  }
+  return setInterval(look, VERDICT_MS).unref()
+}
+
 /** Watches the node until `close`. */
 export function viewSelf(node: SelfViewedNode, { port, mayPlumb }: SelfViewOptions): SelfView {
   const timeline = new Timeline(outlineOf(node), EVENTS_MAX)
+  const verdicts = watchVerdict(node, timeline)
   const watch = new NodeWatch(node, {
     nowUs: hostNowUs,
     sink: entries => timeline.add(entries),
@@ -74,6 +92,7 @@ export function viewSelf(node: SelfViewedNode, { port, mayPlumb }: SelfViewOptio
     },
     close: () => {
       clearInterval(timer)
+      clearInterval(verdicts)
       watch.close()
     },
   }

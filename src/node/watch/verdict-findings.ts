@@ -1,0 +1,34 @@
+/** Turns a growing verdict into findings of the timeline. */
+import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
+import { deviationText, judgeVerdict, type VerdictRules } from '../../stack/base/verdict-rules.ts'
+import { deviationKey } from '../../stack/base/verdict-sum.ts'
+import type { FindingEntry } from './entries.ts'
+
+/** Factor by which a deviation must have grown to be shown again, so that a lasting one does not fill the timeline. */
+const GROWTH = 4
+
+export class VerdictFindings {
+  private readonly rules: VerdictRules
+  /** The count with which each deviation was last shown. */
+  private readonly shown = new Map<string, number>()
+
+  constructor(rules: VerdictRules) {
+    this.rules = rules
+  }
+
+  /** @param isLast - show every count that has changed */
+  news(verdict: Verdict, isLast = false): Omit<FindingEntry, 'type' | 'us'>[] {
+    const { failures, warnings } = judgeVerdict(verdict, this.rules)
+    return [...failures, ...warnings].flatMap(deviation => {
+      const shown = this.shown.get(deviationKey(deviation)) ?? 0
+      if (deviation.count <= shown || (!isLast && deviation.count < GROWTH * shown)) return []
+      this.shown.set(deviationKey(deviation), deviation.count)
+      const text = `${deviationText(deviation)}; ${deviation.remedy}`
+      const isWarning = warnings.includes(deviation)
+      return { text, isProblem: true, key: keyOf(deviation), deviation, ...(isWarning && { isWarning }) }
+    })
+  }
+}
+
+const keyOf = ({ kind, machine, node, place }: Deviation): string =>
+  [kind, machine, node, place].filter(Boolean).join(' ')

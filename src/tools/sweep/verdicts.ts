@@ -1,0 +1,50 @@
+/** The verdicts of a sweep's runs, as its table and its summary show them. */
+import { counted } from '../../stack/base/text/counted.ts'
+import type { Deviation, DeviationKind, Verdict } from '../../stack/base/verdict.ts'
+import {
+  deviationText,
+  judgeVerdict,
+  type VerdictRules,
+  verdictError,
+} from '../../stack/base/verdict-rules.ts'
+import { type SweepRow, withoutFigures } from './rows.ts'
+
+/** Most deviations in a cell of the table. */
+const CELL_MAX = 4
+
+/** A finished run, as the journal has it. Runs of 0.5.0 have only rows. */
+export interface SweepRun {
+  readonly rows: readonly SweepRow[]
+  readonly verdict?: Verdict | undefined
+  /** The kinds that the run's lab asks for. */
+  readonly expect?: readonly DeviationKind[] | undefined
+}
+
+export interface JudgedRun {
+  readonly rows: readonly SweepRow[]
+  /** Empty for a run that has failed as a whole. */
+  readonly warnings: readonly Deviation[]
+}
+
+function cellOf(deviations: readonly Deviation[]): string {
+  const texts = deviations.slice(0, CELL_MAX).map(one => `${one.kind}: ${deviationText(one)}`)
+  const more = deviations.length - texts.length
+  return [...texts, ...(more > 0 ? [counted(more, 'more deviation')] : [])].join('; ') || 'ok'
+}
+
+/** The rules apply when the table is written, so that a finished sweep can be judged again with other ones. */
+export function judgeRun(
+  { rows, verdict, expect = [] }: SweepRun,
+  rules: VerdictRules,
+  column: string,
+): JudgedRun {
+  if (verdict === undefined) return { rows, warnings: [] }
+  const { failures, warnings } = judgeVerdict(verdict, {
+    ...rules,
+    expect: [...expect, ...(rules.expect ?? [])],
+  })
+  const cell = { [column]: cellOf([...failures, ...warnings]) }
+  const failed = failures.length > 0 && verdictError(failures, verdict).message
+  const judged = rows.map(row => ({ ...(failed ? { failed, ...withoutFigures(row) } : row), ...cell }))
+  return { rows: judged, warnings: judged.every(row => 'failed' in row) ? [] : warnings }
+}
