@@ -2,12 +2,14 @@
  * Delayed packets wait in their sender's `impair`. When the sender ends or pauses they move to the receiver's memory,
  * and wait there for the rest of their time.
  */
+
 import { Wires } from '../../node/links/wires.ts'
 import { instant } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import type { WireEnd } from '../../stack/driver/wire.ts'
 import { Impair, ImpairLine } from '../../stack/module/impair/impair.ts'
 import { Spill, unpark } from '../../stack/module/impair/spill.ts'
+import { NO_MEMORY, OVERRUN } from '../../stack/streams/drops.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
@@ -51,12 +53,15 @@ class Arrivals {
 
   deliver(all = false): void {
     const { line, q } = this
-    const { clock, timers } = q.stream.runtime
+    const { clock, timers, drops } = q.stream.runtime
     while (line.firstDue !== null && (all || line.firstDue <= clock.now())) {
       const mp = unpark(line.shift())
-      if (mp === null) continue
-      if (!q.stream.isClosed && bcanput(q, mp.band)) putq(q, mp)
-      else freemsg(mp)
+      if (mp === null) drops.count(NO_MEMORY, q.stream.name)
+      else if (!q.stream.isClosed && bcanput(q, mp.band)) putq(q, mp)
+      else {
+        if (!q.stream.isClosed && !(q.state as WireEnd).peer!.isPeerHeld) drops.count(OVERRUN, q.stream.name)
+        freemsg(mp)
+      }
     }
     if (line.firstDue !== null) timers.arm(this.timer, line.firstDue)
   }

@@ -14,6 +14,7 @@ import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { holdWireEnd } from '../../stack/driver/wire.ts'
 import { afterRealTime } from '../../stack/host/idle.ts'
 import { HostMachine, letRequestsPass } from '../../stack/machine/host.ts'
 import type { Deviations } from '../../stack/streams/deviations.ts'
@@ -366,7 +367,10 @@ export class InprocLab implements LiveLab {
   private setPaused(name: string, isPaused: boolean): void {
     if (this.place.setPaused === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `cannot pause ${name}: the lab's place has no setPaused`)
-    if (isPaused) for (const { stream } of this.node(name).links.values()) keepInFlight(stream)
+    for (const { stream } of isPaused ? this.node(name).links.values() : []) {
+      keepInFlight(stream)
+      holdWireEnd(stream)
+    }
     this.place.setPaused(name, isPaused)
   }
 

@@ -79,10 +79,17 @@ export class LabIperf extends Player<WholeStage> {
       const address = this.addressOf(server!.name)
       const figures = await this.measure(client!, address, port, { ...asked, bitsPerSecond }, transport)
       const limit = bitsPerSecond || TIMELESS_BITS_PER_SECOND
-      return {
-        ...figures,
-        isCapped: asked.bitsPerSecond === 0 && figures.bitsPerSecond > CAPPED_SHARE * limit,
-      }
+      const isCapped = asked.bitsPerSecond === 0 && figures.bitsPerSecond > CAPPED_SHARE * limit
+      if (isCapped)
+        this.stage.world.deviations.note({
+          kind: 'cap',
+          place: `iperf ${client!.name} ${server!.name}`,
+          count: 1,
+          unit: 'flow',
+          text: `held at ${limit / 1e6} Mbit/s, the limit of a simulated sender`,
+          remedy: 'give a link or the event a rate',
+        })
+      return { ...figures, isCapped }
     } finally {
       closeServer?.()
     }

@@ -7,12 +7,13 @@ import { declaredServices } from '../../node/config/services.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { Prng, type Random } from '../../stack/base/prng.ts'
+import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, VerdictError, type VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { arenaBytes } from '../file/arena-sizes.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
-import { optionTexts, readEvent } from '../file/events/events.ts'
+import { eventText, optionTexts, readEvent } from '../file/events/events.ts'
 import { endingEvents } from '../file/events/plain-events.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
@@ -114,12 +115,20 @@ export async function simulateLab(
 }
 
 /** Adapts a node for simulation. */
-function simulated(node: LabNode, say: (text: string) => void): LabNode {
+function simulated(node: LabNode, world: World, say: (text: string) => void): LabNode {
   if (node.kind === 'switch') return node
   const services = { ...node.services }
   for (const name of notSimulated()) {
     if (services[name] === undefined) continue
     say(`${node.name}: the service "${name}" is not simulated`)
+    world.deviations.note({
+      kind: 'skipped',
+      place: `${node.name}/${name}`,
+      count: 1,
+      unit: 'service',
+      text: 'left out, because it needs real time',
+      remedy: 'run the lab in another mode, or remove the service',
+    })
     delete services[name]
   }
   const everywhere = labPlugins().map(({ simServices }) => simServices)
@@ -202,9 +211,9 @@ export class Simulation implements LiveLab, WholeStage {
     this.mayPlay = mayPlay
     this.rules = rules ?? { measures: 'virtual', expect: topology.expect }
     this.say = say
-    this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, say)) }
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
     this.world = world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)))
+    this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, this.world, say)) }
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
     this.traffic = new LabTraffic(this)
@@ -305,6 +314,7 @@ export class Simulation implements LiveLab, WholeStage {
       await this.play(event).catch(error => {
         if (!(error instanceof StackError)) throw error
         if (this.isStrict) throw new StackError(error.code, timed(this.world, error.message))
+        this.world.deviations.note(unplayedEvent(eventText(event), error.message))
         this.say(error.message)
       })
     }
@@ -336,6 +346,14 @@ export class Simulation implements LiveLab, WholeStage {
   private waitsAt(ms: number, lastMs: number): boolean {
     if (!this.players.some(player => player.isBusy())) return false
     if (ms < lastMs + OVERTIME_MS) return true
+    this.world.deviations.note({
+      kind: 'skipped',
+      place: 'workloads',
+      count: 1,
+      unit: 'wait',
+      text: 'given up while a workload was still running',
+      remedy: 'let the lab run longer (--seconds)',
+    })
     this.say(timed(this.world, 'a workload is still running, and the run waits no longer; see --seconds'))
     return false
   }

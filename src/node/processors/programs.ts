@@ -89,13 +89,22 @@ class OtherServices implements ServiceSpread {
           ? "only that thread has the centre's packages"
           : null
     if (reason === null) return wanted === 'all' ? this.processors.count : wanted
+    if (wanted !== 1 && !this.warned.has(key))
+      this.node.runtime.deviations.note({
+        kind: 'skipped',
+        place: key,
+        count: 1,
+        unit: 'service',
+        text: `kept on the first thread: ${reason}`,
+        remedy: 'measure it as a service with one thread',
+      })
     if (!this.warned.has(reason))
       this.node.runtime.event(
         'warn',
         'processor.first-only',
         `services such as ${key} run only on the first thread: ${reason}`,
       )
-    this.warned.add(reason)
+    this.warned.add(reason).add(key)
     return 1
   }
 }

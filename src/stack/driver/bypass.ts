@@ -124,6 +124,7 @@ class Bypass {
     this.checkTimer = q.stream.runtime.timer(q, () => this.checkCapture(q))
     this.checkCapture(q)
     this.incoming.open()
+    q.stream.runtime.drops.watch(q, this.counters)
   }
 
   /** Checks whether this end's device is being captured, and stores the result in shared memory for the other end. */

@@ -124,6 +124,7 @@ function attach(q: Queue<DuplexLink>, duplex: Duplex, info: LinkInfo, headerByte
     gone: false,
     detach,
   }
+  q.stream.runtime.drops.watch(q, link.counters)
   duplex.on('drain', onDrain).on('end', onEnd).on('close', onEnd).on('error', onError)
   duplex.on('data', onData)
   return link

@@ -18,6 +18,7 @@ import { NO_PACKET, POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim
 import { openTun, type TunDevice } from '../host/tun.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
+import { GSO_REFUSED, GSO_UNKNOWN } from '../streams/drops.ts'
 import { driverFlush } from '../streams/flush.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import {
@@ -171,6 +172,7 @@ export class Tun {
       throw new StackError('ERR_HOST', `cannot attach ${nameOf(this)}: ${errnoName(-port)}`)
     }
     this.port = port
+    runtime.drops.watch(q, this.counters)
     this.batch.use(port)
     this.retry = runtime.timer(q, () => {
       this.waitingToWrite = false
@@ -465,6 +467,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
     // Kernels from 6.10.3 on refuse some super-packets. Disable offloads and warn once.
     tun.setCapabilities(tun.capabilities & LINK_FRAMES)
+    q.stream.runtime.drops.count(GSO_REFUSED, q.stream.name)
     q.stream.runtime.event(
       'warn',
       'tun.offload-refused',
@@ -555,6 +558,7 @@ function passWaiting(up: Queue<Tun>, tun: Tun): void {
 function passUp(up: Queue<Tun>, mp: Mblk): void {
   if (acceptsRead(up)) return putnext(up, mp)
   up.state.counters['rx-full']++
+  up.stream.runtime.drops.countOverrun(up)
   freemsg(mp)
 }
 
@@ -572,6 +576,7 @@ function readFailed(q: Queue<Tun>, tun: Tun, errno: number): void {
  * Continues reading at once after the kernel dropped a super-packet that no virtio header can describe, such as SCTP.
  */
 function skipUndescribed(q: Queue<Tun>, tun: Tun): void {
+  q.stream.runtime.drops.count(GSO_UNKNOWN, q.stream.name)
   if (tun.counters['rx-super-unknown']++ === 0)
     q.stream.runtime.event(
       'warn',

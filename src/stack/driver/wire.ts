@@ -10,6 +10,7 @@ import { tagBytes } from '../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeHangup } from '../streams/condition.ts'
+import { NO_MEMORY, OVERRUN, type PacedDriver } from '../streams/drops.ts'
 import {
   LINK_CSUM,
   LINK_FRAMES,
@@ -81,12 +82,14 @@ const COUNTERS = [
 ] as const
 
 /** One end of a wire. It exists as long as the wire does, whether or not it is open. */
-export interface WireEnd {
+export interface WireEnd extends PacedDriver {
   /** The read queue while this end is open. */
   q: Queue<WireEnd> | null
   peer: WireEnd | null
   /** The other end was closed. This end is unusable until it is closed too. */
   hungUp: boolean
+  /** True from a pause of the other end's node until it has read its backlog. */
+  isPeerPaused: boolean
   /** The other end's arena, if it differs from ours. Messages are then copied into it. */
   copiesTo: Arena | null
   readonly alwaysUp: boolean
@@ -113,6 +116,8 @@ export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDri
     q: null,
     peer: null,
     hungUp: false,
+    isPeerHeld: false,
+    isPeerPaused: false,
     copiesTo: null,
     alwaysUp: options.alwaysUp ?? false,
     takes: options.takes ?? null,
@@ -159,7 +164,7 @@ function openEnd(end: WireEnd, q: Queue<WireEnd>): WireEnd {
   end.copiesTo = farArena === arena ? null : farArena
   end.peer!.copiesTo = farArena === arena ? null : arena
   end.q = q
-  end.hungUp = false
+  end.hungUp = end.peer!.isPeerHeld = end.peer!.isPeerPaused = false
   if (far !== null && !end.alwaysUp) sendUp(far, makeLinkInfo(far.stream.runtime.arena, linkInfo(end.peer!)))
   return end
 }
@@ -174,6 +179,12 @@ function closeEnd(end: WireEnd): void {
     sendUp(far, makeHangup(far.stream.runtime.arena))
   }
   enableWriter(end.peer!)
+}
+
+/** Marks the receiver of a stream as paused, so that its backlog is no deviation. Does nothing for other drivers. */
+export function holdWireEnd({ bottom }: AnyQueue['stream']): void {
+  const peer = (bottom.state as Partial<WireEnd> | null)?.peer
+  if (peer) peer.isPeerHeld = peer.isPeerPaused = true
 }
 
 /** Queues a message on an end's read queue. That end's run queue passes the message up later. */
@@ -199,7 +210,10 @@ function writePut(q: Queue<WireEnd>, mp: Mblk): void {
   const far = end.peer!.q
   if (far === null) return drop(end, mp, 'dropped-no-peer')
   if (isHighPriority(mp)) {
-    if (far.zero.messages >= QUEUE_MESSAGES_MAX) return drop(end, mp, 'dropped-overrun')
+    if (far.zero.messages >= QUEUE_MESSAGES_MAX) {
+      if (!end.isPeerHeld) q.stream.runtime.drops.count(OVERRUN, q.stream.name)
+      return drop(end, mp, 'dropped-overrun')
+    }
   } else if (q.first !== null || !bcanput(far, mp.band)) return putq(q, mp)
   send(end, far, mp)
 }
@@ -218,7 +232,11 @@ function send(end: WireEnd, far: Queue<WireEnd>, mp: Mblk): void {
   const { copiesTo } = end
   if (copiesTo !== null) {
     const copy = copymsg(mp, 'stack', copiesTo)
-    if (copy === null) return drop(end, mp, 'dropped-no-buffers')
+    if (copy === null) {
+      // The memory is the receiver's. A paused node frees none.
+      if (!end.isPeerPaused) far.stream.runtime.drops.count(NO_MEMORY, far.stream.name)
+      return drop(end, mp, 'dropped-no-buffers')
+    }
     freemsg(mp)
     mp = copy
   } else turnUp(mp)
@@ -247,10 +265,12 @@ function readService(q: Queue<WireEnd>): void {
     const isFull = !isHighPriority(mp) && !bcanputnext(q, mp.band)
     if (isFull || (takes !== null && mp.type === M_DATA && !takes(q))) {
       putbq(q, mp)
+      q.state.peer!.isPeerHeld = true
       break
     }
     putnext(q, mp)
   }
+  if (q.first === null) q.state.peer!.isPeerHeld = q.state.peer!.isPeerPaused = false
   enableWriter(q.state.peer!)
 }
 

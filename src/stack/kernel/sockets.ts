@@ -49,6 +49,7 @@ export class KernelSockets {
   constructor(loop: SocketLoop) {
     this.loop = loop
     this.runtime = loop.runtime
+    this.runtime.drops.watch('sockets', this.counters)
     this.retry = new Timer(() => this.feed())
   }
 

@@ -4,6 +4,7 @@ import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
 import { shown } from '../streams/checked/misuse.ts'
+import { listedName } from '../streams/code-failure.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -155,8 +156,13 @@ function makeInstance<S>(
   limits: Required<HoldLimits>,
   former: Partial<Instance<unknown>> | undefined,
 ): Instance<S> {
+  const { runtime } = q.stream
+  const place = `${listedName(q.stream)}/${q.info.name}`
   // The old version drops its held packets after this one has opened, and they must be counted.
-  const tally = typeof former?.tally?.countDrop === 'function' ? former.tally : new PacketTally()
+  const tally =
+    typeof former?.tally?.countDrop === 'function'
+      ? former.tally
+      : new PacketTally(why => runtime.drops.count(why, place))
   const held = new HeldPackets(q, limits, tally)
   const [up, down] = [new PacketSide(RD(q), held, tally), new PacketSide(WR(q), held, tally)]
   const { seen, drops } = tally

@@ -1,8 +1,10 @@
 /** The packets that wait for a module's verdict. One that gets none is dropped, so that a filter never opens. */
+
 import { StackError } from '../base/errors.ts'
 import { didYouMean } from '../base/text/did-you-mean.ts'
 import { after, type Instant, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
+import { type DropCause, NO_MEMORY } from '../streams/drops.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import type { Holder, Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -43,6 +45,13 @@ function memoryOf(mp: Mblk): number {
   return bytes
 }
 
+const HOLD_LIMIT: DropCause = {
+  kind: 'cap',
+  unit: 'held packet',
+  text: 'dropped at a limit of the module',
+  remedy: 'accept or drop held packets sooner, or raise holdLimits',
+}
+
 type Loss = 'hold-full' | 'hold-timeout' | 'hold-flushed' | 'hold-removed'
 
 export class HeldPackets implements Holder {
@@ -76,7 +85,7 @@ export class HeldPackets implements Holder {
     const { cursor } = access
     if (queue.removed) return this.discard(access, 'hold-removed')
     if (waiting.size >= limits.packets) return this.overflow(access, `it holds ${waiting.size} packets`)
-    if (runtime.arena.isLow) return this.overflow(access, "the stack's memory is low")
+    if (runtime.arena.isLow) return this.overflow(access, "the stack's memory is low", NO_MEMORY)
     // A device may have read a small packet into a block of 64 KiB.
     const isWasteful =
       cursor.size + HEADROOM_BYTES <= FRAME_BLOCK_BYTES && memoryOf(cursor.message!) > FRAME_BLOCK_BYTES
@@ -122,12 +131,14 @@ export class HeldPackets implements Holder {
     for (const [access, { until }] of this.waiting) {
       if (until > now) return this.queue.stream.runtime.timers.arm(this.timer!, until)
       if (!this.evict(access, 'hold-timeout')) continue
+      this.tally.report(HOLD_LIMIT)
       const advice = 'Call accept() or drop() on each held packet, or raise holdLimits.timeoutMs'
       this.warn('hold-timeout', `no verdict came in ${this.limits.timeoutMs} ms. ${advice}`)
     }
   }
 
-  private overflow(access: PacketAccess, reason: string): void {
+  private overflow(access: PacketAccess, reason: string, why = HOLD_LIMIT): void {
+    this.tally.report(why)
     this.discard(access, 'hold-full')
     this.warn('hold-full', `${reason}. Hold fewer packets, or change holdLimits`)
   }

@@ -1,4 +1,5 @@
 import { type Counters, makeCounters } from '../base/counters.ts'
+import { type DropCause, NO_MEMORY } from '../streams/drops.ts'
 
 /** Most reasons of a module with a counter of their own. Further ones count as `dropped`. */
 const REASONS_MAX = 64
@@ -9,10 +10,17 @@ export class PacketTally {
   readonly drops = new Map<string, number>()
   /** The counters that Putnext names. Each appears with its first event. */
   private readonly others = new Map<string, number>()
+  /** Reports a drop that the module did not ask for. */
+  readonly report: (why: DropCause) => void
+
+  constructor(report: (why: DropCause) => void) {
+    this.report = report
+  }
 
   /** @param reason - null if the module has taken the packet's message */
   countDrop(reason: string | null): void {
     if (reason === null) return
+    if (reason === 'no-memory') this.report(NO_MEMORY)
     const { drops } = this
     const name = drops.size < REASONS_MAX || drops.has(reason) ? reason : 'dropped'
     drops.set(name, (drops.get(name) ?? 0) + 1)

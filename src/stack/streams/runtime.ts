@@ -2,6 +2,7 @@
  * Resources shared by all streams of one stack: memory, time, randomness, the run queue, the modules, and the event
  * listener.
  */
+
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
@@ -11,6 +12,7 @@ import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
 import { Deviations } from './deviations.ts'
+import { UnaskedDrops } from './drops.ts'
 import { ModuleFailures } from './failures.ts'
 import { LeakWatch } from './leak-watch.ts'
 import { LinkedSet } from './linked-set.ts'
@@ -155,6 +157,8 @@ export class Runtime {
   readonly failures = new ModuleFailures()
   /** The drops, delays and failures that no setting asked for. */
   readonly deviations = new Deviations(() => this.wallMs())
+  /** Counts drops for {@link deviations}. Not for modules. */
+  readonly drops = new UnaskedDrops(() => this.wallMs())
   readonly leaks = new LeakWatch()
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
@@ -191,6 +195,9 @@ export class Runtime {
     this.scheduler = new Scheduler(wake)
     this.timers = new Timers(wake)
     this.onEvent = options.onEvent ?? (() => {})
+    this.deviations.probes.add(() => ({
+      deviations: this.drops.read((this.clock.now() - this.recent[0]!) / 1_000),
+    }))
   }
 
   /**
@@ -256,6 +263,7 @@ export class Runtime {
   private lookAtMemory(): void {
     const text = this.memory.look(this.recent[0]!)
     if (text !== null) this.event('warn', 'memory.full', text)
+    this.drops.poll()
     this.leaks.check(this, this.recent[0]!)
   }
 

@@ -9,6 +9,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import { makeError } from '../../../stack/streams/condition.ts'
+import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { flushAsAsked } from '../../../stack/streams/flush.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
@@ -205,6 +206,7 @@ function fail(q: Queue<Rpcmod>, fault: RecordFault): void {
   state.broken = true
   account(state)
   state.counters[fault]++
+  if (fault === 'record-no-buffers') stream.runtime.drops.count(NO_MEMORY, 'rpc')
   const error = makeError(stream.runtime.arena, RECORD_FAULT_CODE, `rpcmod: ${fault}`)
   if (error !== null) putnext(q, error)
 }
@@ -272,6 +274,7 @@ function passDown(q: Queue<Rpcmod>, mp: Mblk, size: number): void {
 /** Ends the stream when a record cannot be sent. Otherwise the peer would not notice the missing record. */
 function breakOff(q: Queue<Rpcmod>): void {
   q.state.counters['out-no-buffers']++
+  q.stream.runtime.drops.count(NO_MEMORY, 'rpc')
   q.state.broken = true
   const error = makeError(q.stream.runtime.arena, 'ERR_NO_BUFFERS', 'rpcmod: no block left for a record mark')
   if (error !== null) putnext(q.other, error)

@@ -2,7 +2,9 @@
  * Turns a message into a call (RFC 5531 §9). Checks the header, credentials and program, then whether the call may run
  * at all (at-most-once) and whether it may run now. Each rejection is answered as the RFC specifies, and counted.
  */
+
 import type { StackError } from '../../../stack/base/errors.ts'
+import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { allocb, dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../stack/streams/mblk/message.ts'
@@ -413,6 +415,7 @@ export class CallIntake {
     const reply = this.runner.write(write)
     if (reply !== null) return from.reply(envelope, reply)
     this.counters['no-buffers']++
+    this.runtime.drops.count(NO_MEMORY, 'rpc')
     if (envelope !== null) freemsg(envelope)
     else from.abort()
   }

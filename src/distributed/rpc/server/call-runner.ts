@@ -1,6 +1,8 @@
 /** Runs a call: decodes the arguments, calls the handler, encodes the result, then caches and sends the reply. */
+
 import { StackError } from '../../../stack/base/errors.ts'
 import { Timer } from '../../../stack/base/timers.ts'
+import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -338,6 +340,7 @@ export class CallRunner {
    */
   private cannotAnswer(channel: ServerCall['channel'], envelope: Mblk | null): void {
     this.counters['no-buffers']++
+    this.runtime.drops.count(NO_MEMORY, 'rpc')
     if (envelope !== null) freemsg(envelope)
     else channel!.abort()
   }

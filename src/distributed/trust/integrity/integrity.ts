@@ -8,10 +8,12 @@
  * The hash covers all that follows it. Packets are hashed where they lie, without a copy. Unlike the rest of the data
  * path, this module allocates for each packet: `node:crypto` cannot use an HMAC object twice.
  */
+
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
+import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -97,7 +99,10 @@ class Integrity {
     else wrapIpv6(head, length)
     const bytes = header + HASH_BYTES + STAMP_BYTES
     const whole = prepend(mp, bytes)
-    if (whole === null) return this.drop(null, 'no-buffers')
+    if (whole === null) {
+      this.runtime.drops.count(NO_MEMORY, 'integrity')
+      return this.drop(null, 'no-buffers')
+    }
     copyBytes(this.runtime.arena, 'stack', whole.dblk.bytes, whole.rptr, head, OVERHEAD_BYTES - bytes, bytes)
     this.counters.sent++
     return whole

@@ -3,6 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { instant } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
+import { unplayedEvent } from '../../../stack/base/unplayed-event.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import type { GatewayPart } from '../types.ts'
@@ -153,7 +154,9 @@ export class EventPlayer implements GatewayPart {
   }
 
   private warn(code: string, event: FaultEvent, text: string): void {
-    this.link.runtime.event('warn', code, `the event "${event.text}" ${text}`)
+    const { runtime } = this.link
+    if (code === 'gateway.unplayed') runtime.deviations.note(unplayedEvent(event.text, text))
+    runtime.event('warn', code, `the event "${event.text}" ${text}`)
   }
 
   close(): void {

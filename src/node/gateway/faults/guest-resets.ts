@@ -8,6 +8,7 @@ import { endianness } from 'node:os'
 import { type AddressWords, formatAddress, isMapped } from '../../../stack/base/address/address.ts'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
+import { unplayedEvent } from '../../../stack/base/unplayed-event.ts'
 import { ACK, IPPROTO_TCP, RST, SYN } from '../../../stack/base/wire.ts'
 import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
@@ -95,12 +96,11 @@ class SocketResets {
       for (const socket of this.left.values()) this.send(socket, this.rounds << 30, ACK)
       return timers.arm(this.timer, instant(clock.now() + ROUND_US))
     }
-    if (this.left.size > 0)
-      stream.runtime.event(
-        'warn',
-        'gateway.unplayed',
-        `${this.left.size} of the program's sockets could not be reset`,
-      )
+    if (this.left.size > 0) {
+      const text = `${this.left.size} of the program's sockets could not be reset`
+      stream.runtime.deviations.note(unplayedEvent('reset', text))
+      stream.runtime.event('warn', 'gateway.unplayed', text)
+    }
     stream.remove(this.q)
     this.onDone()
   }

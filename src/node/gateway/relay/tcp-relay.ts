@@ -1,9 +1,11 @@
 /** Answers each SYN only after the verdict and the host's connect(2), so the program gets the host's own result. */
+
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
 import { foreignOf, type HeldSyn, type UnreachableKind } from '../../../stack/inet/foreign.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
+import { GATEWAY_FULL } from '../../../stack/streams/drops.ts'
 import type { InetNetwork } from '../../network/inet-network.ts'
 import type { FlowModule, FlowVerdict, GatewayContext, GatewayFlow, GatewayPart } from '../types.ts'
 import { EDGES, HostSockets, PEER_ENDED, READABLE, URGENT, WRITABLE } from './host-sockets.ts'
@@ -110,6 +112,7 @@ export class TcpRelay implements GatewayPart {
   }
 
   private warnFull(reason: string): void {
+    this.context.node.runtime.drops.count(GATEWAY_FULL, 'gateway')
     this.context.warnOnce('gateway.full', `the gateway refuses connections, because ${reason}`)
   }
 

@@ -73,6 +73,7 @@ export class UdpRelay implements GatewayPart, DatagramContext {
   constructor(gateway: GatewayContext) {
     const { runtime, loop, network } = gateway.node
     this.gateway = gateway
+    runtime.drops.watch('gateway', this.counters)
     this.sockets = HostSockets.acquire(loop)
     this.host = new HostDatagrams(this.sockets, runtime.arena, this.counters)
     this.inward = new RelayedFlows(REC_OWN, runtime.identity.int32())

@@ -6,8 +6,10 @@
  * are not answered, nor datagrams from a port of another such service (the two would loop for ever), and the character
  * generator sends no more than it received unless configured to.
  */
+
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
+import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -111,7 +113,10 @@ export class SmallServices {
     const limit = Math.min(CHARGEN_BYTES_MAX, Math.max(asked, this.chargenBytes))
     const size = this.runtime.random.below(limit + 1)
     const block = allocb(this.runtime.arena, size, HEADROOM_BYTES)
-    if (block === null) return this.refuse(mp, 'no-buffers')
+    if (block === null) {
+      this.runtime.drops.count(NO_MEMORY, 'chargen')
+      return this.refuse(mp, 'no-buffers')
+    }
     this.firstLine = writePattern(block.dblk.bytes, block.wptr, size, this.firstLine)
     block.wptr += size
     if (mp.cont !== null) freemsg(mp.cont)

@@ -5,9 +5,11 @@
  * A peer that sends to echo without reading is stopped by flow control, so nothing piles up here. An idle connection
  * costs only its callbacks, and no buffer.
  */
+
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
+import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { canputnext } from '../../../stack/streams/queue.ts'
@@ -238,6 +240,7 @@ export class StreamServices {
 
   private giveUp(conn: TcpConnection): void {
     this.counters['tcp-no-buffers']++
+    this.runtime.drops.count(NO_MEMORY, 'chargen')
     conn.abort()
     this.forget('chargen', conn)
   }

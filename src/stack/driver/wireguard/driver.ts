@@ -196,7 +196,11 @@ export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverIn
     driver: true,
     hiwat: 4 * 1024 * 1024,
     lowat: 1024 * 1024,
-    open: q => new WireguardLink(WR(q), host, conf),
+    open(q) {
+      const link = new WireguardLink(WR(q), host, conf)
+      q.stream.runtime.drops.watch(q, link.tunnel.counters)
+      return link
+    },
     close: q => q.state.close(),
     read: { put: putnext },
     write: { put: writePut, service: q => q.state.service() },

@@ -192,7 +192,10 @@ export class TunnelReceiver {
     if (size < least || size > length) return 'rx-bad-packet'
     if (tunnel.allowed.find(isV4, bytes, rptr + (isV4 ? IPV4_SOURCE : IPV6_SOURCE)) !== session.peer)
       return 'rx-source-not-allowed'
-    if (!acceptsRead(this.up)) return 'rx-full'
+    if (!acceptsRead(this.up)) {
+      this.up.stream.runtime.drops.countOverrun(this.up)
+      return 'rx-full'
+    }
     mp.wptr = rptr + size
     // The tag has covered every byte, so Linux's WireGuard verifies no checksum either.
     mp.offload = OFFLOAD_CSUM_VALID

@@ -83,6 +83,7 @@ interface Endpoint {
 /** The driver of one stack's echo endpoints. Register it with the stack's runtime. */
 export function makeIcmpDriver(runtime: Runtime): DriverInfo<Endpoint> {
   const icmp = new IcmpState(runtime)
+  runtime.drops.watch('icmp', icmp.counters)
   return builtIn({
     name: 'icmp',
     driver: true,

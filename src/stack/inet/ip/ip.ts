@@ -127,6 +127,8 @@ export class Ip implements RoutingTables {
         sendError(this, mp, error, pointer)
       },
     })
+    runtime.drops.watch('ip', this.counters)
+    runtime.drops.watch('ip', this.reassembly.counters)
   }
 
   now(): Instant {

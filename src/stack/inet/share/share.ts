@@ -70,6 +70,7 @@ export class StackShare implements Sharing {
     this.ip = ip
     this.mail = new Mail(memory, index)
     this.outbox = new ShareOutbox(this.mail)
+    ip.runtime.drops.watch('threads', this.outbox.counters)
     this.wanted = new Wanted(tcp, udp)
     this.tables = new StackTables(ip)
     udp.portShare = { index, count: this.mail.count }

@@ -10,6 +10,7 @@ import { vlanOf } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { readError } from '../../streams/condition.ts'
+import type { DropCause } from '../../streams/drops.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
@@ -42,6 +43,13 @@ const REPORT_AGAIN = 60 * SECOND
 const RESERVED_HIGH = 0x0180
 const RESERVED_LOW = 0xc2000000 | 0
 
+const FLOOD_LIMIT: DropCause = {
+  kind: 'cap',
+  unit: 'frame',
+  text: `for all ports dropped, beyond ${FLOODS_PER_SECOND} in a second`,
+  remedy: 'remove any loop of switches, or send fewer broadcasts',
+}
+
 const COUNTERS = [
   'frames-in',
   'frames-out',
@@ -73,6 +81,7 @@ export class Switch {
   constructor(runtime: Runtime) {
     this.runtime = runtime
     this.table = new MacTable(runtime.recent, runtime.identity.int32())
+    runtime.drops.watch('switch', this.counters)
   }
 
   /** Whether one more frame may go to all ports. */
@@ -84,6 +93,7 @@ export class Switch {
       this.floods = 0
     }
     if (++this.floods <= FLOODS_PER_SECOND) return true
+    runtime.drops.count(FLOOD_LIMIT, 'switch')
     if (now - times[1]! >= REPORT_AGAIN) {
       times[1] = now
       runtime.event(

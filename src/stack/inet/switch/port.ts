@@ -65,6 +65,7 @@ function needed({ offload }: Mblk): number {
  */
 export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
   if (!canputnext(port.out)) {
+    port.runtime.drops.countOverrun(port.out)
     port.runtime.watcher?.refused(port.name)
     freemsg(mp)
     return 'port-full'

@@ -49,6 +49,8 @@ export class Tcp {
   /** When a control's fault may be logged again, on `clockUs`. */
   faultEventUs = 0
   readonly counters: TcpCounters = makeTcpCounters()
+  /** Effects of short memory that {@link counters} do not tell apart from those of a setting. */
+  readonly shortages = { 'reassembly-no-memory': 0, 'growth-no-memory': 0 }
   readonly connections: ConnectionTable
   readonly listeners: ListenerTable
   readonly halfOpen: HalfOpenTable

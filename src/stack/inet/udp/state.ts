@@ -50,6 +50,7 @@ export class Udp {
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
+    runtime.drops.watch('udp', this.counters)
     this.demux = new Demux(runtime.identity.int32())
   }
 

@@ -5,6 +5,7 @@ import { linkNames } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
 import { TcpConnection } from '../../socket/tcp/connection.ts'
+import { NO_MEMORY } from '../../streams/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -166,6 +167,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
 
   count(what: 'no-views' | 'no-buffers'): void {
     if (this.channel !== null) this.channel.counters[what]++
+    if (what === 'no-buffers') this.home.runtime.drops.count(NO_MEMORY, 'ipc')
   }
 
   holds(cost: number): void {

@@ -97,7 +97,7 @@ function writePut(definition: Definition, q: Queue<DriverInstance>, mp: Mblk): v
   if (mp.type === M_DATA) {
     if (q.first === null && !mustWait(link)) return transmit(definition, link, mp)
     // Some senders, such as ARP, do not ask for room first.
-    return canput(q) || q.bytes < 2 * q.hiwat ? putq(q, mp) : link.discard(mp, 'dropped-full')
+    return canput(q) || q.bytes < 2 * q.hiwat ? putq(q, mp) : link.discardFull(mp)
   }
   if (mp.type === M_FLUSH) return driverFlush(q, mp)
   if (mp.type === M_IOCTL)

@@ -1,4 +1,5 @@
 /** One open instance of a defined driver: its link's state, its flow control, and the calls that the user makes. */
+
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
@@ -9,6 +10,7 @@ import { freemsg, messageFrom, readMessage } from '../../streams/checked/message
 import { type Call, misuse, shown } from '../../streams/checked/misuse.ts'
 import { checkHeld } from '../../streams/checked/ownership.ts'
 import { putnext, putq } from '../../streams/checked/queues.ts'
+import { NO_MEMORY, OVERRUN } from '../../streams/drops.ts'
 import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -57,8 +59,9 @@ export class LowerEnd implements LowerLink {
     if (excess > 0) return owner.discardOversized(mp, this, excess)
     if (write.first === null && canputnext(write)) return putnext(write, mp)
     owner.waitsFor = this
-    if (canput(write)) putq(write, mp)
-    else owner.discard(mp, 'dropped-lower-full')
+    if (canput(write)) return putq(write, mp)
+    owner.runtime.drops.countOverrun(write)
+    owner.discard(mp, 'dropped-lower-full')
   }
 }
 
@@ -143,6 +146,7 @@ export class DriverInstance implements DriverLink {
     const fits = length > 0 && length <= MTU_MAX
     const mp = fits ? messageFrom(this.runtime.arena, packet, 0, length, 'edge') : null
     if (mp === null) this.count(fits ? 'dropped-no-buffers' : 'dropped-size')
+    if (mp === null && fits) this.runtime.drops.count(NO_MEMORY, this.name)
     return mp
   }
 
@@ -152,7 +156,7 @@ export class DriverInstance implements DriverLink {
     if (mp === null) return
     const size = checkHeld(this.deliver, mp)
     const goesOn = this.isReceiving && read.first === null && canputnext(read)
-    if (this.isClosed || !(goesOn || canput(read))) return this.discard(mp, 'dropped-full')
+    if (this.isClosed || !(goesOn || canput(read))) return this.discardFull(mp)
     counters['rx-packets']!++
     counters['rx-bytes']! += size
     if (goesOn) putnext(read, mp)
@@ -176,6 +180,11 @@ export class DriverInstance implements DriverLink {
   discard(mp: Mblk, counter: string): void {
     freemsg(mp)
     this.count(counter)
+  }
+
+  discardFull(mp: Mblk): void {
+    if (!this.isClosed) this.runtime.drops.count(OVERRUN, this.name)
+    this.discard(mp, 'dropped-full')
   }
 
   /** @param excess - bytes by which the packet is too long for the lower link */

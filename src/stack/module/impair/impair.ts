@@ -106,6 +106,7 @@ export class Impair {
       this.in.shareLimit(siblings.number(`${name} in queue`))
     }
     this.timer = this.runtime.timer(q, now => this.expire(now))
+    for (const { counters } of [this.out, this.in]) this.runtime.drops.watch(q, counters)
   }
 
   sideOf(q: Queue<Impair>): ImpairSide {

@@ -9,6 +9,7 @@ import { u16 } from '../../../../stack/base/bytes.ts'
 import { type Counters, makeCounters } from '../../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
+import { NO_MEMORY } from '../../../../stack/streams/drops.ts'
 import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
@@ -93,6 +94,7 @@ export class DnsServer {
 
   private drop(mp: Mblk, reason: 'dropped' | 'refused-full' | 'no-buffers'): void {
     this.counters[reason]++
+    if (reason === 'no-buffers') this.host.runtime.drops.count(NO_MEMORY, 'dns')
     freemsg(mp)
   }
 

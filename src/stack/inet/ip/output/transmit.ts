@@ -72,6 +72,7 @@ export function transmitUnfiltered(
 ): void {
   if (!canputnext(out.out)) {
     ip.counters['link-full']++
+    ip.runtime.drops.countOverrun(out.out)
     ip.runtime.watcher?.refused(out.name)
     freemsg(mp)
     return

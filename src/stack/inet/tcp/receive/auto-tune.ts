@@ -43,7 +43,9 @@ export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
   // short path, an oversized window only pushes data out of the CPU caches.
   const factor = rtt < INTERVAL_MIN_US ? 2 : 4
   const wanted = (factor * bytes * rtt) / elapsed
-  if (wanted <= tcb.rcvBuf || memoryInUse(tcp) >= SHORT) return
+  if (wanted <= tcb.rcvBuf) return
   const most = Math.min(tcp.settings.receiveBytesMax, WINDOW_FIELD_MAX << (tcb.scales >> 8))
-  if (tcb.rcvBuf < most) tcb.rcvBuf = Math.min(most, Math.ceil(wanted))
+  if (tcb.rcvBuf >= most) return
+  if (memoryInUse(tcp) >= SHORT) tcp.shortages['growth-no-memory']++
+  else tcb.rcvBuf = Math.min(most, Math.ceil(wanted))
 }

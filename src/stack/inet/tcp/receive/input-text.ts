@@ -133,6 +133,7 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   intake.reassembly ??= tcp.intakes.takeReassembly()
   const { reassembly } = intake
   if (reassembly.messages >= tcp.settings.reassemblySegments || memoryInUse(tcp) >= SPENT) {
+    if (reassembly.messages < tcp.settings.reassemblySegments) tcp.shortages['reassembly-no-memory']++
     // Drop the data that is furthest from delivery first.
     if (reassembly.count === 0 || ((end - reassembly.highest) | 0) > 0) {
       counters['reassembly-full']++

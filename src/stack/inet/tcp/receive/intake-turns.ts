@@ -40,6 +40,7 @@ function lookAtSome(tcp: Tcp, count: number, opened: ((tcp: Tcp, tcb: Tcb) => vo
     // RFC 2018 §8: out-of-order data may be discarded. The peer will resend it.
     if (inUse >= SPENT && intake.reassembly !== null) {
       tcp.counters['reassembly-pruned']++
+      tcp.shortages['reassembly-no-memory'] += intake.reassembly.messages
       dropReassembly(tcp, intake)
     }
     if (inUse >= SHORT) continue

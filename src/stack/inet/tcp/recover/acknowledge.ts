@@ -228,8 +228,9 @@ function growBuffer(tcp: Tcp, tcb: Tcb, windows: number): void {
   const { settings } = tcp
   if (settings.autoTuning === 0 || tcb.settings.sendBytes > 0) return
   const wanted = Math.min(windows * Math.min(tcb.cwnd, CWND_MAX), settings.sendBytesMax)
-  if (wanted <= tcb.sndBuf || memoryInUse(tcp) >= SHORT) return
-  tcb.sndBuf = wanted
+  if (wanted <= tcb.sndBuf) return
+  if (memoryInUse(tcp) >= SHORT) tcp.shortages['growth-no-memory']++
+  else tcb.sndBuf = wanted
 }
 
 /** Wakes a blocked writer once a third of the send buffer is free. */
