@@ -197,6 +197,15 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     expect(await ping('big', 'huge', '-Mdo', '-s65507')).toContain('65515 bytes from')
   })
 
+  it('a pair carries jumbo frames once both ends have raised their MTU', async () => {
+    const setMtu = (node: string, mtu: number) => inside(node, 'ip', 'link', 'set', 'eth0', 'mtu', `${mtu}`)
+    await setMtu('a', 9_000)
+    expect(await ping('a', 'b', '-Mdo', '-s8000', '-W0.1')).toContain(' 0 received')
+    await setMtu('b', 9_000)
+    expect(await ping('a', 'b', '-Mdo', '-s8000')).toContain('8008 bytes from')
+    for (const node of ['a', 'b']) await setMtu(node, 1_500)
+  })
+
   it('TCP carries the right bytes between a kernel and a stack', async () => {
     expect(await inside('c', 'python3', '-c', ECHO, addressOf('s'))).toBe('True')
   })
@@ -270,6 +279,9 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     await ping('a', 'b', '-s1400', '-W0.1')
     await eventually(() => lost).toBe(1)
     await eventually(async () => (await tunnelOf(1, 'a--b')).lost).toBe(before.lost + 1)
+    expect((await reading(1)).deviations).toContainEqual(
+      expect.objectContaining({ kind: 'network', place: 'a--b (in)', count: before.lost + 1 }),
+    )
   })
 
   // The ends lose their routes here, so the tests that ping across them come first.
@@ -297,6 +309,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     await inside('big', 'python3', '-c', FLOOD)
     process.kill(relayOf(1), 'SIGCONT')
     await eventually(async () => (await tunnelOf(1, 'big--huge')).overflows).toBeGreaterThanOrEqual(500)
+    expect((await reading(1)).deviations?.map(({ place }) => place)).toContain('big--huge (out)')
   })
 
   it('the key is in no argument or variable, and the end of a relay is reported', async () => {

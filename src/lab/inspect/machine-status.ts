@@ -1,5 +1,6 @@
 /** The tunnels of one machine of a lab, for `lab status`. */
 import { tableText } from '../../stack/base/text/table.ts'
+import type { Deviation } from '../../stack/base/verdict.ts'
 import { probeTunnels, type RelayReading, readTunnels, type TunnelReading } from '../netns/relay.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 
@@ -12,6 +13,8 @@ export interface MachineStatus {
   readonly roundTrips: readonly { readonly machine: string; readonly roundTripMs: number }[]
   readonly dropped: RelayReading['dropped']
   readonly tunnels: readonly (Omit<TunnelReading, 'machine'> & { readonly machine: string })[]
+  /** The frames that the real network has lost or delayed. The lab's verdict has them too. */
+  readonly deviations?: readonly Deviation[]
   /** Present if a tunnel does not answer. */
   readonly problem?: string
 }
@@ -27,8 +30,8 @@ export async function machineStatus(lab: RunningLab): Promise<MachineStatus> {
     times => ({ roundTrips: times.map(named) }),
     (error: Error) => ({ roundTrips: [], problem: error.message }),
   )
-  const { dropped = {}, tunnels = [] } = (await readTunnels(lab)) ?? {}
-  return { name: names[here!]!, ...probe, dropped, tunnels: tunnels.map(named) }
+  const { dropped = {}, tunnels = [], deviations = [] } = (await readTunnels(lab)) ?? {}
+  return { name: names[here!]!, ...probe, dropped, tunnels: tunnels.map(named), deviations }
 }
 
 function rowOf({ name, roundTrips, dropped, tunnels }: MachineStatus): string[] {

@@ -2,6 +2,7 @@
 
 import { withFailures } from '../../node/base/failed-module.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { differencesOf, type FaultState, type FileDifference } from '../file/events/differences.ts'
 import type { Partition } from '../file/events/partition.ts'
@@ -244,11 +245,13 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
     isMade(lab.topology, link, summary),
   )
   const silent = nodes.flatMap(({ name, healthy }) => (healthy ? [] : name))
+  const machines = lab.topology.machines === undefined ? [] : [await machineStatus(lab)]
+  const verdict = await askVerdict(lab, cableProblem === null ? silent : [...silent, FABRIC])
   return {
     ...status,
     ...(await askModuleFaults(lab.directory, lab.topology, status)),
-    verdict: await askVerdict(lab, cableProblem === null ? silent : [...silent, FABRIC]),
-    ...(lab.topology.machines !== undefined && { machines: [await machineStatus(lab)] }),
+    verdict: uniteVerdicts([verdict, ...machines]),
+    ...(machines.length > 0 && { machines }),
     ...(cable !== 'unused' && { cable }),
     ...(cableProblem !== null && { cableProblem }),
     ...(router !== 'unused' && { router }),

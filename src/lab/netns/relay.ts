@@ -6,6 +6,7 @@ import { ControlClient } from '../../node/control/client.ts'
 import { parseAddress } from '../../stack/base/address/address.ts'
 import type { Counters } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { Deviation } from '../../stack/base/verdict.ts'
 import { orThrow } from '../../stack/host/host-error.ts'
 import { withholdDescriptors } from '../../stack/host/process/processes.ts'
 import type { Shim } from '../../stack/host/shim.ts'
@@ -67,6 +68,7 @@ export interface RelayReading {
     readonly lost: number
   }[]
   readonly tunnels: readonly TunnelReading[]
+  readonly deviations?: readonly Deviation[]
 }
 
 export const relaySocket = ({ path }: LabDirectory): string => join(path, `${FABRIC}.relay`)

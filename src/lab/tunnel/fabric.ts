@@ -15,6 +15,7 @@ import type { PlannedTunnel } from './plan.ts'
 
 /** Frames that the kernel holds for a tunnel while the relay is busy. */
 const TAP_FRAMES = 10_000
+const VETH_MTU_MAX = 65_535
 
 export class RelayFabric {
   private readonly lab: RunningLab
@@ -37,7 +38,10 @@ export class RelayFabric {
       // The other machine's kernel may lack the newer offloads.
       orThrow(site.shim.tunOffload(fd, OFFLOAD_TSO), `set the offloads of ${name}`)
       setIfThere(site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
-      control.set(name, { mtu: Math.min(link.mtu, TAP_MTU_MAX), transmitQueueLength: TAP_FRAMES })
+      // As on one machine, only the two ends limit the frames of a pair, and programs may raise their MTU.
+      const mtu = link.kind === 'pair' ? VETH_MTU_MAX : link.mtu
+      control.set(name, { mtu: Math.min(mtu, TAP_MTU_MAX), transmitQueueLength: TAP_FRAMES })
+      if (link.kind === 'pair') control.set(farDevice(topology, link), { mtu })
       if (link.kind === 'segment') {
         control.setMaster(name, bridgeName(link, group))
         // Each machine of a segment has a tunnel to each other one, so forwarding between tunnels would loop.

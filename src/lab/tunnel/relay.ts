@@ -1,7 +1,9 @@
 /** Moves frames between a machine's TAP devices and its UDP socket, and keeps the state of each tunnel. */
+
 import { parseAddress } from '../../stack/base/address/address.ts'
 import { makeCounters } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { Deviation } from '../../stack/base/verdict.ts'
 import {
   type Carrier,
   TRAIN_OFFSET,
@@ -14,13 +16,17 @@ import { hasNativeWay, NativeCarrier, nativeCipher } from '../../stack/driver/wi
 import { portableCipher } from '../../stack/driver/wireguard/portable.ts'
 import { ERRNO, hostError } from '../../stack/host/host-error.ts'
 import type { TunDevice } from '../../stack/host/tun.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { Deviations } from '../../stack/streams/deviations.ts'
 import type { Partition } from '../file/events/partition.ts'
+import { impairedNow, impairOf } from '../file/impairments.ts'
 import type { MachineRoundTrip, RelayReading, RelaySettings, TunnelReading } from '../netns/relay.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { RelayFabric } from './fabric.ts'
 import { FRAME, MESSAGE_BYTES_MAX, PIECE_BYTES, PROBE, PROBE_REPLY, STATE } from './format.ts'
 import { RelayInbox } from './inbox.ts'
 import { RelayOutbox, type TunnelDestination } from './outbox.ts'
+import { networkDeviation, PathWatch } from './path-watch.ts'
 import { type PlannedTunnel, plannedTunnels } from './plan.ts'
 import { TunnelProber } from './probe.ts'
 import { readStates, STATES_MAX, writeStates } from './state.ts'
@@ -39,6 +45,8 @@ interface OpenTunnel extends PlannedTunnel {
   sent: number
   received: number
   lost: number
+  /** When {@link lost} last grew, in ms since 1970. */
+  lostAtMs: number
   overflows: number
   sentAtReading: number
   /** State of a pair's end on this machine, and on the other. Always true for a segment. */
@@ -51,6 +59,7 @@ interface OpenTunnel extends PlannedTunnel {
 interface RelayPeer {
   readonly to: TunnelDestination
   readonly tunnels: Map<number, OpenTunnel>
+  readonly watch: PathWatch<OpenTunnel>
   /** Its full-size datagrams up to our last report, and our reports since the latest of them. */
   received: number
   quietReports: number
@@ -70,8 +79,12 @@ export class TunnelRelay {
     this.sendProbe(machine, PROBE, id, token, length),
   )
   private readonly sendsSignsOfLife: boolean
+  private readonly deviations = new Deviations(Date.now)
   private reports = 0
-  private isReportDue = false
+  /** Since when a report has been due, by `performance.now()`; null if none is. */
+  private reportDueMs: number | null = null
+  /** Token of the latest signs of life. It is negative, unlike those of {@link prober}. */
+  private lifeToken = 0
   private sendError: string | null = null
 
   /** @param fail - called if the links to a machine are dead */
@@ -95,12 +108,15 @@ export class TunnelRelay {
     for (const machine of machines) {
       const { address, port } = peers[machine]!
       const to = this.outbox.destination(machine, makeEndpoint(parseAddress(address)!, port))
-      this.peers.set(machine, { to, tunnels: new Map(), received: 0, quietReports: 0 })
+      const watch = new PathWatch<OpenTunnel>(lab.topology.machines!.names[machine]!, one =>
+        this.delayMsOf(one),
+      )
+      this.peers.set(machine, { to, watch, tunnels: new Map(), received: 0, quietReports: 0 })
     }
     this.update(null)
     this.followEnds()
     setInterval(() => {
-      this.isReportDue = true
+      this.reportDueMs ??= performance.now()
       this.reportIfDue()
       for (const [machine, peer] of this.peers)
         if (silenceMs !== undefined && this.countSilence(machine, peer) > silenceMs)
@@ -110,12 +126,17 @@ export class TunnelRelay {
 
   /** While the socket is full, the report waits, and then goes before the frames. */
   private reportIfDue(): void {
-    if (!this.isReportDue || !this.makeRoom()) return
-    this.isReportDue = false
-    for (const [machine, { tunnels }] of this.peers) {
+    const dueMs = this.reportDueMs
+    if (dueMs === null || !this.makeRoom()) return
+    this.reportDueMs = null
+    const token = --this.lifeToken
+    for (const [machine, { tunnels, watch }] of this.peers) {
       const all = [...tunnels.values()]
-      // A path may drop only large datagrams, so the sign of life has the full size. It is a reply to no probe.
-      if (this.sendsSignsOfLife) this.sendProbe(machine, PROBE_REPLY, all[0]!.id, 0, PIECE_BYTES)
+      // A path may drop only large datagrams, so the sign of life has the full size.
+      if (this.sendsSignsOfLife) {
+        watch.sent(token, dueMs)
+        this.sendProbe(machine, PROBE, all[0]!.id, token, PIECE_BYTES)
+      }
       this.report(all)
     }
   }
@@ -144,6 +165,7 @@ export class TunnelRelay {
         sent: 0,
         received: 0,
         lost: 0,
+        lostAtMs: 0,
         overflows: 0,
         sentAtReading: 0,
         isUp: true,
@@ -217,9 +239,22 @@ export class TunnelRelay {
     if (kind === STATE) this.applyReport(machine, at, length)
     else if (tunnel === undefined) this.dropped['unknown-tunnel']++
     else if (kind === PROBE) this.sendProbe(machine, PROBE_REPLY, id, view.getInt32(at, true), length)
-    else if (kind === PROBE_REPLY) this.prober.replied(view.getInt32(at, true))
+    else if (kind === PROBE_REPLY) this.replied(machine, view.getInt32(at, true))
     else if (this.taps.write(tunnel.tap.fd, bytes, at, length) < 0) this.dropped['write-failed']++
     else tunnel.received++
+  }
+
+  private replied(machine: number, token: number): void {
+    if (token > 0) return this.prober.replied(token)
+    const { watch, tunnels } = this.peers.get(machine)!
+    for (const found of watch.replied(token, performance.now(), tunnels.values())) this.deviations.note(found)
+  }
+
+  /** The round trip that a link's settings ask for now, in ms. */
+  private delayMsOf({ link }: OpenTunnel): number {
+    const now = impairedNow(link, this.lab.summary().faults)
+    const delays = link.ends.map(({ node }) => parseImpairOptions(impairOf(now, node)).out.delay)
+    return (2 * delays.reduce((sum, us) => sum + us)) / delays.length / 1_000
   }
 
   /** Reports a change of a pair's end at once, so that the other end's carrier follows without delay. */
@@ -249,6 +284,7 @@ export class TunnelRelay {
       const tunnel = this.peers.get(machine)!.tunnels.get(id)
       if (tunnel === undefined || report < tunnel.farReport) continue
       tunnel.farReport = report
+      if (sent - tunnel.received > tunnel.lost) tunnel.lostAtMs = Date.now()
       tunnel.lost = Math.max(0, sent - tunnel.received)
       // Only a change gives the carrier back: a fault may have taken it meanwhile.
       if (!isUp || !tunnel.isFarUp) this.fabric.setCarrier(tunnel.link, isUp)
@@ -298,13 +334,25 @@ export class TunnelRelay {
       dropped: { ...this.inbox.dropped, ...this.dropped },
       datagrams: [...this.peers.keys()].map(machine => ({ machine, ...this.inbox.datagramsFrom(machine) })),
       tunnels: this.tunnels.map(tunnel => this.readTunnel(tunnel)),
+      deviations: [...this.deviations.read().deviations, ...this.tunnels.flatMap(one => this.lossOf(one))],
     }
+  }
+
+  /** The count is not noted, since it falls again when a late frame arrives. */
+  private lossOf({ link, machine, lost, lostAtMs }: OpenTunnel): Deviation[] {
+    // Without a gap in the datagrams, the frames were for a tunnel of a partition that this machine had yet to open.
+    if (lost === 0 || this.inbox.datagramsFrom(machine).lost === 0) return []
+    const text = `lost by the real network from ${this.lab.topology.machines!.names[machine]}`
+    return [{ ...networkDeviation(`${link.name} (in)`, lost, text), lastMs: lostAtMs }]
   }
 
   private readTunnel(tunnel: OpenTunnel): TunnelReading {
     const { link, group, machine, sent, received, lost, tap } = tunnel
     // An idle tunnel cannot have overflowed, and asking the kernel about hundreds would hold up the frames.
-    if (sent !== tunnel.sentAtReading) tunnel.overflows = this.fabric.overflowsOf(tap)
+    const more = sent === tunnel.sentAtReading ? 0 : this.fabric.overflowsOf(tap) - tunnel.overflows
+    tunnel.overflows += more
+    const text = 'dropped by the full queue in front of the relay'
+    if (more > 0) this.deviations.note(networkDeviation(`${link.name} (out)`, more, text))
     tunnel.sentAtReading = sent
     return { link: link.name, group, machine, sent, received, lost, overflows: tunnel.overflows }
   }
