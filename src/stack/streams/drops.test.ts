@@ -16,8 +16,8 @@ let out: Stream
 let into: Stream
 
 beforeEach(() => {
-  near = makeTestRuntime()
-  far = makeTestRuntime({ arenaOptions: { sizeBytes: 4 * 1024 * 1024 } })
+  near = makeTestRuntime({ arenaOptions: { sizeBytes: 16 * 1024 * 1024 } })
+  far = makeTestRuntime({ arenaOptions: { sizeBytes: 16 * 1024 * 1024 } })
   const [one, other] = makeWire()
   out = Stream.open(near.runtime, one, { name: 'out' })
   into = Stream.open(far.runtime, other, { name: 'in' })
