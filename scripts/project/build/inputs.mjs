@@ -84,7 +84,6 @@ const NODE_RUN = [
   'src/tools/cli/node/node-run.ts',
   'src/stack/host/process/process-log.ts',
   'src/node/guard/node-guard.ts',
-  'src/node/dns/queries.ts',
 ]
 
 const EXEC_RUN = [
@@ -99,7 +98,11 @@ const EXEC_RUN = [
  * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`.
  * `scripts/measure/time-start` shows what an `import()` costs that is missing here.
  */
-export const URGENT_RUNS = [NODE_RUN, [...NODE_RUN, 'src/node/config/config.ts'], EXEC_RUN]
+export const URGENT_RUNS = [
+  [...NODE_RUN, 'src/node/dns/queries.ts'],
+  [...NODE_RUN, 'src/node/config/config.ts'],
+  EXEC_RUN,
+]
 
 /** Hooks that Node loads in the thread of its module loader. */
 const HOOKS = {
