@@ -16,6 +16,7 @@ import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
+import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { LINK_FRAMES } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
@@ -149,15 +150,14 @@ export class CableSpan {
     if (this.directions[at]?.q.removed) this.closeDirection(at)
     const direction = this.directions[at] ?? this.openDirection(at)
     const { q } = direction
-    if (!isDeepStrictEqual(direction.impair, impair)) {
-      // New values must not disturb the medium that this end may be leaving.
-      q.state.shareRate(null)
-      q.info.configure!(q, { ...impair, direction: 'out', randomStream, reset: true })
-    }
+    const isSame = isDeepStrictEqual(direction.impair, impair)
+    const options = isSame
+      ? q.state.options
+      : parseImpairOptions({ ...impair, direction: 'out', randomStream })
+    q.state.change(options, medium)
     const { delay } = q.state.options.out
     direction.short = delay > 0 && delay < AWAKE_BELOW_US && availableParallelism() > 1 ? q.state : null
     direction.impair = impair
-    q.state.shareRate(medium)
   }
 
   restartTrace(senders: readonly string[]): void {

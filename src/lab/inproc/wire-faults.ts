@@ -21,7 +21,7 @@ import {
 } from '../file/impairments.ts'
 import { type PlannedWire, wireLinkName } from '../file/inproc-wiring.ts'
 import type { ImpairInput } from '../topology/schema.ts'
-import { withStackedCuts } from '../topology/stacked-links.ts'
+import { hasCable, withStackedCuts } from '../topology/stacked-links.ts'
 import type { LabLink, Topology } from '../topology/topology.ts'
 import { impairInFlight } from './in-flight.ts'
 
@@ -76,7 +76,7 @@ export class WireFaults {
     }
     this.links.set(link, withImpairment(this.link(link), impair, from))
     this.down.delete(link)
-    this.apply()
+    this.applyToLink(link)
   }
 
   /** @param from - only for the packets that this node sends */
@@ -94,7 +94,7 @@ export class WireFaults {
     this.link(link)
     if (state === 'down') this.down.set(link, from)
     else this.down.delete(link)
-    this.apply()
+    this.applyToLink(link)
   }
 
   /** @param groups - null heals the partition @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` */
@@ -145,6 +145,13 @@ export class WireFaults {
     }
   }
 
+  /** Other links are left alone, unless they are stacked, since a cut reaches up and down. */
+  private applyToLink(name: string): void {
+    this.apply(
+      this.wires.filter(({ link }) => link.name === name || !hasCable(link) || link.upper !== undefined),
+    )
+  }
+
   /** Makes the wires of each segment share its rate, which no node file can say. */
   shareRates(): void {
     this.apply(
@@ -174,15 +181,14 @@ export class WireFaults {
       direction: 'out',
       randomStream: randomStreamOf(this.topology, wire.link, name),
     }
-    // New values must not disturb the medium that this end may be leaving.
-    there?.state.shareRate(null)
-    if (there !== null && impair !== null) there.info.configure?.(there, { ...options, reset: true })
+    const medium = impair && this.rates.of(this.link(wire.link.name), name)
+    if (there !== null && impair !== null) there.state.change(parseImpairOptions(options), medium)
     else if (there !== null) stream.remove(there)
     else if (impair !== null) stream.insert(IMPAIR, options, stream.bottom.next!)
     const instance: Queue<Impair> | null = impair === null ? null : (there ?? stream.bottom.next)
     this.instances.set(stream, instance)
-    if (wire.link.kind !== 'segment' || instance === null) return
-    instance.state.shareRate(this.rates.of(this.link(wire.link.name), name))
+    if (medium === null || instance === null) return
+    if (there === null) instance.state.out.shareRate(medium)
     const member = `${wire.link.name} ${name}`
     if (!this.fills.has(member)) this.fills.set(member, new SharedNumber())
     instance.state.out.shareLimit(this.fills.get(member)!)

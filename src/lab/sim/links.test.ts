@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest'
+import type { Impair } from '../../stack/module/impair/impair.ts'
+import { putnext } from '../../stack/streams/putnext.ts'
+import { chainOf } from '../../stack/streams/testing/messages.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { simulateLab } from './lab.ts'
+import { startLab } from './start-lab.ts'
 
 const simulate = (link: string, events: string[], ethernet = false) => {
   const text = `{version: 1, name: x, ethernet: ${ethernet}, defaults: {node: {services: [iperf]}},
@@ -36,6 +40,54 @@ describe('sim/links', () => {
       expect(await transfer('at 1s: cut c--d for=1s')).toEqual(await transfer())
     },
   )
+
+  it('a download over a link whose rate changes gets the mean rate', async () => {
+    const steps = [1, 2, 3, 4, 5].map(
+      s => `at ${s}s: impair a--b keep=yes rate=${s % 2 === 0 ? 2_000 : 1_500}kbit`,
+    )
+    const link = '{endpoints: [a, b], impair: {delay: 20ms, rate: 2mbit}}'
+    const { iperf } = await simulate(link, ['at 0s: iperf a b for=4s', ...steps])
+    expect(iperf[0]!.bitsPerSecond! / 1e6).toBeCloseTo(1.65, 1)
+  })
+
+  it('nodes and links that a flow cannot reach do not change it, wherever the file lists them', async () => {
+    const transfer = async (nodes: string, link: string) => {
+      const text = `{version: 1, name: x, nodes: {${nodes} a: , r: , b: }, events: ['at 0s: iperf a b for=1s'],
+        links: [${link} a -- r, {endpoints: [r, b], impair: {rate: 20mbit, delay: 5ms, jitter: 1ms, loss: 0.5%}}]}`
+      return (await simulateLab(parseLab('f', text, { mode: 'sim' }))).iperf
+    }
+    const alone = await transfer('', '')
+    expect(alone[0]!.retransmits).toBeGreaterThan(0)
+    expect(await transfer('x: , y: ,', '{endpoints: [x, y], impair: {delay: 50ms, loss: 1%}},')).toEqual(
+      alone,
+    )
+  })
+
+  it('each direction draws by the seed and its name, and goes on after it was cleared', async () => {
+    const LOSSY = { loss: '50%' }
+    const losses = async (seed: number, others: string[]): Promise<string[]> => {
+      const links = [...others, 'a -- b']
+      const { world, lab } = await startLab({ seed, nodes: { a: {}, b: {}, c: {} }, links })
+      const pattern = (node: string): string => {
+        const { top, runtime } = [...world.node(node).links.values()].at(-1)!.stream
+        const { counters } = (top.stream.find('impair').state as Impair).out
+        const before = counters.lost
+        return Array.from({ length: 40 }, () => {
+          putnext(top.other, chainOf(runtime.arena, new Uint8Array(20)))
+          return counters.lost - before
+        }).join()
+      }
+      lab.impair('a--b', LOSSY)
+      const patterns = [pattern('a'), pattern('b')]
+      for (const impair of [null, LOSSY]) lab.impair('a--b', impair)
+      patterns.push(pattern('a'))
+      await world.end()
+      return patterns
+    }
+    const first = await losses(1, [])
+    expect(await losses(1, ['a -- c'])).toEqual(first)
+    expect(new Set([...first, ...(await losses(2, []))]).size).toBe(6)
+  })
 
   it('a fast clock does not delay the other members of a segment', async () => {
     const events = ['at 0s: clock a speed=1.1', 'at 0s: ping a b']

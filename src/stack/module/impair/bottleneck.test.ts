@@ -9,6 +9,7 @@ import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts
 import { Stream } from '../../streams/stream.ts'
 import { chainOf, flat } from '../../streams/testing/messages.ts'
 import { makeTestRuntime, type TestRuntime } from '../../streams/testing/runtime.ts'
+import { SUPER_US_MAX } from './bottleneck.ts'
 import { dropTail } from './discipline.ts'
 import { registerQueue } from './disciplines.ts'
 import { markCongestion } from './flow-fields.ts'
@@ -37,7 +38,7 @@ function newRuntime(): TestRuntime {
 }
 
 function linkWith(options: object, test = newRuntime()) {
-  const [near, far] = makeWire().map(end => Stream.open(test.runtime, end)) as [Stream, Stream]
+  const [near, far] = makeWire({ mtu: 65_535 }).map(end => Stream.open(test.runtime, end)) as [Stream, Stream]
   near.push(impairModule, options)
   const impair = near.find('impair').state as Impair
   const times: number[] = []
@@ -182,6 +183,103 @@ describe.each([{ rate: '8mbit' }, { rate: '8mbit', burst: '3kb' }, traced(1, 1, 
       expect(called).toEqual(computed)
     },
   )
+})
+
+describe.each(['droptail', 'fq_codel'])('a change of the settings, with %s', queue => {
+  it.each([
+    ['16mbit', [1, 1.75, 2.25, 2.75]],
+    ['4mbit', [1, 2.5, 4.5, 6.5]],
+    ['0', [1, 1.5, 1.5, 1.5]],
+  ])('applies the rate %s to all bytes that are not sent yet', (rate, expected) => {
+    const { send, wait, change, times } = linkWith({ rate: '8mbit', queue })
+    send(4)
+    wait(1.5)
+    change({ rate })
+    wait(10)
+    expect(times).toEqual(expected)
+  })
+
+  it('keeps counting the waiting packets against the limit', () => {
+    const { send, change, impair } = linkWith({ rate: '8mbit', queue, limit: 10 })
+    for (const rate of ['4mbit', '8mbit', '4mbit']) {
+      send(10)
+      change({ rate })
+    }
+    expect(impair.out.waiting.packets).toBeLessThanOrEqual(11)
+  })
+
+  it('grants no further burst', () => {
+    const { send, wait, change, times } = linkWith({ rate: '8mbit', burst: '3kb', queue })
+    send(5)
+    change({ rate: '4mbit' })
+    wait(10)
+    expect(times).toEqual([0, 0, 0, 2, 4])
+  })
+})
+
+describe('a super-packet in real time', () => {
+  function sendSuper(options: object) {
+    const test = newRuntime()
+    Object.assign(test.runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
+    const link = linkWith(options, test)
+    const mp = chainOf(test.arena, packet({ size: 28 + 30 * 972 }))
+    const offload = OFFLOAD_GSO_UDP | OFFLOAD_CSUM_NEEDED
+    link.near.putmsg(Object.assign(mp, { offload, gsoSize: 972, csumStart: 20, csumOffset: 6 }))
+    return { ...link, sizes: () => link.packets.map(({ length }) => (length - 28) / 972) }
+  }
+  /** The rate at which so many packets take {@link SUPER_US_MAX}. */
+  const rateFor = (packets: number): number => (packets * 8e9) / SUPER_US_MAX
+
+  it.each([
+    [30, [30]],
+    [12, [12, 12, 6]],
+    [1.5, Array(30).fill(1)],
+  ])(
+    'where %d packets take the longest time, leaves in pieces, each with its last packet',
+    (each, pieces) => {
+      const [whole, single] = ['droptail', 'fq_codel'].map(queue => {
+        const link = sendSuper({ rate: rateFor(each), queue })
+        link.wait(50)
+        return link
+      })
+      expect(whole!.sizes()).toEqual(pieces)
+      let sent = 0
+      expect(whole!.times).toEqual(pieces.map(count => single!.times[(sent += count) - 1]))
+    },
+  )
+
+  it('is cut again when the rate falls', () => {
+    const { change, wait, sizes } = sendSuper({ rate: rateFor(10) })
+    change({ rate: rateFor(1) })
+    wait(50)
+    expect(sizes()).toEqual([10, ...Array(20).fill(1)])
+  })
+})
+
+describe('memory', () => {
+  it('a queue holds more than the arena and the default of limitBytes, and keeps its packets intact', () => {
+    const { test, send, wait, packets, counters } = linkWith({
+      ...FAIR,
+      rate: '1gbit',
+      target: '9s',
+      limit: '70MB',
+    })
+    for (let port = 0; port < 1_150; port++) send(1, packet({ size: 60_000, port }))
+    expect(test.arena.fullness).toBeLessThanOrEqual(41)
+    wait(600)
+    expect([packets.length, counters['dropped-limit']]).toEqual([1_150, 0])
+    expect(packets.every(one => one.equals(packet({ size: 60_000, port: one.readUInt16BE(20) })))).toBe(true)
+  })
+
+  it.each([
+    [{}, [{ kind: 'memory', count: 32 }]],
+    [{ limitBytes: '64MiB' }, []],
+  ])('drops at the bound of a link with %j are the deviations %j', (options, deviations) => {
+    const { test, send, counters } = linkWith({ ...options, delay: '1s', limit: 2_000 })
+    for (let i = 0; i < 1_150; i++) send(1, packet({ size: 60_000 }))
+    expect(counters['dropped-limit']).toBe(32)
+    expect(test.runtime.deviations.read().deviations).toMatchObject(deviations)
+  })
 })
 
 it.each([

@@ -45,6 +45,8 @@ export class Bottleneck {
   isBusy = false
   /** When the link has sent its packet, and takes the next one. */
   freeAt = 0 as Instant
+  /** The medium of a segment, whose members take turns with one packet each. */
+  segment: SharedNumber | null = null
   private queue: QueueRunner
   private sending: Mblk | null = null
   private sendingPackets = 0
@@ -57,7 +59,6 @@ export class Bottleneck {
   private readonly stream: Stream
   private readonly owner: BottleneckOwner
   private readonly transmitter: Transmitter
-  private isOnSegment = false
   /** The packets and bytes in all queues of one sender, such as those of its processors; null if it has only this. */
   private fill: SharedNumber | null = null
   /** This queue's part of `fill`. */
@@ -84,9 +85,9 @@ export class Bottleneck {
     return this.queue.fault
   }
 
-  /** True if {@link serve} must be called at `freeAt`, since others compete for the link then. */
-  get isContended(): boolean {
-    return (this.isOnSegment || this.fill !== null) && this.queue.packets > 0
+  /** True if {@link serve} must be called at `freeAt`, since others use the same link and the order matters. */
+  get isShared(): boolean {
+    return this.segment !== null || this.fill !== null
   }
 
   /** Bytes that are still to be sent. */
@@ -98,44 +99,36 @@ export class Bottleneck {
     return this.transmitter.rateAt(now)
   }
 
-  /** Shares the rate or trace. The members take turns, one packet each. */
-  shareRate(medium: SharedNumber | null, now: Instant): void {
-    this.serve(now)
-    const unsent = this.unsent(now)
-    this.isOnSegment = medium !== null
-    this.transmitter.share(medium, now)
-    if (medium !== null && !this.transmitter.isOnLastMedium) this.sendRest(unsent, now)
-  }
-
   /** Counts the packets of all queues that get the same number against `limit`. */
   shareLimit(fill: SharedNumber): void {
     this.fill = fill
     this.publish()
   }
 
-  change(settings: ImpairSettings, now: Instant): void {
+  /** Takes no further packet, since a segment's other members may still have to get their new times. */
+  change(settings: ImpairSettings, now: Instant, segment = this.segment): void {
     const { traceData, rate, queueBytes, queueTime } = settings
     this.serve(now)
-    const unsent = this.unsent(now)
+    const toGo = this.transmitter.bytesToGo(now)
     const isSameQueue = settings.queue === this.settings.queue
-    const isNewRate = this.transmitter.change(settings, now)
+    const isNewRate = this.transmitter.change(settings, segment, now)
+    this.segment = segment
     this.settings = settings
     this.isLimited = rate > 0 || traceData !== null
     this.queueBytes = queueBytes + (queueTime * (traceData?.meanRate ?? rate)) / US_BITS
-    if (isNewRate) this.sendRest(unsent, now)
+    if (isNewRate) this.sendRest(toGo, now)
     const chosen = chooseQueue(settings, ownQueuesOf(this.stream.runtime))
     const mustCut = isNewRate && this.queue.hasSuperPackets
     if (isSameQueue && this.queue.discipline === chosen.discipline && !mustCut)
       this.queue.options = chosen.options
     else this.replaceQueue(chosen, now)
-    this.serve(now)
   }
 
   restartTrace(now: Instant): void {
     this.serve(now)
-    const unsent = this.unsent(now)
+    const toGo = this.transmitter.bytesToGo(now)
     this.transmitter.rewind(now)
-    this.sendRest(unsent, now)
+    this.sendRest(toGo, now)
   }
 
   /** The number of a super-packet's packets that may stay together. @param mp - borrowed */
@@ -232,18 +225,18 @@ export class Bottleneck {
     const repeated = sendingPackets === 1 ? 0 : (sendingPackets - 1) * headerBytesOf(mp)
     // The opportunities of a trace are for IP packets, as in Mahimahi.
     const uncounted = this.settings.traceData === null ? 0 : framingBytes(mp)
-    this.reserve(sendingBytes + repeated - uncounted)
+    this.endAt(this.transmitter.send(sendingBytes + repeated - uncounted, this.sentAt))
   }
 
   /** Gives the packet that is being sent a new time, after the rate or the medium has changed. */
   private sendRest(bytes: number, now: Instant): void {
     if (this.sending === null) return
     this.sentAt = this.freeAt = now
-    if (bytes > 0) this.reserve(bytes)
+    if (bytes > 0) this.endAt(this.transmitter.resend(bytes, now))
   }
 
-  private reserve(bytes: number): void {
-    this.sentAt = this.transmitter.send(bytes, this.sentAt)
+  private endAt(sentAt: number): void {
+    this.sentAt = sentAt
     this.freeAt = instant(Math.max(this.freeAt, Math.round(this.sentAt)))
   }
 

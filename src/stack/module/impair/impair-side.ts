@@ -116,12 +116,13 @@ export class ImpairSide {
 
   /** Brings the counters and {@link waiting} up to date. It passes no packet on, and changes no result. */
   settle(now: Instant): void {
-    this.rate.serve(now)
+    // The timer keeps those up to date that share a link, and decides their order.
+    if (!this.rate.isShared) this.rate.serve(now)
   }
 
   /** The bytes in front of the rate, without those that are only delayed, and the current rate in bit/s. */
   bottleneck(now: Instant): { bytes: number; rate: number } {
-    this.rate.serve(now)
+    this.settle(now)
     return { bytes: this.rate.backlog(now), rate: this.rate.rateAt(now) }
   }
 
@@ -132,7 +133,7 @@ export class ImpairSide {
 
   /** Shares the rate or trace with all that get the same number; each keeps its queue. Null ends that. */
   shareRate(medium: SharedNumber | null): void {
-    this.rate.shareRate(medium, this.now)
+    this.rate.change(this.settings, this.now, medium)
   }
 
   /** Shares `limit` with all that get the same number, since they are parts of one sender's queue. */
@@ -152,13 +153,14 @@ export class ImpairSide {
   /**
    * Applies new settings to all packets that are not sent yet. A partition drops the delayed packets too, and removing
    * the delay delivers them.
+   * @param medium - as for {@link shareRate}; by default it stays
    */
-  change(settings: ImpairSettings, now: Instant): void {
+  change(settings: ImpairSettings, now: Instant, medium?: SharedNumber | null): void {
     this.rate.serve(now)
     if (settings.partition) this.counters.partitioned += this.discard()
     this.settings = settings
     this.harmless = isHarmless(settings)
-    this.rate.change(settings, now)
+    this.rate.change(settings, now, medium)
     if (settings.delay + settings.jitter === 0 && !this.rate.isLimited) this.expire(now, true)
   }
 
@@ -330,7 +332,7 @@ export class ImpairSide {
     const { line, rate } = this
     let due = line.firstDue
     if (rate.isBusy) {
-      const leastUs = rate.isContended ? 0 : Math.max(0, Math.round(this.delayUs - this.settings.jitter))
+      const leastUs = rate.isShared ? 0 : Math.max(0, Math.round(this.delayUs - this.settings.jitter))
       due = earlier(due, instant(rate.freeAt + leastUs))
     }
     const first = due !== null && bcanput(this.q, line.firstBand) ? due : null

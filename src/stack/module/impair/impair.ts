@@ -157,8 +157,11 @@ export class Impair {
     this.isPrecise = isPrecise
   }
 
-  /** Applies new options, and reports the link's capabilities again if they change. */
-  change(options: ImpairOptions): void {
+  /**
+   * Applies new options, and reports the link's capabilities again if they change.
+   * @param medium - the rate that outgoing packets share with a segment's other members; by default it stays
+   */
+  change(options: ImpairOptions, medium?: SharedNumber | null): void {
     checkQueues(options, ownQueuesOf(this.runtime))
     const before = this.masked
     const { seed, randomStream } = options
@@ -170,19 +173,13 @@ export class Impair {
     }
     this.options = options
     const now = this.runtime.clock.now()
-    this.out.change(options.out, now)
+    this.out.change(options.out, now, medium)
     this.in.change(options.in, now)
     this.arm()
     if (this.link === null || this.masked === before) return
     const capabilities = this.link.capabilities & ~this.masked
     const mp = makeLinkInfo(this.runtime.arena, { ...this.link, capabilities })
     if (mp !== null) putnext(this.q, mp)
-  }
-
-  /** Shares the rate of outgoing packets with the other members of a segment. Null ends that. */
-  shareRate(medium: SharedNumber | null): void {
-    this.out.shareRate(medium)
-    this.arm()
   }
 
   /** Starts the traces of these directions anew. */

@@ -19,40 +19,33 @@ export class Transmitter {
   /** All processors of a node send over one link, and so do all members of a segment. */
   private shared: SharedNumber
   private readonly own: SharedNumber
-  /** The medium, its two numbers and the size in bytes of this transmitter's last packet. */
-  private lastMedium: SharedNumber
+  /** The two numbers at the end of this transmitter's last packet, and the size of that packet in bytes. */
   private readonly last = new Float64Array(2)
   private lastBytes = 0
 
   constructor(shared: SharedNumber) {
-    this.shared = this.own = this.lastMedium = shared
+    this.shared = this.own = shared
   }
 
-  /** False if the last packet was sent on another medium, so that the present one has no time reserved for it. */
-  get isOnLastMedium(): boolean {
-    return this.lastMedium === this.shared
-  }
-
-  /** The state goes along, so that a new medium neither restarts a trace nor grants another burst. */
-  share(medium: SharedNumber | null, now: number): void {
-    const { value } = this.shared
-    if (this.shared === (medium ?? this.own)) return
-    this.shared = medium ?? this.own
-    if (medium === null) this.own.value.set(value)
-    else if (medium.value[0] === 0 && medium.value[1] === 0) medium.value[0] = Math.min(value[0]!, now)
-  }
-
-  /** @returns true if the rate or the trace is another one, so that the last packet needs a new time */
-  change(settings: ImpairSettings, now: number): boolean {
+  /**
+   * @param segment - the medium of a segment; null for none
+   * @returns true if the rate, the trace or the medium is another one, so that the last packet needs a new time
+   */
+  change(settings: ImpairSettings, segment: SharedNumber | null, now: number): boolean {
     const { rate, burst, traceData } = this.settings
-    const { value } = this.shared
+    const before = this.shared.value
+    const isSameRate = settings.rate === rate && settings.traceData?.packed === traceData?.packed
     this.settings = settings
-    if (settings.rate === rate && settings.traceData?.packed === traceData?.packed) return false
+    this.shared = segment ?? this.own
+    const { value } = this.shared
+    if (value === before && isSameRate) return false
+    // The first member that joins a medium sets it up.
+    if (value !== before && segment !== null && (value[0] !== 0 || value[1] !== 0)) return true
     // The unused part of a burst is kept in bytes.
-    const saved = Math.min(burst, (Math.max(0, now - value[SENT_AT]!) * rate) / US_BITS)
+    const saved = Math.min(burst, (Math.max(0, now - before[SENT_AT]!) * rate) / US_BITS)
     const credit = rate === 0 && traceData === null ? settings.burst : saved
     if (settings.rate > 0) value[SENT_AT] = now - (credit * US_BITS) / settings.rate
-    else value[TRACE_START] = Math.floor(now)
+    else value[TRACE_START] = isSameRate ? before[TRACE_START]! : Math.floor(now)
     value[TRACE_BYTES] = 0
     return true
   }
@@ -66,40 +59,57 @@ export class Transmitter {
   /** Gives back the time of the last packet, which is no longer sent, unless another packet follows it. */
   abort(now: number): void {
     const { value } = this.shared
-    if (value[0] !== this.last[0] || value[1] !== this.last[1]) return
     const { rate, traceData } = this.settings
-    if (traceData !== null) value[TRACE_BYTES]! -= this.unsent(now)
-    else if (rate > 0) value[SENT_AT]! -= (this.unsent(now) * US_BITS) / rate
+    const used = traceData === null ? SENT_AT : TRACE_BYTES
+    if (value[used] !== this.last[used] || (traceData === null && rate === 0)) return
+    value[used]! -= this.unsent(now) * (traceData === null ? US_BITS / rate : 1)
   }
 
   /** Reserves the link for a packet, from `start` or as soon as it is free. @returns when the last byte is sent */
   send(bytes: number, start: number): number {
+    this.lastBytes = bytes
+    return this.reserve(bytes, start, true)
+  }
+
+  /**
+   * Gives the last packet a new time. It keeps its place among the packets of the others on the medium.
+   * @param bytes - the result of {@link bytesToGo} before the rate or the medium changed
+   */
+  resend(bytes: number, now: number): number {
+    return this.reserve(bytes, now, false)
+  }
+
+  private reserve(bytes: number, start: number, goesLast: boolean): number {
     const { rate, burst, traceData } = this.settings
     if (rate === 0 && traceData === null) return start
     const { shared, last } = this
     const { value } = shared
+    const used = traceData === null ? SENT_AT : TRACE_BYTES
     shared.lock()
-    if (traceData === null)
-      value[SENT_AT] = Math.max(value[SENT_AT]!, start - (burst * US_BITS) / rate) + (bytes * US_BITS) / rate
-    else value[TRACE_BYTES] = Math.max(value[TRACE_BYTES]!, this.offeredBefore(value, start)) + bytes
-    last[0] = value[0]!
-    last[1] = value[1]!
+    const saved = goesLast ? burst : 0
+    const first = traceData === null ? start - (saved * US_BITS) / rate : this.offeredBefore(value, start)
+    const size = traceData === null ? (bytes * US_BITS) / rate : bytes
+    last[TRACE_START] = value[TRACE_START]!
+    last[used] = (goesLast ? Math.max(value[used]!, first) : first) + size
+    value[used] = Math.max(value[used]!, last[used]!)
     shared.unlock()
-    this.lastMedium = shared
-    this.lastBytes = bytes
     if (traceData === null) return Math.max(start, last[SENT_AT]!)
     const opportunity = Math.max(0, Math.ceil(last[TRACE_BYTES]! / OPPORTUNITY_BYTES) - 1)
     return Math.max(start, last[TRACE_START]! + traceData.timeOf(opportunity))
   }
 
-  /** Bytes of the last packet that are still to be sent. Call it only while that packet is being sent. */
-  unsent(now: number): number {
+  /** Bytes that the medium sends from now until the end of the last packet. */
+  bytesToGo(now: number): number {
     const { last, settings } = this
-    const bytes =
-      settings.traceData === null
-        ? ((last[SENT_AT]! - now) * settings.rate) / US_BITS
-        : last[TRACE_BYTES]! - this.offeredBefore(last, now)
-    return Math.max(0, Math.min(this.lastBytes, bytes))
+    // The opportunities of this very moment are used already.
+    if (settings.traceData !== null)
+      return Math.max(0, last[TRACE_BYTES]! - this.offeredBefore(last, Math.floor(now) + 1))
+    return Math.max(0, ((last[SENT_AT]! - now) * settings.rate) / US_BITS)
+  }
+
+  /** Bytes of the last packet that are still to be sent. */
+  unsent(now: number): number {
+    return Math.min(this.lastBytes, this.bytesToGo(now))
   }
 
   /** The current rate in bits per second. */
