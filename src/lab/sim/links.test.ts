@@ -52,7 +52,7 @@ describe('sim/links', () => {
 
   it('nodes and links that a flow cannot reach do not change it, wherever the file lists them', async () => {
     const transfer = async (nodes: string, link: string) => {
-      const text = `{version: 1, name: x, nodes: {${nodes} a: , r: , b: }, events: ['at 0s: iperf a b for=1s'],
+      const text = `{version: 1, name: x, nodes: {${nodes} a: , r: , b: }, events: [at 0s: iperf a b for=1s],
         links: [${link} a -- r, {endpoints: [r, b], impair: {rate: 20mbit, delay: 5ms, jitter: 1ms, loss: 0.5%}}]}`
       return (await simulateLab(parseLab('f', text, { mode: 'sim' }))).iperf
     }

@@ -25,7 +25,7 @@ function packet({ size = 1_000, port = 1, family = 4, ecn = 0, link = '' } = {})
   const ip = whole.subarray(whole.write(link, 'hex'))
   if (family === 4) {
     ip.set([0x45, ecn, ip.length >> 8, ip.length, 0, 0, 0, 0, 64, 17])
-    ip.writeUInt16BE(0xffff - (0x4500 + ecn + ip.length + 0x4011), 10)
+    ip.writeUInt16BE(0xffff - ((0x4500 + ecn + ip.length + 0x4011) % 0xffff), 10)
   } else ip.set([0x60, ecn << 4, 0, 0, (ip.length - 40) >> 8, ip.length - 40, 17, 64])
   ip.writeUInt16BE(port, family === 4 ? 20 : 40)
   return whole
