@@ -32,9 +32,8 @@ export class Deviations {
 
   /** The verdict since the stack started. */
   read(): Verdict {
-    return uniteVerdicts([
-      { deviations: [...this.noted.values()] },
-      ...[...this.probes].map(probe => probe()),
-    ])
+    // A probe may call `note`.
+    const probed = [...this.probes].map(probe => probe())
+    return uniteVerdicts([{ deviations: [...this.noted.values()] }, ...probed])
   }
 }
