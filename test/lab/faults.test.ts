@@ -1,9 +1,11 @@
 /** `lab up --play`, `lab fault` and `lab status` as processes, in namespaces and in one process. */
+
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Deviation } from '../../src/stack/base/verdict.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { until } from '../support/until.ts'
@@ -111,6 +113,22 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
     expect(lab('fault reset').text).toContain('undone: c does not run')
     expect(status().differences).toEqual([])
     expect(lab('ping pnfault').code).toBe(0)
+  })
+
+  it('misses the verdict of a process that has died, and of none that a fault has ended', async () => {
+    const unread = (): string[] =>
+      status().verdict.deviations.flatMap(({ node, place }: Deviation) =>
+        place.startsWith('verdict') ? `${node} ${place}` : [],
+      )
+    for (const line of ['restart b', 'pause b']) expect(lab(`fault ${line}`).code).toBe(0)
+    expect(unread()).toEqual([])
+    expect(lab('fault continue b').code).toBe(0)
+    if (mode !== 'netns') return
+    process.kill(status().nodes[1].pid, 'SIGKILL')
+    await until(() => status().nodes[1].state === 'dead', 'the end of b')
+    expect(unread()).toEqual(['b verdict'])
+    expect(lab('fault start b').code).toBe(0)
+    expect(unread()).toEqual(['b verdict of an earlier process'])
   })
 
   it('--name runs the file a second time', () => {

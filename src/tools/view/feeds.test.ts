@@ -75,6 +75,7 @@ const FAILING_QUEUE = `export default { kind: 'queue', name: 'bad', init: () => 
   enqueue() { throw new Error('on purpose') } }`
 const FAILING_MODULE = `const side = { put() { throw new Error('on purpose') } }
 export default { name: 'bad', hiwat: 2, lowat: 1, open() {}, close() {}, read: side, write: side }`
+const MODULE_FAILURE = /^b: eth0\/bad: 1 failure of the module bad on eth0 at .*bad.mjs:1: on purpose/
 
 it.each([
   [
@@ -82,16 +83,12 @@ it.each([
     FAILING_QUEUE,
     'impair: {rate: 1mbit, queue: bad}',
     /the queue bad failed in enqueue: on purpose/,
+    /^a: eth0\/bad: 1 failure of the queue bad .*on purpose/,
   ],
-  [
-    'module',
-    FAILING_MODULE,
-    'modules: [{bad: {}, onFault: stop}]',
-    /module bad failed .*bad.mjs:1, so \S+ is stopped: on purpose/,
-  ],
+  ['module', FAILING_MODULE, 'modules: [{bad: {}, onFault: stop}]', MODULE_FAILURE, MODULE_FAILURE],
 ])(
   'a %s that fails is a problem on the timeline, and the error of the recording',
-  async (_, source, keys, reason) => {
+  async (_, source, keys, reason, shown) => {
     const directory = mkdtempSync(join(tmpdir(), 'pn-view-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
     writeFileSync(join(directory, 'bad.mjs'), source)
@@ -104,7 +101,7 @@ links: [{endpoints: [a, b], ${keys}}]\nevents: [at 0s: ping a b]`
     )
     await expect(run).rejects.toThrow(reason)
     expect(entries).toContainEqual(
-      expect.objectContaining({ type: 'finding', isProblem: true, text: expect.stringMatching(reason) }),
+      expect.objectContaining({ type: 'finding', isProblem: true, text: expect.stringMatching(shown) }),
     )
   },
 )
