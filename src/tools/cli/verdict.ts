@@ -28,7 +28,7 @@ export const isAmong =
 
 /**
  * Prints the warnings and failures. The failures also become the error of the JSON document.
- * @param isShown - true for a deviation that the command has printed in other words
+ * @param isShown - true for a warning that the command has printed in other words
  * @returns whether the verdict has no failures
  */
 export function showVerdict(
@@ -38,11 +38,10 @@ export function showVerdict(
   isShown: (deviation: Deviation) => boolean = () => false,
 ): boolean {
   const { warnings, failures } = judgeVerdict(verdict, rules)
-  const textsOf = (all: readonly Deviation[]): string[] => deviationTexts(all.filter(one => !isShown(one)))
-  for (const text of textsOf(warnings)) out.warn(text)
+  for (const text of deviationTexts(warnings.filter(one => !isShown(one)))) out.warn(text)
   if (failures.length === 0) return true
   const { code, message, hint } = verdictError(failures, verdict)
-  for (const text of textsOf(failures)) out.error({ code, message: text })
+  for (const text of deviationTexts(failures)) out.error({ code, message: text })
   out.failed({ code, message, ...(hint !== undefined && { hint }) })
   return false
 }

@@ -77,6 +77,15 @@ function pageOf(record: SweepRecord, notes: readonly string[], svgs: ReadonlyMap
   ].join('\n')
 }
 
+function notesOnBeside(file: string, rows: readonly SweepRow[], ofVerdict: string): string[] {
+  const notes: string[] = []
+  const lost = rows.filter(row => 'failed' in row).length
+  if (lost > 0) notes.push(`Left out of ${file}: ${counted(lost, 'failed row')}.`)
+  const marked = rows.filter(row => !('failed' in row) && (row[ofVerdict] ?? 'ok') !== 'ok').length
+  if (marked > 0) notes.push(`${file} has ${counted(marked, 'row')} that deviated from the lab's settings.`)
+  return notes
+}
+
 /** The first plots of the page. */
 const isMain = (name: string): boolean => /-(bitsPerSecond|p50Ms|p99Ms)$/.test(name)
 
@@ -131,17 +140,16 @@ export async function writeResults(
       `${deviating} of ${counted(runs, 'run')} deviated from the lab's settings (${kinds}); see the column verdict of results.csv.`,
     )
   caption.push(...warnings)
-  const details = deviationTexts(warned.deviations)
+  // A capped flow has its warning above.
+  const details = deviationTexts(
+    warned.deviations.filter(({ kind, unit }) => kind !== 'cap' || unit !== 'flow'),
+  )
   warnings.push(...details)
   if (folder.finished < runs) caption.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)
   for (const [file, rows] of besides) {
     if (!plots.addBeside(file, rows) && plots.plots.size > 0)
       warnings.push(`${file} is not plotted: none of its columns is a figure of results.csv`)
-    const lost = rows.filter(row => 'failed' in row).length
-    if (lost > 0) caption.push(`Left out of ${file}: ${counted(lost, 'failed row')}.`)
-    const marked = rows.filter(row => !('failed' in row) && (row[ofVerdict] ?? 'ok') !== 'ok').length
-    if (marked > 0)
-      caption.push(`${file} has ${counted(marked, 'row')} that deviated from the lab's settings.`)
+    caption.push(...notesOnBeside(file, rows, ofVerdict))
   }
   const ordered = [...plots.plots].sort(([a], [b]) => Number(isMain(b)) - Number(isMain(a)))
   const svgs = new Map(ordered.map(([name, plot]) => [`${name}.svg`, plotSvg(plots, plot, caption)]))

@@ -5,6 +5,7 @@ import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { PlumbingTurns } from '../../lab/base/plumbing-turns.ts'
+import { readTunnels } from '../../lab/netns/relay.ts'
 import { RunningLab } from '../../lab/netns/running-lab.ts'
 import { askVerdict } from '../../lab/netns/verdicts.ts'
 import { nodesHere } from '../../lab/topology/placement.ts'
@@ -13,7 +14,7 @@ import type { EntrySink, Outline, TimelineEntry } from '../../node/watch/entries
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { INBOUND } from '../../node/watch/rate-queues.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { verdictAt } from '../../stack/base/verdict-sum.ts'
+import { uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
 import { EntryMerger } from '../timeline/merge.ts'
 import { CableFollower, followCableFailures } from './cable-follower.ts'
 import { type Feed, finding } from './feed.ts'
@@ -77,7 +78,9 @@ export class NamespaceFeed implements Feed {
   async verdict(): Promise<Verdict> {
     const { machines } = this.lab.topology
     const verdict = await askVerdict(this.lab)
-    return machines === undefined ? verdict : verdictAt({ machine: machines.names[machines.here!]! }, verdict)
+    if (machines === undefined) return verdict
+    const tunnels = (await readTunnels(this.lab).catch(() => null)) ?? {}
+    return verdictAt({ machine: machines.names[machines.here!]! }, uniteVerdicts([verdict, tunnels]))
   }
 
   async run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void> {

@@ -14,6 +14,7 @@ import { readFaultEvents } from '../faults/fault-events.ts'
 import { type GatewayFault, readFaults, type WarnOfFault, warnOfValues } from '../faults/fault-options.ts'
 import type { PublishedPort } from '../relay/published-port.ts'
 import { type GuestNode, type GuestNodeOptions, NODE_CODE } from './guest-node.ts'
+import { isLogged } from './logged-deviations.ts'
 import { checkNetworkOptions } from './network-options.ts'
 import { type OpenNetwork, openNetwork } from './open-network.ts'
 import { type NetworkRunOptions, type NetworkRunResult, runToEnd } from './run.ts'
@@ -172,10 +173,7 @@ export class GuestNetwork {
       throw new StackError('ERR_MODULE_FAULT', failureText(failure), {
         hint: 'fix the module; if the failure is intended, call network.node.dismissFailures() before the close',
       })
-    // Failed code has had its warning when it failed.
-    const warnings = isFirst
-      ? checkVerdict(this.verdict(), this.rules).filter(({ kind }) => kind !== 'code')
-      : []
+    const warnings = isFirst ? checkVerdict(this.verdict(), this.rules).filter(one => !isLogged(one)) : []
     for (const text of deviationTexts(warnings)) warn('PUTNEXT_DEVIATION', text)
   }
 

@@ -2,6 +2,7 @@
 
 import { failureText, withFailures } from '../../../node/base/failed-module.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
+import { isLogged } from '../../../node/gateway/network/logged-deviations.ts'
 import {
   type LoadNodeCode,
   type OpenNetwork,
@@ -17,7 +18,7 @@ import { wasHangupIgnored } from '../../../stack/host/guest/inherited.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_FAILED, ExitError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
+import { showVerdict, verdictRules } from '../verdict.ts'
 import { type ExecPlan, loadExecNode, planExec } from './exec-plan.ts'
 
 /** Time that a program gets to end before the node is loaded, in ms. Loading cannot be interrupted. */
@@ -48,7 +49,7 @@ export const exec: CommandRun = async invocation => {
     for (const failure of failures) out.warn(failureText(failure))
     if (failures.length > 0) out.note(FAILURE_HINT)
     const verdict = network.running?.lastVerdict ?? CLEAN_VERDICT
-    const hasPassed = showVerdict(out, verdict, rules, isAmong(failures))
+    const hasPassed = showVerdict(out, verdict, rules, isLogged)
     out.report({
       command: args.rest,
       exitCode: exit.shellCode,

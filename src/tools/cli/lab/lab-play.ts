@@ -1,7 +1,7 @@
 /** `lab up --play`: the events of a lab file in real time. */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { eventWords } from '../../../lab/file/events/events.ts'
+import { eventText, eventWords } from '../../../lab/file/events/events.ts'
 import { endingEvents, traceRestarts } from '../../../lab/file/events/plain-events.ts'
 import { askInprocVerdict } from '../../../lab/inproc/lab-client.ts'
 import { askFailedModules, labFailureText } from '../../../lab/inspect/failed-modules.ts'
@@ -12,10 +12,12 @@ import { askVerdict } from '../../../lab/netns/verdicts.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { LabEvent, Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { unplayedEvent } from '../../../stack/base/unplayed-event.ts'
 import type { Verdict } from '../../../stack/base/verdict.ts'
 import { checkVerdict, unreadVerdict, VerdictError } from '../../../stack/base/verdict-rules.ts'
-import { verdictBetween } from '../../../stack/base/verdict-sum.ts'
+import { uniteVerdicts, verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
+import { Deviations } from '../../../stack/streams/deviations.ts'
 import { iperfObstacle } from './played-iperf.ts'
 import { type WorkloadReports, Workloads } from './workloads.ts'
 
@@ -40,6 +42,9 @@ export interface PlayedReports extends WorkloadReports {
 
 const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
 
+const isPlayable = ({ action }: LabEvent, { mode }: Topology): boolean =>
+  WORKLOADS.includes(action) || canApply(action, mode)
+
 /**
  * Picks the events that the lab's mode can play, and names the others.
  * @throws StackError `ERR_NOT_SUPPORTED` for a throughput test that it cannot play
@@ -50,9 +55,8 @@ export function playableEvents(topology: Topology, warn: (text: string) => void)
     const words = `"at ${event.atMs / 1_000}s: ${shown(event)}"`
     const obstacle = event.action === 'iperf' ? iperfObstacle(event, topology) : null
     if (obstacle !== null) throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
-    const isPlayable = WORKLOADS.includes(event.action) || canApply(event.action, topology.mode)
-    if (!isPlayable) warn(`${words} is left out: it needs --mode sim`)
-    return isPlayable
+    if (!isPlayable(event, topology)) warn(`${words} is left out: it needs --mode sim`)
+    return isPlayable(event, topology)
   })
 }
 
@@ -67,7 +71,12 @@ export async function playEvents(
   signal: AbortSignal,
 ): Promise<PlayedReports> {
   const workloads = new Workloads(topology, lab.running, signal)
-  const due = [...(topology.events ?? [])]
+  const { events = [] } = topology
+  const due = events.filter(event => isPlayable(event, topology))
+  const skipped = new Deviations(Date.now)
+  const skip = (event: LabEvent, why: string): void =>
+    skipped.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
+  for (const event of events) if (!isPlayable(event, topology)) skip(event, 'it needs --mode sim')
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
   const readVerdict = (): Promise<Verdict> =>
     lab.running ? askVerdict(lab.running) : askInprocVerdict(directory)
@@ -90,14 +99,17 @@ export async function playEvents(
       if (!workloads.play(event)) await lab.apply(event)
       due.push(...endingEvents(event, topology))
     } catch (error) {
-      if (error instanceof StackError) say(error.message)
-      else if (!signal.aborted) throw error
+      if (error instanceof StackError) {
+        say(error.message)
+        skip(event, error.message)
+      } else if (!signal.aborted) throw error
     }
   }
   if (workloads.isPinging) await reach(nowMs() + PINGS_GO_ON_MS)
   const reports = await workloads.end()
   const isGone = lab.running?.summary().id !== id
-  const verdict = verdictBetween(before, isGone ? unreadVerdict(Date.now()) : await readVerdict())
+  const after = isGone ? unreadVerdict(Date.now()) : await readVerdict()
+  const verdict = uniteVerdicts([verdictBetween(before, after), skipped.read()])
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
   const fault = topology.expect?.includes('code')
     ? undefined

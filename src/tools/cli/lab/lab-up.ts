@@ -180,9 +180,9 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
     return null
   }
   const { playableEvents, playEvents } = await import('./lab-play.ts')
-  const events = playableEvents(topology, warn)
+  playableEvents(topology, warn)
   return async lab => {
-    const reports = await playEvents({ ...topology, events }, lab, eventPrinter(out), signal)
+    const reports = await playEvents(topology, lab, eventPrinter(out), signal)
     for (const line of workloadLines(reports)) out.line(line)
     return { reports, hasPassed: passes(topology, reports.verdict, invocation) }
   }
