@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest'
+import { parseLab } from '../file/lab-file.ts'
+import { Simulation } from './lab.ts'
+
+/** @returns the deviations of a lab `a -- r -- b` after some seconds */
+async function deviationsOf(events: readonly string[], seconds: number, a = '{}'): Promise<string[]> {
+  const text = `{version: 1, name: lab, nodes: {a: ${a}, r: {}, b: {}}, links: [a -- r, r -- b],
+    events: [${events.map(event => `{${event}}`).join(', ')}]}`
+  const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), {
+    say() {},
+    isSilent: true,
+  })
+  await simulation.runTo(1_000 * seconds)
+  await simulation.end()
+  return simulation.verdict().deviations.map(({ kind, place }) => `${kind} ${place}`)
+}
+
+it('reports a service and an event that are left out, and a sender at its limit', async () => {
+  const events = ['at 0s: start r', 'at 0s: iperf a r for=1s']
+  expect(await deviationsOf(events, 2, '{services: {files: {directory: .}}}')).toEqual([
+    'skipped a/files',
+    'skipped at 0ms: start r',
+    'cap iperf a r',
+  ])
+})
+
+it('does not report the packets that a router drops in front of a paused node', async () => {
+  const events = ['at 0s: iperf a b udp=yes rate=90mbit for=1s', 'at 100ms: pause b for=800ms']
+  expect(await deviationsOf(events, 2)).toEqual([])
+})
