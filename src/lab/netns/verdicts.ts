@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { ControlClient } from '../../node/control/client.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
-import { uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
+import { LOST_PLACE, uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary, ProcessRecord } from '../state/journal.ts'
 import { isAlive, isPaused } from '../state/marks.ts'
 import { nodesHere } from '../topology/placement.ts'
@@ -56,7 +56,7 @@ export async function saveVerdict(lab: RunningLab, node: string): Promise<void> 
   const answer = await ask(lab, node, record, SAVE_MS)
   const saved = readSaved(lab).findLast(one => one.process === process)?.verdict
   if (answer === null && saved !== undefined && isFaulted(summary, node, record)) return
-  const unread = verdictAt({ node }, unreadVerdict(Date.now(), 'verdict of an earlier process'))
+  const unread = verdictAt({ node }, unreadVerdict(Date.now(), LOST_PLACE))
   const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
   appendFileSync(fileOf(lab), `${JSON.stringify({ process, verdict } satisfies ProcessVerdict)}\n`)
 }

@@ -5,6 +5,8 @@ export const CLEAN_VERDICT: Verdict = { deviations: [], lateness: [] }
 
 /** The place of the deviation that stands for a process whose own verdict could not be read. */
 export const UNREAD_PLACE = 'verdict'
+/** The same for a process that has since been replaced. */
+export const LOST_PLACE = 'verdict of an earlier process'
 
 const placeKey = ({ machine, node, place }: Deviation | LinkLateness): string => `${machine} ${node} ${place}`
 

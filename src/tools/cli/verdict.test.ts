@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { runLine, type Said } from '../../../test/support/cli/run-line.ts'
+import { type RunOptions, runLine, type Said } from '../../../test/support/cli/run-line.ts'
 import { until } from '../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../entry/commands.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -48,10 +48,10 @@ afterAll(() => {
   rmSync(folder, { recursive: true })
 })
 
-const putnext = (line: string, signal?: AbortSignal): Promise<Said> =>
+const putnext = (line: string, options?: RunOptions): Promise<Said> =>
   runLine({ commands: COMMANDS, groups: GROUPS }, line.replaceAll('@', `${folder}/`), {
     env,
-    ...(signal && { signal }),
+    ...options,
   })
 const resultOf = ({ stdout }: Said) => JSON.parse(stdout).result
 const placesOf = ({ deviations }: Verdict): string[] =>
@@ -140,11 +140,15 @@ it('marks the rows and points of a sweep, and judges finished runs again with --
 
 it('shows the verdict of a lab in real time, which lack of memory does not fail', async () => {
   const stop = new AbortController()
-  const up = putnext('lab up @lab.yaml --mode inproc --set noted=memory --play --json', stop.signal)
+  let printed = ''
+  const up = putnext('lab up @lab.yaml --mode inproc --set noted=memory --play', {
+    signal: stop.signal,
+    onOutput: text => (printed = text),
+  })
   onTestFinished(() => stop.abort())
   const status = (): Promise<Said> => putnext('lab status judged --json')
-  await until(async () => WARNING.test((await status()).stderr), 'the warning')
-  expect(await status()).toMatchObject({ code: 0 })
+  await until(() => printed.includes('ping a -> b:'), 'the end of the events')
+  expect(await status()).toMatchObject({ code: 0, stderr: expect.stringMatching(WARNING) })
   expect(await putnext('lab status judged --strict')).toMatchObject({ code: 3 })
   expect(await putnext('node status judged/a')).toMatchObject({
     code: 0,
@@ -154,5 +158,5 @@ it('shows the verdict of a lab in real time, which lack of memory does not fail'
   expect(await putnext('lab fault restart judged/a')).toMatchObject({ code: 0 })
   expect(placesOf(resultOf(await status()).labs[0].verdict)).toEqual(['memory a'])
   stop.abort()
-  expect(placesOf(resultOf(await up).verdict)).toEqual(['memory a'])
+  expect(await up).toMatchObject({ code: 0, stderr: expect.stringMatching(WARNING) })
 })

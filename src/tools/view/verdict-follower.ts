@@ -5,7 +5,7 @@ import type { EntrySink } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { VerdictFindings } from '../../node/watch/verdict-findings.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { UNREAD_PLACE, verdictBetween } from '../../stack/base/verdict-sum.ts'
+import { LOST_PLACE, UNREAD_PLACE, verdictBetween } from '../../stack/base/verdict-sum.ts'
 import type { Feed } from './feed.ts'
 
 /** Shortest time between two readings, in ms. */
@@ -32,9 +32,9 @@ export async function followVerdict(
   const look = async (isLast: boolean): Promise<void> => {
     const verdict = await feed.verdict()
     before ??= verdict
-    // The timeline shows by itself that a process does not answer.
+    // The timeline shows by itself that a process has died or does not answer.
     const deviations = verdictBetween(before, verdict).deviations.filter(
-      ({ place }) => place !== UNREAD_PLACE,
+      ({ place }) => place !== UNREAD_PLACE && place !== LOST_PLACE,
     )
     const news = isOver ? [] : findings.news({ deviations, lateness: [] }, isLast)
     if (news.length > 0) take(news.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))

@@ -74,13 +74,13 @@ export class GuestNetwork {
   readonly certificate: string | null
   /** The published ports, in the order of the option `publish`. A requested port 0 is replaced by the actual port. */
   readonly published: readonly PublishedPort[]
+  /** Not for programs. */
+  rules: VerdictRules = {}
   private readonly network: OpenNetwork
   private readonly running: GuestNode
-  private readonly rules: VerdictRules
   private isClosing = false
 
-  constructor(network: OpenNetwork, running: GuestNode, rules: VerdictRules = {}) {
-    this.rules = rules
+  constructor(network: OpenNetwork, running: GuestNode) {
     this.node = running.node
     this.calls = running.gateway.decider.calls
     this.certificate = network.root?.certificate ?? null
@@ -195,7 +195,7 @@ export async function startNetwork(options: GuestNetworkOptions = {}): Promise<G
   const rules = { isStrict: strict, expect: expectedKinds() }
   const network = await openNetwork({ ...plan, timed: readFaultEvents(events) }, async () => NODE_CODE, warn)
   try {
-    return new GuestNetwork(network, await network.startNode(), rules)
+    return Object.assign(new GuestNetwork(network, await network.startNode()), { rules })
   } catch (error) {
     await network.close()
     throw error
