@@ -5,10 +5,13 @@ import { impairOf } from '../file/impairments.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { LabLink, Topology } from '../topology/topology.ts'
 
+/** Time over which the peaks of a trace are averaged, in µs. A queue evens out shorter ones. */
+const PEAK_US = 20_000
+
 /** @returns bits per second; 0 without a limit */
 function rateOf(impair: object | null): number {
   const { rate, traceData } = parseImpairOptions(impair).out
-  return traceData?.meanRate ?? rate
+  return traceData?.peakRate(PEAK_US) ?? rate
 }
 
 /**

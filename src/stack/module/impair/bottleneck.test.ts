@@ -404,6 +404,11 @@ describe('FQ-CoDel', () => {
   })
 })
 
+it('finds the peak of a trace', () => {
+  const { traceData } = parseImpairOptions(traced(10, 21, 22, 23, 24, 100)).out
+  expect([traceData!.meanRate, traceData!.peakRate(20_000)]).toEqual([720_000, 2_400_000])
+})
+
 describe('options', () => {
   it.each([
     [{ lossBurst: 3 }, 'needs loss'],

@@ -68,6 +68,14 @@ export class RateTrace {
     return rounds * timesMs.length + low
   }
 
+  /** The highest rate in any of the trace's periods of `windowUs`, in bits per second. */
+  peakRate(windowUs: number): number {
+    let most = 0
+    for (let from = 0; from < this.period; from += windowUs)
+      most = Math.max(most, this.countBefore(from + windowUs) - this.countBefore(from))
+    return Math.max(this.meanRate, (most * OPPORTUNITY_BYTES * 8e6) / windowUs)
+  }
+
   /** Bits per second in the half second up to `time`. */
   rateAt(time: number): number {
     const from = Math.max(0, time - RATE_WINDOW_US)
