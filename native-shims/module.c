@@ -82,7 +82,7 @@ NAPI_MODULE_INIT() {
       !define_abstract(env, exports, shim) || !define_guest(env, exports, shim) ||
       !define_process(env, exports, shim) || !define_terminal(env, exports, shim) ||
       !define_netlink(env, exports, shim) || !define_ipc(env, exports, shim) ||
-      !define_packet(env, exports, shim))
+      !define_packet(env, exports, shim) || !define_pace(env, exports, shim))
     return NULL;
   if (!define_aead(env, exports, shim) || !define_udp(env, exports, shim)) return NULL;
   return exports;

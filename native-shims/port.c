@@ -200,9 +200,16 @@ static napi_value call_port_ref(napi_env env, napi_callback_info info) {
   return result_int(&a, 0);
 }
 
+/* A pass of the event loop that is shorter than this has run no JavaScript. */
+enum { EMPTY_PASS_US = 5 };
+
 static void idle_pass(uv_idle_t *handle) {
   const struct port *port = uv_handle_get_data((uv_handle_t *)handle);
-  if (clock_us() >= port->awake_until) (void)uv_idle_stop(handle);
+  struct shim *shim = port->shim;
+  const double now = clock_us();
+  if (now - shim->passed_at < EMPTY_PASS_US) shim->awake_us += now - shim->passed_at;
+  shim->passed_at = now;
+  if (now >= port->awake_until) (void)uv_idle_stop(handle);
 }
 
 /* stayAwake(port, us) -> 0 or -errno; for that long the event loop looks at its descriptors without sleeping */

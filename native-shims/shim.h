@@ -30,6 +30,7 @@ struct shim {
   napi_env env;
   struct table arenas, ports;
   struct ring ring;
+  double awake_us, passed_at; /* the idle time of stayAwake, and its last pass of the event loop */
 };
 
 int32_t table_add(struct table *t, void *item);
@@ -77,6 +78,7 @@ bool define_arena(napi_env env, napi_value exports, struct shim *shim);
 bool define_files(napi_env env, napi_value exports, struct shim *shim);
 bool define_port(napi_env env, napi_value exports, struct shim *shim);
 bool define_tun(napi_env env, napi_value exports, struct shim *shim);
+bool define_pace(napi_env env, napi_value exports, struct shim *shim);
 bool define_packet(napi_env env, napi_value exports, struct shim *shim);
 bool define_namespace(napi_env env, napi_value exports, struct shim *shim);
 bool define_ipc(napi_env env, napi_value exports, struct shim *shim);

@@ -232,8 +232,21 @@ export interface ShimTerminals {
   terminalRaw(fd: number, speed: number): number
 }
 
+/** Calls for a thread that emulates links in real time. An older addon lacks them. */
+export interface ShimPace {
+  /** Asks for a scheduler slice of `us` µs, which children do not inherit. Linux before 6.12 ignores it. */
+  shortenSlice?(us: number): number
+  /** Notes the time of each SIGURG from now on, unless that signal has a handler. */
+  watchUrgent?(): number
+  /** @returns {@link Shim.now} at the process's last SIGURG; 0 if there was none */
+  urgedAt?(): number
+  /** @returns the time in µs that this thread's event loop has turned without work because of `stayAwake` */
+  awakeUs?(): number
+}
+
 export interface Shim
   extends ShimProcesses,
+    ShimPace,
     ShimTerminals,
     ShimPorts,
     ShimFiles,
