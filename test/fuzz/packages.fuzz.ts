@@ -1,7 +1,7 @@
 import { isBuiltin } from 'node:module'
 import { formatImage, parseImage } from '../../src/distributed/plugins/centre/managed/image-file.ts'
 import { contentsOf } from '../../src/distributed/service/centre/package/archive.ts'
-import { resolveIn } from '../../src/node/modules/memory-resolve.ts'
+import { resolveIn } from '../../src/node/modules/resolve-import.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'

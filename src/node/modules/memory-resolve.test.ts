@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { Prng } from '../../stack/base/prng.ts'
-import { resolveIn } from './memory-resolve.ts'
+import { resolveIn } from './resolve-import.ts'
 
 const TREES = 20
 const PACKAGES = ['', 'node_modules/a/', 'node_modules/@s/b/', 'node_modules/a/node_modules/@s/b/']

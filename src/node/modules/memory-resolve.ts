@@ -6,15 +6,14 @@
  * `import` adds endings as `require` does, and a target in `exports` may lack its `./`.
  * @see https://nodejs.org/api/modules.html#all-together
  */
-import { isBuiltin } from 'node:module'
 import { posix } from 'node:path'
 
 /** Contents by path from the package's folder. */
 export type FilesInMemory = ReadonlyMap<string, Uint8Array>
 
-type Files = Pick<FilesInMemory, 'has' | 'get'>
+export type ResolvedFiles = Pick<FilesInMemory, 'has' | 'get'>
 type Manifest = Readonly<Record<string, unknown>>
-type Condition = 'import' | 'require'
+export type ResolveCondition = 'import' | 'require'
 
 const AS_FILE = ['', '.js', '.json']
 const AS_FOLDER = ['/index.js', '/index.json']
@@ -30,7 +29,7 @@ const isRecord = (value: unknown): value is Manifest =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** @returns null if the folder has no package.json with an object in it */
-export function manifestIn(files: Files, folder: string): Manifest | null {
+export function manifestIn(files: ResolvedFiles, folder: string): Manifest | null {
   const bytes = files.get(posix.join(folder, 'package.json'))
   try {
     const value: unknown = bytes && JSON.parse(new TextDecoder().decode(bytes))
@@ -41,41 +40,17 @@ export function manifestIn(files: Files, folder: string): Manifest | null {
 }
 
 /** The file that an import of the package itself loads. @param part - a subpath, as `/fast` */
-export const entryIn = (files: Files, part = ''): string | null =>
+export const entryIn = (files: ResolvedFiles, part = ''): string | null =>
   hasExports(files, '.') ? exported(files, '.', part, 'import') : pathIn(files, '.', `.${part}`)
 
-/** @param from - path of the importing file @returns a path, or `node:NAME`; null if the package has no such file */
-export function resolveIn(files: Files, name: string, from: string, how: Condition): string | null {
-  if (/^\.\.?(?:\/|$)/.test(name)) return pathIn(files, posix.dirname(from), name)
-  const folders = from.split('/').map((_, at, parts) => posix.join('.', ...parts.slice(0, -at - 1)))
-  const scope = folders.find(one => isStore(one) || files.has(posix.join(one, 'package.json'))) ?? '.'
-  const manifest = manifestIn(files, scope)
-  if (name.startsWith('#')) {
-    const target = mapped(manifest?.['imports'], name, how)
-    if (target === null || target.startsWith('#')) return null
-    if (isBuiltin(target)) return target.replace(/^(?:node:)?/, 'node:')
-    return resolveIn(files, target, posix.join(scope, 'package.json'), how)
-  }
-  const [, owner, part = ''] = /^((?:@[^/]+\/)?[^/]+)(\/.*)?$/.exec(name) ?? []
-  if (owner === undefined) return null
-  if (manifest?.['name'] === owner && hasExports(files, scope)) return exported(files, scope, part, how)
-  for (const folder of folders.filter(one => how === 'import' || !isStore(one))) {
-    const store = posix.join(folder, 'node_modules')
-    if (hasExports(files, `${store}/${owner}`)) return exported(files, `${store}/${owner}`, part, how)
-    const found = pathIn(files, store, how === 'import' && part === '' ? `${name}/` : name)
-    if (found !== null) return found
-  }
-  return null
-}
+export const hasExports = (files: ResolvedFiles, folder: string): boolean =>
+  manifestIn(files, folder)?.['exports'] != null
 
-const isStore = (folder: string): boolean => posix.basename(folder) === 'node_modules'
-const hasExports = (files: Files, folder: string): boolean => manifestIn(files, folder)?.['exports'] != null
-
-const firstOf = (files: Files, path: string, endings: readonly string[]): string | null =>
+const firstOf = (files: ResolvedFiles, path: string, endings: readonly string[]): string | null =>
   endings.map(ending => posix.normalize(path + ending)).find(one => files.has(one)) ?? null
 
 /** LOAD_AS_FILE, unless the name can only be a folder's; then LOAD_AS_DIRECTORY. */
-function pathIn(files: Files, folder: string, name: string): string | null {
+export function pathIn(files: ResolvedFiles, folder: string, name: string): string | null {
   const path = posix.join(folder, name)
   const file = /(?:^|\/)\.{0,2}$/.test(name) ? null : firstOf(files, path, AS_FILE)
   if (file !== null) return file
@@ -87,7 +62,12 @@ function pathIn(files: Files, folder: string, name: string): string | null {
   return named ?? firstOf(files, path, AS_FOLDER)
 }
 
-function exported(files: Files, folder: string, part: string, how: Condition): string | null {
+export function exported(
+  files: ResolvedFiles,
+  folder: string,
+  part: string,
+  how: ResolveCondition,
+): string | null {
   const { exports } = manifestIn(files, folder)!
   const hasParts = isRecord(exports) && Object.keys(exports).some(key => key.startsWith('.'))
   const target = mapped(hasParts ? exports : { '.': exports }, `.${part}`, how)
@@ -95,7 +75,7 @@ function exported(files: Files, folder: string, part: string, how: Condition): s
 }
 
 /** Looks a name up in `exports` or `imports`. The pattern with the longest prefix wins, and then the longest one. */
-function mapped(map: unknown, name: string, how: Condition): string | null {
+export function mapped(map: unknown, name: string, how: ResolveCondition): string | null {
   if (!isRecord(map)) return null
   if (Object.hasOwn(map, name)) return conditional(map[name], how) ?? null
   const fits = (key: string, [head, tail] = key.split('*')): boolean =>
@@ -109,7 +89,11 @@ function mapped(map: unknown, name: string, how: Condition): string | null {
 }
 
 /** @returns null if the target is excluded, undefined if no condition applies */
-function conditional(target: unknown, how: Condition, depthLeft = DEPTH_MAX): string | null | undefined {
+function conditional(
+  target: unknown,
+  how: ResolveCondition,
+  depthLeft = DEPTH_MAX,
+): string | null | undefined {
   if (typeof target === 'string') return target
   if (typeof target !== 'object' || target === null || depthLeft === 0) return null
   const choices = Object.entries(target)
