@@ -16,8 +16,10 @@ import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import { reconfigure } from '../../src/lab/netns/reconfigure.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
+import { askVerdict } from '../../src/lab/netns/verdicts.ts'
 import type { Topology } from '../../src/lab/topology/topology.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
+import { verdictBetween } from '../../src/stack/base/verdict-sum.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { playEvents } from '../../src/tools/cli/lab/lab-play.ts'
@@ -59,6 +61,12 @@ while len(sys.argv) == 2:
     if f[6:12].hex() != '0200000000aa': continue
     print((f[:12] + (struct.pack('!HH', tpid, tci) if tci else b'') + f[12:]).hex())
     if f[0] == 255: break`
+/** Sends 2,000 frames more than the kernel holds for the cable, and then lets them wait. */
+const BURST = `import socket, time
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+s.bind(('eth0', 0))
+for _ in range(12000): s.send(bytes.fromhex('0200000000bb0200000000cc88b5') + bytes(50))
+time.sleep(0.6)`
 const frame = (to: string, rest: string, bytes = 64): string =>
   `${to}0200000000aa${rest}`.padEnd(2 * bytes, '5a')
 const STP = frame('0180c2000000', '0026424203')
@@ -120,6 +128,26 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     await clearImpairment(lab(), 'a--b')
     expect(inside('a', 'ip', 'link').text).toBe(devices)
     expect(pingMs()).not.toBeNaN()
+  })
+
+  it("reports a stall as lateness and as the kernel's drops, also after the link's impairment has ended", async () => {
+    await impairLink(lab(), 'a--b', { delay: '1ms' })
+    expect(pingMs()).not.toBeNaN()
+    const before = await askVerdict(lab())
+    const { pid } = lab().summary().cable!
+    process.kill(pid, 'SIGSTOP')
+    const sent = inside('a', 'python3', '-c', BURST)
+    process.kill(pid, 'SIGCONT')
+    expect(sent.code).toBe(0)
+    await until(() => !Number.isNaN(pingMs('1')), 'the end of the backlog')
+    await clearImpairment(lab(), 'a--b')
+    const { deviations, lateness } = verdictBetween(before, await askVerdict(lab()))
+    const counts = Object.fromEntries(
+      deviations.filter(({ place }) => place === 'link a:eth0').map(({ kind, count }) => [kind, count]),
+    )
+    expect(counts['overrun']).toBeGreaterThanOrEqual(2_000)
+    expect(counts['late']).toBeGreaterThan(0)
+    expect(lateness.find(({ place }) => place === 'link a:eth0')!.maxUs).toBeGreaterThan(100_000)
   })
 
   it('impairs one direction, also after cuts', async () => {

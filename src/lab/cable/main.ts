@@ -15,6 +15,8 @@ import { createServer } from '../../stack/host/node-http.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
+import { shortenSlice } from '../../stack/machine/precise-alarm.ts'
+import { loadLinkTiming } from '../../stack/module/impair/load-timing.ts'
 import { Turns } from '../base/turns.ts'
 import { modulesConfig } from '../file/node-file.ts'
 import { type CableRequest, cableSocket, WITH_FLOWS } from '../netns/cable.ts'
@@ -47,6 +49,13 @@ export async function runCable(name: string, state: string): Promise<void> {
     })!,
   )
   node.events.listen(({ time, level, name, text }) => console.error(`${time} ${level} ${name}: ${text}`))
+  // Each packet on a link has its own alarm, and a lab has two devices for each link.
+  node.loop.readsBeforeTimers = false
+  const paceWatch = node.loop.paceWatch!
+  paceWatch.board = { path: lab.directory.loadBoard, name: 'the cable process', onlyForwards: true }
+  paceWatch.pulseAlways()
+  shortenSlice(lab.site.shim)
+  await Promise.all([loadLinkTiming(), paceWatch.loadRateWatch()])
   tuneCompiler()
   const cables = new Cables(node)
   const turns = new Turns(1)

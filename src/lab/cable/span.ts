@@ -15,10 +15,12 @@ import { towardsMedian } from '../../stack/base/running-median.ts'
 import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
+import { droppedOnSend } from '../../stack/host/netlink/link-drops.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { LINK_FRAMES } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import type { Queue } from '../../stack/streams/queue.ts'
 import type { PushSpec } from '../../stack/streams/registry.ts'
@@ -41,6 +43,8 @@ const AWAKE_BELOW_US = 2_000
 const AWAKE_US = 50_000
 /** Longest time that counts as the cost of reading a frame, and not as other work, in µs. */
 const READ_US_MAX = 100
+/** Longest time in the process that counts as a frame's sending time, in µs. */
+const HEAD_START_US_MAX = 250
 
 export interface SpanEnd {
   /** A node, or the fabric for the port of a bridge and for an end on another machine. */
@@ -61,8 +65,10 @@ interface SpanDirection {
   readonly q: Queue<Impair>
   readonly meter: LinkMeter
   impair: ImpairInput | null
-  /** Its module, if the delay is so short that the process must not sleep. */
-  short: Impair | null
+  /** True if the delay is so short that the process must not sleep. */
+  isShort: boolean
+  /** The start of the run that read its last frame. */
+  wokeAt: number
 }
 
 export class CableSpan {
@@ -109,10 +115,10 @@ export class CableSpan {
     const sparesArp = this.lab.topology.ethernet !== true
     let down: FrameSink = mp => {
       const direction = this.directions[at]
-      if (direction?.short) this.keepPrecise(direction.tap, direction.short)
+      if (direction) this.keepPrecise(direction)
       if (!direction) freemsg(mp)
       else if (sparesArp && findsNeighbours(mp)) direction.line.below(mp)
-      else if (direction.q.state.out.idle) direction.line.down(mp)
+      else if (direction.q.state.out.idle) this.passIdle(direction, mp)
       // `impair` has its own bounds. A burst that leaves the link must not cost the frames that enter it.
       else putnext(direction.line.stream.top.other, mp)
     }
@@ -138,9 +144,25 @@ export class CableSpan {
     return { down, up: frames?.up ?? up }
   }
 
-  private keepPrecise(tap: CableStage, impair: Impair): void {
-    this.lab.site.shim.stayAwake((tap.stream.driverState as Tun).port, AWAKE_US)
-    impair.readUs = towardsMedian(impair.readUs, this.runtime.clock.now() - this.loop.wokeAt, READ_US_MAX)
+  /** Measures the time that the process takes to read, once for the frames of each run. */
+  private keepPrecise(direction: SpanDirection): void {
+    const { wokeAt } = this.loop
+    if (wokeAt === direction.wokeAt) return
+    direction.wokeAt = wokeAt
+    const impair = direction.q.state
+    const { clock, pace } = this.runtime
+    const now = clock.now()
+    if (direction.isShort)
+      this.lab.site.shim.stayAwake((direction.tap.stream.driverState as Tun).port, AWAKE_US)
+    impair.readUs = towardsMedian(impair.readUs, now - wokeAt, READ_US_MAX)
+    if (impair.options.out.delay === 0)
+      impair.out.headStart = Math.min(HEAD_START_US_MAX, Math.round(now - pace!.awaySince))
+  }
+
+  /** A link that only has modules can be late too. @param mp - consumed */
+  private passIdle({ q, line }: SpanDirection, mp: Mblk): void {
+    q.state.out.timing?.enter(mp, 1, 0, 0, this.runtime.recent[0]!)
+    line.down(mp)
   }
 
   /** Sets the impairment of the frames that an end sends. @param medium - the rate that it shares with others */
@@ -155,8 +177,10 @@ export class CableSpan {
       ? q.state.options
       : parseImpairOptions({ ...impair, direction: 'out', randomStream })
     q.state.change(options, medium)
-    const { delay } = q.state.options.out
-    direction.short = delay > 0 && delay < AWAKE_BELOW_US && availableParallelism() > 1 ? q.state : null
+    const { delay, rate } = q.state.options.out
+    const us = delay + (rate > 0 ? (this.mtu * 8e6) / rate : 0)
+    direction.isShort = us > 0 && us < AWAKE_BELOW_US && availableParallelism() > 1
+    q.state.out.headStart = 0
     direction.impair = impair
   }
 
@@ -179,7 +203,8 @@ export class CableSpan {
     line.waitFor(tap)
     const q: Queue<Impair> = line.stream.find('impair')
     q.state.isInCable = true
-    this.directions[at] = { tap, line, q, meter: new LinkMeter(), impair: null, short: null }
+    q.state.out.timing!.lateness.wakesTwice = true
+    this.directions[at] = { tap, line, q, meter: new LinkMeter(), impair: null, isShort: false, wokeAt: 0 }
     try {
       setIfThere(lab.site, namespace, `net/ipv6/conf/${name}/disable_ipv6`, 1)
       lab.links(node, control => {
@@ -188,6 +213,8 @@ export class CableSpan {
         control.redirect(name, 'ingress', device)
         control.set(name, { transmitQueueLength: TAP_FRAMES, alias: cableAlias(device) })
         control.setUp(name)
+        const dropped = (): number => lab.links(node, control => droppedOnSend(control, name))
+        this.loop.paceWatch!.watchDrops(tap.stream, `link ${node}:${device}`, dropped)
         // A module may be a filter or a cipher, which no frame must get around.
         control[hasModules(this.ends) ? 'redirectWithoutGap' : 'redirect'](device, 'egress', name, name)
       })
@@ -207,12 +234,12 @@ export class CableSpan {
     if (direction) {
       this.lost[at]! += lostIn(direction)
       // Frames on their way still arrive.
-      direction.line.stream.close()
+      direction.line.close()
       while (direction.tap.stream.bottom.other.first !== null && this.runtime.turn());
     }
     if (!staysStopped)
       unless('ERR_NOT_FOUND', () => this.lab.links(node, control => control.endRedirect(device, 'egress')))
-    direction?.tap.stream.close()
+    direction?.tap.close()
     this.directions[at] = null
   }
 
@@ -240,7 +267,7 @@ export class CableSpan {
   /** @param staysStopped - the veth pair drops its frames until another span takes it over */
   close(staysStopped = false): void {
     for (const at of this.ends.keys()) this.closeDirection(at, staysStopped)
-    for (const { stream } of this.stages.flat()) stream.close()
+    for (const stage of this.stages.flat()) stage.close()
   }
 }
 

@@ -2,6 +2,7 @@
 import { driverControl } from '../../stack/driver/index.ts'
 import { pushable } from '../../stack/module/outbound.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
+import type { VerdictProbe } from '../../stack/streams/deviations.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -34,6 +35,8 @@ export class CableStage {
   capabilities = 0
   /** Number of frames that found the modules' queues full, or could not be given to them. */
   lost = 0
+  /** The part of `lost` that the verdict has. */
+  private reported = 0
   /** True once a frame that the modules cannot get has been logged. */
   hasWarned = false
 
@@ -57,12 +60,36 @@ export class CableStage {
       this.stream.close()
       throw error
     }
+    runtime.deviations.probes.add(this.report)
     const query = makeLinkQuery(runtime.arena)
     if (query !== null) this.down(query)
   }
 
   readonly down: FrameSink = mp => this.enter(this.stream.top.other, mp)
   readonly up: FrameSink = mp => this.enter(this.stream.bottom, mp)
+
+  close(): void {
+    this.stream.close()
+    this.report()
+    this.stream.runtime.deviations.probes.delete(this.report)
+  }
+
+  private readonly report: VerdictProbe = () => {
+    const { name, runtime } = this.stream
+    if (this.lost > this.reported)
+      runtime.deviations.note({
+        kind: 'overrun',
+        place: `link ${name}`,
+        count: this.lost - this.reported,
+        unit: 'frame',
+        text: `dropped, because the link's modules ${this.hasWarned ? 'cannot read them' : 'did not keep up'}`,
+        remedy: this.hasWarned
+          ? 'list the modules after "ether"'
+          : 'send fewer packets, or raise the hiwat of a module that holds packets back',
+      })
+    this.reported = this.lost
+    return {}
+  }
 
   waitFor(outlet: CableStage): void {
     this.outlet = outlet

@@ -2,6 +2,7 @@
 
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { RESUME_SIGNAL } from '../../stack/machine/host.ts'
 import { pluginKeysOf, supervisorOf } from '../file/plugin-settings.ts'
 import { openHostPorts } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
@@ -106,7 +107,11 @@ function signalNode(lab: RunningLab, name: string, action: 'pause' | 'continue')
   const signal = action === 'pause' ? 'SIGSTOP' : 'SIGCONT'
   const us = hostNowUs()
   if (isRunningHost(lab, name)) signalHost(lab, name, signal)
-  else for (const record of processesOf(lab, lab.node(name))) signalProcess(record, signal)
+  else
+    for (const record of processesOf(lab, lab.node(name))) {
+      if (action === 'continue') signalProcess(record, RESUME_SIGNAL)
+      signalProcess(record, signal)
+    }
   lab.record(journal => journal.write({ kind: 'signalled', node: name, action, us }))
 }
 

@@ -3,6 +3,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import { BOARD_VARIABLE } from '../../node/loop/pace-watch.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { insideNamespace, netnsPath } from '../../stack/host/namespace.ts'
@@ -121,7 +122,10 @@ export function startNode(
       [main, 'node', 'run', directory.nodeFile(node.name), ...publishing(published)],
       {
         detached: true,
-        env: place.topology.nodes.length > MONITORED_NODES_MAX ? { [MONITOR_VARIABLE]: 'off' } : {},
+        env: {
+          [BOARD_VARIABLE]: directory.loadBoard,
+          ...(place.topology.nodes.length > MONITORED_NODES_MAX && { [MONITOR_VARIABLE]: 'off' }),
+        },
         stdio: ['ignore', log, log, ...published.map(({ descriptor }) => descriptor)],
       },
     )

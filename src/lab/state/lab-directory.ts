@@ -47,6 +47,11 @@ export class LabDirectory {
     return join(this.path, JOURNAL)
   }
 
+  /** The start of the paths of the files in which processes post their load. No node's name begins with a dot. */
+  get loadBoard(): string {
+    return resolve(this.path, '.load')
+  }
+
   nodeFile(node: string): string {
     return join(this.path, `${node}.yaml`)
   }

@@ -11,6 +11,7 @@ import { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, EthernetLinkConfig, LinkConfig } from '../config/config.ts'
 import { mtuLimit, setsMtu } from '../config/link-mtu.ts'
 import { followDevice, isFirstProcessor } from './follow-device.ts'
+import { watchSocketDrops, watchTunDrops } from './kernel-drops.ts'
 import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-setup.ts'
 import { always, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
 import { endLoan, inheritedLoans, keepLoan, releaseLoan } from './loans.ts'
@@ -109,6 +110,8 @@ export function openDeviceLink(
     for (const text of takenAddresses(control, device, config))
       runtime.event('warn', 'tun.subnet-shared', `${config.name}: ${text}`)
     endWatch = followDevice(stream, control, config)
+    // The queues of all processors have one counter.
+    if (isFirst) watchTunDrops(loop, stream)
     return { config, stream, isJoined: always, close }
   } catch (error) {
     close()
@@ -139,8 +142,9 @@ function checkAndBorrow(
 /** Shares an interface with the kernel, which keeps its own addresses there. */
 export function openEthernetLink(
   config: EthernetLinkConfig,
-  { loop: { runtime, shim }, node, descriptor, multiQueue }: LinkSurroundings,
+  { loop, node, descriptor, multiQueue }: LinkSurroundings,
 ): NodeLink {
+  const { runtime, shim } = loop
   if (shim === null) throw noShim('an Ethernet interface')
   const { device, namespace, options: ofDevice } = deviceOptions(config)
   const options = { ...ofDevice, mtu: mtuLimit(config) }
@@ -155,6 +159,7 @@ export function openEthernetLink(
       stream.insert('bypass', config.memory, stream.bottom.next!)
     using control = new LinkControl(shim, namespace)
     const endWatch = followDevice(stream, control, config)
+    watchSocketDrops(loop, stream)
     const close = (): void => {
       endWatch()
       stream.close()

@@ -26,6 +26,8 @@ export class BusyPoll {
   readonly devices: Queue<Tun>[] = []
   /** Pollers for other sources of input. Each returns true if it found input and has enabled its queue. */
   readonly others = new Set<() => boolean>()
+  /** Time in which {@link poll} found nothing, in µs. */
+  polledUs = 0
   private readonly spinUs: number
   /** While negative, the number of polls that are still to be skipped. */
   private credit = CREDIT_MAX
@@ -47,6 +49,7 @@ export class BusyPoll {
     let end = recent[0]! + this.spinUs
     if (!timers.idle) end = Math.min(end, timers.pollAt()!)
     do {
+      const before = recent[0]!
       qenable(q)
       scheduler.run()
       if (this.othersHaveInput()) return true
@@ -54,6 +57,7 @@ export class BusyPoll {
         this.earn()
         return true
       }
+      this.polledUs += recent[0]! - before
     } while (recent[0]! < end && !tun.gone)
     this.lose()
     return false

@@ -35,9 +35,11 @@ import { ProgramHold } from '../../stack/socket/program-hold.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
+import { Pace } from '../../stack/streams/pace.ts'
 import { qenable, WR } from '../../stack/streams/queue.ts'
 import { Runtime, type StackEvent } from '../../stack/streams/runtime.ts'
 import { BusyPoll } from './busy-poll.ts'
+import { PaceWatch } from './pace-watch.ts'
 
 export interface NodeLoopOptions {
   /** The machine whose time and event loop drive the stack; this host by default. */
@@ -92,6 +94,10 @@ export class NodeLoop {
    */
   readonly pollers: Set<() => boolean>
   readonly machine: Machine
+  /** Whether an alarm reads every device first. A stack whose timers wait for no packet can save these calls. */
+  readsBeforeTimers = true
+  /** Null in virtual time. */
+  readonly paceWatch: PaceWatch | null
   private readonly deadline: Deadline
   private readonly busyPoll: BusyPoll
   private held = 0
@@ -133,9 +139,10 @@ export class NodeLoop {
     this.runtime.keepalive = this.holds.streams
     this.deadline = new Deadline(machine, this.runtime.timers, () => {
       // Input first: the packet that a timer waits for may have arrived.
-      for (const q of this.busyPoll.devices) qenable(WR(q))
+      if (this.readsBeforeTimers) for (const q of this.busyPoll.devices) qenable(WR(q))
       this.run()
     })
+    this.paceWatch = this.watchPace()
     this.arenaId = shim === null ? -1 : shim.bindArena(arena.bytes)
     if (shim !== null) {
       arena.memory = shimMemory(shim, arena, this.arenaId)
@@ -143,6 +150,16 @@ export class NodeLoop {
         this.runtime.registry.register(this.tunDriver(shim, kind))
       this.runtime.registry.register(bypassModule(sharedFiles(shim), watchDevice))
     }
+  }
+
+  private watchPace(): PaceWatch | null {
+    const { machine, runtime, busyPoll } = this
+    if (machine.threadTimes === undefined) return null
+    runtime.pace = new Pace(() => machine.resumedAt?.() ?? 0)
+    return new PaceWatch(runtime, runtime.pace, busyPoll.devices, () => ({
+      ...machine.threadTimes!(),
+      polledUs: busyPoll.polledUs + this.deadline.spunUs + (this.shim?.awakeUs?.() ?? 0),
+    }))
   }
 
   /** The driver for a kind of device, wrapped to notify this loop when a device opens or closes. */
@@ -159,6 +176,7 @@ export class NodeLoop {
       },
       close: q => {
         if (devices.includes(q)) devices.splice(devices.indexOf(q), 1)
+        this.paceWatch?.forget(q.state)
         info.close(q)
       },
     })
@@ -200,6 +218,7 @@ export class NodeLoop {
       this.tickUntil = 0
       this.schedule()
     } else if (servesSockets && scheduler.programEvents === 0) busyPoll.watch()
+    this.paceWatch?.end(recent[0]!)
     this.deadline.set()
   }
 
@@ -207,7 +226,9 @@ export class NodeLoop {
   run(hasInput = false): void {
     if (this.machine.isPaused === true) return this.schedule()
     const { recent } = this.runtime
+    const lastUs = recent[0]!
     this.runtime.refresh()
+    this.paceWatch?.begin(recent[0]!, lastUs)
     if (hasInput) this.busyPoll.endWatch(recent[0]!)
     this.tickUntil = recent[0]! + HOLD_US
     this.turn()

@@ -39,6 +39,7 @@ import { putnext, qreply } from '../streams/putnext.ts'
 import { FLUSHALL, flushq, getq, putbq, putq, type Queue, qenable, WR } from '../streams/queue.ts'
 import { acceptsRead, fitsRead, READ_PACKETS, readCost } from '../streams/read-bound.ts'
 import type { Stream } from '../streams/stream.ts'
+import { InputWait } from './input-wait.ts'
 import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
 import { ReadPause } from './read-pause.ts'
 import { TunBatch } from './tun-batch.ts'
@@ -122,6 +123,7 @@ export class Tun {
   readonly port: number
   readonly retry: Timer
   readonly pause = new ReadPause()
+  readonly wait = new InputWait()
   /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
   capabilities = 0
   gone = false
@@ -373,8 +375,12 @@ function service(q: Queue<Tun>): void {
   if (got < 0) return tun.fail(q, -got)
   const written = batch.txCount === 0 ? 0 : settleWrites(q, tun)
   tun.passed = 0
+  const { pace, recent } = q.stream.runtime
+  if (pace !== null && rxMax > 0)
+    pace.inputWaitUs = tun.wait.note(got, got > 0 && batch.rxErrno === 0, recent[0]!, pace.awaySince)
   if (got > 0) deliver(q, tun, got)
   else if (isBehind && passes) passWaiting(q.other, tun)
+  if (pace !== null) pace.inputWaitUs = 0
   if (isBehind) qenable(q)
   tun.sparse = reads && (readsOne ? got === 0 : got <= 1)
   if (written + got > 0) tun.active = true

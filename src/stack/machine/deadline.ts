@@ -38,6 +38,11 @@ export class Deadline {
     if (this.alarm === null || this.at > due) this.setAt(due)
   }
 
+  /** Time that the alarm has spent spinning, in µs. */
+  get spunUs(): number {
+    return this.precise?.spunUs ?? 0
+  }
+
   private setPrecisely(due: Instant): boolean {
     if (this.precise === undefined) this.precise = this.machine.preciseAlarm?.(this.run) ?? null
     this.timers.wakeUs = this.precise?.lead ?? 0

@@ -1,5 +1,6 @@
 /** The machine that this process runs on: Node's event loop, the host's clocks and its randomness. */
 
+import { readFileSync } from 'node:fs'
 import { HostRandom } from '../base/host-random.ts'
 import { type Clock, type Instant, instant } from '../base/time.ts'
 import { type Shim, tryShim } from '../host/shim.ts'
@@ -23,6 +24,9 @@ export async function letRequestsPass(): Promise<void> {
   for (let turn = 0; turn < REQUEST_TURNS; turn++) await new Promise(resolve => setImmediate(resolve))
 }
 
+/** The signal that a lab sends to a node before SIGCONT, to say that the user asked for the pause. */
+export const RESUME_SIGNAL = 'SIGURG'
+
 export class HostMachine implements Machine {
   readonly clock: Clock
   readonly shim: Shim | null
@@ -33,6 +37,22 @@ export class HostMachine implements Machine {
   constructor(shim: Shim | null = tryShim()) {
     this.shim = shim
     this.clock = shim === null ? new UptimeClock() : { now: () => instant(shim.now()) }
+  }
+
+  resumedAt(): number {
+    return this.shim?.urgedAt?.() ?? 0
+  }
+
+  /** @see proc_pid_schedstat(5) */
+  threadTimes(): { ranUs: number; waitedUs: number } {
+    try {
+      const [ran, waited] = readFileSync('/proc/thread-self/schedstat', 'latin1').split(' ').map(Number)
+      if (ran! > 0) return { ranUs: ran! / 1_000, waitedUs: waited! / 1_000 }
+    } catch {
+      // Not every kernel has these statistics.
+    }
+    const { user, system } = process.cpuUsage()
+    return { ranUs: user + system, waitedUs: 0 }
   }
 
   wallMs(): number {

@@ -40,6 +40,12 @@ export interface Machine {
   /** Processor usage of this process so far; null where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null
 
+  /** The end of the last pause that the user asked for, in µs; 0 if there was none. Simulated machines omit it. */
+  resumedAt?(): number
+
+  /** The time that this thread has run, and has waited for a CPU, in µs. Simulated machines omit it. */
+  threadTimes?(): { readonly ranUs: number; readonly waitedUs: number }
+
   /** Milliseconds since 1970, UTC. May jump, so use it only for display and certificates. */
   wallMs(): number
 

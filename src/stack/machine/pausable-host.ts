@@ -10,12 +10,18 @@ export class PausableHost extends HostMachine {
   isPaused = false
   /** The callbacks that fell due during the pause; those of alarms by their alarm. */
   private readonly held = new Map<object, () => void>()
+  private lastResume = 0
+
+  override resumedAt(): number {
+    return this.lastResume
+  }
 
   pause(): void {
     this.isPaused = true
   }
 
   resume(): void {
+    if (this.isPaused) this.lastResume = this.clock.now()
     this.isPaused = false
     for (const key of this.held.keys()) super.nextTurn(one => this.release(one), key)
   }

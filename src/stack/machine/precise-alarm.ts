@@ -11,7 +11,12 @@ import { DESC_WORDS, POLL_READABLE, type Shim } from '../host/shim.ts'
 const LEAD_US_MAX = 100
 /** Shortest time between two rings, in µs: on a fast link, one ring serves several packets. */
 const GAP_US = 50
+/** The shortest scheduler slice, in µs. A thread that asks for it gets a busy CPU sooner, but no larger share. */
+const SLICE_US = 100
 const SLEEP_US_MAX = 60_000_000
+
+/** Lets this thread run soon after it wakes. A kernel that cannot do that keeps its usual slice. */
+export const shortenSlice = (shim: Shim): void => void shim.shortenSlice?.(SLICE_US)
 
 export class PreciseAlarm {
   private readonly shim: Shim
@@ -25,12 +30,15 @@ export class PreciseAlarm {
   private rangAt = 0
   /** Estimate of the median time that waking takes, in µs. */
   lead = LEAD_US_MAX / 4
+  /** Time spent spinning, in µs. */
+  spunUs = 0
   private isLeading = false
 
   constructor(shim: Shim, clock: Clock, ring: () => void) {
     this.shim = shim
     this.clock = clock
     this.ring = ring
+    shortenSlice(shim)
     this.arenaId = shim.bindArena(new Uint8Array(new SharedArrayBuffer(1)))
     this.fd = shim.timerOpen()
     this.port = this.fd
@@ -62,6 +70,7 @@ export class PreciseAlarm {
     const { shim, clock, at } = this
     let now = clock.now()
     if (this.isLeading) this.lead = towardsMedian(this.lead, this.lead + now - at, LEAD_US_MAX)
+    if (now < at && at - now <= LEAD_US_MAX) this.spunUs += at - now
     while (now < at && at - now <= LEAD_US_MAX) now = clock.now()
     this.rangAt = now
     this.at = Number.POSITIVE_INFINITY

@@ -15,6 +15,7 @@ export class Deviations {
   /** A part that ends deletes its probe, and first passes its findings to {@link note}. */
   readonly probes = new Set<VerdictProbe>()
   private readonly noted = new Map<string, Deviation>()
+  private ended: Verdict['lateness'] = []
   private readonly wallMs: () => number
 
   constructor(wallMs: () => number) {
@@ -30,10 +31,15 @@ export class Deviations {
     this.noted.set(`${kind} ${place}`, { ...deviation, place, count, lastMs })
   }
 
+  /** Keeps the measured lateness of links that close. */
+  keepLateness(lateness: Verdict['lateness']): void {
+    this.ended = uniteVerdicts([{ lateness: this.ended }, { lateness }]).lateness.slice(-DEVIATIONS_MAX)
+  }
+
   /** The verdict since the stack started. */
   read(): Verdict {
     // A probe may call `note`.
     const probed = [...this.probes].map(probe => probe())
-    return uniteVerdicts([{ deviations: [...this.noted.values()] }, ...probed])
+    return uniteVerdicts([{ deviations: [...this.noted.values()], lateness: this.ended }, ...probed])
   }
 }

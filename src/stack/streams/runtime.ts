@@ -21,6 +21,7 @@ import type { Holder, Mblk } from './mblk/mblk.ts'
 import { INSPECT } from './mblk/print.ts'
 import { MemoryWatch } from './memory-watch.ts'
 import type { AnyQueue } from './module.ts'
+import type { Pace } from './pace.ts'
 import { fault } from './putnext.ts'
 import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
@@ -174,6 +175,8 @@ export class Runtime {
   /** Null unless the stack is watched. `watcher?.mark({ … })` costs nothing then. */
   watcher: StackWatcher | null = null
   verifier: StreamVerifier | null = null
+  /** Null unless a node's loop runs the stack in real time. */
+  pace: Pace | null = null
   /** The mark that gave the node its present role, by part. A watcher begins with these. */
   readonly roles = new Map<string, Mark>()
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */

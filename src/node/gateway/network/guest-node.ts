@@ -18,6 +18,7 @@ import { LinkLoopback } from '../loopback/loopback.ts'
 import { hostPortRules } from '../loopback/loopback-ports.ts'
 import type { MockRoot } from '../mocks/mock-root.ts'
 import type { GatewayOptions } from '../types.ts'
+import { watchGuestDrops } from './guest-drops.ts'
 
 /** Size of the arena, in MiB: four packets for each of 10,000 connections. Only the part in use takes memory. */
 const ARENA_MIB = 256
@@ -121,6 +122,7 @@ export async function startGuestNode(
   let modules: readonly string[] = []
   const node = await startOn(guest.descriptor, options, linked => {
     const { stream } = linked.links.get('tun0')!
+    if (guest.pid !== undefined) watchGuestDrops(linked.loop, stream, guest.pid)
     // The gateway's own modules are not on the link yet.
     modules = stream.modules
     const { mtu = 1_500 } = options

@@ -1,17 +1,9 @@
 /** Requests about links that only the relay between a lab's machines makes. @see linux/if_link.h */
 import type { StackError } from '../../base/errors.ts'
+import { attributesOf } from './link-drops.ts'
 import type { LinkControl } from './links.ts'
+import { NetlinkWriter, NLM_F_ACK, u32Of } from './netlink.ts'
 import {
-  LITTLE_ENDIAN,
-  type NetlinkAttributes,
-  NetlinkWriter,
-  NLM_F_ACK,
-  parseAttributes,
-  u32Of,
-} from './netlink.ts'
-import {
-  encodeLinkQuery,
-  IFINFO_SIZE,
   IFLA_LINK,
   IFLA_LINKINFO,
   type KernelLink,
@@ -21,15 +13,8 @@ import {
   RTM_NEWLINK,
 } from './rtnetlink.ts'
 
-const [IFLA_STATS64, IFLA_LINK_NETNSID, IFLA_TARGET_NETNSID] = [23, 37, 46]
+const [IFLA_LINK_NETNSID, IFLA_TARGET_NETNSID] = [37, 46]
 const [IFLA_INFO_SLAVE_DATA, IFLA_BRPORT_ISOLATED] = [5, 33]
-/** Offset of `tx_dropped` in `struct rtnl_link_stats64`. */
-const TX_DROPPED = 56
-
-function attributesOf(control: LinkControl, name: string): NetlinkAttributes {
-  const [answer] = control.request(`find ${name}`, sequence => encodeLinkQuery(sequence, name))
-  return parseAttributes(answer!.body, IFINFO_SIZE)
-}
 
 /** A bridge forwards no frame from one isolated port to another. */
 export function isolatePort(control: LinkControl, name: string): void {
@@ -42,9 +27,6 @@ export function isolatePort(control: LinkControl, name: string): void {
       .finish(),
   )
 }
-
-export const droppedOnSend = (control: LinkControl, name: string): number =>
-  Number(attributesOf(control, name).get(IFLA_STATS64)!.getBigUint64(TX_DROPPED, LITTLE_ENDIAN))
 
 /** @returns the other end of a veth, under any name and in any namespace; null if the pair is gone */
 export function findPeer(control: LinkControl, name: string): KernelLink | null {

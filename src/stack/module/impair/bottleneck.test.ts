@@ -235,7 +235,7 @@ describe('a super-packet in real time', () => {
     [12, [12, 12, 6]],
     [1.5, Array(30).fill(1)],
   ])(
-    'where %d packets take the longest time, leaves in pieces, each with its last packet',
+    'where %d packets take the longest time, leaves in pieces, each with its first packet',
     (each, pieces) => {
       const [whole, single] = ['droptail', 'fq_codel'].map(queue => {
         const link = sendSuper({ rate: rateFor(each), queue })
@@ -244,7 +244,7 @@ describe('a super-packet in real time', () => {
       })
       expect(whole!.sizes()).toEqual(pieces)
       let sent = 0
-      expect(whole!.times).toEqual(pieces.map(count => single!.times[(sent += count) - 1]))
+      expect(whole!.times).toEqual(pieces.map(count => single!.times[(sent += count) - count]))
     },
   )
 
@@ -284,7 +284,7 @@ describe('memory', () => {
 
 it.each([
   ['200us', 0.168],
-  ['5ms', 5],
+  ['5ms', 4.968],
 ])('in a cable, %s leaves %d ms beside the way through the process', (delay, ms) => {
   const { send, wait, times, impair, test } = linkWith({ delay })
   impair.isInCable = true

@@ -23,10 +23,11 @@ import { type QueueLink, QueueRunner } from './queue-runner.ts'
 import { Transmitter, US_BITS } from './transmitter.ts'
 
 /**
- * Longest time in µs that a super-packet may take on a link in real time. Its packets arrive together with the last
- * one, so this is the largest error. Single packets would cost more CPU time than a fast link leaves.
+ * Longest time in µs that a super-packet may take on a link in real time. Single packets would cost more CPU time
+ * than a fast link leaves. Its packets arrive together with the first one, so this is the largest error. The next link
+ * of a chain spreads them out again, whereas waiting for the last one would add this time at every hop.
  */
-export const SUPER_US_MAX = 250
+export const SUPER_US_MAX = 1_000
 
 /** The direction around a bottleneck. */
 export interface BottleneckOwner extends Pick<QueueLink, 'holderName' | 'counters' | 'random' | 'onDrop'> {
@@ -51,6 +52,8 @@ export class Bottleneck {
   private sending: Mblk | null = null
   private sendingPackets = 0
   private sendingBytes = 0
+  /** Bytes of a super-packet's later packets. They occupy the link after it has left. */
+  private trailingBytes = 0
   /** The exact time behind `freeAt`, which is rounded to µs. */
   private sentAt = 0
   private settings = NO_IMPAIRMENT
@@ -225,7 +228,9 @@ export class Bottleneck {
     const repeated = sendingPackets === 1 ? 0 : (sendingPackets - 1) * headerBytesOf(mp)
     // The opportunities of a trace are for IP packets, as in Mahimahi.
     const uncounted = this.settings.traceData === null ? 0 : framingBytes(mp)
-    this.endAt(this.transmitter.send(sendingBytes + repeated - uncounted, this.sentAt))
+    const bytes = sendingBytes + repeated - uncounted
+    this.trailingBytes = sendingPackets === 1 ? 0 : bytes - headerBytesOf(mp) - mp.gsoSize
+    this.endAt(this.transmitter.send(bytes - this.trailingBytes, this.sentAt))
   }
 
   /** Gives the packet that is being sent a new time, after the rate or the medium has changed. */
@@ -244,6 +249,7 @@ export class Bottleneck {
     const { sending } = this
     if (sending === null) return
     this.hold(null)
+    if (this.trailingBytes > 0) this.transmitter.send(this.trailingBytes, this.sentAt)
     this.owner.onSent(sending, this.freeAt)
   }
 

@@ -46,6 +46,8 @@ export function flowHash(mp: BorrowedMblk, salt: number): number {
   return isFragment || packet.sourcePort < 0 ? hash : mix(hash, packet.transportAt, 4)
 }
 
+export const isTcpPacket = (mp: BorrowedMblk): boolean => readIp(mp) && packet.protocol === IPPROTO_TCP
+
 /** DSCP and ECN; -1 if the packet is not IP. */
 export const trafficClassOf = (mp: BorrowedMblk): number => (readIp(mp) ? packet.trafficClass : -1)
 

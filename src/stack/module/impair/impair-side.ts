@@ -20,13 +20,12 @@ import { Bottleneck } from './bottleneck.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
 import { exceedsBounds, exceedsLimitBytes, Overflows } from './link-capacity.ts'
+import type { LinkTiming } from './link-timing.ts'
 import { LossModel } from './loss-model.ts'
 import { Spill, unpark } from './spill.ts'
 
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
-/** Delay in µs from which `transit` is ignored: it matters little there, and an estimate can make a packet early. */
-const SHORT_DELAY_US = 5_000
 
 const COUNTERS = [
   'packets',
@@ -60,6 +59,10 @@ export class ImpairSide {
   readonly counters: Counters<CounterName> = makeCounters(COUNTERS)
   /** Time in µs that a packet spends on the link outside this module. */
   transit = 0
+  /** Time in µs that the arriving packet has spent in the process. It counts as sending time on a link without a delay. */
+  headStart = 0
+  /** Null in virtual time. */
+  timing: LinkTiming | null = null
   /** Null unless the link is watched. */
   observer: QueueObserver | null = null
   private readonly q: AnyQueue
@@ -73,6 +76,9 @@ export class ImpairSide {
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
+  /** Flow control has held back due packets, and the time at which it last stopped doing so. */
+  private isBlocked = false
+  private unblockedAt = 0
   private held: Mblk | null = null
   private heldLeft = 0
   private heldUntil = 0 as Instant
@@ -160,6 +166,7 @@ export class ImpairSide {
     if (settings.partition) this.counters.partitioned += this.discard()
     this.settings = settings
     this.harmless = isHarmless(settings)
+    this.timing?.change(settings)
     this.rate.change(settings, now, medium)
     if (settings.delay + settings.jitter === 0 && !this.rate.isLimited) this.expire(now, true)
   }
@@ -228,11 +235,14 @@ export class ImpairSide {
   private enter(mp: Mblk, now: Instant): void {
     const { line, rate } = this
     const packets = packetsIn(mp)
+    const bytes = messageBytes(mp)
     this.observer?.arrive(mp, now)
-    if (!this.admits(packets, messageBytes(mp), now)) return this.drop(mp, 'dropped-limit')
+    if (!this.admits(packets, bytes, now)) return this.drop(mp, 'dropped-limit')
+    this.timing?.enter(mp, packets, bytes, rate.bytes, now)
     const isAlone = line.packets === 0 && !rate.isBusy
     if (rate.isLimited) {
-      rate.enqueue(rate.isBusy ? this.spill.park(mp) : mp, now)
+      if (rate.isBusy) rate.enqueue(this.spill.park(mp), now)
+      else rate.enqueue(mp, this.headStart === 0 ? now : instant(Math.max(rate.freeAt, now - this.headStart)))
       while (rate.sheds && (rate.overflows || this.isFull(-1, 0)) && rate.shed());
       rate.serve(now)
     } else this.delay(mp, now)
@@ -266,7 +276,7 @@ export class ImpairSide {
   private get delayUs(): number {
     const { delay } = this.settings
     // Some delay is left, because only a timer that runs corrects the estimate.
-    return delay < SHORT_DELAY_US ? delay - Math.min(0.9 * delay, this.transit) : delay
+    return delay - Math.min(0.9 * delay, this.transit)
   }
 
   /** Puts a packet that has been sent into the delay line. @param mp - consumed */
@@ -321,8 +331,16 @@ export class ImpairSide {
     const { line } = this
     this.rate.serve(now)
     for (let due = line.firstDue; due !== null && (all || due <= now); due = line.firstDue) {
-      if (!bcanput(this.q, line.firstBand)) return
-      this.release(line.shift(), now)
+      if (!bcanput(this.q, line.firstBand)) {
+        this.isBlocked = true
+        return
+      }
+      if (this.isBlocked) this.unblockedAt = now
+      this.isBlocked = false
+      const mp = line.shift()
+      // A module or a paused node that holds packets back is the user's doing.
+      this.timing?.lateness.leave(packetsIn(mp), Math.max(0, now - Math.max(due, this.unblockedAt)), now)
+      this.release(mp, now)
     }
     if (this.held !== null && (all || this.heldLeft <= 0 || this.heldUntil <= now)) this.releaseHeld()
   }
@@ -336,6 +354,7 @@ export class ImpairSide {
       due = earlier(due, instant(rate.freeAt + leastUs))
     }
     const first = due !== null && bcanput(this.q, line.firstBand) ? due : null
+    this.isBlocked ||= first !== due
     if (this.held === null || !bcanput(this.q, this.held.band)) return first
     return earlier(first, this.heldUntil)
   }

@@ -61,6 +61,7 @@ import {
   parseImpairOptions,
 } from './impair-options.ts'
 import { ImpairSide, pass } from './impair-side.ts'
+import { withLinkTiming } from './load-timing.ts'
 import { randomStreams } from './random-streams.ts'
 
 export { ImpairLine } from './impair-line.ts'
@@ -107,6 +108,14 @@ export class Impair {
     }
     this.timer = this.runtime.timer(q, now => this.expire(now))
     for (const { counters } of [this.out, this.in]) this.runtime.drops.watch(q, counters)
+    const { pace } = this.runtime
+    if (pace === null) return
+    const place = `link ${q.stream.name}`
+    withLinkTiming(this.runtime, place, Timing => {
+      if (this.closed) return
+      this.out.timing = new Timing(this.runtime, pace, place, this.options.out)
+      this.in.timing = new Timing(this.runtime, pace, `${place} (in)`, this.options.in)
+    })
   }
 
   sideOf(q: Queue<Impair>): ImpairSide {
@@ -217,6 +226,8 @@ export const impairModule: ModuleInfo<Impair> = builtIn({
     state.runtime.timers.cancel(state.timer)
     state.out.finish()
     state.in.finish()
+    state.out.timing?.close()
+    state.in.timing?.close()
   },
   read: { put, service },
   write: { put, service },

@@ -1,0 +1,56 @@
+/** Reports the packets that the kernel dropped in front of a device, because the stack did not read them in time. */
+import type { Tun } from '../../stack/driver/tun.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+
+/** Returns the kernel's count of drops. It may throw, if the device is gone. */
+export type DropCounter = () => number
+
+export class DeviceDrops {
+  readonly tun: Tun
+  private readonly stream: Stream
+  private readonly place: string
+  private readonly counter: DropCounter
+  private dropped = 0
+  /** The packets that had been read when the kernel was last asked. */
+  private received = 0
+
+  constructor(stream: Stream, place: string, counter: DropCounter) {
+    this.stream = stream
+    this.tun = stream.driverState as Tun
+    this.place = place
+    this.counter = counter
+    // A persistent device has a history.
+    this.take()
+  }
+
+  /** True if the queue can have been full since the last {@link check}. */
+  get hasReceived(): boolean {
+    return this.tun.counters['rx-packets'] > this.received
+  }
+
+  /** @param isExcused - the user has paused the node, which explains the drops */
+  check(isExcused: boolean): void {
+    const count = this.take()
+    if (count <= 0 || isExcused) return
+    this.stream.runtime.deviations.note({
+      kind: 'overrun',
+      place: this.place,
+      count,
+      unit: 'packet',
+      text: "dropped in the kernel's queue in front of the device, because Putnext did not keep up",
+      remedy: 'send fewer or larger packets, or stop other work on the machine',
+    })
+  }
+
+  private take(): number {
+    const { tun, dropped } = this
+    this.received = tun.counters['rx-packets']
+    tun.wait.mayHaveDropped = false
+    try {
+      this.dropped = this.counter()
+    } catch {
+      // The device is gone. Its last long run of packets has been checked.
+    }
+    return this.dropped - dropped
+  }
+}

@@ -1,0 +1,141 @@
+/** Checks whether a stack keeps up with real time. It works only while the stack does, so an idle one never wakes. */
+import { type Instant, instant } from '../../stack/base/time.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import type { Tun } from '../../stack/driver/tun.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import { noteUnmeasured } from '../../stack/module/impair/load-timing.ts'
+import type { Pace } from '../../stack/streams/pace.ts'
+import type { Queue } from '../../stack/streams/queue.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
+import { DeviceDrops, type DropCounter } from './device-drops.ts'
+import type { RateWatch } from './rate-watch.ts'
+import type { ThreadTimes } from './saturation.ts'
+
+/** The environment variable by which a lab gives a node the path of its `LoadBoard`. */
+export const BOARD_VARIABLE = 'PUTNEXT_LAB_LOAD'
+/** Packets between two checks from which the load is worth watching. */
+const LOAD_PACKETS = 50
+const CHECK_US = 200_000
+/** A stall shows only in a timer that is overdue. So one runs at this interval, for this long after a link's packet. */
+const [PULSE_US, PULSING_US] = [25_000, 2_000_000]
+/** Interval of that timer between packets, for a process that only runs links. */
+const IDLE_PULSE_US = 200_000
+/** Time between two runs below which the loop has not slept, in µs. */
+const AWAKE_US = 100
+
+export class PaceWatch {
+  /** The lab's board of loads, and this process's name and role there; null outside a lab. */
+  board: { readonly path: string; readonly name: string; readonly onlyForwards: boolean } | null = null
+  /** Null until it is needed and loaded. */
+  private rates: RateWatch | null = null
+  private loading: Promise<void> | undefined
+  private readonly readTimes: () => ThreadTimes
+  private readonly runtime: Runtime
+  private readonly pace: Pace
+  private readonly devices: readonly Queue<Tun>[]
+  private readonly drops = new Map<Tun, DeviceDrops>()
+  private readonly pulse = new Timer(now => this.beat(now))
+  private pulsesUntil = 0
+  private pulsesAlways = false
+  /** The time at which the last run should have begun. */
+  private dueAt = 0
+  private checkedAt: number
+  /** The traffic at the last check. */
+  private readonly seen = { linkPackets: 0, packets: 0, bytes: 0 }
+
+  /** @param devices - the open devices, which the loop keeps up to date */
+  constructor(runtime: Runtime, pace: Pace, devices: readonly Queue<Tun>[], readTimes: () => ThreadTimes) {
+    this.runtime = runtime
+    this.pace = pace
+    this.devices = devices
+    this.readTimes = readTimes
+    this.checkedAt = runtime.clock.now()
+    runtime.deviations.probes.add(() => {
+      const isExcused = pace.excuses(this.checkedAt, runtime.clock.now())
+      for (const drops of this.drops.values()) if (drops.hasReceived) drops.check(isExcused)
+      return {}
+    })
+  }
+
+  /** If a lab has started this process, shares its load with the lab's others, and notices the lab's pauses. */
+  joinLab(name: string, shim: Shim | null): void {
+    const path = process.env[BOARD_VARIABLE]
+    if (path === undefined) return
+    this.board = { path, name, onlyForwards: false }
+    shim?.watchUrgent?.()
+  }
+
+  /** Call it after setting {@link board}. */
+  loadRateWatch(): Promise<void> {
+    this.loading ??= import('./rate-watch.ts').then(
+      ({ rateWatchOf }) => {
+        this.rates = rateWatchOf(this.runtime, this.readTimes, this.board)
+      },
+      error => noteUnmeasured(this.runtime, 'CPU', error),
+    )
+    return this.loading
+  }
+
+  /** Reports a device's drops under the name `place`, until it closes. */
+  watchDrops(stream: Stream, place: string, counter: DropCounter): void {
+    const drops = new DeviceDrops(stream, place, counter)
+    this.drops.set(drops.tun, drops)
+  }
+
+  /** Call it before a device closes. */
+  forget(tun: Tun): void {
+    const drops = this.drops.get(tun)
+    if (drops?.hasReceived) drops.check(this.pace.excuses(this.checkedAt, this.runtime.clock.now()))
+    this.drops.delete(tun)
+  }
+
+  /** Notices even a stall that begins while no link has traffic. */
+  pulseAlways(): void {
+    this.pulsesAlways = true
+    this.beat(this.runtime.clock.now())
+  }
+
+  /** Call it when a run of the stack begins. @param lastUs - the time that the previous run saw last */
+  begin(now: number, lastUs: number): void {
+    const { timers } = this.runtime
+    const due = timers.isDue(now) ? timers.pollAt()! : now
+    this.pace.awaySince = now - lastUs < AWAKE_US ? Math.min(due, this.dueAt) : due
+    this.dueAt = due
+  }
+
+  /** Call it after a run, when its packets have left. */
+  end(now: number): void {
+    if (now - this.checkedAt >= CHECK_US) this.check(now)
+  }
+
+  private beat(now: Instant): void {
+    const us = now < this.pulsesUntil ? PULSE_US : this.pulsesAlways ? IDLE_PULSE_US : 0
+    if (us > 0) this.runtime.timers.arm(this.pulse, instant(now + us))
+  }
+
+  private check(now: number): void {
+    const { seen, pace } = this
+    const us = now - this.checkedAt
+    const isExcused = pace.excuses(this.checkedAt, now)
+    this.checkedAt = now
+    // Asking the kernel takes long enough to make packets late.
+    for (const drops of this.drops.values())
+      if (isExcused || drops.tun.wait.mayHaveDropped) drops.check(isExcused)
+    let [linkPackets, packets, bytes] = [0, 0, 0]
+    for (const link of pace.links) linkPackets += link.packets
+    for (const { state } of this.devices) {
+      packets += state.counters['rx-packets'] + state.counters['tx-packets']
+      bytes += state.counters['rx-bytes'] + state.counters['tx-bytes']
+    }
+    if (linkPackets > seen.linkPackets && this.devices.length > 0) {
+      this.pulsesUntil = now + PULSING_US
+      this.beat(instant(now))
+    }
+    const moved = linkPackets - seen.linkPackets + (this.board === null ? 0 : packets - seen.packets)
+    if (moved >= LOAD_PACKETS) void this.loadRateWatch()
+    // An endless period has no heavy traffic.
+    this.rates?.check(isExcused ? Number.POSITIVE_INFINITY : us, packets - seen.packets, bytes - seen.bytes)
+    Object.assign(seen, { linkPackets, packets, bytes })
+  }
+}

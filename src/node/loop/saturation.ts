@@ -1,0 +1,43 @@
+/** Decides whether a thread is saturated, and whether that keeps a link below its rate. */
+
+/** Share of the time in which a saturated thread works or waits for a CPU. */
+const SATURATED_SHARE = 0.85
+/** Share of its rate from which a link counts as full. */
+const FULL_SHARE = 0.9
+/** Traffic that can saturate a thread: packets or bytes in a second. */
+const [HEAVY_PACKETS, HEAVY_BYTES] = [2_000, 2e6]
+
+/** A thread's times in one period, in µs. */
+export interface ThreadTimes {
+  readonly ranUs: number
+  /** Runnable, but without a CPU. */
+  readonly waitedUs: number
+  /** The part of `ranUs` in which it only polled. */
+  readonly polledUs: number
+}
+
+/** A link's traffic in one period. */
+export interface LinkLoad {
+  readonly place: string
+  readonly rate: number
+  readonly packets: number
+  readonly bytes: number
+  readonly tcpSamples: number
+}
+
+export const isHeavy = (packets: number, bytes: number, us: number): boolean =>
+  packets * 1e6 >= HEAVY_PACKETS * us || bytes * 1e6 >= HEAVY_BYTES * us
+
+/** A thread that polls waits for a CPU too, so only the working share of its wait counts. */
+export const isSaturated = ({ ranUs, waitedUs, polledUs }: ThreadTimes, us: number): boolean =>
+  ranUs > 0 && (1 - polledUs / ranUs) * (ranUs + waitedUs) >= SATURATED_SHARE * us
+
+/** Whether the link itself limits the traffic. */
+export const isFull = (link: LinkLoad, us: number): boolean =>
+  link.rate > 0 && link.bytes * 8e6 >= FULL_SHARE * link.rate * us
+
+/** The link that comes nearest to its rate among those with heavy traffic; it would be the bottleneck. */
+export function narrowest(links: readonly LinkLoad[], us: number): LinkLoad | undefined {
+  const heavy = links.filter(({ rate, packets, bytes }) => rate > 0 && isHeavy(packets, bytes, us))
+  return heavy.sort((a, b) => b.bytes / b.rate - a.bytes / a.rate)[0]
+}
