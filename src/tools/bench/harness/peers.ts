@@ -24,7 +24,7 @@ export const BUILD_SCRIPT = 'scripts/build-peers'
 /** Time in microseconds that C peers busy-poll before they sleep. At least as long as a node's loop spins. */
 export const LINGER_US = 1.5 * SPIN_US
 
-const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood', 'copy-work'] as const
+const PEERS = ['udp-load', 'tun-echo', 'tcp-load', 'tun-tcp', 'syn-flood', 'copy-work', 'one-way'] as const
 /** Those beyond `PEERS` are built only where their libraries are, so callers check that they exist. */
 export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load' | 'tun-gvisor' | 'tun-lwip'
 
