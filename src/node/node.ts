@@ -143,7 +143,7 @@ export class Node {
       },
       ...(config.seed === undefined ? {} : { random: new Prng(config.seed) }),
     })
-    this.loop.paceWatch?.joinLab(`the node ${config.name}`, machine.shim)
+    this.loop.paceWatch?.joinLab(`the node ${config.name}`, machine)
     registerBuiltinModules(this.loop.runtime.registry)
     this.own = new OwnModules(this.loop.runtime, this.disk)
     this.network = (options.network ?? inetNetwork)(this.loop.runtime, config)

@@ -2,7 +2,7 @@
 import { type Instant, instant } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
-import type { Shim } from '../../stack/host/shim.ts'
+import type { Machine } from '../../stack/machine/machine.ts'
 import { noteUnmeasured } from '../../stack/module/impair/load-timing.ts'
 import type { Pace } from '../../stack/streams/pace.ts'
 import type { Queue } from '../../stack/streams/queue.ts'
@@ -12,8 +12,6 @@ import { DeviceDrops, type DropCounter } from './device-drops.ts'
 import type { RateWatch } from './rate-watch.ts'
 import type { ThreadTimes } from './saturation.ts'
 
-/** The environment variable by which a lab gives a node the path of its `LoadBoard`. */
-export const BOARD_VARIABLE = 'PUTNEXT_LAB_LOAD'
 /** Packets between two checks from which the load is worth watching. */
 const LOAD_PACKETS = 50
 const CHECK_US = 200_000
@@ -59,8 +57,7 @@ export class PaceWatch {
   }
 
   /** If a lab has started this process, shares its load with the lab's others, and notices the lab's pauses. */
-  joinLab(name: string, shim: Shim | null): void {
-    const path = process.env[BOARD_VARIABLE]
+  joinLab(name: string, { shim, loadBoard: path }: Machine): void {
     if (path === undefined) return
     this.board = { path, name, onlyForwards: false }
     shim?.watchUrgent?.()

@@ -27,10 +27,14 @@ export async function letRequestsPass(): Promise<void> {
 /** The signal that a lab sends to a node before SIGCONT, to say that the user asked for the pause. */
 export const RESUME_SIGNAL = 'SIGURG'
 
+/** The environment variable by which a lab gives a node its {@link Machine.loadBoard}. */
+export const BOARD_VARIABLE = 'PUTNEXT_LAB_LOAD'
+
 export class HostMachine implements Machine {
   readonly clock: Clock
   readonly shim: Shim | null
   readonly keepsProgram = true
+  readonly loadBoard?: string | undefined = process.env[BOARD_VARIABLE]
   readonly processorUsage = (): ProcessorUsage => process.cpuUsage()
 
   /** @param shim - null to run without devices, even if the shim is available; loaded by default */

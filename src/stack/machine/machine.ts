@@ -40,6 +40,9 @@ export interface Machine {
   /** Processor usage of this process so far; null where computing takes no time. */
   readonly processorUsage: (() => ProcessorUsage) | null
 
+  /** The path under which the processes of a lab post their load, if a lab has started this one. */
+  readonly loadBoard?: string | undefined
+
   /** The end of the last pause that the user asked for, in µs; 0 if there was none. Simulated machines omit it. */
   resumedAt?(): number
 
