@@ -70,7 +70,7 @@ export function unexplainedOf(lab: RandomLab, { packets, counts }: LabRun): numb
   return reasons.reduce((left, name) => left - (counts[name] ?? 0), missing)
 }
 
-/** Drop-tail without chance drops a packet if, and only if, its sender's queue is full. */
+/** Drop-tail without chance drops a packet if, and only if, the queue is full. Only a limit in packets is per sender. */
 export function wrongLimitOf(lab: RandomLab, { packets, endUs }: LabRun): string | null {
   const leftUs = ({ arrivedUs }: SeenPacket): number => arrivedUs! - 1_000 * lab.delayMs
   // A packet before the last one that arrived is no longer waiting. Each wire of a segment has its own order.
@@ -81,11 +81,16 @@ export function wrongLimitOf(lab: RandomLab, { packets, endUs }: LabRun): string
   for (const [i, packet] of packets.slice(0, judged).entries()) {
     const held = packets
       .slice(0, i)
-      .filter(one => one.from === packet.from && one.arrivedUs !== null && leftUs(one) > packet.sentUs)
+      .filter(
+        one =>
+          (lab.isLimitInBytes || one.from === packet.from) &&
+          one.arrivedUs !== null &&
+          leftUs(one) > packet.sentUs,
+      )
     const sizeOf = ({ bytes }: SeenPacket): number => (lab.isLimitInBytes ? bytes : 1)
     const excess = held.reduce((sum, one) => sum + sizeOf(one), sizeOf(packet)) - lab.limit
     // A part of the first packet is already sent, and each further wire of a segment has one packet on its way.
-    const slack = lab.isLimitInBytes ? 1_500 * (lab.members - 1) : lab.members - 2
+    const slack = lab.isLimitInBytes ? 1_500 : lab.members - 2
     if (packet.arrivedUs === null ? excess <= 0 : excess > slack)
       return `packet ${i} was ${packet.arrivedUs === null ? 'dropped' : 'accepted'} at ${excess} above the limit`
   }

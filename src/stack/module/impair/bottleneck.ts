@@ -6,7 +6,7 @@
  * The steps need no timer of their own. {@link Bottleneck.serve} makes up for them before anything reads or changes
  * the state, each with the time at which it was due.
  */
-import type { SharedNumber } from '../../base/shared-number.ts'
+import { SharedNumber } from '../../base/shared-number.ts'
 import { type Instant, instant } from '../../base/time.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
@@ -20,6 +20,7 @@ import { framingBytes } from './flow-fields.ts'
 import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
 import { forgetQueueFailure, noteQueueFailure } from './queue-failures.ts'
 import { type QueueLink, QueueRunner } from './queue-runner.ts'
+import { SharedCount } from './shared-count.ts'
 import { Transmitter, US_BITS } from './transmitter.ts'
 
 /**
@@ -38,6 +39,13 @@ export interface BottleneckOwner extends Pick<QueueLink, 'holderName' | 'counter
 }
 
 const headerBytesOf = (mp: BorrowedMblk): number => mp.csumStart + segmentHeaderBytes(mp, mp.csumStart)
+
+const segmentFills = new WeakMap<SharedNumber, SharedNumber>()
+
+function fillOf(segment: SharedNumber): SharedNumber {
+  if (!segmentFills.has(segment)) segmentFills.set(segment, new SharedNumber())
+  return segmentFills.get(segment)!
+}
 
 export class Bottleneck {
   /** True if the link has a rate or a trace. */
@@ -64,9 +72,10 @@ export class Bottleneck {
   private readonly transmitter: Transmitter
   /** The packets and bytes in all queues of one sender, such as those of its processors; null if it has only this. */
   private fill: SharedNumber | null = null
-  /** This queue's part of `fill`. */
-  private filledPackets = 0
-  private filledBytes = 0
+  /** Counts the bytes in the queues of a segment's members, since a limit in bytes or time is that of the medium. */
+  private segmentFill: SharedNumber | null = null
+  private readonly sharedPackets = new SharedCount(0)
+  private readonly sharedBytes = new SharedCount(1)
 
   constructor(stream: Stream, owner: BottleneckOwner, medium: SharedNumber) {
     this.stream = stream
@@ -116,6 +125,7 @@ export class Bottleneck {
     const isSameQueue = settings.queue === this.settings.queue
     const isNewRate = this.transmitter.change(settings, segment, now)
     this.segment = segment
+    this.segmentFill = segment && fillOf(segment)
     this.settings = settings
     this.isLimited = rate > 0 || traceData !== null
     this.queueBytes = queueBytes + (queueTime * (traceData?.meanRate ?? rate)) / US_BITS
@@ -125,6 +135,7 @@ export class Bottleneck {
     if (isSameQueue && this.queue.discipline === chosen.discipline && !mustCut)
       this.queue.options = chosen.options
     else this.replaceQueue(chosen, now)
+    this.publish()
   }
 
   restartTrace(now: Instant): void {
@@ -150,10 +161,9 @@ export class Bottleneck {
 
   /** Applies the limit of drop-tail, which includes the packet that is being sent. One packet always fits. */
   fits(packets: number, bytes: number, now: Instant): boolean {
-    const { fill, queue } = this
     if (this.queueBytes === 0)
-      return (fill?.value[0] ?? queue.packets) + this.sendingPackets + packets <= this.settings.limit
-    const backlog = (fill?.value[1] ?? queue.bytes) + Math.round(this.unsent(now))
+      return this.sharedPackets.others + this.packets + packets <= this.settings.limit
+    const backlog = this.sharedBytes.others + this.queue.bytes + Math.round(this.transmitter.backlog(now))
     return backlog + bytes <= this.queueBytes || (backlog === 0 && packets === 1)
   }
 
@@ -173,7 +183,7 @@ export class Bottleneck {
   /** Call {@link serve} before and after. @param mp - consumed */
   enqueue(mp: Mblk, now: Instant): void {
     this.queue.enqueue(mp, now)
-    if (this.fill !== null) this.publish()
+    if (this.isShared) this.publish()
     if (this.isBusy) return
     this.isBusy = true
     this.sentAt = this.freeAt = now
@@ -187,7 +197,7 @@ export class Bottleneck {
       if (mp === null) this.isBusy = false
       else this.beginSending(mp)
     }
-    if (this.fill !== null) this.publish()
+    if (this.isShared) this.publish()
   }
 
   /** Gives all packets their times at once, in the order of their arrival. The link stays busy until the last one. */
@@ -289,13 +299,7 @@ export class Bottleneck {
   }
 
   private publish(): void {
-    const { fill, queue } = this
-    if (fill === null || (queue.packets === this.filledPackets && queue.bytes === this.filledBytes)) return
-    fill.lock()
-    fill.value[0]! += queue.packets - this.filledPackets
-    fill.value[1]! += queue.bytes - this.filledBytes
-    fill.unlock()
-    this.filledPackets = queue.packets
-    this.filledBytes = queue.bytes
+    this.sharedPackets.publish(this.fill, this.queue.packets)
+    this.sharedBytes.publish(this.segmentFill ?? this.fill, this.queue.bytes)
   }
 }

@@ -100,11 +100,19 @@ export class Transmitter {
 
   /** Bytes that the medium sends from now until the end of the last packet. */
   bytesToGo(now: number): number {
-    const { last, settings } = this
+    return this.bytesUntil(this.last, now)
+  }
+
+  /** Bytes for which the medium is reserved, also by others. */
+  backlog(now: number): number {
+    return this.bytesUntil(this.shared.value, now)
+  }
+
+  private bytesUntil(end: Float64Array, now: number): number {
+    const { rate, traceData } = this.settings
+    if (traceData === null) return Math.max(0, ((end[SENT_AT]! - now) * rate) / US_BITS)
     // The opportunities of this very moment are used already.
-    if (settings.traceData !== null)
-      return Math.max(0, last[TRACE_BYTES]! - this.offeredBefore(last, Math.floor(now) + 1))
-    return Math.max(0, ((last[SENT_AT]! - now) * settings.rate) / US_BITS)
+    return Math.max(0, end[TRACE_BYTES]! - this.offeredBefore(end, Math.floor(now) + 1))
   }
 
   /** Bytes of the last packet that are still to be sent. */
