@@ -33,6 +33,7 @@ import type { ImpairInput } from '../topology/schema.ts'
 import { cableAlias } from '../topology/topology.ts'
 import { findsNeighbours, framing, OFFLOADS, unframing, withinOffloads } from './frames.ts'
 import { MacPairs, RECEIVED, SENT } from './mac-pairs.ts'
+import { pollingPays } from './polling.ts'
 import { CableStage, type FrameSink } from './stage.ts'
 
 /** Frames that the kernel holds for an end while the cable is busy. */
@@ -152,7 +153,7 @@ export class CableSpan {
     const impair = direction.q.state
     const { clock, pace } = this.runtime
     const now = clock.now()
-    if (direction.isShort)
+    if (direction.isShort && pollingPays(this.loop.machine, now))
       this.lab.site.shim.stayAwake((direction.tap.stream.driverState as Tun).port, AWAKE_US)
     impair.readUs = towardsMedian(impair.readUs, now - wokeAt, READ_US_MAX)
     if (impair.options.out.delay === 0)
