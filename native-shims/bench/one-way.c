@@ -111,7 +111,9 @@ int main(int argc, char **argv) {
   const double began = now_us();
   double measured_from = began, sent_us = began;
   long sent = 0;
-  while (sent < unmeasured + most) {
+  /* A sender that cannot keep its rate stops in time too. */
+  const double ends_us = began + 1.2e6 * (warmup + seconds);
+  while (sent < unmeasured + most && (sent_us < ends_us || sent < unmeasured + 2)) {
     for (int i = 0; i < BATCH && sent < unmeasured + most; i++, sent++) {
       if ((sent_us = now_us()) < began + (double)sent * 1e6 / rate) break;
       if (sent == unmeasured) measured_from = sent_us;
@@ -123,5 +125,5 @@ int main(int argc, char **argv) {
     if (wait_us > 0) usleep((useconds_t)wait_us);
   }
   for (heard_us = sent_us; arrived < sent && now_us() < heard_us + SILENCE_US; receive(to, most)) usleep(10000);
-  report(most, sent_us - measured_from + 1e6 / rate);
+  report(sent - unmeasured, sent_us - measured_from + 1e6 / rate);
 }

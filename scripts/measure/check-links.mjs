@@ -118,6 +118,7 @@ function checkVerdicts(isBusy) {
   const loops = Array.from({ length: isBusy ? LOOPS_A_CPU * availableParallelism() : 0 }, () =>
     spawn('timeout', ['300', 'sh', '-c', 'while :; do :; done'], { stdio: 'ignore', detached: true }),
   )
+  for (const loop of loops) endings.push(() => loop.kill())
   const results = RUNS.map((run, pair) => probe(lab, pair, run[2], run[3]))
   for (const loop of loops) loop.kill()
   const { deviations, lateness } = lab.verdict()

@@ -27,6 +27,7 @@ export const DOCUMENTS = [
   'docs/benchmarks/copies.md',
   'docs/benchmarks/congestion.md',
   'docs/distributed/farm.md',
+  'docs/guides/links.md',
   'docs/reference/machines.md',
   'docs/reference/simulate.md',
 ]

@@ -9,11 +9,13 @@ import { clearImpairment, impairLink } from '../../../lab/netns/live-impairments
 import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
+import { askVerdict } from '../../../lab/netns/verdicts.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseRate, parseTime } from '../../../stack/base/text/units.ts'
+import { verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { insideNamespace } from '../../../stack/host/namespace.ts'
 import { type Arm, type LoadTimes, limitMsOf, PATIENCE_MS } from '../harness/harness.ts'
-import { outputIn, type PeerSite, spawnIn } from '../harness/peers.ts'
+import { buildPeers, outputIn, type PeerSite, runPeer, spawnIn } from '../harness/peers.ts'
 import { endChild } from '../harness/processes.ts'
 import {
   chooseScenarios,
@@ -28,6 +30,8 @@ import { median } from '../harness/statistics.ts'
 const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 0.4 }
 const DELAYS = ['200µs', '1ms', '20ms', '300ms']
 const RATES = ['1Mbps', '20Mbps', '200Mbps', '2Gbps']
+/** Small datagrams in a second, and the delay of their link in µs. */
+const [PACKET_RATES, PACKET_DELAY_US] = [[10_000, 50_000, 100_000, 200_000], 20_000]
 /** Reno fills a queue as CUBIC does, and every kernel allows it in a namespace. */
 const HOST = { kind: 'linux', congestion: 'reno' }
 /** The second link stays a plain veth pair. */
@@ -48,6 +52,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     options.only,
   )
   const shim = requirePrivileges()
+  if (chosen.some(({ name }) => name === 'packets')) await buildPeers(options.onProgress)
   const name = `bench-${process.pid}`
   await bringUp(parseLab(name, JSON.stringify({ ...LAB, name })), { shim })
   const lab: RunningLab = new RunningLab(name, shim)
@@ -93,6 +98,10 @@ function scenarios(labOf: () => RunningLab): Measured[] {
       const [bits, ms] = await download(lab, times, () => pingMs(lab, 'server', times.seconds, times.signal))
       return { 'added ms': ms - idle, 'Mbit/s': bits / 1e6 }
     })
+  const packetArm = (perSecond: number): Arm =>
+    arm(`${perSecond / 1_000}k`, { delay: `${PACKET_DELAY_US}us` }, (lab, times) =>
+      flood(lab, perSecond, times),
+    )
   return [
     {
       name: 'delay',
@@ -112,6 +121,13 @@ function scenarios(labOf: () => RunningLab): Measured[] {
       demands: [{ figure: 'added ms', arm: 'fq_codel', against: 'droptail', limit: { atMost: 0.02 } }],
       arms: ['fq_codel', 'droptail'].map(queueArm),
     },
+    {
+      name: 'packets',
+      title:
+        'so many small datagrams in a second over a link of 20 ms; "warned" is 1 if the verdict has a deviation',
+      demands: [],
+      arms: PACKET_RATES.map(packetArm),
+    },
   ]
 }
 
@@ -121,6 +137,19 @@ const siteOf = ({ site, name }: RunningLab, node: string): PeerSite => ({
 })
 
 const addressOf = (lab: RunningLab, node: string): string => lab.node(node).addresses[0]!.split('/')[0]!
+
+/** Sends datagrams one way. The kernel stamps their arrivals. */
+async function flood(lab: RunningLab, perSecond: number, times: LoadTimes): Promise<Record<string, number>> {
+  const ends = ['client', 'server'].map(node => siteOf(lab, node).namespace)
+  const before = await askVerdict(lab)
+  const got = await runPeer(null, 'one-way', [...ends, addressOf(lab, 'server'), `${perSecond}`, '64'], times)
+  return {
+    'packets/s': got['perSecond']!,
+    'error µs': Math.abs(got['meanUs']! - PACKET_DELAY_US),
+    'lost %': (100 * got['lost']!) / got['sent']!,
+    warned: Math.sign(verdictBetween(before, await askVerdict(lab)).deviations.length),
+  }
+}
 
 /** @returns the median round trip from the client */
 async function pingMs(

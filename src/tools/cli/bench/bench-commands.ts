@@ -132,14 +132,15 @@ const benchLink: CommandSpec = {
   summary: 'measure how accurately a lab link emulates delay and rate',
   description:
     "Measures a lab link between two hosts that use the Linux kernel's stack. The benchmark needs " +
-    'root, bash, and ping from iputils. It has three scenarios:\n\n' +
+    'root, bash, ping from iputils, and a C compiler. It has four scenarios:\n\n' +
     '- delay: the actual delay of links that are set to delays from 200 µs to 300 ms\n' +
     '- rate: the actual throughput of links that are limited to rates from 1 Mbit/s to 2 Gbit/s\n' +
-    '- queue: ping times during a download, with fq_codel and with droptail\n\n' +
+    '- queue: ping times during a download, with fq_codel and with droptail\n' +
+    '- packets: the error and loss of a delayed link at up to 200,000 packets a second\n\n' +
     'For the method, see docs/benchmarks/scenarios.md.',
   arguments: [scenarios(() => import('../../bench/link/link.ts'))],
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
-  examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about 80 seconds)' }],
+  examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about two minutes)' }],
   load: measuring(() => import('../../bench/link/link.ts')),
 }
 
