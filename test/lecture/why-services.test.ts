@@ -92,7 +92,7 @@ it('follows a task of MapReduce to its worker and back, and one that is given up
     ]
   `)
   expect(lab.why(/gives map \d+ up/)[0]).toMatchInlineSnapshot(
-    `"n1 gives map 10 up: n2 does not answer. The reason: n1 had no message from n2 for N s, after "kill n2"."`,
+    `"n1 gives map 6 up: n2 does not answer. The reason: n1 had no message from n2 for N s, after "kill n2"."`,
   )
   expect(lab.lines('job')).toContain('n1 ends the job words: it is done')
 })
@@ -123,7 +123,7 @@ it("leads from a node's assignment to its centre, and from the centre to its lea
 })
 
 it('has the steps of trust: certificates, handshakes, refusals and signatures', async () => {
-  const certificates = await run('course/certificates/lab', 17)
+  const certificates = await run('course/certificates/lab', 20)
   expect(certificates.why(/issues the certificate .* node:ben/)[1]).toMatch(/authority from ben: TLS/)
   expect(certificates.why(/bank has a TLSv1.3 connection from ben/)[1]).toMatch(/bank from ben: TLS/)
   expect(certificates.find(/refuses a call: the certificate of "ben" expired/).kind).toBe('trust')

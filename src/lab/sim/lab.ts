@@ -6,7 +6,7 @@
 import { declaredServices } from '../../node/config/services.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { Prng, type Random } from '../../stack/base/prng.ts'
+import { Prng, type Random, seedOf } from '../../stack/base/prng.ts'
 import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, VerdictError, type VerdictRules } from '../../stack/base/verdict-rules.ts'
@@ -214,6 +214,7 @@ export class Simulation implements LiveLab, WholeStage {
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
     this.world = world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)))
     this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, this.world, say)) }
+    this.addMachines()
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
     this.traffic = new LabTraffic(this)
@@ -397,7 +398,14 @@ export class Simulation implements LiveLab, WholeStage {
   /** As {@link InprocLab.grow}. */
   grow(topology: Topology): Promise<void> {
     this.topology = topology
+    this.addMachines()
     return this.lab.grow(topology)
+  }
+
+  /** Their seeds follow from their names, so that other nodes of the lab have no effect on them. */
+  private addMachines(): void {
+    const { world, topology } = this
+    for (const { name } of topology.nodes) world.machine(name, seedOf(world.seed, `machine ${name}`))
   }
 
   /** Adds an event to those of the file. */

@@ -10,7 +10,6 @@ import type { NodeConfig } from '../../node/config/config.ts'
 import { type CloseReport, type CreationListener, Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { requireNode } from '../../stack/base/other-runtime.ts'
-import { seedOf } from '../../stack/base/prng.ts'
 import { type Clock, type Instant, instant } from '../../stack/base/time.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { WireOptions } from '../../stack/driver/wire.ts'
@@ -100,11 +99,14 @@ export class World {
     return this.verdicts.read()
   }
 
-  /** Returns the machine with this name, creating it on first use. */
-  machine(name: string): VirtualMachine {
+  /**
+   * Returns the machine with this name, creating it on first use.
+   * @param seed - for a new machine; by default it follows from the order of creation
+   */
+  machine(name: string, seed = this.seed * 1_000 + this.machines.size): VirtualMachine {
     let machine = this.machines.get(name)
     if (machine === undefined) {
-      machine = new VirtualMachine(this.time, seedOf(this.seed, `machine ${name}`))
+      machine = new VirtualMachine(this.time, seed)
       this.machines.set(name, machine)
       this.processors.set(machine.clock, machine.processor)
     }

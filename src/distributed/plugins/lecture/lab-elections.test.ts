@@ -8,11 +8,13 @@ it('election.yaml: a node that hears nobody does not keep the others from electi
   const { elections } = await simulateLab(readLab(example('election')))
   const of = (number: number, what: string): unknown[] =>
     elections.flatMap(step => (step.election === number && step.what === what ? [step] : []))
-  expect(of(1, 'nominates').map(step => (step as { member: string }).member)).toEqual(['n1', 'n2', 'n3'])
-  expect(of(1, 'judges')).toMatchObject([
-    { member: 'n3', who: 'n3', by: 'n3' },
+  // The members nominate and judge after random pauses.
+  const memberOf = (step: unknown): string => (step as { member: string }).member
+  expect(of(1, 'nominates').map(memberOf).sort()).toEqual(['n1', 'n2', 'n3'])
+  expect(of(1, 'judges').sort((a, b) => memberOf(a).localeCompare(memberOf(b)))).toMatchObject([
     { member: 'n1', who: 'n3', by: 'n3' },
     { member: 'n2', who: 'n3', by: 'n3' },
+    { member: 'n3', who: 'n3', by: 'n3' },
   ])
   expect(of(1, 'has-majority')).toMatchObject([{ member: 'n3', members: ['n1', 'n2', 'n3'] }])
   expect(of(1, 'announces')).toMatchObject([{ member: 'n3', who: 'n3' }])
