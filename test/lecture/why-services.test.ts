@@ -80,7 +80,7 @@ it('leads from a commit that is half done to the partition', async () => {
 })
 
 it('follows a task of MapReduce to its worker and back, and one that is given up to its fault', async () => {
-  const lab = await run('course/mapreduce/lab', 10)
+  const lab = await run('course/mapreduce/lab', 12)
   expect(lab.why(/accepts the output of map \d+ from n3/)).toMatchInlineSnapshot(`
     [
       "n1 accepts the output of map 2 from n3. Cause: n3 ends map 2.",
