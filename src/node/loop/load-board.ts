@@ -7,7 +7,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 /** Time for which a notice holds, in ms. */
 const FRESH_MS = 600
 
-/** `saturated`: a process has no CPU time left. `full`: a link runs at its rate. */
+/** `saturated`: a process has no CPU time left. `full`: links run at their rates, with the sum of those. */
 export type LoadNotice = 'saturated' | 'full'
 
 export class LoadBoard {
@@ -20,15 +20,16 @@ export class LoadBoard {
     this.name = name
   }
 
-  post(notice: LoadNotice): void {
+  /** @param value - by default the name of this process */
+  post(notice: LoadNotice, value: string | number = this.name): void {
     try {
-      writeFileSync(`${this.path}.${notice}`, this.name, { mode: 0o600 })
+      writeFileSync(`${this.path}.${notice}`, String(value), { mode: 0o600 })
     } catch {
       // The lab is going down.
     }
   }
 
-  /** @returns the process that has just posted the notice; null if none has */
+  /** @returns the value of a notice that was just posted; null if there is none */
   read(notice: LoadNotice, nowMs: number): string | null {
     const file = `${this.path}.${notice}`
     try {

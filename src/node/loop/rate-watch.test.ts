@@ -37,10 +37,14 @@ describe('node/loop/rate-watch', () => {
     expect(textsOf({ waited: 0, saturated: 'the node a' })).toEqual([expect.stringContaining('the node a')])
   })
 
+  it('reports it beside a full link that is far too slow to explain the traffic', () => {
+    expect(textsOf({ full: '30000000' })).toHaveLength(1)
+  })
+
   it.each([
     ['no rate is set', { rate: 0 }],
     ['the link reaches its rate', { bits: 9.1e9 }],
-    ["another process's link is the bottleneck", { full: 'the node b' }],
+    ["another process's link is the bottleneck", { full: '2000000000' }],
     ['the process has time left', { waited: 0 }],
     ['the process only polls', { ran: 1, waited: 0, polled: 0.5 }],
     ['the traffic is light', { bits: 1e6 }],

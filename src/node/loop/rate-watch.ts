@@ -7,6 +7,9 @@ import { isFull, isHeavy, isSaturated, type LinkLoad, narrowest, type ThreadTime
 /** Time for which a rate must be short before that is reported, in µs. Slow start and compiling take less. */
 const SHORT_US_MIN = 900_000
 
+/** Traffic up to this multiple of the rates of the full links may be limited by those. */
+const EXPLAINED_FACTOR = 2
+
 const rateText = (bits: number): string =>
   bits >= 1e9 ? `${Number((bits / 1e9).toFixed(1))} Gbit/s` : `${Math.round(bits / 1e6)} Mbit/s`
 
@@ -33,7 +36,17 @@ export class RateWatch {
   check(us: number, packets: number, bytes: number): void {
     const { board, runtime } = this
     const links = [...runtime.pace!.links].map(link => this.loadOf(link))
-    const link = narrowest(links, us)
+    const full = links.filter(one => isFull(one, us))
+    const ownFullBits = full.reduce((sum, { rate }) => sum + rate, 0)
+    if (ownFullBits > 0) board?.post('full', ownFullBits)
+    const mayBeShort = links.filter(one => !full.includes(one))
+    const postedBits = narrowest(mayBeShort, us) ? Number(board?.read('full', runtime.wallMs()) ?? 0) : 0
+    // A full link explains only as much traffic as it could be holding back.
+    const explainedBytes = (EXPLAINED_FACTOR * Math.max(ownFullBits, postedBits || 0) * us) / 8e6
+    const link = narrowest(
+      mayBeShort.filter(({ bytes }) => bytes > explainedBytes),
+      us,
+    )
     const before = this.times
     const matters = link !== undefined || (board !== null && isHeavy(packets, bytes, us))
     const times = matters ? this.readTimes() : null
@@ -43,8 +56,6 @@ export class RateWatch {
     const slowsDown = isOwnFault && (!this.onlyForwards || links.some(one => one.tcpSamples > 0))
     if (slowsDown) board?.post('saturated')
     if (link === undefined) return this.forget(us)
-    if (isFull(link, us)) board?.post('full')
-    if (isFull(link, us) || board?.read('full', runtime.wallMs())) return this.forget(us)
     const culprit = board?.read('saturated', runtime.wallMs()) ?? (slowsDown ? 'the process' : null)
     if (culprit === null) return this.forget(us / 2)
     this.shortUs += us
