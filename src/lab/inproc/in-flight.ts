@@ -1,5 +1,5 @@
 /**
- * Delayed packets wait in their sender's `impair`. When the sender ends or pauses they move to the receiver's memory,
+ * Delayed packets wait in their sender's `impair`. When the sender ends they move to the receiver's memory,
  * and wait there for the rest of their time.
  */
 
@@ -19,6 +19,8 @@ import type { ImpairInput } from '../topology/schema.ts'
 
 class Arrivals {
   private readonly line = new ImpairLine('packets in flight')
+  /** When the link has sent the last of these packets, on the receiver's clock. */
+  sentAt = 0
   private readonly spill = new Spill()
   private readonly timer = new Timer(() => this.deliver())
   private readonly q: AnyQueue
@@ -38,6 +40,7 @@ class Arrivals {
       const { out, q, runtime } = lowestFirst[level]!
       const offsetUs = startUs - runtime.clock.now()
       out.emptyQueue()
+      if (level === 0) this.sentAt = Math.max(this.sentAt, out.freeAt + offsetUs)
       for (let due = out.line.firstDue; due !== null; due = out.line.firstDue) {
         // Going through the wire checks, counts and copies the packet.
         const before = this.q.last
@@ -54,12 +57,14 @@ class Arrivals {
   deliver(all = false): void {
     const { line, q } = this
     const { clock, timers, drops } = q.stream.runtime
+    if (all) this.sentAt = 0
     while (line.firstDue !== null && (all || line.firstDue <= clock.now())) {
       const mp = unpark(line.shift())
       if (mp === null) drops.count(NO_MEMORY, q.stream.name)
       else if (!q.stream.isClosed && bcanput(q, mp.band)) putq(q, mp)
       else {
-        if (!q.stream.isClosed && !(q.state as WireEnd).peer!.isPeerHeld) drops.count(OVERRUN, q.stream.name)
+        if (!all && !q.stream.isClosed && !(q.state as WireEnd).peer!.isPeerHeld)
+          drops.count(OVERRUN, q.stream.name)
         freemsg(mp)
       }
     }
@@ -67,6 +72,7 @@ class Arrivals {
   }
 
   discard(): void {
+    this.sentAt = 0
     this.q.stream.runtime.timers.cancel(this.timer)
     while (this.line.packets > 0) freemsg(this.line.shift())
   }
@@ -74,13 +80,23 @@ class Arrivals {
 
 const arrivalsAt = new WeakMap<Stream, Arrivals>()
 
+/** The read queue at the other end of a wire; null for another kind of link, or if that end is closed. */
+export const farEndOf = (stream: Stream): AnyQueue | null =>
+  (stream.isClosed ? null : (stream.bottom.state as Partial<WireEnd> | null)?.peer?.q) ?? null
+
+/** The instances of `impair` on a link, the lowest first. */
+export function impairsOn(stream: Stream): Impair[] {
+  const found: Impair[] = []
+  for (let q = stream.isClosed ? null : stream.bottom.next; q !== null; q = q.next)
+    if (q.state instanceof Impair) found.push(q.state)
+  return found
+}
+
 /** Hands the packets that a link delays to the other end, if the link is a wire. */
-export function keepInFlight(sender: Stream): void {
-  const far = sender.isClosed ? null : (sender.bottom.state as Partial<WireEnd> | null)?.peer?.q
-  if (!far) return
-  const lowestFirst: Impair[] = []
-  for (let q = sender.bottom.next; q !== null; q = q.next)
-    if (q.state instanceof Impair) lowestFirst.push(q.state)
+function keepInFlight(sender: Stream): void {
+  const far = farEndOf(sender)
+  if (far === null) return
+  const lowestFirst = impairsOn(sender)
   if (lowestFirst.every(({ out }) => out.waiting.packets === 0)) return
   const arrivals = arrivalsAt.get(far.stream) ?? new Arrivals(far)
   arrivalsAt.set(far.stream, arrivals)
@@ -98,4 +114,12 @@ export class LabWires extends Wires {
 export function impairInFlight(receiver: Stream, impair: ImpairInput | null): void {
   if (impair === null) arrivalsAt.get(receiver)?.deliver(true)
   else if (impair.partition) arrivalsAt.get(receiver)?.discard()
+}
+
+/** A sender that starts again must not use the time in which its link still sends the old packets. */
+export function waitForInFlight(impair: Impair, receiver: Stream): void {
+  const leftUs = (arrivalsAt.get(receiver)?.sentAt ?? 0) - receiver.runtime.clock.now()
+  if (leftUs <= 0) return
+  impair.out.occupy(instant(impair.runtime.clock.now() + leftUs))
+  impair.arm()
 }

@@ -30,11 +30,11 @@ import { supervisorOf } from '../file/plugin-settings.ts'
 import { type InprocCertifier, type LifeListener, labCertifier, labPlugins } from '../plugin.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
-import { keepInFlight } from './in-flight.ts'
 import type { LiveLab } from './lab-port.ts'
 import { LabVerdicts } from './lab-verdicts.ts'
 import { LabWatch } from './lab-watch.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
+import { setLinkPaused } from './paused-links.ts'
 import { withPlace } from './start-error.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
@@ -64,6 +64,7 @@ export class InprocLab implements LiveLab {
   /** The deviations of the lab as a whole. In a simulation they are the world's. */
   readonly deviations: Deviations
   private readonly verdicts: LabVerdicts
+  private readonly paused = new Set<string>()
   private temporary: string | null = null
   private isClosed = false
   /** Resolves when no `for=` is being undone, which may start a node. */
@@ -187,7 +188,7 @@ export class InprocLab implements LiveLab {
     await this.startWatched(checkNodeConfig({ ...file, hosts }), async started => {
       const isRestart = this.running.has(node.name)
       const opened = attach(started)
-      if (isRestart) this.faults.apply()
+      if (isRestart) this.restarted(node.name)
       const port = await opened
       return async () => port?.close()
     })
@@ -367,11 +368,16 @@ export class InprocLab implements LiveLab {
   private setPaused(name: string, isPaused: boolean): void {
     if (this.place.setPaused === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `cannot pause ${name}: the lab's place has no setPaused`)
-    for (const { stream } of isPaused ? this.node(name).links.values() : []) {
-      keepInFlight(stream)
-      holdWireEnd(stream)
-    }
+    this.paused[isPaused ? 'add' : 'delete'](name)
+    if (isPaused || this.running.has(name)) this.setLinksPaused(name, isPaused)
     this.place.setPaused(name, isPaused)
+  }
+
+  private setLinksPaused(name: string, isPaused: boolean): void {
+    for (const { stream } of this.node(name).links.values()) {
+      setLinkPaused(stream, isPaused)
+      if (isPaused) holdWireEnd(stream)
+    }
   }
 
   /** Starts a node that was stopped or killed. @throws StackError `ERR_ALREADY` if it runs, `ERR_NOT_FOUND` */
@@ -381,8 +387,14 @@ export class InprocLab implements LiveLab {
       throw new StackError('ERR_NOT_FOUND', `there is no node ${name}`)
     this.starting.add(name)
     await this.run(nodeOf(this.topology, name)).finally(() => this.starting.delete(name))
-    this.faults.apply()
+    this.restarted(name)
     this.router.changed()
+  }
+
+  private restarted(name: string): void {
+    this.paused.delete(name)
+    this.faults.restarted(name)
+    for (const other of this.paused) if (this.running.has(other)) this.setLinksPaused(other, true)
   }
 
   /** Stops one node gracefully. The other ends of its wires stay attached. */

@@ -23,7 +23,7 @@ import { type PlannedWire, wireLinkName } from '../file/inproc-wiring.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { hasCable, withStackedCuts } from '../topology/stacked-links.ts'
 import type { LabLink, Topology } from '../topology/topology.ts'
-import { impairInFlight } from './in-flight.ts'
+import { impairInFlight, waitForInFlight } from './in-flight.ts'
 
 const IMPAIR = 'impair'
 
@@ -46,6 +46,8 @@ export class WireFaults {
   private readonly rates = new SegmentRates()
   /** A member of a segment has a wire to each other member, but only one `limit`. */
   private readonly fills = new Map<string, SharedNumber>()
+  /** Number of times that each node has started again. Its links must not repeat their losses. */
+  private readonly restarts = new Map<string, number>()
   /** Cut links by name, each with the node whose packets are dropped, or null for all. */
   private readonly down = new Map<string, string | null>()
   private partition: Partition | null = null
@@ -145,6 +147,12 @@ export class WireFaults {
     }
   }
 
+  /** Applies the current faults to a node that has started again. */
+  restarted(node: string): void {
+    this.restarts.set(node, (this.restarts.get(node) ?? 0) + 1)
+    this.apply(this.wires.filter(({ nodes }) => nodes.includes(node)))
+  }
+
   /** Other links are left alone, unless they are stacked, since a cut reaches up and down. */
   private applyToLink(name: string): void {
     this.apply(
@@ -175,11 +183,13 @@ export class WireFaults {
     const end = endOf(name)
     if (end === undefined) return
     const { stream } = end
+    const isNew = !this.instances.has(stream)
     const there = this.instanceAt(stream, wire, name)
+    const starts = this.restarts.has(name) ? `, restart ${this.restarts.get(name)}` : ''
     const options = {
       ...impair,
       direction: 'out',
-      randomStream: randomStreamOf(this.topology, wire.link, name),
+      randomStream: randomStreamOf(this.topology, wire.link, name) + starts,
     }
     const medium = impair && this.rates.of(this.link(wire.link.name), name)
     if (there !== null && impair !== null) there.state.change(parseImpairOptions(options), medium)
@@ -187,7 +197,8 @@ export class WireFaults {
     else if (impair !== null) stream.insert(IMPAIR, options, stream.bottom.next!)
     const instance: Queue<Impair> | null = impair === null ? null : (there ?? stream.bottom.next)
     this.instances.set(stream, instance)
-    if (medium === null || instance === null) return
+    if (instance === null) return
+    if (medium === null) return isNew && far ? waitForInFlight(instance.state, far.stream) : undefined
     if (there === null) instance.state.out.shareRate(medium)
     const member = `${wire.link.name} ${name}`
     if (!this.fills.has(member)) this.fills.set(member, new SharedNumber())

@@ -3,8 +3,11 @@ import { createSocket } from '../../stack/socket/index.ts'
 import { readEvent } from '../file/events/events.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { Simulation } from './lab.ts'
+import { startLab } from './start-lab.ts'
 
 const DELAY = 'delay: 100ms'
+/** A packet takes 50 ms. */
+const SLOW = `${DELAY}, rate: 160kbit`
 
 it.each([
   [DELAY, 'kill a', [100, 100]],
@@ -15,7 +18,11 @@ it.each([
   [DELAY, 'kill a; partition a b; heal', []],
   [DELAY, 'kill a; clear a--b', [20, 20]],
   [DELAY, 'kill a; kill b', []],
-  [`${DELAY}, rate: 160kbit, queue: fq_codel`, 'kill a', [150, 200]],
+  [`${SLOW}, queue: fq_codel`, 'kill a', [150, 200]],
+  [SLOW, 'pause a', [150, 200]],
+  [SLOW, 'pause a; impair a--b keep=yes rate=320kbit', [135, 160]],
+  [SLOW, 'pause a; continue a; impair a--b keep=yes rate=320kbit', [140, 165]],
+  [SLOW, 'pause a; kill a', [150, 200]],
 ])('packets on a link with %s, after "%s", arrive at %j ms', async (impair, faults, expected) => {
   const text = `version: 1\nname: x\nnodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
   const topology = parseLab('f', text, { mode: 'sim' })
@@ -30,5 +37,27 @@ it.each([
   await new Promise(resolve => setImmediate(resolve))
   await simulation.runTo(1_000)
   expect(times).toEqual(expected)
+  await world.end()
+})
+
+it.each([
+  [['restart a'], 240],
+  [['restart a', 'cut a--b', 'join a--b'], 50],
+  [['pause a', 'continue a', 'cut a--b', 'join a--b'], 50],
+])('behind four packets of 50 ms and %j, a fifth takes %d ms', async (faults, expected) => {
+  const links = [{ endpoints: ['a', 'b'], impair: { rate: '160kbit' } }]
+  const { world, lab } = await startLab({ nodes: { a: {}, b: {} }, links })
+  let lastMs = 0
+  createSocket(world.node('b'), 'udp4', () => (lastMs = world.nowMs)).bind(7_000)
+  const send = async (count: number, ms: number): Promise<void> => {
+    const sender = createSocket(world.node('a'), 'udp4')
+    for (let i = 0; i < count; i++) sender.send(Buffer.alloc(972), 7_000, 'b')
+    await new Promise(resolve => setImmediate(resolve))
+    await world.run(ms)
+  }
+  await send(4, 10)
+  for (const fault of faults) await lab.happen(fault)
+  await send(1, 1_000)
+  expect(lastMs - 10).toBe(expected)
   await world.end()
 })

@@ -63,7 +63,7 @@ describe('sim/links', () => {
     )
   })
 
-  it('each direction draws by the seed and its name, and goes on after it was cleared', async () => {
+  it('each direction draws by the seed and its name, and does not repeat itself', async () => {
     const LOSSY = { loss: '50%' }
     const losses = async (seed: number, others: string[]): Promise<string[]> => {
       const links = [...others, 'a -- b']
@@ -81,12 +81,14 @@ describe('sim/links', () => {
       const patterns = [pattern('a'), pattern('b')]
       for (const impair of [null, LOSSY]) lab.impair('a--b', impair)
       patterns.push(pattern('a'))
+      await lab.happen('restart a')
+      patterns.push(pattern('a'))
       await world.end()
       return patterns
     }
     const first = await losses(1, [])
     expect(await losses(1, ['a -- c'])).toEqual(first)
-    expect(new Set([...first, ...(await losses(2, []))]).size).toBe(6)
+    expect(new Set([...first, ...(await losses(2, []))]).size).toBe(8)
   })
 
   it('a fast clock does not delay the other members of a segment', async () => {

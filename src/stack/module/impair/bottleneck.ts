@@ -210,13 +210,21 @@ export class Bottleneck {
     this.publish()
   }
 
+  /** Keeps an idle link busy, since the packets of an earlier sender are still being sent. */
+  occupy(until: Instant): void {
+    if (this.isBusy || !this.isLimited) return
+    this.isBusy = true
+    this.sentAt = this.freeAt = until
+  }
+
   /** Frees all packets. @returns their number */
   discard(now: Instant): number {
     const { packets, sending } = this
     this.queue.discard()
     this.publish()
-    if (this.isBusy) this.transmitter.abort(now)
+    if (sending !== null) this.transmitter.abort(now)
     this.isBusy = false
+    this.freeAt = now
     this.hold(null)
     if (sending !== null) freemsg(sending)
     return packets

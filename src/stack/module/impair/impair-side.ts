@@ -177,6 +177,16 @@ export class ImpairSide {
     this.rate.sendAll()
   }
 
+  /** When the link has sent its present packet, or all packets after {@link emptyQueue}. */
+  get freeAt(): Instant {
+    return this.rate.freeAt
+  }
+
+  /** Lets new packets wait behind those that an earlier instance has left on the link. */
+  occupy(until: Instant): void {
+    this.rate.occupy(until)
+  }
+
   /** Starts the trace anew, if there is one. Packets that wait for an opportunity get the first new ones. */
   restartTrace(now: Instant): void {
     if (this.settings.traceData !== null) this.rate.restartTrace(now)

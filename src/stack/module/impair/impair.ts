@@ -82,6 +82,8 @@ export class Impair {
   readonly runtime: Runtime
   readonly q: Queue<Impair>
   closed = false
+  /** Called whenever the next deadline may have changed. A lab sets it while the node is paused. */
+  onArm: (() => void) | null = null
   /** The process is itself a part of the link, so an outgoing packet's way through it counts towards the delay. */
   isInCable = false
   /** Median time from a deadline until its packets are passed on, in µs. */
@@ -152,6 +154,7 @@ export class Impair {
   /** Arms the single timer for the earliest due packet. */
   arm(): void {
     if (this.closed) return
+    this.onArm?.()
     const out = this.out.pollAt()
     const into = this.in.pollAt()
     const at = out === null || (into !== null && into < out) ? into : out
