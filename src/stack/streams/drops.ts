@@ -23,7 +23,7 @@ export const NO_MEMORY = cause('memory', 'dropped for lack of memory', MORE_MEMO
 export const OVERRUN = cause(
   'overrun',
   'dropped by a full queue of Putnext',
-  'send less, or give the link a "rate" and a "limit"',
+  'send less or in smaller bursts, as with a lower "rate" for the link',
 )
 export const GSO_REFUSED = cause(
   'skipped',

@@ -24,6 +24,8 @@ export class LinkTiming implements PacedLink {
   /** True once the direction has had an impairment. Others are not listed until they carry a measured packet. */
   private isImpaired = false
   private delayUs = 0
+  /** All packets that were reported as late. */
+  private readonly late = { packets: 0, sumUs: 0, maxUs: 0, meantSumUs: 0 }
   private readonly runtime: Runtime
   private readonly pace: Pace
 
@@ -73,13 +75,19 @@ export class LinkTiming implements PacedLink {
 
   private report({ packets, meanUs, maxUs, meantUs, at }: LateEpisode): void {
     const { deviations, clock, wallMs } = this.runtime
-    const size = `${shown(meanUs)} on average and up to ${shown(maxUs)}, on top of ${shown(meantUs)}`
+    const { late } = this
+    late.packets += packets
+    late.sumUs += packets * meanUs
+    late.meantSumUs += packets * meantUs
+    late.maxUs = Math.max(late.maxUs, maxUs)
+    const [mean, meant] = [shown(late.sumUs / late.packets), shown(late.meantSumUs / late.packets)]
+    const size = `${mean} on average and up to ${shown(late.maxUs)}, where delay and queue should take ${meant}`
     deviations.note({
       kind: 'late',
       place: this.place,
       count: packets,
       unit: 'packet',
-      text: `late, because this machine did not keep up: most recently by ${size}`,
+      text: `late, because this machine did not keep up: by ${size}`,
       remedy: 'stop other work on the machine, send fewer packets, or simulate the lab in virtual time',
       lastMs: Math.round(wallMs() - Math.max(0, clock.now() - at) / 1_000),
     })
