@@ -275,3 +275,14 @@ it('PUTNEXT_SEED takes ranges within a bound, and PUTNEXT_SHARD divides them', a
   vi.stubEnv('PUTNEXT_SEED', '1-1000001')
   await expect(simulate(() => {})).rejects.toThrow('write at most 1000000')
 })
+
+describe('the verdict', () => {
+  const link = { modules: [file('throwing-module')] }
+  const body = async (sim: Sim): Promise<string> => attempt((await pair(sim))[1])
+
+  it('a failed module fails the test, unless the test expects it', async () => {
+    expect((await failure({ record, link }, body)).message).toContain('a bug')
+    const [result] = await simulate({ record, link, expect: ['code'], strict: true }, body)
+    expect(new Set(result!.verdict.deviations.map(({ kind }) => kind))).toEqual(new Set(['code']))
+  })
+})

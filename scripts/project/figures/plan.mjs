@@ -34,7 +34,7 @@ export const PLAN = [
   { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1.4 },
   { save: 'copies', command: 'copies --rounds 20', minutes: 3 },
   { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.7 },
-  { save: 'link', command: 'link delay packets --rounds 2 --seconds 1', minutes: 0.8 },
+  { save: 'link', command: 'link delay packets --rounds 4 --seconds 1', minutes: 1.5 },
   { save: 'simulate', command: 'scripts/measure/time-simulate.mjs', minutes: 0.2, printsTable: true },
   {
     save: 'vxlan',

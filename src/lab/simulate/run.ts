@@ -71,7 +71,8 @@ export class SeedRun {
     const world = new World({
       seed,
       onEvent(host, { name, text }) {
-        if (name === 'stream.module-fault') driver.fail(new Error(`host ${host}: ${text}`))
+        if (name === 'stream.module-fault' && !settings.expect?.includes('code'))
+          driver.fail(new Error(`host ${host}: ${text}`))
       },
     })
     const driver = new Driver(world, { limitMs: settings.limit, realLimitMs: settings.realLimit })

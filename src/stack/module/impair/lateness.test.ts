@@ -18,7 +18,7 @@ function link(delayUs: number, isWarm = true) {
     }
   }
   if (isWarm) send(100, 1e4, 0)
-  return { state, send, read: () => lateness.read(state.now) }
+  return { state, send, lateness, read: () => lateness.read(state.now) }
 }
 
 describe('impair/lateness', () => {
@@ -47,6 +47,17 @@ describe('impair/lateness', () => {
     expect(state.late).toBe(1)
     send(1_000, 1e4, 100)
     expect(state.late).toBe(1)
+  })
+
+  it('counts a late wake-up twice in the cable, but a stall only once', () => {
+    const meanOf = (lateUs: number): number => {
+      const { lateness, send, read } = link(1_000, false)
+      lateness.wakesTwice = true
+      send(99, 1, lateUs)
+      send(1, 1, 30_000)
+      return read().meanUs
+    }
+    expect([meanOf(1_000), meanOf(0)]).toEqual([2_480, 500])
   })
 
   it('gives the same result however often it is read', () => {

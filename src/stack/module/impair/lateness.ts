@@ -18,6 +18,8 @@ const PACKET_US_MAX = 20_000
 const [FIRST_PACKETS, FIRST_PACKETS_US] = [16, 250_000]
 /** Lateness that is forgiven in the first period after those, in which V8 compiles the code, in µs. */
 const COLD_US = 10_000
+/** Longest lateness that counts as the time of a wake-up, in µs. A longer one is a stall, which a packet meets once. */
+const WAKE_US_MAX = 20_000
 
 export interface LateEpisode {
   readonly packets: number
@@ -51,6 +53,7 @@ export class Lateness {
   private waitSumUs = 0
   private left = 0
   private lateSumUs = 0
+  private wakeSumUs = 0
   private maxUs = 0
   private meantSumUs = 0
   /** The mean time on the link in the last period in which packets entered. */
@@ -74,6 +77,7 @@ export class Lateness {
     if (now >= this.endsAt) this.begin(now)
     this.left += packets
     this.lateSumUs += packets * lateUs
+    this.wakeSumUs += packets * Math.min(lateUs, WAKE_US_MAX)
     if (lateUs > this.maxUs) this.noteMax(lateUs, now)
   }
 
@@ -98,7 +102,14 @@ export class Lateness {
       total.sumUs += this.periodSumUs
       total.maxUs = Math.max(total.maxUs, maxUs)
     }
-    this.entered = this.waitSumUs = this.meantSumUs = this.left = this.lateSumUs = this.maxUs = 0
+    this.entered =
+      this.waitSumUs =
+      this.meantSumUs =
+      this.left =
+      this.lateSumUs =
+      this.wakeSumUs =
+      this.maxUs =
+        0
   }
 
   private get isExcused(): boolean {
@@ -106,8 +117,8 @@ export class Lateness {
   }
 
   private get periodSumUs(): number {
-    const { lateSumUs, waitSumUs } = this
-    return lateSumUs + (this.wakesTwice ? Math.max(lateSumUs, waitSumUs) : waitSumUs)
+    const { lateSumUs, wakeSumUs, waitSumUs } = this
+    return lateSumUs + (this.wakesTwice ? Math.max(wakeSumUs, waitSumUs) : waitSumUs)
   }
 
   private begin(now: number): void {

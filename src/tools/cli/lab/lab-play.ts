@@ -114,7 +114,9 @@ export async function playEvents(
   const fault = topology.expect?.includes('code')
     ? undefined
     : await askFault(directory, topology, Date.now() - nowMs())
-  if (fault !== undefined) throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault)
+  const hint = verdict.deviations.find(({ kind }) => kind === 'code')?.remedy
+  if (fault !== undefined)
+    throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault, hint === undefined ? {} : { hint })
   checkVerdict(verdict, { measures: 'real', expect: topology.expect })
   return { ...reports, verdict }
 }

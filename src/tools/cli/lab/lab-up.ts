@@ -90,8 +90,12 @@ export const labUp: CommandRun = async invocation => {
       `use it with --play, with --mode sim or inproc, or later: putnext lab status ${topology.name} --strict`,
     )
   return await upOrRun(topology, invocation).catch(error => {
-    if (error instanceof VerdictError && out.json)
-      out.report({ name: topology.name, mode: topology.mode, verdict: error.verdict })
+    if (!(error instanceof VerdictError)) throw error
+    const { verdict } = error
+    if (out.json) out.report({ name: topology.name, mode: topology.mode, verdict })
+    // The error names only one deviation.
+    else if (verdict.deviations.length > 1)
+      showVerdict(out, verdict, { expect: verdictRules(invocation, topology.expect).expect })
     throw error
   })
 }
