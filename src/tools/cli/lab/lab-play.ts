@@ -89,7 +89,7 @@ export async function playEvents(
   const goesOn = (): boolean => !signal.aborted && lab.running?.summary().id === id
   const reach = async (ms: number): Promise<boolean> => {
     while (goesOn() && nowMs() < ms)
-      await delay(Math.min(ms - nowMs(), CHECK_MS), null, { signal }).catch(() => {})
+      await delay(Math.max(0, Math.min(ms - nowMs(), CHECK_MS)), null, { signal }).catch(() => {})
     return goesOn()
   }
   while (due.sort((a, b) => a.atMs - b.atMs).length > 0 && (await reach(due[0]!.atMs))) {
