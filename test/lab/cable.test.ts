@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { compiledFile } from '../../src/lab/base/compiled-file.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
@@ -137,6 +138,8 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
     const { pid } = lab().summary().cable!
     process.kill(pid, 'SIGSTOP')
     const sent = inside('a', 'python3', '-c', BURST)
+    // The stall must be long however fast the burst is sent.
+    await delay(1_000)
     process.kill(pid, 'SIGCONT')
     expect(sent.code).toBe(0)
     await until(() => !Number.isNaN(pingMs('1')), 'the end of the backlog')
