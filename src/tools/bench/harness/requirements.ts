@@ -1,13 +1,13 @@
 /** Requirements of a measurement, and whether they were met. */
 import {
   type ConfidenceInterval,
+  type DemandOutcome,
   intervalOf,
   judge,
   type Limit,
   median,
   ROUNDS_MIN,
   summarizeSamples,
-  type Verdict,
 } from './statistics.ts'
 
 export interface BenchRequirement {
@@ -20,7 +20,7 @@ export interface BenchRequirement {
   readonly range: readonly [number, number] | null
   /** The interval of the median, if that decides. */
   readonly interval?: ConfidenceInterval | null
-  readonly verdict: Verdict
+  readonly verdict: DemandOutcome
 }
 
 /** A requirement on a quantity measured once per round. */

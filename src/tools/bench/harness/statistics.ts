@@ -102,7 +102,7 @@ export function compareCommon(over: readonly number[], under: readonly number[])
 }
 
 /** Whether the rounds meet a limit. `unclear`: too few rounds, or they contradict each other. */
-export type Verdict = 'held' | 'missed' | 'unclear'
+export type DemandOutcome = 'held' | 'missed' | 'unclear'
 
 /** A lower or upper bound. */
 export type Limit = { readonly atLeast: number } | { readonly atMost: number }
@@ -111,7 +111,7 @@ export type Limit = { readonly atLeast: number } | { readonly atMost: number }
  * Judges the median: a limit inside its confidence interval gives `unclear`.
  * @param samples - by round
  */
-export function judge(samples: readonly number[], limit: Limit, roundsMin = ROUNDS_MIN): Verdict {
+export function judge(samples: readonly number[], limit: Limit, roundsMin = ROUNDS_MIN): DemandOutcome {
   const present = sortedPresent(samples)
   if (present.length < roundsMin) return 'unclear'
   const ends: readonly number[] = intervalOf(present) ?? present
