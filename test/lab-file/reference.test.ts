@@ -16,7 +16,7 @@ function withExtensions(schema: unknown): unknown {
 describe('lab/schema', () => {
   it('the committed JSON Schema is the one of the code (npx vitest run lab-file/reference -u writes it anew)', async () => {
     const schema = withExtensions(toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }))
-    await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
+    await expect(`${JSON.stringify(schema, null, '\t')}\n`).toMatchFileSnapshot(
       '../../docs/reference/lab.schema.json',
     )
   })

@@ -61,7 +61,7 @@ const descriptionOf = (schema: object): string | undefined =>
 
 it('the committed JSON Schema is the one of the code (-u writes it anew)', async () => {
   const schema = toJsonSchema(nodeSchema(), { errorMode: 'ignore', typeMode: 'input' })
-  await expect(`${JSON.stringify(schema, null, 2)}\n`).toMatchFileSnapshot(
+  await expect(`${JSON.stringify(schema, null, '\t')}\n`).toMatchFileSnapshot(
     '../../docs/reference/node.schema.json',
   )
 })

@@ -61,6 +61,10 @@ function declareInputs(root) {
   }
 }
 
+/** The compiler indents by four spaces, which are much of a deeply nested schema. @param {string} declarations */
+const withTabs = declarations =>
+  declarations.replace(/^(?: {4})+/gm, spaces => '\t'.repeat(spaces.length / 4))
+
 /** @param {string} root of the package, ending in a slash */
 export async function buildTypes(root) {
   const args = [`${root}node_modules/typescript/bin/tsc`, '-p', 'tsconfig.build.json', '--checkers', '1']
@@ -72,5 +76,7 @@ export async function buildTypes(root) {
   const read = (/** @type {string} */ path) => readFileSync(`${root}${path}`, 'utf8')
   const built = Object.values(buildInputs(root)).map(source => source.replace(/^src(.*)ts$/, 'dist$1d.ts'))
   const entries = typeEntries(JSON.parse(read('package.json'))).filter(path => built.includes(path))
-  leaveOut(root, 'dist', typesReached(entries, read))
+  const reached = typesReached(entries, read)
+  leaveOut(root, 'dist', reached)
+  for (const path of reached) writeFileSync(`${root}${path}`, withTabs(read(path)))
 }
