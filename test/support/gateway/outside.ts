@@ -97,7 +97,8 @@ export class Outside {
   /** The command line that runs `command` as the ordinary user, in the same process. It may begin with NAME=VALUE. */
   asUser(...command: string[]): [string, ...string[]] {
     const variables = [`PATH=${process.env['PATH']}`, `HOME=${this.folder}`, `XDG_RUNTIME_DIR=${this.folder}`]
-    return ['setpriv', ...AS_USER, 'env', '-i', ...variables, ...command]
+    const expected = `PUTNEXT_EXPECT=${process.env['PUTNEXT_EXPECT'] ?? ''}`
+    return ['setpriv', ...AS_USER, 'env', '-i', ...variables, expected, ...command]
   }
 
   /** Runs a command as root. It does not block, so the servers of this process can answer. */

@@ -142,7 +142,14 @@ export class TestCluster {
     const id = ACCOUNTS[account]
     const system = account === 'root' ? SYSTEM_PATH : '/usr/local/bin:/usr/bin:/bin'
     const path = [join(this.folder, 'bin'), dirname(process.execPath), system].join(':')
-    const variables = { PATH: path, HOME: this.homeOf(account), USER: account, ...this.environment }
+    const expected = { PUTNEXT_EXPECT: process.env['PUTNEXT_EXPECT'] ?? '' }
+    const variables = {
+      PATH: path,
+      HOME: this.homeOf(account),
+      USER: account,
+      ...expected,
+      ...this.environment,
+    }
     const env = ['env', '-i', ...Object.entries(variables).map(([name, value]) => `${name}=${value}`)]
     const become = ['setpriv', `--reuid=${id}`, `--regid=${id}`, '--clear-groups']
     return this.head.enter([...become, ...env, 'sh', '-c', command], this.folder)
