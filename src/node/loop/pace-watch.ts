@@ -49,6 +49,7 @@ export class PaceWatch {
     this.devices = devices
     this.readTimes = readTimes
     this.checkedAt = runtime.clock.now()
+    pace.onLink = () => void this.loadRateWatch()
     runtime.deviations.probes.add(() => {
       const isExcused = pace.excuses(this.checkedAt, runtime.clock.now())
       for (const drops of this.drops.values()) if (drops.hasReceived) drops.check(isExcused)

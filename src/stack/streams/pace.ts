@@ -18,6 +18,8 @@ export interface PacedLink {
 /** Available as `runtime.pace`, which is null in virtual time. */
 export class Pace {
   readonly links = new Set<PacedLink>()
+  /** Called when a link is added, so that code for judging it is loaded before a measurement, and not during it. */
+  onLink: (() => void) | null = null
   /** Time from which the loop may have left input unread, in µs. */
   awaySince = 0
   /** Estimated time that the packets which a device is passing up have waited in the kernel, in µs; else 0. */

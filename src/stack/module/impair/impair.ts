@@ -112,6 +112,7 @@ export class Impair {
     for (const { counters } of [this.out, this.in]) this.runtime.drops.watch(q, counters)
     const { pace } = this.runtime
     if (pace === null) return
+    pace.onLink?.()
     const place = `link ${q.stream.name}`
     withLinkTiming(this.runtime, place, Timing => {
       if (this.closed) return
