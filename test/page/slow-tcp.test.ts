@@ -19,6 +19,8 @@ const reason = findBrowser('chrome') === null ? 'no Chromium' : ''
 
 const eventually = (page: Page, expression: string) => polled(() => page.evaluate(expression))
 const CLOCK = 'parseFloat(document.querySelector(".clock").textContent)'
+const SCRUBBED =
+  '(({ value, min, max }) => (value - min) / (max - min))(document.querySelector(".scrubber input"))'
 const SLIDER = 'document.querySelector(".plots [role=slider]")'
 
 /** Runs in the page: the legend's entries whose colour is missing from their chart. */
@@ -76,7 +78,9 @@ describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () =
     while (await page.$('.dismiss')) await page.evaluate('document.querySelector(".dismiss")?.click()')
     await page.click('#connections')
     await page.click('.scrubber input')
-    await eventually(page, `Math.abs(${CLOCK} - 10)`).toBeLessThan(1.5)
+    // The scrubber counts events, so the time of its middle depends on the run.
+    await eventually(page, `Math.abs(${SCRUBBED} - 0.5)`).toBeLessThan(0.02)
+    await eventually(page, `Math.abs(${CLOCK} - 10)`).toBeLessThan(3)
     await moveTo(page, 10)
     const causes = { d1: 'The program', c1: "The peer's window", b1: 'Loss', a1: "The link's rate" }
     for (const [sender, cause] of Object.entries(causes)) {
