@@ -256,10 +256,9 @@ export class ImpairSide {
       while (rate.sheds && (rate.overflows || this.isFull(-1, 0)) && rate.shed());
       rate.serve(now)
     } else this.delay(mp, now)
-    if (!isAlone || line.packets === 0 || line.firstDue! > now || !bcanput(this.q, line.firstBand)) return
-    // The packet did not have to wait after all.
-    this.counters.delayed -= packets
-    this.release(line.shift(), now)
+    if (isAlone && line.packets > 0 && line.firstDue! <= now && bcanput(this.q, line.firstBand))
+      this.release(line.shift(), now)
+    else this.counters.delayed += packets
   }
 
   private admits(packets: number, bytes: number, now: Instant): boolean {
@@ -297,7 +296,6 @@ export class ImpairSide {
     const due = sentAt + Math.max(0, Math.round(delayUs))
     const last = this.line.lastDue
     this.counters.bytes += messageBytes(mp)
-    this.counters.delayed += packetsIn(mp)
     this.line.add(
       due > sentAt || last !== null ? this.spill.park(mp) : mp,
       instant(last !== null && last > due && !jitterReorder ? last : due),
