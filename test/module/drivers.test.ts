@@ -69,9 +69,7 @@ async function start(links: unknown[], more: object = {}) {
   const simulation = await Simulation.start(labOf(links, more), { say: () => {}, isSilent: true })
   onTestFinished(async () => {
     // A simulation reports a failure at its end, also one that a reload has mended.
-    await simulation
-      .end()
-      .catch(error => expect(error.message).toContain('the driver relay failed on bond0 at'))
+    await simulation.end().catch(error => expect(error.message).toContain('of the driver relay on bond0 at'))
     for (const node of nodes) expect((await node.close()).arenaWhole).toBe(true)
   })
   const { lab, world } = simulation
