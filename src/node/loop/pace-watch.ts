@@ -21,6 +21,8 @@ const [PULSE_US, PULSING_US] = [25_000, 2_000_000]
 const IDLE_PULSE_US = 200_000
 /** Time between two runs below which the loop has not slept, in µs. */
 const AWAKE_US = 100
+/** Lateness of a timer that counts as a stall, and the time for which it explains waiting input, in µs. */
+const STALL_US = 100_000
 
 export class PaceWatch {
   /** The lab's board of loads, and this process's name and role there; null outside a lab. */
@@ -38,6 +40,7 @@ export class PaceWatch {
   private pulsesAlways = false
   /** The time at which the last run should have begun. */
   private dueAt = 0
+  private readonly stall = { from: 0, until: 0 }
   private checkedAt: number
   /** The traffic at the last check. */
   private readonly seen = { linkPackets: 0, packets: 0, bytes: 0 }
@@ -100,6 +103,12 @@ export class PaceWatch {
     const due = timers.isDue(now) ? timers.pollAt()! : now
     this.pace.awaySince = now - lastUs < AWAKE_US ? Math.min(due, this.dueAt) : due
     this.dueAt = due
+    if (now - due > STALL_US) {
+      this.stall.from = due
+      this.stall.until = now + STALL_US
+    }
+    // After a stall, the overdue timer may run well before the devices are read.
+    if (now < this.stall.until) this.pace.awaySince = Math.min(this.pace.awaySince, this.stall.from)
   }
 
   /** Call it after a run, when its packets have left. */
