@@ -1,23 +1,35 @@
 /** The agent's side of `runOnMachine`: runs one Putnext command, and passes on its streams, signals and exit code. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import type { Duplex } from 'node:stream'
+import type { Duplex, Readable } from 'node:stream'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
-import { shellExitCode } from '../../stack/host/process/processes.ts'
+import { type PipedProgram, spawnPiped } from '../../stack/host/process/pipes.ts'
+import { sendSignal, shellExitCode } from '../../stack/host/process/processes.ts'
 import { compiledFile } from '../base/compiled-file.ts'
-import { messagesOf, PROTOCOL_VERSION, type RunReply, type RunRequest, send, sentError } from './messages.ts'
+import {
+  messagesOf,
+  OUTPUT_NAMES,
+  PROTOCOL_VERSION,
+  type RunReply,
+  type RunRequest,
+  send,
+  sentError,
+} from './messages.ts'
 
-/** Longest wait for the output to end after the command has, in ms. A daemon that it started may keep the pipes. */
+/** Longest wait for the output to end after the command has, in ms. A background program may keep the pipes. */
 const LAST_OUTPUT_MS = 200
+/** Longest time that such a pipe waits for its new reader, in ms. Its output is then discarded. */
+const UNCLAIMED_MS = 600_000
 /** Time from SIGTERM to SIGKILL for a command whose caller is gone, in ms. */
 const ORPHAN_MS = 2_000
 
-function start(
-  { version, argv = [], cwd = '.' }: RunRequest,
-  stream: Duplex,
-): ChildProcessWithoutNullStreams {
+/** The pipes that have outlived their commands, by the number with which a caller claims them. */
+const keptPipes = new Map<number, Readable>()
+let lastKept = 0
+
+function start({ version, argv = [], cwd = '.', isMerged }: RunRequest, stream: Duplex): PipedProgram {
   if (version !== PROTOCOL_VERSION)
     throw new StackError('ERR_PROTOCOL', 'another version of Putnext started this lab', {
       hint: 'use that version, or take the lab down and bring it up again',
@@ -27,50 +39,69 @@ function start(
     const warning = `warning: the node's machine has no directory ${cwd}, so the command runs in ${process.cwd()}\n`
     send<RunReply>(stream, { stderr: Buffer.from(warning).toString('base64') })
   }
-  const words = [compiledFile('cli/main.js'), ...argv]
-  return spawn(process.execPath, words, { detached: true, cwd: hasDirectory ? cwd : undefined })
+  const merging = isMerged ? ['/bin/sh', '-c', 'exec "$@" 2>&1', 'sh'] : []
+  const [program, ...words] = [...merging, process.execPath, compiledFile('cli/main.js'), ...argv]
+  return spawnPiped(program!, words, { hasInput: true, detached: true, cwd: hasDirectory ? cwd : undefined })
 }
 
-/** @returns the exit code, once all output is sent */
-async function passOutput(child: ChildProcessWithoutNullStreams, stream: Duplex): Promise<number> {
-  const closed = new Promise(resolve => child.on('close', resolve))
+function keep(pipe: Readable): number {
+  const id = ++lastKept
+  keptPipes.set(id, pipe.removeAllListeners('data').pause())
+  setTimeout(() => keptPipes.delete(id) && pipe.resume(), UNCLAIMED_MS).unref()
+  return id
+}
+
+/** Sends the bytes of a kept pipe as they are. If the reader quits, the pipe's writer gets SIGPIPE. */
+function passKept(id: number, stream: Duplex): void {
+  const pipe = keptPipes.get(id)
+  keptPipes.delete(id)
+  stream.on('close', () => pipe?.destroy()).on('finish', () => stream.destroy())
+  if (pipe?.readable) pipe.pipe(stream)
+  else stream.end()
+}
+
+/** @returns the last reply, once all output of the command itself is sent */
+async function passOutput(program: PipedProgram, stream: Duplex): Promise<RunReply> {
+  const closed = OUTPUT_NAMES.map(name => new Promise(resolve => program[name].on('close', resolve)))
   const resume = (): void => {
-    child.stdout.resume()
-    child.stderr.resume()
+    for (const name of OUTPUT_NAMES) program[name].resume()
   }
   stream.on('drain', resume).on('close', resume)
-  for (const name of ['stdout', 'stderr'] as const)
-    child[name].on('data', (bytes: Buffer) => {
+  for (const name of OUTPUT_NAMES)
+    program[name].on('data', (bytes: Buffer) => {
       const hasRoom = send<RunReply>(stream, { [name]: bytes.toString('base64') })
-      if (!hasRoom && isRunning(child)) child[name].pause()
+      if (!hasRoom && isRunning(program.child)) program[name].pause()
     })
-  const [code, signal] = await once(child, 'exit')
+  const [code, signal] = await once(program.child, 'exit')
   resume()
-  await Promise.race([closed, delay(LAST_OUTPUT_MS).then(() => nextTurn())])
-  return shellExitCode(code, signal)
+  await Promise.race([Promise.all(closed), delay(LAST_OUTPUT_MS).then(() => nextTurn())])
+  stream.off('drain', resume).off('close', resume)
+  const open = stream.writable ? OUTPUT_NAMES.filter(name => program[name].readable) : []
+  const kept = Object.fromEntries(open.map(name => [name, keep(program[name])]))
+  return { exitCode: shellExitCode(code, signal), kept }
 }
 
-const isRunning = (child: ChildProcessWithoutNullStreams): boolean =>
+const isRunning = (child: ChildProcess): boolean =>
   child.pid !== undefined && child.exitCode === null && child.signalCode === null
 
 async function passInput(
   requests: AsyncIterable<RunRequest>,
-  child: ChildProcessWithoutNullStreams,
+  { child, stdin: input }: PipedProgram,
   stream: Duplex,
 ): Promise<void> {
-  child.stdin.on('error', () => {})
-  for await (const { stdin, signal } of requests) {
-    if (signal !== undefined) child.kill(signal)
-    if (stdin === null) child.stdin.end()
+  input!.on('error', () => {})
+  for await (const { stdin, signal, isForGroup } of requests) {
+    if (signal !== undefined && isRunning(child)) sendSignal(isForGroup ? -child.pid! : child.pid!, signal)
+    if (stdin === null) input!.end()
     else if (stdin !== undefined)
-      child.stdin.write(Buffer.from(stdin, 'base64'), error => {
+      input!.write(Buffer.from(stdin, 'base64'), error => {
         if (!error) send<RunReply>(stream, { wantsInput: true })
       })
   }
   if (!isRunning(child)) return
   // The caller is gone.
-  for (const signal of ['SIGTERM', 'SIGKILL']) {
-    process.kill(-child.pid!, signal)
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+    if (!sendSignal(-child.pid!, signal)) return
     await delay(ORPHAN_MS)
   }
 }
@@ -79,14 +110,15 @@ export async function serveRun(stream: Duplex): Promise<void> {
   const requests = messagesOf<RunRequest>(stream)
   try {
     const { value: first } = await requests.next()
-    if (first === undefined) return
-    const child = start(first, stream)
-    // This fails only if the process group has ended by itself.
-    passInput(requests, child, stream).catch(() => {})
-    send<RunReply>(stream, { exitCode: await passOutput(child, stream) })
+    if (first?.claim !== undefined) return passKept(first.claim, stream)
+    if (first !== undefined) {
+      const program = start(first, stream)
+      // This fails only on the half line of a caller that was killed.
+      passInput(requests, program, stream).catch(() => {})
+      send<RunReply>(stream, await passOutput(program, stream))
+    }
   } catch (error) {
     send<RunReply>(stream, { error: sentError(error) })
-  } finally {
-    stream.end(() => stream.destroy())
   }
+  stream.end(() => stream.destroy())
 }

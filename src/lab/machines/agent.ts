@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { checkHosts } from '../netns/hosts/check.ts'
 import { type MachineRoundTrip, probeTunnels, type RelaySettings, startRelay } from '../netns/relay.ts'
@@ -18,6 +19,7 @@ import { serveRun } from './agent-run.ts'
 import { AgentChannel, joinStreams } from './channel.ts'
 import { type AgentSettings, PARENT_FD, TUNNEL_FD } from './confine.ts'
 import { messagesOf, PROTOCOL_VERSION, send, sentError, type TaskReply } from './messages.ts'
+import { pathWithOwnPrograms } from './own-programs.ts'
 import { checkDigests, type FileDigests } from './same-files.ts'
 
 /** Time in which the nodes may end in order, in ms. The kernel then kills the rest. */
@@ -133,6 +135,7 @@ function serve(steps: ShareSteps, service: string, stream: Duplex): void {
 
 /** Serves the launcher until it closes the input or falls silent. @throws StackError if the relay dies */
 export async function runAgent({ port, silenceMs, addresses = [] }: AgentSettings): Promise<void> {
+  process.env['PATH'] = pathWithOwnPrograms(join(MEMORY_DIRECTORY, 'putnext-bin'), process.env['PATH'])
   const channel = new AgentChannel(process.stdin, process.stdout)
   const versions = { protocol: PROTOCOL_VERSION, putnext: VERSION, node: process.versions.node }
   channel.greet<AgentGreeting>({ ...versions, hasIpv6: kernelHasIpv6(), addresses, port })

@@ -1,6 +1,12 @@
 /** Runs Putnext commands on the machines of a lab that was started with `lab up --on`, through the lab's launcher. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fstatSync } from 'node:fs'
 import { connect } from 'node:net'
 import { StackError } from '../../stack/base/errors.ts'
+import { SignalWitness } from '../../stack/host/process/foreground.ts'
+import { withholdDescriptors } from '../../stack/host/process/processes.ts'
+import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { agentSocket, whyLabEnded } from '../state/launcher-state.ts'
 import {
@@ -14,6 +20,8 @@ import {
 
 /** A destination of output, such as `process.stdout`. It must call `done`, which lets the next bytes come. */
 export interface ByteSink {
+  /** Its descriptor, to which the command's background programs go on writing after this process has ended. */
+  readonly fd?: number
   write(bytes: Buffer, done: (error?: Error | null) => void): unknown
 }
 
@@ -22,7 +30,7 @@ export interface MachineRunOptions {
   readonly stdin?: NodeJS.ReadableStream | undefined
   readonly stdout?: ByteSink | undefined
   readonly stderr?: ByteSink | undefined
-  /** When aborted, the command gets SIGINT. The call still waits for its exit code. */
+  /** When aborted, the command gets SIGINT, or the signal of this process's group. The call waits for its exit code. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -34,6 +42,29 @@ const written = (sink: ByteSink | undefined, base64: string | undefined): Promis
     if (sink === undefined || base64 === undefined) resolve()
     else sink.write(Buffer.from(base64, 'base64'), error => (error ? reject(error) : resolve()))
   })
+
+function isSameFile(one: number | undefined, other: number | undefined): boolean {
+  if (one === undefined || other === undefined) return false
+  const [a, b] = [fstatSync(one, SOCKET_SAFE), fstatSync(other, SOCKET_SAFE)]
+  return a.dev === b.dev && a.ino === b.ino
+}
+
+/** Leaves a `cat` behind, which copies a background program's output until that program or the lab ends. */
+async function passOnLater(path: string, claim: number | undefined, fd: number | undefined): Promise<void> {
+  if (claim === undefined) return
+  // A paused socket reads nothing, so `cat` gets every byte.
+  const socket = connect(path).pause()
+  try {
+    await once(socket, 'connect')
+    send<RunRequest>(socket, { claim })
+    withholdDescriptors()
+    const cat = spawn('cat', [], { cwd: '/', detached: true, stdio: [socket, fd ?? 'ignore', 'ignore'] })
+    cat.unref()
+    await once(cat, 'spawn')
+  } finally {
+    socket.destroy()
+  }
+}
 
 /**
  * Runs `putnext ARGV...` on a machine, in this process's working directory if the machine has it. The command is ended
@@ -49,21 +80,33 @@ export async function runOnMachine(
   { stdin, stdout, stderr, signal }: MachineRunOptions = {},
 ): Promise<number> {
   signal?.throwIfAborted()
-  const socket = connect(agentSocket(directory, machine)).on('error', () => {})
+  const path = agentSocket(directory, machine)
+  const socket = connect(path).on('error', () => {})
   const request = (message: RunRequest): void => void send(socket, message)
-  const interrupt = (): void => request({ signal: 'SIGINT' })
+  const witness = signal === undefined || stdout?.fd === undefined ? null : new SignalWitness()
+  const interrupt = async (): Promise<void> => {
+    const ofGroup = await witness?.groupSignal()
+    request(ofGroup ? { signal: ofGroup, isForGroup: true } : { signal: 'SIGINT' })
+  }
   const endInput = (): void => request({ stdin: null })
   const passInput = (bytes: Buffer | string): void => {
     stdin?.pause()
     request({ stdin: Buffer.from(bytes).toString('base64') })
   }
-  request({ version: PROTOCOL_VERSION, argv, cwd: process.cwd() })
+  request({
+    version: PROTOCOL_VERSION,
+    argv,
+    cwd: process.cwd(),
+    isMerged: isSameFile(stdout?.fd, stderr?.fd),
+  })
   signal?.addEventListener('abort', interrupt)
   if (stdin === undefined || !stdin.readable) endInput()
   else stdin.on('data', passInput).on('end', endInput).on('error', endInput).resume()
   try {
     for await (const reply of messagesOf<RunReply>(socket)) {
       if (reply.error !== undefined) throw receivedError(reply.error)
+      await passOnLater(path, reply.kept?.stdout, stdout?.fd)
+      await passOnLater(path, reply.kept?.stderr, stderr?.fd)
       if (reply.exitCode !== undefined) return reply.exitCode
       if (reply.wantsInput) stdin?.resume()
       await written(stdout, reply.stdout)
@@ -72,6 +115,7 @@ export async function runOnMachine(
   } finally {
     signal?.removeEventListener('abort', interrupt)
     stdin?.off('data', passInput).off('end', endInput).off('error', endInput).pause()
+    witness?.close()
     socket.destroy()
   }
   throw new StackError(

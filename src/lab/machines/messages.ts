@@ -72,14 +72,22 @@ export async function resultOf<T>(stream: Readable, say: (text: string) => void)
   return undefined
 }
 
-/** From a command to an agent. The first message has `argv`. Bytes are in base64. */
+export const OUTPUT_NAMES = ['stdout', 'stderr'] as const
+
+/** From a command to an agent. The first message has `argv` or `claim`. Bytes are in base64. */
 export interface RunRequest {
   readonly version?: number
   readonly argv?: readonly string[]
   readonly cwd?: string
+  /** Both outputs lead to one file. They then share one pipe, which keeps their order. */
+  readonly isMerged?: boolean
+  /** A number from `kept`. The agent answers with that pipe's bytes instead of messages. */
+  readonly claim?: number
   /** Null ends the input. The next piece may follow only after `wantsInput`, so a signal never waits behind input. */
   readonly stdin?: string | null
   readonly signal?: NodeJS.Signals
+  /** The signal goes to the command's process group, as that of a terminal does. */
+  readonly isForGroup?: boolean
 }
 
 /** From an agent to a command. The last message has `exitCode` or `error`. */
@@ -88,5 +96,7 @@ export interface RunReply {
   readonly stderr?: string
   readonly wantsInput?: true
   readonly exitCode?: number
+  /** Comes with `exitCode`: a number for each output that a background program still holds. */
+  readonly kept?: { readonly stdout?: number; readonly stderr?: number }
   readonly error?: AgentErrorData
 }

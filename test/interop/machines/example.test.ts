@@ -61,6 +61,11 @@ function carriesTraffic(session: () => HeadSession): void {
     expect(stacks).toEqual([[], ['n1'], ['n2'], ['n3']])
   })
 
+  it('gives programs the Node and the Putnext that started the lab', async () => {
+    const said = await session().exec('h1', 'node -p process.execPath; putnext --version')
+    expect(said).toBe(`${process.execPath}\n${await session().sh('putnext --version')}`)
+  })
+
   it('carries TCP between kernels, and from a kernel to stacks that have certificates of one CA', async () => {
     const head = session()
     await head.sh(`putnext ca issue person alice --lab machines; python3 -c "${NOISE}" >sent`)

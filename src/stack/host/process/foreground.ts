@@ -9,16 +9,21 @@ import { processGroupOf, shellExitCode } from './processes.ts'
  */
 export class SignalWitness {
   private readonly cat = spawn('cat', [], { stdio: ['pipe', 'pipe', 'ignore'] })
-  private readonly isHit = new Promise<boolean>(resolve => {
-    this.cat.on('error', () => resolve(false)).on('exit', (_, signal) => resolve(signal !== null))
-    this.cat.stdout?.on('data', () => resolve(false))
+  private readonly hit = new Promise<NodeJS.Signals | null>(resolve => {
+    this.cat.on('error', () => resolve(null)).on('exit', (_, signal) => resolve(signal))
+    this.cat.stdout?.on('data', () => resolve(null))
     this.cat.stdin?.on('error', () => {})
   })
 
+  /** The signal that this process just received, if its whole group did. Valid for one signal only. */
+  groupSignal(): Promise<NodeJS.Signals | null> {
+    this.cat.stdin?.write('\n')
+    return this.hit
+  }
+
   /** Whether the signal that this process just received also reached `pid`. Valid for one signal only. */
   async reached(pid: number): Promise<boolean> {
-    this.cat.stdin?.write('\n')
-    return (await this.isHit) && processGroupOf(pid) === processGroupOf(process.pid)
+    return (await this.groupSignal()) !== null && processGroupOf(pid) === processGroupOf(process.pid)
   }
 
   close(): void {
