@@ -33,7 +33,7 @@ const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
 const LAB = on(
   'lab',
-  'base topology player plugin.ts file state inproc netns cable tunnel machines inspect sim',
+  'base topology player plugin.ts file state inproc netns cable tunnel machines inspect kinds sim',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
 const LAYER = on('distributed', 'rpc store cluster trust lecture service plugins')

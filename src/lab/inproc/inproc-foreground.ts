@@ -79,7 +79,7 @@ export async function withSite<T>(
   run: (site: LabSite) => Promise<T>,
 ): Promise<T> {
   const directory = new LabDirectory(topology.name, options.state)
-  const owner = recordOf(process.pid) ?? { pid: process.pid, startTime: '0' }
+  const owner = recordOf(process.pid)!
   const id = randomBytes(8).toString('hex')
   const first = { kind: 'lab', name: topology.name, id, ...owner } as const
   while (!directory.claim(first, owner)) takeOver(directory)

@@ -21,6 +21,3 @@ export async function cableSilence(lab: RunningLab): Promise<string | null> {
   const remedy = `"kill ${lab.summary().cable?.pid}" ends it, and "putnext lab fault reset --lab ${lab.name}" starts it again`
   return `the process that impairs links does not answer: ${causeOf(lab, FABRIC)}; ${remedy}`
 }
-
-export const inprocSilence = (lab: string): string =>
-  `does not answer: its process is paused, at a breakpoint, or in an endless loop of a module, whose line it then prints; Ctrl-C there or "putnext lab down ${lab}" ends it`

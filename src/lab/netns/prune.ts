@@ -14,7 +14,7 @@ import { type Removal, removeLab } from './remove.ts'
 const SETTLE_MS = 50
 
 /** Why a lab is pruned, or left alone. */
-type LabCondition = 'whole' | 'coming up' | 'half made' | 'damaged'
+export type LabCondition = 'whole' | 'coming up' | 'half made' | 'damaged'
 
 /** Classifies a lab. A node killed by `lab fault` is intentional; any other ended node makes the lab damaged. */
 export function conditionOf(directory: LabDirectory, summary: JournalSummary): LabCondition {

@@ -1,6 +1,7 @@
 /** A lab that is up in namespaces, opened by name. Gives access to its journal, location and state. */
 
 import { statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
@@ -44,31 +45,9 @@ export class RunningLab {
     this.directory = new LabDirectory(name, state)
     const summary = this.summary()
     const topology = this.directory.readTopology()
-    if (summary.id === null) throw noSuchLab(name, state)
-    if (!(summary.up || mayBeComing) || topology === null) {
-      const coming = summary.owner !== null && isAlive(summary.owner)
-      throw new StackError('ERR_BUSY', `the lab ${name} is ${coming ? 'not up yet' : 'incomplete'}`, {
-        hint: coming ? 'wait for its lab up' : 'remove it with: putnext lab prune',
-      })
-    }
-    if (isInOneProcess(topology)) {
-      throw new StackError(
-        'ERR_NOT_SUPPORTED',
-        `the lab ${name} is in one process: it has no namespaces or node processes`,
-        {
-          hint: 'ping, plumb, capture, lab ping and lab fault work; for the rest bring it up with --mode netns',
-        },
-      )
-    }
-    if (isSpread(topology)) {
-      throw new StackError(
-        'ERR_NOT_SUPPORTED',
-        `the lab ${name} runs on other machines, and this needs its namespaces and processes`,
-        {
-          hint: `use "putnext lab status", "lab fault" or "lab exec"; to change the lab's file, run "putnext lab down ${name}" and start it again`,
-        },
-      )
-    }
+    if (summary.id === null || !(summary.up || mayBeComing) || topology === null) throw notUp(this.directory)
+    if (isInOneProcess(topology)) throw withoutNamespaces(name)
+    if (isSpread(topology)) throw onOtherMachines(name)
     this.id = summary.id
     this.topology = topology
     const mark = labMark(name, this.id)
@@ -161,6 +140,34 @@ export class RunningLab {
     }
   }
 }
+
+/** The error for a lab that is missing, on its way up, or half made. */
+export function notUp({ lab, path, journal }: LabDirectory): StackError {
+  const { id, owner } = summarize(readJournal(journal))
+  if (id === null) return noSuchLab(lab, dirname(path))
+  const coming = owner !== null && isAlive(owner)
+  return new StackError('ERR_BUSY', `the lab ${lab} is ${coming ? 'not up yet' : 'incomplete'}`, {
+    hint: coming ? 'wait for its lab up' : 'remove it with: putnext lab prune',
+  })
+}
+
+export const withoutNamespaces = (name: string): StackError =>
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `the lab ${name} is in one process: it has no namespaces or node processes`,
+    {
+      hint: 'ping, plumb, capture, lab ping and lab fault work; for the rest bring it up with --mode netns',
+    },
+  )
+
+export const onOtherMachines = (name: string): StackError =>
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `the lab ${name} runs on other machines, and this needs its namespaces and processes`,
+    {
+      hint: `use "putnext lab status", "lab fault" or "lab exec"; to change the lab's file, run "putnext lab down ${name}" and start it again`,
+    },
+  )
 
 export function noSuchLab(name: string, state?: string): StackError {
   const known = knownLabs(state)

@@ -138,7 +138,7 @@ export function readJournal(path: string): JournalEntry[] {
 /** Identifies a process even after its process ID has been reused. */
 export interface ProcessRecord {
   readonly pid: number
-  /** Field 22 of `/proc/PID/stat`: distinguishes a process from a later one with the same number. */
+  /** Field 22 of `/proc/PID/stat` on Linux: distinguishes a process from a later one with the same number. */
   readonly startTime: string
 }
 

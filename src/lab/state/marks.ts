@@ -9,9 +9,10 @@ import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
-import { statFields, withholdDescriptors } from '../../stack/host/process/processes.ts'
+import { processIds, statFields, withholdDescriptors } from '../../stack/host/process/processes.ts'
 import { GUARD_VARIABLE } from '../../stack/host/process/waiting-guard.ts'
 import type { ProcessRecord } from './journal.ts'
+import { isSameStart, lookAtProcess } from './process-table.ts'
 
 /** The environment variable that every process of a lab has, and hands on to its children. */
 export const MARK_VARIABLE = 'PUTNEXT_LAB'
@@ -43,26 +44,22 @@ function readProc(pid: number, file: string): string | null {
   }
 }
 
-/** @returns null if there is no such process */
-function startTimeOf(pid: number): string | null {
-  return statFields(pid)?.[19] ?? null
+/** The state of the recorded process, as ps(1) abbreviates it. Null if it is gone, or its id was reused. */
+function stateOf({ pid, startTime }: ProcessRecord): string | null {
+  const found = lookAtProcess(pid)
+  if (found === null) return null
+  return isSameStart(startTime, found.startTime) ? found.state : null
 }
 
 /** Whether the recorded process is still running. A zombie counts as ended. */
-export function isAlive(record: ProcessRecord): boolean {
-  const fields = statFields(record.pid)
-  return fields !== null && fields[19] === record.startTime && fields[0] !== 'Z' && fields[0] !== 'X'
-}
+export const isAlive = (record: ProcessRecord): boolean => ![null, 'Z', 'X'].includes(stateOf(record))
 
 /** Whether the recorded process is stopped by a signal. */
-export function isPaused(record: ProcessRecord): boolean {
-  const fields = statFields(record.pid)
-  return fields !== null && fields[19] === record.startTime && fields[0] === 'T'
-}
+export const isPaused = (record: ProcessRecord): boolean => stateOf(record) === 'T'
 
 export function recordOf(pid: number): ProcessRecord | null {
-  const startTime = startTimeOf(pid)
-  return startTime === null ? null : { pid, startTime }
+  const found = lookAtProcess(pid)
+  return found && { pid, startTime: found.startTime }
 }
 
 /** This process and its ancestors. */
@@ -78,9 +75,7 @@ function ownFamily(): Set<number> {
 /** Lists live processes that match, except this one and its ancestors. Other users' processes are not visible. */
 function processesThat(belong: (pid: number) => boolean): ProcessRecord[] {
   const spared = ownFamily()
-  return readdirSync('/proc')
-    .filter(entry => /^\d+$/.test(entry))
-    .map(Number)
+  return processIds()
     .filter(pid => !spared.has(pid) && belong(pid))
     .flatMap(pid => recordOf(pid) ?? [])
     .filter(isAlive)

@@ -1,7 +1,7 @@
 /** `putnext names`: lists running nodes and labs for shell completion. */
 
 import { knownLabs, LabDirectory } from '../../lab/state/lab-directory.ts'
-import { isInOneProcess } from '../../lab/topology/topology.ts'
+import { traitsOf } from '../../lab/state/lab-kind.ts'
 import { knownNodes, stateDirectory } from '../../node/base/state-dir.ts'
 import type { CommandRun, NamesKind } from './command.ts'
 import { UsageError } from './exit-codes.ts'
@@ -32,7 +32,7 @@ export const names: CommandRun = async ({ args, out, host }) => {
 function labNodes(state: string): string[] {
   const all = knownLabs(state).flatMap(lab => {
     const topology = new LabDirectory(lab, state).readTopology()
-    const hasNamespaces = !isInOneProcess(topology)
+    const { hasNamespaces } = traitsOf(topology)
     return (topology?.nodes ?? []).map(({ name }) => ({ name: `${lab}/${name}`, hasNamespaces }))
   })
   const offered = all.filter(({ hasNamespaces }) => hasNamespaces).map(({ name }) => name)

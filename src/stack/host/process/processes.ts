@@ -40,10 +40,13 @@ export function processGroupOf(pid: number): number | null {
   return group === undefined ? null : Number(group)
 }
 
+/** The ids of all visible processes; none on a system without /proc. */
+export const processIds = (): number[] => numbersIn('/proc')
+
 /** Children of a process, their children and so on. Parents come first. */
 export function descendantsOf(root: number): number[] {
   const children = new Map<number, number[]>()
-  for (const pid of numbersIn('/proc')) {
+  for (const pid of processIds()) {
     const parent = Number(statFields(pid)?.[1])
     if (!children.has(parent)) children.set(parent, [])
     children.get(parent)!.push(pid)
@@ -56,7 +59,7 @@ export function descendantsOf(root: number): number[] {
 /** Ends all processes of a session: with SIGHUP, and a little later with SIGKILL. @param session - its leader's id */
 export async function hangUpSession(session: number): Promise<void> {
   const signalAll = (signal: NodeJS.Signals | 0): boolean =>
-    numbersIn('/proc').filter(pid => {
+    processIds().filter(pid => {
       const [state, , , own] = statFields(pid) ?? []
       return Number(own) === session && state !== 'Z' && sendSignal(pid, signal)
     }).length > 0

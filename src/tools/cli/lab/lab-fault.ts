@@ -2,30 +2,19 @@
 
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
 import { labActions, rulesOf } from '../../../lab/file/events/actions.ts'
-import { differencesOf, type FaultState, removedValues } from '../../../lab/file/events/differences.ts'
+import { differencesOf, removedValues } from '../../../lab/file/events/differences.ts'
 import { actionWord, eventWords, readEvent, withPresetKey } from '../../../lab/file/events/events.ts'
-import { askLab } from '../../../lab/inproc/lab-client.ts'
-import { applyEvent, canApply, faultState } from '../../../lab/netns/apply-event.ts'
-import { runInLab } from '../../../lab/netns/privileges.ts'
-import { noSuchLab, RunningLab } from '../../../lab/netns/running-lab.ts'
-import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { knownLabs } from '../../../lab/state/lab-directory.ts'
 import { resolveLabLink, resolveLabNode } from '../../../lab/state/targets.ts'
-import { isHere, isSpread } from '../../../lab/topology/placement.ts'
 import { cutsHolding } from '../../../lab/topology/stacked-links.ts'
-import {
-  findLink,
-  isInOneProcess,
-  type LabAction,
-  type LabEvent,
-  type Topology,
-} from '../../../lab/topology/topology.ts'
+import { findLink, type LabAction, type LabEvent, type Topology } from '../../../lab/topology/topology.ts'
 import { withTrace } from '../../../node/config/config.ts'
 import { impairWarnings } from '../../../node/config/impair-words.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
 import type { Arguments } from '../arguments.ts'
-import type { CommandRun, Invocation } from '../command.ts'
+import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { FAULT_FLAGS } from './fault-flags.ts'
 
@@ -96,64 +85,33 @@ function targetsOf(action: LabAction, args: Arguments): { lab: string; targets: 
 
 function checkedEvent(what: string, topology: Topology): LabEvent {
   try {
-    const event = readEvent('at 0s', what, topology)
-    if (topology.mode === 'sim' || (canApply(event.action, topology.mode) && event.forMs === undefined))
-      return event
-    throw new UsageError(
-      `${event.forMs === undefined ? event.action : '"for="'} is a fault of simulations only`,
-      'bring the lab up with --mode sim --pace 1; "lab up --play" plays ping, iperf and "for=" from the file',
-    )
+    return readEvent('at 0s', what, topology)
   } catch (error) {
     throw error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
   }
 }
 
-/** @returns the lab's state before and after */
-async function cause(
-  what: string,
-  topology: Topology,
-  { out, signal }: Invocation,
-): Promise<[FaultState, FaultState]> {
-  const event = checkedEvent(what, topology)
-  const directory = new LabDirectory(topology.name)
-  if (isInOneProcess(topology))
-    return [(await askLab(directory)).state, (await askLab(directory, what)).state]
-  const [name = topology.name] = event.targets
-  const awaited = event.action.endsWith('start') ? `${name} to be healthy` : `${event.action} of ${name}`
-  if (isSpread(topology)) {
-    const { applyToMachines } = await import('../../../lab/inspect/spread.ts')
-    const applied = applyToMachines(directory, topology, event, signal)
-    return await reportIfSlow(text => out.note(text), awaited, applied)
-  }
-  const isOwnNode = rulesOf(event.action).targets[0] === 'node' && isHere(topology, name)
-  if (topology.machines !== undefined && !isOwnNode)
-    throw new StackError(
-      'ERR_NOT_SUPPORTED',
-      `this fault concerns other machines of the lab ${topology.name}`,
-      {
-        hint: 'run this command where the lab was started',
-      },
-    )
-  const lab = new RunningLab(topology.name, loadShim())
-  const before = faultState(lab)
-  await reportIfSlow(text => out.note(text), awaited, applyEvent(lab, event, signal))
-  return [before, faultState(lab)]
-}
-
 export const labFault: CommandRun = async invocation => {
-  const { args, out, signal } = invocation
+  const { args, out } = invocation
   const word = args.required('ACTION')
   const action = actionOf(word)
   const options = optionsOf(action, args)
   const { lab, targets } = targetsOf(action, args)
-  const again = runInLab(lab, signal)
-  if (again !== null) {
-    out.handOver()
-    return await again
-  }
-  const topology = new LabDirectory(lab).readTopology()
-  if (topology === null) throw noSuchLab(lab)
-  const [before, after] = await cause(eventWords({ action, targets, options }), topology, invocation)
+  const handle = await openLab(lab)
+  const elsewhere = await handle.enter(invocation)
+  if (elsewhere !== null) return elsewhere
+  const { topology } = handle
+  const words = eventWords({ action, targets, options })
+  const event = checkedEvent(words, topology)
+  if (!(await handle.accepts(event)))
+    throw new UsageError(
+      `${event.forMs === undefined ? action : '"for="'} is a fault of simulations only`,
+      'bring the lab up with --mode sim --pace 1; "lab up --play" plays ping, iperf and "for=" from the file',
+    )
+  const [first = lab] = event.targets
+  const awaited = action.endsWith('start') ? `${first} to be healthy` : `${action} of ${first}`
+  const applied = handle.apply({ event, words }, invocation)
+  const [before, after] = await reportIfSlow(text => out.note(text), awaited, applied)
   const target = targets.join(rulesOf(action).targets[0] === 'groups' ? ' | ' : ' ')
   out.note(`${lab}: ${word} ${target}`.trimEnd())
   const removed = action === 'reset' ? [] : removedValues(before, after)

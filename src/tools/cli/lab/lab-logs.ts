@@ -2,13 +2,11 @@
 
 import { existsSync, type FSWatcher, watch } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
-import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { knownLabs } from '../../../lab/state/lab-directory.ts'
 import { type LabTarget, resolveLabNode } from '../../../lab/state/targets.ts'
-import { isSpread } from '../../../lab/topology/placement.ts'
 import { FABRIC } from '../../../lab/topology/topology.ts'
-import { StackError } from '../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { runOnMachineOf } from './on-machine.ts'
 
 export const labLogs: CommandRun = async invocation => {
   const word = invocation.args.required('NODE')
@@ -16,20 +14,15 @@ export const labLogs: CommandRun = async invocation => {
   // The cable process has a log too.
   const isCable = second === FABRIC && knownLabs().includes(first!)
   const { lab, name } = isCable ? { lab: first!, name: FABRIC } : resolveLabNode(word)
-  if (isCable && isSpread(new LabDirectory(lab).readTopology()))
-    throw new StackError('ERR_NOT_SUPPORTED', `each machine of ${lab} has its own log of the cable process`, {
-      hint: `read it on a node's machine: putnext lab exec NODE -- putnext lab logs ${word}`,
-    })
-  const elsewhere = isCable ? null : await runOnMachineOf({ lab, name }, invocation)
-  return elsewhere ?? (await printLog({ lab, name }, invocation))
+  const found = await (await openLab(lab)).log(name, invocation)
+  return typeof found === 'number' ? found : await printLog(found, { lab, name }, invocation)
 }
 
-async function printLog({ lab, name }: LabTarget, { args, out, signal }: Invocation): Promise<undefined> {
-  const path = new LabDirectory(lab).log(name)
-  if (!existsSync(path))
-    throw new StackError('ERR_NOT_FOUND', `${lab}/${name} has printed nothing`, {
-      hint: 'a kernel host prints only what its exec commands print; nodes in one process print where lab up runs',
-    })
+async function printLog(
+  path: string,
+  { lab, name }: LabTarget,
+  { args, out, signal }: Invocation,
+): Promise<undefined> {
   const file = await open(path, 'r')
   try {
     const reader = new LogReader(file)

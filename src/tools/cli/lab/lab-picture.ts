@@ -2,22 +2,18 @@
 
 import { existsSync } from 'node:fs'
 import { readLab } from '../../../lab/file/lab-file.ts'
-import { askLab } from '../../../lab/inproc/lab-client.ts'
-import { type AskedLab, pingAllPairs, type Reached, sampleSize } from '../../../lab/inspect/all-pairs.ts'
-import { runInLab } from '../../../lab/netns/privileges.ts'
-import { noSuchLab, RunningLab } from '../../../lab/netns/running-lab.ts'
+import { type Reached, sampleSize } from '../../../lab/inspect/all-pairs.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { labNameOf } from '../../../lab/state/targets.ts'
-import { isSpread } from '../../../lab/topology/placement.ts'
-import { isInOneProcess, type Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import { similarFileHint } from '../../../stack/host/file/text-file.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
 import { drawLab } from '../../view/drawing.ts'
-import type { CommandRun, Invocation } from '../command.ts'
+import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { variablesOf } from './set-option.ts'
 
@@ -70,45 +66,14 @@ export const labDraw: CommandRun = async ({ args, out }) => {
   out.report({ name: topology.name, file }, file)
 }
 
-/** @returns null if the lab does not run in a single process @throws StackError if its process does not answer */
-async function labInOneProcess(name: string): Promise<AskedLab | null> {
-  const directory = new LabDirectory(name)
-  const topology = directory.readTopology()
-  if (topology === null || !isInOneProcess(topology)) return null
-  await askLab(directory)
-  return { topology, directory, site: null }
-}
-
-async function pingAll(
-  topology: Topology,
-  sample: number | null,
-  { out, signal }: Invocation,
-): Promise<Reached[]> {
-  const { name } = topology
-  if (isSpread(topology)) {
-    const { spreadPing } = await import('../../../lab/inspect/spread.ts')
-    return await spreadPing(new LabDirectory(name), topology, signal, sample)
-  }
-  if (topology.machines !== undefined) out.warn(`only the nodes of ${name} on this machine send pings`)
-  const lab = (await labInOneProcess(name)) ?? new RunningLab(name, loadShim())
-  return await pingAllPairs(lab, signal, [], sample)
-}
-
 export const labPing: CommandRun = async invocation => {
-  const { args, out, signal } = invocation
-  const name = await labNameOf(args.required('LAB'))
-  const inLab = runInLab(name, signal)
-  if (inLab !== null) {
-    out.handOver()
-    return await inLab
-  }
-  // A lab without a topology is missing or incomplete, which RunningLab explains.
-  const topology = new LabDirectory(name).readTopology() ?? new RunningLab(name, loadShim()).topology
+  const { args, out } = invocation
+  const lab = await openLab(await labNameOf(args.required('LAB')))
+  const elsewhere = await lab.enter(invocation)
+  if (elsewhere !== null) return elsewhere
+  const { name, topology } = lab
   const sample = sampleSize(topology, args.number('sample'))
-  const results = await out.waitFor(
-    `the nodes of ${name} to ping each other`,
-    pingAll(topology, sample, invocation),
-  )
+  const results = await out.waitFor(`the nodes of ${name} to ping each other`, lab.ping(sample, invocation))
   const lost = results.filter(({ isReached }) => !isReached)
   const names = topology.nodes.filter(({ kind }) => kind !== 'switch').map(node => node.name)
   const stopped = [...new Set(lost.flatMap(one => one.stopped ?? []))]

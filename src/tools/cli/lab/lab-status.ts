@@ -3,29 +3,17 @@
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
 import { labFailureHint, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { machineLines } from '../../../lab/inspect/machine-status.ts'
-import { inprocSilence } from '../../../lab/inspect/silence.ts'
-import {
-  differenceLines,
-  impairmentText,
-  inprocStatus,
-  isHealthy,
-  type LabStatus,
-  labStatus,
-} from '../../../lab/inspect/status.ts'
-import { conditionOf } from '../../../lab/netns/prune.ts'
-import { noSuchLab, RunningLab } from '../../../lab/netns/running-lab.ts'
-import { readJournal, summarize } from '../../../lab/state/journal.ts'
+import { differenceLines, impairmentText, isHealthy, type LabStatus } from '../../../lab/inspect/status.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { endedLabs, whyLabEnded } from '../../../lab/state/launcher-state.ts'
 import { labNameOf } from '../../../lab/state/targets.ts'
-import { isSpread } from '../../../lab/topology/placement.ts'
-import { isInOneProcess, type Topology } from '../../../lab/topology/topology.ts'
+import type { Topology } from '../../../lab/topology/topology.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
-import type { StackError } from '../../../stack/base/errors.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
 import { UNREAD_PLACE } from '../../../stack/base/verdict-sum.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -68,19 +56,6 @@ function statusText(status: LabStatus, out: Output): string {
   return [...parts, ...(status.queueFaults ?? []), ...differenceLines(status)].join('\n')
 }
 
-/** @returns null if the lab runs in one process, which does not answer */
-async function statusOf(directory: LabDirectory, topology: Topology, out: Output): Promise<LabStatus | null> {
-  if (isInOneProcess(topology))
-    return await inprocStatus(directory, topology).catch((error: StackError) => {
-      if (error.code === 'ERR_TIMED_OUT') return null
-      throw error
-    })
-  if (isSpread(topology))
-    return await (await import('../../../lab/inspect/spread.ts')).spreadStatus(directory, topology)
-  if (topology.machines !== undefined) out.note(`${topology.name} also has nodes on other machines`)
-  return await labStatus(new RunningLab(topology.name, loadShim()))
-}
-
 /** @returns whether the verdict has passed */
 function showVerdictOf(
   status: LabStatus,
@@ -109,27 +84,24 @@ export const labStatusCommand: CommandRun = async invocation => {
   const verdicts: (() => boolean)[] = []
   const texts: string[] = []
   for (const name of names) {
-    const directory = new LabDirectory(name)
-    const condition = conditionOf(directory, summarize(readJournal(directory.journal)))
-    const topology = directory.readTopology()!
-    // Without its launcher, a lab's machines cannot be asked.
-    const isLost = condition === 'damaged' && isSpread(topology)
-    if (condition === 'coming up' || condition === 'half made' || isLost) {
+    const lab = await openLab(name)
+    const condition = lab.condition()
+    if (condition === 'coming up' || condition === 'half made') {
       labs.push({ name, condition })
       texts.push(`${out.style('bold', name)}: ${condition}`)
       healthy = false
       continue
     }
-    const asked = statusOf(directory, topology, out)
+    const asked = lab.status(invocation)
     const status = await reportIfSlow(text => out.note(text), `the nodes of ${name} to answer`, asked)
-    if (status === null) {
-      labs.push({ name, condition, problem: inprocSilence(name) })
-      texts.push(`${out.style('bold', name)} ${inprocSilence(name)}`)
+    if ('problem' in status) {
+      labs.push({ name, condition, ...status })
+      texts.push(`${out.style('bold', name)}${condition === 'damaged' ? ': damaged,' : ''} ${status.problem}`)
       healthy = false
       continue
     }
     healthy &&= isHealthy(status)
-    verdicts.push(() => showVerdictOf(status, topology, invocation, names.length > 1))
+    verdicts.push(() => showVerdictOf(status, lab.topology, invocation, names.length > 1))
     labs.push({ condition, ...status })
     texts.push(statusText(status, out))
   }

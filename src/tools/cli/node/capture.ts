@@ -2,10 +2,12 @@
  * `putnext capture`: writes packets as pcapng, from a joint (a point between a live node's modules) or a kernel
  * interface.
  */
+
 import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
 import type { HostCaptureOptions } from '../../../lab/inspect/machine-request.ts'
+import type { KernelRecorder } from '../../../lab/kinds/lab-handle.ts'
 import { type KernelHostName, kernelHostOf } from '../../../node/base/state-dir.ts'
 import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../../node/plumbing/capture-headers.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -16,7 +18,6 @@ import type { CaptureTotals } from '../../../stack/module/capture/capture-record
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import type { KernelRecorder } from './kernel-host.ts'
 
 export const capture: CommandRun = async invocation => {
   const { args, out, host } = invocation
@@ -113,8 +114,9 @@ async function kernelRecorder(
     return (...rest) => recordKernel({ interface: invocation.args.required('NODE') }, options, ...rest)
   }
   await invocation.host.loadPlugins?.()
-  const { farRecorder, KernelHostTarget } = await import('./kernel-host.ts')
-  const far = farRecorder(named, options)
+  const { KernelHostTarget } = await import('./kernel-host.ts')
+  const { openLab } = await import('../../../lab/kinds/open-lab.ts')
+  const far = (await openLab(named.lab, named.state)).farRecorder(named.name, options)
   if (far !== null) return far
   const onHost = await KernelHostTarget.open(named, invocation)
   if (typeof onHost === 'number') return onHost

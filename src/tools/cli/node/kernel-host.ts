@@ -1,29 +1,16 @@
 /** `ping` and `capture` on a kernel host of a lab, which has no control port. */
-import type { Writable } from 'node:stream'
-import type { HostCaptureOptions } from '../../../lab/inspect/machine-request.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import { hostFrames } from '../../../lab/netns/hosts/frames.ts'
-import { RunningLab } from '../../../lab/netns/running-lab.ts'
-import { LabDirectory } from '../../../lab/state/lab-directory.ts'
+import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
-import { isSpread, machineOf } from '../../../lab/topology/placement.ts'
 import { linksOf } from '../../../lab/topology/topology.ts'
 import type { KernelHostName } from '../../../node/base/state-dir.ts'
 import { checkPing, pingSeries } from '../../../node/control/ping-statistics.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { KernelCaptureOptions } from '../../../stack/driver/index.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
-import type { CaptureTotals } from '../../../stack/module/capture/capture-recording.ts'
 import type { Invocation } from '../command.ts'
-import { runAtNode } from '../lab/on-machine.ts'
-
-/** Writes a capture to `sink` until it ends or `signal` is aborted. Calls `onStart` once packets are recorded. */
-export type KernelRecorder = (
-  sink: Writable,
-  signal: AbortSignal,
-  onStart: () => void,
-) => Promise<CaptureTotals>
 
 export class KernelHostTarget {
   private readonly lab: RunningLab
@@ -36,8 +23,9 @@ export class KernelHostTarget {
 
   /** @returns an exit code if the command had to run again, on the host's machine or in the lab's user namespace */
   static async open(host: KernelHostName, invocation: Invocation): Promise<KernelHostTarget | number> {
-    const exitCode = await runAtNode(host, invocation)
-    return exitCode ?? new KernelHostTarget(new RunningLab(host.lab, loadShim(), host.state), host.name)
+    const lab = await openLab(host.lab, host.state)
+    const exitCode = await lab.enter(invocation, { node: host.name })
+    return exitCode ?? new KernelHostTarget(lab.namespaces()!, host.name)
   }
 
   /** @returns the first address of the node that `word` names, or else `word` */
@@ -67,27 +55,5 @@ export class KernelHostTarget {
       interface: device || ends.map(end => end.interface).join() || 'lo',
       socket: hostFrames(lab, name),
     }
-  }
-}
-
-/** @returns a function that captures on a kernel host of another machine, or null if the host is on this machine */
-export function farRecorder(
-  { lab, name, state }: KernelHostName,
-  options: HostCaptureOptions,
-): KernelRecorder | null {
-  const directory = new LabDirectory(lab, state)
-  const topology = directory.readTopology()
-  if (topology === null || !isSpread(topology)) return null
-  return async (sink, signal, onStart) => {
-    const { askMachine } = await import('../../../lab/inspect/machine-request.ts')
-    let hasStarted = false
-    const write = (bytes: Buffer, done: (error?: Error | null) => void): void => {
-      // The file's header comes as soon as the capture runs.
-      if (!hasStarted) onStart()
-      hasStarted = true
-      sink.write(bytes, done)
-    }
-    const request = { kind: 'capture', node: name, options } as const
-    return await askMachine(directory, machineOf(topology, name), request, signal, { write })
   }
 }

@@ -4,8 +4,8 @@ import { isIP } from 'node:net'
 import { interfaceOf, resolveRoute } from '../../../lab/file/expand/routes.ts'
 import { wireFinder, wiresOf } from '../../../lab/file/inproc-wiring.ts'
 import { onWire } from '../../../lab/file/routes/wire-routes.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { isOfKernel, kernelMetric } from '../../../lab/netns/kernel-routes.ts'
-import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { resolveLabNode } from '../../../lab/state/targets.ts'
 import { asHostRoute, familyOf, isCidr, subnetOf } from '../../../lab/topology/addressing.ts'
@@ -22,10 +22,8 @@ import type { RouteConfig } from '../../../node/config/schema.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { runAtNode } from '../lab/on-machine.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { kernelTable, type RouteSource, type ShownRoute, stackTable } from './tables.ts'
 
@@ -64,17 +62,14 @@ export const route: CommandRun = async invocation => {
     throw new UsageError('--via, --link and --metric are for add and remove')
   if (action === 'add' && !how.via && !how.link) throw new UsageError('add needs --via or --link')
   const place = findInLab(invocation)
-  const hasKernel = place !== null && !isInOneProcess(place.lab) && isOfKernel(place.lab, place.node)
-  const elsewhere = hasKernel
-    ? await runAtNode({ lab: place.lab.name, name: place.node.name }, invocation)
-    : null
+  const isOfLab = place !== null && isOfKernel(place.lab, place.node)
+  const lab = isOfLab ? await openLab(place.lab.name, stateDirectory(host.env)) : null
+  const elsewhere = lab && (await lab.enter(invocation, { node: place!.node.name }))
   if (elsewhere !== null) return elsewhere
+  const namespaces = lab?.namespaces()
   // In the order in which a packet passes them.
-  const tables = hasKernel && place.node.kind === 'linux' ? [] : [stackTable(nodeClient(invocation))]
-  if (hasKernel)
-    tables.push(
-      kernelTable(new RunningLab(place.lab.name, loadShim(), stateDirectory(host.env)), place.node.name),
-    )
+  const tables = namespaces && place!.node.kind === 'linux' ? [] : [stackTable(nodeClient(invocation))]
+  if (namespaces) tables.push(kernelTable(namespaces, place!.node.name))
   if (!isChange) return await show(invocation, tables, to && addressOf(to, place))
   const wanted = spelledOut({ ...how, to: prefixOf(to!, how.via) }, place)
   const table = await (action === 'add' ? add : remove)(tables, wanted)

@@ -1,13 +1,14 @@
 /** `putnext run`: runs a Node.js program with its sockets on a node's stack. */
+
 import type { StdioOptions } from 'node:child_process'
 import { basename, dirname } from 'node:path'
-import { execInNode, kernelAdvice } from '../../../lab/netns/exec.ts'
-import { RunningLab } from '../../../lab/netns/running-lab.ts'
+import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { kernelAdvice } from '../../../lab/netns/exec.ts'
+import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { isInOneProcess } from '../../../lab/topology/topology.ts'
 import { portPathBeside } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { loadShim } from '../../../stack/host/shim.ts'
 import {
   clusterEnvironment,
   dropsPreload,
@@ -17,7 +18,6 @@ import {
 } from '../../../stack/ipc/program/environment.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
-import { runAtNode } from '../lab/on-machine.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { runChild } from './child.ts'
 import { isForNode, type OtherSockets, runAdvice } from './run-advice.ts'
@@ -29,13 +29,14 @@ export const run: CommandRun = async invocation => {
     throw new UsageError('the command is missing', `write: putnext run ${node} -- node app.js`)
   if (hasPermissionModel(args.rest)) throw new StackError('ERR_NOT_SUPPORTED', PERMISSION_REFUSAL)
   const client = nodeClient(invocation)
-  const lab = labOf(client.path)
+  const lab = await labOf(client.path)
   const name = basename(client.path, '.sock')
-  const elsewhere = lab === null ? null : await runAtNode({ lab, name }, invocation, { hasInput: true })
+  const elsewhere = lab && (await lab.enter(invocation, { node: name, input: 'bytes' }))
   if (elsewhere !== null) return elsewhere
-  const inside = lab === null ? null : { lab: new RunningLab(lab, loadShim()), name }
+  // In the node's namespace, the program resolves the lab's names.
+  const namespaces = lab?.namespaces() ?? null
   const [program] = args.rest
-  if (!isForNode(program!)) out.warn(runAdvice(program!, node, socketsOf(inside)))
+  if (!isForNode(program!)) out.warn(runAdvice(program!, node, socketsOf(namespaces, name)))
   const advice = dropsPreload(args.rest)
   if (advice !== null) out.warn(advice)
   const { path, processors = 1 } = await client.programPort(portPathBeside(client.path))
@@ -47,29 +48,23 @@ export const run: CommandRun = async invocation => {
     PUTNEXT_CONTROL: client.path,
     ...clusterEnvironment(processors),
   }
-  const stdio = out.json ? (['inherit', 2, 2] as const) : 'inherit'
+  const stdio: StdioOptions = out.json ? ['inherit', 2, 2] : 'inherit'
   const exitCode =
-    inside === null
+    lab === null || namespaces === null
       ? await runChild(args.rest, { env, isJson: out.json, interrupt: signal })
-      : await execInNode(inside.lab, inside.name, args.rest, signal, {
-          stdio: stdio as StdioOptions,
-          env,
-        })
+      : await lab.run(name, args.rest, invocation, { stdio, env })
   out.report({ node, command: args.rest, exitCode })
   return exitCode
 }
 
 /** Returns where the sockets of non-Node programs will be opened. */
-function socketsOf(inside: { readonly lab: RunningLab; readonly name: string } | null): OtherSockets {
-  if (inside === null) return 'host'
-  return kernelAdvice(inside.lab, inside.name) === null ? 'namespace' : 'namespace without links'
+function socketsOf(namespaces: RunningLab | null, node: string): OtherSockets {
+  if (namespaces === null) return 'host'
+  return kernelAdvice(namespaces, node) === null ? 'namespace' : 'namespace without links'
 }
 
-/**
- * Returns the node's lab if it has namespaces. The program then runs in the node's namespace, where lab names resolve.
- */
-function labOf(socket: string): string | null {
-  const folder = dirname(socket)
-  const topology = new LabDirectory(basename(folder), dirname(folder)).readTopology()
-  return topology === null || isInOneProcess(topology) ? null : topology.name
+/** @returns null unless the control socket is that of a lab's node */
+async function labOf(socket: string): Promise<LabHandle | null> {
+  const [name, state] = [basename(dirname(socket)), dirname(dirname(socket))]
+  return new LabDirectory(name, state).readTopology() === null ? null : await openLab(name, state)
 }

@@ -1,10 +1,14 @@
 /** Finds the feed that the argument LAB names. Each kind loads only its own code. */
+
 import { statSync } from 'node:fs'
+import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
+import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { notUp } from '../../../lab/netns/running-lab.ts'
 import { readJournal, summarize } from '../../../lab/state/journal.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { type LabKind, labKind, traitsOf } from '../../../lab/state/lab-kind.ts'
 import { isAlive } from '../../../lab/state/marks.ts'
-import { isSpread } from '../../../lab/topology/placement.ts'
-import { isInOneProcess, type Topology } from '../../../lab/topology/topology.ts'
+import type { Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes, stateDirectory } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
@@ -19,27 +23,25 @@ export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry
 /** A lab in one process, or a launcher, leaves its folder behind if it is killed. */
 function isThere(directory: LabDirectory): boolean {
   const { id, owner } = summarize(readJournal(directory.journal))
-  const topology = directory.readTopology()
-  if (id === null || !(isInOneProcess(topology) || isSpread(topology))) return id !== null
-  return owner !== null && (isAlive(owner) || process.platform !== 'linux')
+  return id !== null && (!traitsOf(directory.readTopology()).endsWithOwner || isAlive(owner!))
+}
+
+const namespaceFeed = async (lab: LabHandle): Promise<Feed> =>
+  new (await import('../../view/namespace-feed.ts')).NamespaceFeed(lab.namespaces()!)
+
+const FEEDS: Readonly<Record<LabKind, (lab: LabHandle) => Promise<Feed>>> = {
+  namespaces: namespaceFeed,
+  share: namespaceFeed,
+  'one-process': async ({ directory, topology }) =>
+    (await import('../../view/one-process-feed.ts')).oneProcessFeed(directory, topology),
+  machines: async ({ directory, topology }) =>
+    new (await import('../../view/spread-feed.ts')).SpreadFeed(directory, topology),
 }
 
 async function runningFeed(name: string, state: string): Promise<Feed> {
-  const directory = new LabDirectory(name, state)
-  const topology = directory.readTopology()
-  if (topology !== null && (isInOneProcess(topology) || isSpread(topology))) {
-    if (!summarize(readJournal(directory.journal)).up)
-      throw new StackError('ERR_BUSY', `the lab ${name} is not up yet`, { hint: 'wait for its lab up' })
-    if (isSpread(topology))
-      return new (await import('../../view/spread-feed.ts')).SpreadFeed(directory, topology)
-    return (await import('../../view/one-process-feed.ts')).oneProcessFeed(directory, topology)
-  }
-  const [{ RunningLab }, { loadShim }, { NamespaceFeed }] = await Promise.all([
-    import('../../../lab/netns/running-lab.ts'),
-    import('../../../stack/host/shim.ts'),
-    import('../../view/namespace-feed.ts'),
-  ])
-  return new NamespaceFeed(new RunningLab(name, loadShim(), state))
+  const lab = await openLab(name, state)
+  if (!lab.summary().up) throw notUp(lab.directory)
+  return await FEEDS[labKind(lab.topology)](lab)
 }
 
 /** The feed of the lab that has the node NODE, or that of the node alone if no lab has it. */

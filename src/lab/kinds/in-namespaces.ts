@@ -1,0 +1,92 @@
+/** A lab in this machine's network namespaces, which are root's or lie in a user namespace. */
+import { existsSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { StackError } from '../../stack/base/errors.ts'
+import { loadShim } from '../../stack/host/shim.ts'
+import { rulesOf } from '../file/events/actions.ts'
+import type { FaultState } from '../file/events/differences.ts'
+import type { Reached } from '../inspect/all-pairs.ts'
+import type { LabStatus } from '../inspect/status.ts'
+import { type ExecOptions, execInNode } from '../netns/exec.ts'
+import { runInLab } from '../netns/privileges.ts'
+import { RunningLab } from '../netns/running-lab.ts'
+import { isHere } from '../topology/placement.ts'
+import { FABRIC } from '../topology/topology.ts'
+import { type LabCaller, type LabFault, LabHandle, type LabVisit } from './lab-handle.ts'
+
+export class LabInNamespaces extends LabHandle {
+  namespaces(): RunningLab {
+    return new RunningLab(this.name, loadShim(), dirname(this.directory.path))
+  }
+
+  async status(_caller: LabCaller): Promise<LabStatus> {
+    return await (await import('../inspect/status.ts')).labStatus(this.namespaces())
+  }
+
+  async enter({ out, signal }: LabCaller, _visit?: LabVisit): Promise<number | null> {
+    const again = runInLab(this.name, signal)
+    if (again !== null) out.handOver()
+    return await again
+  }
+
+  async ping(sample: number | null, { signal }: LabCaller): Promise<Reached[]> {
+    return await (await import('../inspect/all-pairs.ts')).pingAllPairs(this.namespaces(), signal, [], sample)
+  }
+
+  async apply({ event }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
+    const { applyEvent, faultState } = await import('../netns/apply-event.ts')
+    const lab = this.namespaces()
+    const before = faultState(lab)
+    await applyEvent(lab, event, signal)
+    return [before, faultState(lab)]
+  }
+
+  run(node: string, command: readonly string[], caller: LabCaller, options: ExecOptions): Promise<number> {
+    return execInNode(this.namespaces(), node, command, caller.signal, options)
+  }
+
+  async log(node: string): Promise<string> {
+    const path = this.directory.log(node)
+    if (existsSync(path)) return path
+    throw new StackError('ERR_NOT_FOUND', `${this.name}/${node} has printed nothing`, {
+      hint: 'a kernel host prints only what its exec commands print',
+    })
+  }
+}
+
+/** A lab on several machines, as a command on one of these machines sees it. */
+export class ShareOfLab extends LabInNamespaces {
+  override status(caller: LabCaller): Promise<LabStatus> {
+    caller.out.note(`${this.name} also has nodes on other machines`)
+    return super.status(caller)
+  }
+
+  override async enter(caller: LabCaller, { node }: LabVisit = {}): Promise<number | null> {
+    if (node !== undefined) this.checkHere(node)
+    return await super.enter(caller)
+  }
+
+  override ping(sample: number | null, caller: LabCaller): Promise<Reached[]> {
+    caller.out.warn(`only the nodes of ${this.name} on this machine send pings`)
+    return super.ping(sample, caller)
+  }
+
+  override async apply(fault: LabFault, caller: LabCaller): Promise<[FaultState, FaultState]> {
+    const { event } = fault
+    if (rulesOf(event.action).targets[0] !== 'node' || !isHere(this.topology, event.targets[0]!))
+      throw notHere(`this fault concerns other machines of the lab ${this.name}`)
+    return await super.apply(fault, caller)
+  }
+
+  override async log(node: string): Promise<string> {
+    if (node !== FABRIC) this.checkHere(node)
+    return await super.log(node)
+  }
+
+  private checkHere(node: string): void {
+    if (!isHere(this.topology, node)) throw notHere(`${node} is on another machine of the lab ${this.name}`)
+  }
+}
+
+const notHere = (message: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', message, { hint: 'run this command where the lab was started' })

@@ -1,0 +1,62 @@
+/** A lab whose nodes all run in one other process, in real time or as a paced simulation. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { FaultState } from '../file/events/differences.ts'
+import { askLab } from '../inproc/lab-client.ts'
+import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
+import { inprocStatus, type LabStatus } from '../inspect/status.ts'
+import { withoutNamespaces } from '../netns/running-lab.ts'
+import type { LabEvent } from '../topology/topology.ts'
+import { type LabCaller, type LabFault, LabHandle, type LabProblem } from './lab-handle.ts'
+
+export class LabInOneProcess extends LabHandle {
+  namespaces(): null {
+    return null
+  }
+
+  async status(): Promise<LabStatus | LabProblem> {
+    const { name } = this
+    if (this.condition() === 'damaged')
+      return {
+        problem: `its process ${this.summary().owner?.pid} has died, and the shell that ran "lab up" has the signal or exit code; "putnext lab down ${name}" removes its files`,
+      }
+    return await inprocStatus(this.directory, this.topology).catch((error: StackError) => {
+      if (error.code !== 'ERR_TIMED_OUT') throw error
+      return {
+        problem: `does not answer: its process is paused, at a breakpoint, or in an endless loop of a module, whose line it then prints; Ctrl-C there or "putnext lab down ${name}" ends it`,
+      }
+    })
+  }
+
+  async enter(): Promise<null> {
+    return null
+  }
+
+  async ping(sample: number | null, { signal }: LabCaller): Promise<Reached[]> {
+    const { topology, directory } = this
+    // If the process does not answer, say so instead of reporting that all pings were lost.
+    await askLab(directory)
+    return await pingAllPairs({ topology, directory, site: null }, signal, [], sample)
+  }
+
+  override async accepts(event: LabEvent): Promise<boolean> {
+    return this.topology.mode === 'sim' || (await super.accepts(event))
+  }
+
+  async apply({ words }: LabFault): Promise<[FaultState, FaultState]> {
+    return [(await askLab(this.directory)).state, (await askLab(this.directory, words)).state]
+  }
+
+  async run(): Promise<never> {
+    throw withoutNamespaces(this.name)
+  }
+
+  async log(node: string): Promise<never> {
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `${this.name}/${node} has no log, because the lab is in one process`,
+      {
+        hint: 'its nodes print where "lab up" runs; for logs, bring it up with --mode netns',
+      },
+    )
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * All that a command may do with a running lab. `openLab` picks the implementation, so commands never ask which kind of
+ * lab they have. A kind refuses what it cannot do, and docs/reference/lab-file.md lists these refusals.
+ */
+import type { Writable } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../stack/base/errors.ts'
+import { counted } from '../../stack/base/text/counted.ts'
+import { tryShim } from '../../stack/host/shim.ts'
+import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import type { FaultState } from '../file/events/differences.ts'
+import type { Reached } from '../inspect/all-pairs.ts'
+import type { HostCaptureOptions } from '../inspect/machine-request.ts'
+import type { LabStatus } from '../inspect/status.ts'
+import type { ByteSink } from '../machines/client.ts'
+import type { ExecOptions } from '../netns/exec.ts'
+import { conditionOf, type LabCondition } from '../netns/prune.ts'
+import { type Removal, removeLab } from '../netns/remove.ts'
+import { notUp, type RunningLab } from '../netns/running-lab.ts'
+import { type JournalSummary, readJournal, summarize } from '../state/journal.ts'
+import type { LabDirectory } from '../state/lab-directory.ts'
+import { isAlive, signalProcess } from '../state/marks.ts'
+import type { LabEvent, Topology } from '../topology/topology.ts'
+
+/** Time in ms allowed for an unfinished `lab up` to roll back. */
+const ROLL_BACK_MS = 10_000
+
+/** The command that uses a lab. */
+export interface LabCaller {
+  readonly signal: AbortSignal
+  readonly out: {
+    readonly json: boolean
+    note(text: string): void
+    warn(text: string): void
+    /** Another process prints the command's result. */
+    handOver(): void
+  }
+  readonly host: {
+    readonly env: Readonly<Record<string, string | undefined>>
+    readonly stdin: unknown
+    readonly stdout: ByteSink
+    readonly stderr: ByteSink
+  }
+}
+
+export interface LabVisit {
+  /** The node that the command concerns; absent if it concerns the whole lab. */
+  readonly node?: string
+  /** Use of stdin. A command without it leaves stdin to the next one in a script. */
+  readonly input?: 'bytes' | 'shell'
+}
+
+export interface LabFault {
+  readonly event: LabEvent
+  /** The text from which the event was read, as in a lab file. */
+  readonly words: string
+}
+
+/** Stands in for the status of a lab that cannot be asked. */
+export interface LabProblem {
+  readonly problem: string
+}
+
+export interface EndedLab {
+  readonly removal: Removal & { readonly machines?: readonly string[] }
+  /** The same in words, such as "3 machines". */
+  readonly text: string
+}
+
+/** Writes a capture to `sink` until it ends or `signal` is aborted. Calls `onStart` once packets are recorded. */
+export type KernelRecorder = (
+  sink: Writable,
+  signal: AbortSignal,
+  onStart: () => void,
+) => Promise<CaptureTotals>
+
+export abstract class LabHandle {
+  readonly directory: LabDirectory
+  private readonly saved: Topology | null
+
+  constructor(directory: LabDirectory, topology: Topology | null) {
+    this.directory = directory
+    this.saved = topology
+  }
+
+  get name(): string {
+    return this.directory.lab
+  }
+
+  /** @throws StackError if there is no such lab, or only its beginning */
+  get topology(): Topology {
+    if (this.saved === null) throw notUp(this.directory)
+    return this.saved
+  }
+
+  summary(): JournalSummary {
+    return summarize(readJournal(this.directory.journal))
+  }
+
+  condition(): LabCondition {
+    return conditionOf(this.directory, this.summary())
+  }
+
+  abstract status(caller: LabCaller): Promise<LabStatus | LabProblem>
+
+  /**
+   * Runs the caller's command again where it must run: in the lab's user namespace, or on the node's machine. Call it
+   * before {@link ping}, {@link apply}, {@link run} and {@link namespaces}.
+   * @returns the command's exit code, or null if it goes on in this process
+   */
+  abstract enter(caller: LabCaller, visit?: LabVisit): Promise<number | null>
+
+  /** @param sample - number of other nodes that each node pings; null for all */
+  abstract ping(sample: number | null, caller: LabCaller): Promise<Reached[]>
+
+  /** Returns false for a fault that needs virtual time. */
+  async accepts({ action, forMs }: LabEvent): Promise<boolean> {
+    const { canApply } = await import('../netns/apply-event.ts')
+    return canApply(action, this.topology.mode) && forMs === undefined
+  }
+
+  /** Applies a fault that the lab {@link accepts}. @returns the lab's state before and after */
+  abstract apply(fault: LabFault, caller: LabCaller): Promise<[FaultState, FaultState]>
+
+  /** Runs a program in a node. @returns its exit code */
+  abstract run(
+    node: string,
+    command: readonly string[],
+    caller: LabCaller,
+    options: ExecOptions,
+  ): Promise<number>
+
+  /** @returns the namespaces, for tools that work on a node's kernel; null if the nodes have no kernel */
+  abstract namespaces(): RunningLab | null
+
+  /** @returns the path of a node's log, or the exit code if the command had to run again on the node's machine */
+  abstract log(node: string, caller: LabCaller): Promise<string | number>
+
+  /** @returns a function that captures on a kernel host of another machine, or null if the host is on this machine */
+  farRecorder(_node: string, _options: HostCaptureOptions): KernelRecorder | null {
+    return null
+  }
+
+  /** Removes the lab, complete or not. @param say - called with a description of each wait */
+  async end(caller: LabCaller, say: (text: string) => void): Promise<EndedLab> {
+    await this.interruptOwner(caller)
+    const removal = await removeLab(this.directory, tryShim(), say)
+    const text = `${counted(removal.processes, 'process')}, ${counted(removal.namespaces, 'namespace')}`
+    return { removal, text }
+  }
+
+  /** Interrupts the process, if any, that is starting or changing the lab. */
+  private async interruptOwner({ out }: LabCaller): Promise<void> {
+    const summary = this.summary()
+    const owner = summary.up ? summary.changer : summary.owner
+    if (owner === null || !isAlive(owner)) return
+    out.note(
+      `process ${owner.pid} is ${summary.up ? 'changing the lab' : 'bringing the lab up'}; interrupting it`,
+    )
+    signalProcess(owner, 'SIGINT')
+    const deadline = performance.now() + ROLL_BACK_MS
+    while (isAlive(owner) && performance.now() < deadline) await delay(20)
+    if (isAlive(owner))
+      throw new StackError('ERR_BUSY', `process ${owner.pid} is still working on ${this.name}`)
+  }
+}
