@@ -11,6 +11,8 @@ export interface Feed {
   readonly origin: string
   /** Null unless a lab runs. They work only until {@link run} has ended. */
   readonly controls: LabControls | null
+  /** For a lab that {@link run} starts: resolves once the lab is up, and other commands can reach it. */
+  readonly started?: Promise<void>
   /** Set to false before {@link run} if no packets and no plumbing are needed. The sink may still get some. */
   hasPackets?: boolean
   /** The kinds of deviation that the lab asks for. */

@@ -21,6 +21,7 @@ export function inprocFeed(topology: Topology, state: string | null, say: (text:
     outline: outlineOf(topology),
     origin: 'one process',
     controls,
+    started: controls.attached,
     async run(sink, signal) {
       const watch = new LabWatch(topology)
       watch.follow(sink, this.hasPackets)

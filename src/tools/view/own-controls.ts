@@ -13,6 +13,11 @@ export class OwnControls implements LabControls {
   private readonly mode: LabMode
   private firstPace: number | null
   private running: { readonly live: LiveLab; readonly nodes: InprocLab } | null = null
+  private onAttached = (): void => {}
+  /** Resolves when the lab is up. */
+  readonly attached = new Promise<void>(resolve => {
+    this.onAttached = resolve
+  })
 
   /** @param pace - null for a lab in real time */
   constructor(mode: LabMode, pace: number | null) {
@@ -23,6 +28,7 @@ export class OwnControls implements LabControls {
   /** Call it when the lab is up. */
   attach(live: LiveLab, nodes: InprocLab): void {
     this.running = { live, nodes }
+    this.onAttached()
   }
 
   private get lab(): NonNullable<typeof this.running> {

@@ -53,6 +53,7 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
   return {
     ...describe(topology),
     controls,
+    started: controls.attached,
     run: (sink, signal) =>
       state === undefined
         ? run(sink, signal)

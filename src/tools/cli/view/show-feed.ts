@@ -17,7 +17,7 @@ export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = 
   const timeline = new Timeline(feed.outline)
   const opening = { ...more.opening, ...(args.flag('present') && { presents: true }) }
   const shown = { timeline, origin: feed.origin, controls: feed.controls, ...more, opening }
-  return showPage(invocation, shown, async () => {
+  const run = async (): Promise<void> => {
     const begin = (outline: Outline): void => {
       shown.timeline = new Timeline(outline)
     }
@@ -25,14 +25,20 @@ export function showFeed(invocation: Invocation, feed: Feed, more: PageExtras = 
     if (shown.controls !== null && !signal.aborted)
       out.note(`${feed.outline.name} has ended; the web UI shows what happened, until Ctrl-C`)
     shown.controls = null
-  })
+  }
+  return showPage(invocation, shown, run, feed.started)
 }
 
-/** Serves the page until Ctrl-C. @param meanwhile - work that begins once the page answers */
+/**
+ * Serves the page until Ctrl-C.
+ * @param meanwhile - work that begins once the page answers
+ * @param started - delays the page's address, which users and scripts take as the sign that the lab is up
+ */
 export async function showPage(
   { args, out, signal, host }: Invocation,
   shown: Shown,
   meanwhile: () => Promise<void> = async () => {},
+  started?: Promise<void>,
 ): Promise<number> {
   await out.beginDaemon()
   signal.throwIfAborted()
@@ -44,9 +50,11 @@ export async function showPage(
   const page = await openPage(shown, place)
   const closed = new AbortController()
   try {
+    const work = meanwhile()
+    if (started) await out.waitFor('starting the lab', Promise.race([started, work]))
     out.record({ url: page.url }, `${shown.timeline.outline.name} is at ${page.url} until Ctrl-C`)
     if (!args.flag('no-open')) openBrowser(host, page.url, closed.signal)
-    await meanwhile()
+    await work
     if (!signal.aborted) await once(signal, 'abort')
     return EXIT_DONE
   } finally {

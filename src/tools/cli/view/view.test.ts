@@ -45,6 +45,12 @@ describe('view', () => {
     expect((await page.ask<LabAnswer>('lab')).origin).toBe('virtual time, seed 9')
   })
 
+  it.each(['inproc', 'sim'])('prints no address if the lab cannot start in mode %s', async mode => {
+    const tooLong = { PUTNEXT_STATE_DIR: join(folder, 'x'.repeat(110)) }
+    const said = await runLine(PROGRAM, `view ${lab} --mode ${mode}`, { env: tooLong })
+    expect(said).toMatchObject({ stdout: '', stderr: expect.stringContaining('too long') })
+  })
+
   it('opens no page after Ctrl-C', async () => {
     const said = await runLine(PROGRAM, `view ${lab}`, { env, signal: AbortSignal.abort() })
     expect(said).toMatchObject({ code: 130, stdout: '' })
