@@ -144,7 +144,7 @@ describe('the names of a chunk', () => {
 
   it('become constants, and all other lines stay', () => {
     expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e, c };\n`)).toBe(
-      'import { a as $in0, b as $in1 } from "./d.js"; const a = $in0, c = $in1;\n' +
+      'import { a as $_0,b as $_1 } from "./d.js"; const a=$_0,c=$_1;\n' +
         `const $chunk = ${RUN_ONCE}((function () { ${body}return { text, e: a, c }; }), import.meta.url); ` +
         'const { text, e: $out1, c: $out2 } = $chunk; export { text, $out1 as e, $out2 as c };\n',
     )

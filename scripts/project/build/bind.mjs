@@ -22,14 +22,14 @@ const pairsOf = list =>
     return [first, second]
   })
 
-/** The aliases are numbered, because a node loads thousands of them at its start. @param {string} lines */
+/** The aliases are short, because a node loads thousands of them at its start. @param {string} lines */
 function bindImports(lines) {
   let count = 0
   return lines.replace(IMPORT, (_, list, source) => {
-    const pairs = pairsOf(list).map(([outer, inner]) => [outer, inner, `$in${count++}`])
+    const pairs = pairsOf(list).map(([outer, inner]) => [outer, inner, `$_${(count++).toString(36)}`])
     const names = pairs.map(([outer, , alias]) => `${outer} as ${alias}`)
-    const constants = pairs.map(([, inner, alias]) => `${inner} = ${alias}`)
-    return `import { ${names.join(', ')} } ${source} const ${constants.join(', ')};`
+    const constants = pairs.map(([, inner, alias]) => `${inner}=${alias}`)
+    return `import { ${names.join()} } ${source} const ${constants.join()};`
   })
 }
 
