@@ -3,7 +3,6 @@
  * On its second socket, POST updates the links, and every request returns their readings.
  */
 
-import { totalmem } from 'node:os'
 import { validNodeConfig } from '../../node/config/meaning.ts'
 import { ControlPort, errorAnswer, readText, sendJson } from '../../node/control/control.ts'
 import { tuneCompiler } from '../../node/loop/tune-compiler.ts'
@@ -12,6 +11,7 @@ import { Node } from '../../node/node.ts'
 import { seedOf } from '../../stack/base/prng.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
+import { grantedMemoryBytes } from '../../stack/host/process/granted.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
@@ -26,7 +26,7 @@ import { FABRIC } from '../topology/topology.ts'
 import { Cables } from './cables.ts'
 
 /** Memory for the frames on all links, in bytes. Only the part that was ever in use is resident. */
-const ARENA_BYTES = Math.min(2 ** 30, Math.floor(totalmem() / 4))
+const ARENA_BYTES = Math.min(2 ** 30, Math.floor(grantedMemoryBytes() / 4))
 
 export async function runCable(name: string, state: string): Promise<void> {
   const openLab = (): RunningLab => new RunningLab(name, loadShim(), state, true)

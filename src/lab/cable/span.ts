@@ -4,7 +4,6 @@
  * So the veth keeps its state, addresses and routes, and daemons notice no change.
  */
 
-import { availableParallelism } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { unless } from '../../node/links/links.ts'
 import type { Node } from '../../node/node.ts'
@@ -16,6 +15,7 @@ import type { SharedNumber } from '../../stack/base/shared-number.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import { droppedOnSend } from '../../stack/host/netlink/link-drops.ts'
+import { grantedCpus } from '../../stack/host/process/granted.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { LINK_FRAMES } from '../../stack/streams/link-info.ts'
@@ -180,7 +180,7 @@ export class CableSpan {
     q.state.change(options, medium)
     const { delay, rate } = q.state.options.out
     const us = delay + (rate > 0 ? (this.mtu * 8e6) / rate : 0)
-    direction.isShort = us > 0 && us < AWAKE_BELOW_US && availableParallelism() > 1
+    direction.isShort = us > 0 && us < AWAKE_BELOW_US && grantedCpus() > 1
     q.state.out.headStart = 0
     direction.impair = impair
   }

@@ -3,7 +3,7 @@
  * does not grow with the lab.
  */
 import { setMaxListeners } from 'node:events'
-import { availableParallelism } from 'node:os'
+import { grantedCpus } from '../../stack/host/process/granted.ts'
 import { LabProgress } from '../base/progress.ts'
 import { Turns } from '../base/turns.ts'
 import { reportIfSlow } from '../base/waiting.ts'
@@ -60,7 +60,7 @@ async function startInOrder(place: LabPlace, journal: Journal, options: ChosenSt
   const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])
   // Each running command adds an abort listener, and a lab may have hundreds.
   setMaxListeners(0, signal)
-  const turns = new Turns(STARTS_A_PROCESSOR * availableParallelism())
+  const turns = new Turns(STARTS_A_PROCESSOR * grantedCpus())
   const progress = new LabProgress(nodes.length, options.say)
   const starting = new Map<string, Starting>()
 

@@ -1,6 +1,6 @@
 /** The key `processors` of a node file. */
-import { availableParallelism } from 'node:os'
 import * as v from 'valibot'
+import { grantedCpus } from '../../stack/host/process/granted.ts'
 import type { Machine } from '../../stack/machine/machine.ts'
 import { configured, type ServicesConfig } from './services.ts'
 
@@ -36,7 +36,7 @@ interface ProcessorsConfig {
 /** The number of processors that a node runs with. In virtual time there are no threads, so it has one. */
 export function processorCount({ processors = 1 }: ProcessorsConfig, machine: Machine): number {
   if (machine.atRest !== undefined) return 1
-  return processors === 'auto' ? Math.min(availableParallelism(), PROCESSORS_MAX) : processors
+  return processors === 'auto' ? Math.min(grantedCpus(), PROCESSORS_MAX) : processors
 }
 
 /** Reports the parts of a node that cannot be divided among processors. */

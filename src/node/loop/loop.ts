@@ -21,11 +21,11 @@
  *   - Timers and other sockets never starve: after HOLD_US, work continues only from the event loop.
  */
 
-import { availableParallelism } from 'node:os'
 import type { Random } from '../../stack/base/prng.ts'
 import { bypassModule } from '../../stack/driver/bypass.ts'
 import { shimMemory } from '../../stack/driver/shim-memory.ts'
 import { type DeviceKind, tunDriver, watchDevice } from '../../stack/driver/tun.ts'
+import { grantedCpus } from '../../stack/host/process/granted.ts'
 import { sharedFiles } from '../../stack/host/shared-memory.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { Deadline } from '../../stack/machine/deadline.ts'
@@ -124,7 +124,7 @@ export class NodeLoop {
     this.machine = machine
     this.shim = shim
     this.holds = new ProgramHold(null, machine.keepsProgram)
-    this.busyPoll = new BusyPoll(options.spinUs ?? (availableParallelism() > 1 ? SPIN_US : 0))
+    this.busyPoll = new BusyPoll(options.spinUs ?? (grantedCpus() > 1 ? SPIN_US : 0))
     this.pollers = this.busyPoll.others
     this.runtime = new Runtime({
       arena,

@@ -94,9 +94,7 @@ export function heapGrowth(
   }
 }
 
-const PAGE_BYTES = 4_096
-
-/** Resident memory of a process, in bytes. @see proc_pid_statm(5) */
+/** Resident memory of a process, in bytes. @see proc_pid_status(5) */
 export function residentBytes(pid: number): number {
-  return Number(readFileSync(`/proc/${pid}/statm`, 'utf8').split(' ')[1]) * PAGE_BYTES
+  return Number(/^VmRSS:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) * 1_024
 }

@@ -1,9 +1,11 @@
 /** The machine that a measurement was taken on: figures mean nothing without it. */
 import { readFileSync } from 'node:fs'
-import { cpus, release, totalmem } from 'node:os'
+import { cpus, release } from 'node:os'
 import { VERSION } from '../../../node/node.ts'
+import { cpuQuota, grantedCpus, grantedMemoryBytes } from '../../../stack/host/process/granted.ts'
 import type { BenchFigure } from './figures.ts'
 import { gapText, starvedGaps } from './gaps.ts'
+import { parseProcessors } from './placement.ts'
 import { ROUNDS_MIN, tooFewRounds } from './statistics.ts'
 
 /** Share of the processors' time that other processes may take on a machine that counts as quiet. */
@@ -15,7 +17,11 @@ const STOLEN_MAX = 0.05
 
 export interface MachineInfo {
   readonly processor: string
+  /** Number of CPUs that the benchmark may use, by its affinity and its quota. */
   readonly processors: number
+  /** The control group's quota in CPUs, if that is less than the affinity allows. */
+  readonly cpuQuota?: number
+  /** The machine's memory, or the control group's limit. */
   readonly memoryBytes: number
   readonly kernel: string
   readonly architecture: string
@@ -31,10 +37,21 @@ export interface MachineInfo {
   readonly startedAt: string
 }
 
-/** Processor time that other processes have used so far, in ms, up to a constant. */
-function othersMs(): number {
+/** Indices in `os.cpus()` of the CPUs that this process may run on. */
+function allowedProcessors(): readonly number[] {
+  if (process.platform !== 'linux') return [...cpus().keys()]
+  const allowed = parseProcessors(readFileSync('/proc/self/status', 'utf8'))
+  // `os.cpus()` leaves out the CPUs that are offline, as /proc/stat does.
+  const online = Array.from(readProcessorTimes().matchAll(/^cpu(\d+)/gm), ([, id]) => Number(id))
+  return [...online.keys()].filter(at => allowed.includes(online[at]!))
+}
+
+/** Processor time that other processes have used so far on the allowed CPUs, in ms, up to a constant. */
+function othersMs(allowed: readonly number[]): number {
   const { user, system } = process.cpuUsage()
-  const all = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0)
+  const all = cpus()
+    .filter((_, at) => allowed.includes(at))
+    .reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0)
   return all - (user + system) / 1_000
 }
 
@@ -44,28 +61,30 @@ function othersMs(): number {
  */
 export function describeMachine(watchedMs = WATCHED_MS): MachineInfo {
   const all = cpus()
+  const [allowed, quota] = [allowedProcessors(), cpuQuota()]
   const nodeOptions = process.env['NODE_OPTIONS']
-  const [before, begun] = [othersMs(), performance.now()]
+  const [before, begun] = [othersMs(allowed), performance.now()]
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, watchedMs)
-  const load = Math.max(0, othersMs() - before) / (performance.now() - begun)
+  const load = Math.max(0, othersMs(allowed) - before) / (performance.now() - begun)
   return {
     processor: (all[0]?.model ?? 'unknown').trim(),
-    processors: all.length,
-    memoryBytes: totalmem(),
+    processors: grantedCpus(),
+    ...(quota < allowed.length && { cpuQuota: quota }),
+    memoryBytes: grantedMemoryBytes(),
     kernel: release(),
     architecture: process.arch,
     node: process.versions.node,
     ...(nodeOptions ? { nodeOptions } : {}),
     putnext: VERSION,
     load,
-    busy: load / Math.max(1, all.length) > QUIET_SHARE,
+    busy: load / Math.max(1, allowed.length) > QUIET_SHARE,
     startedAt: new Date().toISOString(),
   }
 }
 
 /** Lists reasons why the figures may be unreliable. */
 export function warningsOf(
-  { busy, load, nodeOptions }: MachineInfo,
+  { busy, load, nodeOptions, cpuQuota }: MachineInfo,
   rounds: number,
   figures: readonly BenchFigure[],
 ): string[] {
@@ -73,6 +92,11 @@ export function warningsOf(
     ...(busy
       ? [`the machine was busy when it began (load ${load.toFixed(1)}): measure again when it is not`]
       : []),
+    ...(cpuQuota === undefined
+      ? []
+      : [
+          `a quota of ${cpuQuota} CPUs can pause the benchmark: limit it to a set of CPUs instead (--cpuset-cpus)`,
+        ]),
     ...(rounds < ROUNDS_MIN ? [`${tooFewRounds(rounds)}: take at least ${ROUNDS_MIN}`] : []),
     ...(nodeOptions === undefined
       ? []

@@ -5,10 +5,10 @@
 
 import { mkdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { compiledFile } from '../../../lab/base/compiled-file.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { grantedCpus } from '../../../stack/host/process/granted.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../harness/harness.ts'
 import { ensurePair, pairStack, RIGHT_KERNEL, RIGHT_STACK } from '../harness/network.ts'
 import { buildPeers, type PeerSite, runPeer, TUN } from '../harness/peers.ts'
@@ -155,7 +155,7 @@ function scenarios(steps: number): BenchScenario[] {
  * `ERR_BAD_ARGUMENT` for an unknown scenario, `ERR_PERMISSION` without root, `ERR_HOST` if a server fails
  */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
-  if (availableParallelism() < 2) throw new StackError('ERR_NOT_SUPPORTED', 'bench processors needs two CPUs')
+  if (grantedCpus() < 2) throw new StackError('ERR_NOT_SUPPORTED', 'bench processors needs two CPUs')
   const all = scenarios(stepsFor(WORK_US)).filter(({ name }) => hasExpress() || name !== 'express')
   const chosen = chooseScenarios('processors', all, options.only)
   if (chosen.some(({ name }) => name !== 'compute')) requireWrk()

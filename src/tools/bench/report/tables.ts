@@ -137,7 +137,7 @@ export function runText(run: BenchRun, first: readonly ResultTable[] = []): stri
   const { processor, processors, kernel, node, putnext, load } = machine
   const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))
   const head =
-    `${processor}, ${processors} processors, Linux ${kernel}, Node ${node}, putnext ${putnext}, load ${load.toFixed(1)}\n` +
+    `${processor}, ${counted(processors, 'processor')}, Linux ${kernel}, Node ${node}, putnext ${putnext}, load ${load.toFixed(1)}\n` +
     `${most > rounds ? `${rounds} to ` : ''}${counted(most, 'round')}, loads of ${seconds} s; medians and ranges; ${setting}` +
     (most < ROUNDS_MIN ? '' : '\nRatios and limits have the 95 % confidence interval of their median.')
   const tables = [

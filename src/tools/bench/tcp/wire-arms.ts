@@ -1,6 +1,6 @@
 /** Arms with stacks joined by Ethernet links as in a lab, either directly or through a routing node. */
-import { availableParallelism } from 'node:os'
 import type { BypassOptions } from '../../../stack/driver/bypass.ts'
+import { grantedCpus } from '../../../stack/host/process/granted.ts'
 import type { Arm } from '../harness/harness.ts'
 import { atEnd, type PeerSite } from '../harness/peers.ts'
 import { EndProcess, NodeProcess } from '../harness/processes.ts'
@@ -84,7 +84,7 @@ export function routedArm(site: BenchSite): Arm {
     addresses: [`${ROUTERS[i]!}/24`],
   }))
   // With only two processors, the router shares the receiver's processor, which is less busy than the sender's.
-  const end = availableParallelism() > 2 ? undefined : 'far'
+  const end = grantedCpus() > 2 ? undefined : 'far'
   const router = new NodeProcess({
     directory: site.directory,
     config: { version: 1, name: 'router', forwarding: true, links },

@@ -1,6 +1,6 @@
 /** `lab sweep`. */
 
-import { availableParallelism, release, type } from 'node:os'
+import { release, type } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { checkModuleFiles } from '../../../lab/file/module-files.ts'
@@ -13,6 +13,7 @@ import type { Topology } from '../../../lab/topology/topology.ts'
 import { VERSION } from '../../../node/node.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
+import { grantedCpus } from '../../../stack/host/process/granted.ts'
 import { RECORD_VERSION, SweepFolder, type SweepRecord } from '../../sweep/folder.ts'
 import { SweepInputs } from '../../sweep/inputs.ts'
 import { combinationText, planSweep, type SweepPlan } from '../../sweep/plan.ts'
@@ -65,7 +66,7 @@ export const labSweep: CommandRun = async invocation => {
   }
   const folder = await SweepFolder.open(path, record, plan.runs)
   try {
-    const jobs = args.number('jobs') ?? availableParallelism()
+    const jobs = args.number('jobs') ?? grantedCpus()
     const runners =
       mode === 'sim'
         ? Array.from({ length: jobs }, () => new SimRunner(args.required('FILE')))

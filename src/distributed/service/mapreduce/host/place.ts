@@ -1,10 +1,10 @@
 /** Runs tasks on this host's threads and files. */
 
 import { appendFile, open, readdir, rm } from 'node:fs/promises'
-import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import type { CodeGate } from '../../../../node/base/code-source.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
+import { grantedCpus } from '../../../../stack/host/process/granted.ts'
 import type { VerifiedModule } from '../../../trust/signatures/memory-import.ts'
 import { type JobSpec, StepKind } from '../mapreduce-types.ts'
 import type { VerifiedSteps } from '../steps/load-steps.ts'
@@ -19,7 +19,7 @@ export class HostPlace implements Workplace {
   private readonly signedCode: CodeGate | null
 
   /** @param directory - for intermediate data between map and reduce; private to this worker */
-  constructor(directory: string, slots = availableParallelism(), signedCode: CodeGate | null = null) {
+  constructor(directory: string, slots = grantedCpus(), signedCode: CodeGate | null = null) {
     this.signedCode = signedCode
     this.directory = directory
     this.slots = slots
