@@ -36,7 +36,9 @@ export function stateDirectory(env: Environment = process.env): string {
  * @throws StackError `ERR_ACCESS`
  */
 function ownTemporaryDirectory(): string {
-  const user = process.geteuid?.() ?? -1
+  const user = process.geteuid?.()
+  // Windows has no user IDs, and gives each user a temporary directory.
+  if (user === undefined) return join(tmpdir(), 'putnext')
   const path = join(tmpdir(), `putnext-${user}`)
   try {
     mkdirSync(path, { mode: 0o700 })

@@ -35,11 +35,32 @@ describe('host/shim loader', () => {
     expect(tryShim(root)).toBeNull()
   })
 
-  it('names the binary that does not load', () => {
+  it("names the binary that does not load, and the loader's reason", () => {
     mkdirSync(`${root}build`)
     writeFileSync(`${root}build/putnext.node`, 'not a shared object')
     expect(() => loadShim(root)).toThrow(`${root}build/putnext.node`)
+    expect(() => loadShim(root)).toThrow(/file too short|Exec format error/)
     expect(tryShim(root)).toBeNull()
+  })
+
+  const noMounts = missing('shim', 'root', 'namespaces')
+  it.skipIf(noMounts !== '')(titled('advises no compiler for a binary on a noexec mount', noMounts), () => {
+    const file = fileURLToPath(new URL('../../../dist/host/shim.js', import.meta.url))
+    const program = `import('${file}').then(({ loadShim }) => loadShim('${root}')).catch(error => console.log(error.hint))`
+    const script =
+      'mount -t tmpfs -o noexec none "$0" && mkdir "$0/build" && cp "$1" "$0/build" && "$2" -e "$3"'
+    const binary = [...shimCandidates()].find(existsSync)!
+    const { stdout } = spawnSync('unshare', [
+      '-m',
+      'sh',
+      '-c',
+      script,
+      root,
+      binary,
+      process.execPath,
+      program,
+    ])
+    expect(String(stdout)).toBe('install Putnext on a file system that is not mounted with noexec\n')
   })
 
   it('prefers what a clone has built to the prebuilt one for this processor and C library', () => {

@@ -10,6 +10,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { StackError } from '../base/errors.ts'
 import { otherRuntime, USE_NODE } from '../base/other-runtime.ts'
+import { linuxHint } from './other-system.ts'
 import { BUNDLE_HINT, IS_BUNDLED, PACKAGE_ROOT } from './package-path.ts'
 
 /** A handle from {@link ShimPorts.attach}. Once the port is detached, the handle stays invalid (`-EBADF`). */
@@ -329,6 +330,7 @@ const BUILD_COMMAND = 'scripts/build-shim'
 export function shimHint(root: string = PACKAGE_ROOT): string {
   const runtime = otherRuntime(process.versions)
   if (runtime !== null) return `${runtime} cannot load the native addon: ${USE_NODE}`
+  if (process.platform !== 'linux') return linuxHint()
   if (IS_BUNDLED) return BUNDLE_HINT
   return `build it with: ${root}${BUILD_COMMAND} (needs a C compiler)`
 }
@@ -373,6 +375,9 @@ export function* shimCandidates(root: string = PACKAGE_ROOT): Generator<string> 
 /** Node's error for loading an addon under its permission model without `--allow-addons`. */
 const ADDONS_BARRED = 'ERR_DLOPEN_DISABLED'
 const ADDONS_HINT = 'start Node with --allow-addons, or without --permission'
+/** The words of glibc and musl for a file that may not be mapped as code. */
+const NOT_EXECUTABLE = /failed to map segment|Operation not permitted/
+const NOEXEC_HINT = 'install Putnext on a file system that is not mounted with noexec'
 
 /**
  * Loads the shim.
@@ -383,15 +388,17 @@ const ADDONS_HINT = 'start Node with --allow-addons, or without --permission'
 export function loadShim(root: string = PACKAGE_ROOT): Shim {
   const hint = shimHint(root)
   if (process.platform !== 'linux') {
-    throw new StackError('ERR_SHIM_MISSING', `the native addon is for Linux, this is ${process.platform}`)
+    throw new StackError('ERR_SHIM_MISSING', `the native addon is for Linux, this is ${process.platform}`, {
+      hint,
+    })
   }
   // The addon calls libuv, and Bun aborts at the first such call.
   if (otherRuntime(process.versions) !== null) throw new StackError('ERR_SHIM_MISSING', hint, { hint })
-  const found: string[] = []
+  let found = ''
   let cause: unknown
   for (const path of shimCandidates(root)) {
     if (!existsSync(path)) continue
-    found.push(path)
+    found = path
     try {
       return createRequire(import.meta.url)(path) as Shim
     } catch (error) {
@@ -403,9 +410,12 @@ export function loadShim(root: string = PACKAGE_ROOT): Shim {
       cause = error
     }
   }
-  if (found.length === 0) throw new StackError('ERR_SHIM_MISSING', `no native addon found; ${hint}`, { hint })
-  throw new StackError('ERR_SHIM_MISSING', `the native addon does not load: ${found}; ${hint}`, {
-    hint,
+  if (found === '') throw new StackError('ERR_SHIM_MISSING', `no native addon found; ${hint}`, { hint })
+  const reason = (cause as Error).message
+  const remedy = NOT_EXECUTABLE.test(reason) ? NOEXEC_HINT : hint
+  const text = reason.includes(found) ? reason : `${found}: ${reason}`
+  throw new StackError('ERR_SHIM_MISSING', `the native addon does not load: ${text}; ${remedy}`, {
+    hint: remedy,
     cause,
   })
 }

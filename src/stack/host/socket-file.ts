@@ -4,6 +4,7 @@ import { connect, type Server } from 'node:net'
 import { dirname } from 'node:path'
 import { threadId } from 'node:worker_threads'
 import { StackError } from '../base/errors.ts'
+import { linuxHint } from './other-system.ts'
 
 /** sun_path of unix(7) holds 108 bytes with the ending zero. */
 export const SOCKET_PATH_BYTES_MAX = 107
@@ -44,6 +45,14 @@ export function makeStateDirectory(path: string): void {
 }
 
 export function checkSocketPath(path: string): void {
+  if (process.platform === 'win32')
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      'a running node needs a Unix socket, and Node has none on Windows',
+      {
+        hint: linuxHint(),
+      },
+    )
   if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
     throw new StackError(
       'ERR_BAD_CONFIG',

@@ -2,8 +2,7 @@
  * Errors as programs written for Node know them: system errors with `code`, `errno`, `syscall`, `address` and `port`,
  * and the `ERR_*` errors that node:dgram throws for wrong calls. Errors specific to node:net are in `net/errors.ts`.
  */
-import { constants } from 'node:os'
-import { inspect } from 'node:util'
+import { getSystemErrorMap, inspect } from 'node:util'
 import { StackError } from '../base/errors.ts'
 
 /** A system error as node:dgram gives it. */
@@ -16,7 +15,12 @@ export interface SystemCallError extends Error {
   readonly port?: number
 }
 
-const ERRNO: Readonly<Record<string, number>> = constants.errno
+/** Node turns numbers into codes by libuv's table. On Windows, that differs from `os.constants.errno`. */
+const STATUSES = new Map(Array.from(getSystemErrorMap(), ([status, [name]]) => [name, status]))
+
+/** @param code - an errno name @returns its number as in libuv: negative */
+export const uvStatus = (code: string): number =>
+  STATUSES.get(code === 'EOPNOTSUPP' ? 'ENOTSUP' : code) ?? STATUSES.get('EIO')!
 
 /** Returns the errno name of a thrown value; EIO if it has none. */
 export function errnoNameOf(error: unknown): string {
@@ -37,7 +41,7 @@ export function systemError(
 ): SystemCallError {
   const where = port ? ` ${address}:${port}` : address ? ` ${address}` : ''
   const error = new Error(`${syscall} ${code}${where}`, cause === undefined ? {} : { cause })
-  const fields: Record<string, unknown> = { errno: -(ERRNO[code] ?? ERRNO['EIO']!), code, syscall }
+  const fields: Record<string, unknown> = { errno: uvStatus(code), code, syscall }
   if (address !== undefined) fields['address'] = address
   if (port) fields['port'] = port
   return Object.assign(error, fields) as unknown as SystemCallError
@@ -117,5 +121,5 @@ export function missingArgumentError(name: string): CodedError {
 /** The error that `setRecvBufferSize` and similar calls throw when the system refuses. */
 export function bufferSizeError(code: string, syscall: string): CodedError {
   const message = `Could not get or set buffer size: ${syscall} returned ${code}`
-  return Object.assign(coded(Error, 'ERR_SOCKET_BUFFER_SIZE', message), { syscall, errno: -ERRNO[code]! })
+  return Object.assign(coded(Error, 'ERR_SOCKET_BUFFER_SIZE', message), { syscall, errno: uvStatus(code) })
 }

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { writeError } from '../../stack/host/file/write-error.ts'
+import { linuxHint } from '../../stack/host/other-system.ts'
 import { distFile } from '../../stack/host/package-path.ts'
 import { findPreloadLibrary } from '../../stack/host/preload-library.ts'
 import { readText } from '../../stack/host/privilege.ts'
@@ -25,7 +26,9 @@ const SEPARATOR = /[\s:]/
 type Environment = Readonly<Record<string, string | undefined>>
 
 function findLibrary(): string {
-  if (process.platform !== 'linux' || libcName() !== 'glibc')
+  if (process.platform !== 'linux')
+    throw new StackError('ERR_NOT_SUPPORTED', 'counting copies needs Linux with glibc', { hint: linuxHint() })
+  if (libcName() !== 'glibc')
     throw new StackError('ERR_NOT_SUPPORTED', 'counting copies needs Linux with glibc', { hint: NODE_HINT })
   return findPreloadLibrary(LIBRARY, 'counting copies needs')
 }

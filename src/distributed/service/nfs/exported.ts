@@ -12,6 +12,7 @@ import {
 } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Identity, OWN_IDENTITY } from '../../../stack/host/file/calls.ts'
+import { linuxHint } from '../../../stack/host/other-system.ts'
 import { isOwnUserNamespace } from '../../../stack/host/privilege.ts'
 import type { RpcPrincipal } from '../../rpc/index.ts'
 import { callerIdentity, canActAsOthers, type Squash } from './caller.ts'
@@ -73,7 +74,8 @@ export class Exported {
   /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` for the export's directory; `ERR_PERMISSION` */
   static async open(name: string, options: ExportOptions): Promise<Exported> {
     const { directory } = options
-    if (process.platform !== 'linux') throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux')
+    if (process.platform !== 'linux')
+      throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux', { hint: linuxHint() })
     const isHidden = (each: string): boolean =>
       each.startsWith(KEY_FILE) || (each === SNAPSHOTS && options.snapshots !== undefined)
     let tree: Tree

@@ -3,6 +3,7 @@ import { realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import * as v from 'valibot'
 import { StackError } from '../../../stack/base/errors.ts'
+import { linuxHint } from '../../../stack/host/other-system.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { refuse } from '../options.ts'
 
@@ -112,7 +113,7 @@ export function findServer(name: string, description: ServerDescription, directo
   if (process.platform !== 'linux')
     throw new StackError(
       'ERR_NOT_SUPPORTED',
-      `server ${name}: real servers need Linux, and this is ${process.platform}. Run the test in a container`,
+      `server ${name}: real servers need Linux, and this is ${process.platform}; ${linuxHint()}`,
     )
   checkDescription(name, description)
   const { programs, packages, refusesRoot } = description

@@ -8,6 +8,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { delimiter } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import { type Advice, ERRNO, hostError, orThrow } from '../host-error.ts'
+import { linuxHint } from '../other-system.ts'
 import { findProgram } from '../privilege.ts'
 import { type Shim, shimHint } from '../shim.ts'
 
@@ -110,6 +111,6 @@ function noLock(path: string, why: string): StackError {
   const hint =
     process.platform === 'linux'
       ? `install flock (util-linux or BusyBox) and use a local disk; or, for the native addon, ${shimHint()}`
-      : 'use a local disk on Linux (also under WSL), macOS or a BSD'
+      : linuxHint()
   return new StackError('ERR_SHIM_MISSING', `cannot lock ${path} without the native addon: ${why}`, { hint })
 }

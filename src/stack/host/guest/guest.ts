@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
 import type { HostRoute } from '../netlink/host-routes.ts'
 import type { LinkControl } from '../netlink/links.ts'
+import { linuxHint } from '../other-system.ts'
 import { openFailure } from './errors.ts'
 import { guestFiles } from './files.ts'
 import { GuestHelper, guestShim } from './helper.ts'
@@ -78,7 +79,7 @@ export function openGuest(options: GuestOptions = {}): Guest {
       'ERR_NOT_SUPPORTED',
       `a network for a program needs Linux, not ${process.platform}`,
       {
-        hint: 'use a virtual machine or WSL 2',
+        hint: linuxHint(),
       },
     )
   // With the /proc of another PID namespace, programs would enter the namespaces of an unrelated process.

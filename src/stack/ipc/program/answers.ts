@@ -1,7 +1,7 @@
 /** Messages from a relay to the program that it serves. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
-import { ERRNO } from '../../host/host-error.ts'
+import { uvStatus } from '../../socket/errors.ts'
 import type { News, RelayData, RelayRequest } from './messages.ts'
 
 export const post = (news: News): void => parentPort!.postMessage(news)
@@ -12,7 +12,7 @@ export const codeOf = (error: Error): string =>
 export async function reply({ number, blocks }: RelayRequest, result: Promise<unknown>): Promise<void> {
   const answer = await result.then(
     value => ({ status: 0, value }),
-    error => ({ status: -(ERRNO[codeOf(error) as keyof typeof ERRNO] ?? ERRNO.EIO), value: null }),
+    error => ({ status: uvStatus(codeOf(error)), value: null }),
   )
   if (!blocks) return post({ kind: 'answer', number, ...answer })
   const { answers, answerCount } = workerData as RelayData

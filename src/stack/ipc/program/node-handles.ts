@@ -1,5 +1,4 @@
 /** The libuv handles under Node's own sockets, as its modules use them. The same from Node 20 to 26. */
-import { ERRNO } from '../../host/host-error.ts'
 import type { AddressAndPort } from './messages.ts'
 
 export interface NodeHandle {
@@ -167,9 +166,6 @@ export function failRead(handle: object, status: number): void {
   streamBaseState[kReadBytesOrError] = status
   ;(hiddenField(handle, 'owner_symbol') as HandleOwner | undefined)?._handle?.onread()
 }
-
-/** @param code - an errno name @returns its number as in libuv: negative */
-export const uvStatus = (code: string): number => -(ERRNO[code as keyof typeof ERRNO] ?? ERRNO.EIO)
 
 export type HandleMethods<H> = Record<string, (this: H, ...args: never[]) => unknown>
 

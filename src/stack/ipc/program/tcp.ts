@@ -5,6 +5,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { threadId } from 'node:worker_threads'
 import { ERRNO } from '../../host/host-error.ts'
+import { uvStatus } from '../../socket/errors.ts'
 import type { RelayLink } from './link.ts'
 import type { AddressAndPort, Listen, News } from './messages.ts'
 import {
@@ -17,7 +18,6 @@ import {
   type NodeConnectRequest,
   type NodeTcpHandle,
   replaceMethods,
-  uvStatus,
 } from './node-handles.ts'
 
 class State {

@@ -1,5 +1,6 @@
 /** UDP for an unmodified program. Node's sockets keep their handles, but the handles have no descriptors. */
 import { ERRNO } from '../../host/host-error.ts'
+import { uvStatus } from '../../socket/errors.ts'
 import { UDP_PAYLOAD_MAX_V4, UDP_PAYLOAD_MAX_V6 } from '../../transport/unitdata.ts'
 import type { RelayLink } from './link.ts'
 import {
@@ -25,7 +26,6 @@ import {
   type NameOut,
   type NodeUdpHandle,
   replaceMethods,
-  uvStatus,
 } from './node-handles.ts'
 
 export interface ReceivedDatagram {

@@ -1,8 +1,7 @@
 /** Errors of node:net: system errors in Node's wording, and the `ERR_*` errors for invalid calls. */
-import { constants } from 'node:os'
 import { getSystemErrorMap, inspect } from 'node:util'
 import { StackError } from '../../base/errors.ts'
-import { type CodedError, coded, received, type SystemCallError } from '../errors.ts'
+import { type CodedError, coded, received, type SystemCallError, uvStatus } from '../errors.ts'
 
 export const closedError = (): CodedError => coded(Error, 'ERR_SOCKET_CLOSED', 'Socket is closed')
 
@@ -32,7 +31,7 @@ export function listenError(
   port: number,
   cause?: unknown,
 ): SystemCallError {
-  const errno = -((constants.errno as Readonly<Record<string, number>>)[code] ?? constants.errno.EIO)
+  const errno = uvStatus(code)
   const words = getSystemErrorMap().get(errno)?.[1] ?? 'unknown error'
   const where = port > 0 ? ` ${address}:${port}` : address ? ` ${address}` : ''
   const options = cause === undefined ? {} : { cause }

@@ -5,11 +5,10 @@
  */
 import { AsyncResource } from 'node:async_hooks'
 import { type BlockList, isIP, type Socket } from 'node:net'
-import { constants } from 'node:os'
 import type { StackError } from '../../base/errors.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
-import { errnoNameOf, systemError } from '../errors.ts'
+import { errnoNameOf, systemError, uvStatus } from '../errors.ts'
 import { onTransportOf, type SocketHost } from '../host.ts'
 import { outsideCallbacks } from '../outside-callbacks.ts'
 import { TcpConnection } from '../tcp/connection.ts'
@@ -44,8 +43,7 @@ const KEEP_SECONDS_MAX = 86_400
 const KEEP_PROBES_MAX = 127
 const atMost = (max: number, value: number): number => Math.min(max, Math.max(0, value))
 
-const ERRNO: Readonly<Record<string, number>> = constants.errno
-const statusOf = (code: string | null): number => (code === null ? 0 : -(ERRNO[code] ?? ERRNO['EIO']!))
+const statusOf = (code: string | null): number => (code === null ? 0 : uvStatus(code))
 
 /** The async context in which this module was loaded. */
 const root = new AsyncResource('TCPWRAP')
