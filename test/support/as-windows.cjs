@@ -4,4 +4,4 @@ const { constants } = require('node:os')
 const errno = Object.entries(constants.errno).map(([name, number]) => [name, number + 1_000])
 constants.errno = Object.fromEntries(errno)
 Object.defineProperty(process, 'platform', { value: 'win32' })
-for (const name of ['getuid', 'geteuid', 'getgid', 'getegid']) delete process[name]
+for (const name of ['getuid', 'geteuid', 'getgid', 'getegid']) Reflect.deleteProperty(process, name)
