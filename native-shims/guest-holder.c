@@ -113,6 +113,14 @@ void guest_hold_nothing(void) {
   while (answer_about_signal()) continue;
 }
 
+/* See unused-link.ts. The device has a carrier while it is open. If it persists, our exit does not wait for its removal. */
+static void hold_unused_link(void) {
+  struct ifreq request = {.ifr_name = "unused0", .ifr_flags = IFF_TUN | IFF_NO_PI};
+  int tun = guest_must(STEP_TUN, open("/dev/net/tun", O_RDWR | O_CLOEXEC));
+  guest_must(STEP_TUN, ioctl(tun, TUNSETIFF, &request));
+  ioctl(tun, TUNSETPERSIST, 1);
+}
+
 void guest_hold(char **files, char **hidden) {
   umask(022);
   pid_t shown = guest_make_namespaces();
@@ -120,6 +128,7 @@ void guest_hold(char **files, char **hidden) {
   struct ifreq request = {.ifr_name = "tun0", .ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR};
   int tun = guest_must(STEP_TUN, open("/dev/net/tun", O_RDWR | O_NONBLOCK));
   guest_must(STEP_TUN, ioctl(tun, TUNSETIFF, &request));
+  hold_unused_link();
   int netlink = guest_must(STEP_TUN, socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_ROUTE));
   int diag = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
   int watch = inotify_init();

@@ -43,10 +43,29 @@ const staged = (outside: Outside, script: string, ...command: string[]): Promise
   outside.run('unshare', '-m', 'sh', '-ec', script, 'sh', ...outside.asUser(...command))
 
 describeOutside('a guest', [], outside => {
+  it.each([
+    ['with', ['10.9.0.0/24', 'fd09::/64'], 'fe80::1/64'],
+    ['without', ['10.9.0.0/24'], '10.9.0.100/32'],
+  ])(
+    '%s IPv6, has a second link for Chromium, which adds no route or address to choose',
+    async (_, subnets, own) => {
+      const guest = guestWith({ subnets })
+      expect(await output(guest, 'ip address show unused0')).toMatch(
+        new RegExp(`LOWER_UP.*inet6? ${own} `, 's'),
+      )
+      const ways = 'ip -4 route; ip route get 224.0.0.251 from 10.9.0.100; ip route get 255.255.255.255'
+      const ways6 = subnets.length > 1 ? '; ip -6 route; ip route get ff02::fb' : ''
+      const routes = await output(guest, ways + ways6)
+      expect([...new Set(routes.match(/dev \w+/g))]).toEqual(['dev tun0'])
+      const listed = await output(guest, 'ip -4 address')
+      expect([...new Set(listed.match(/(?<=inet )[\d.]+/g))]).toEqual(['127.0.0.1', '10.9.0.100'])
+    },
+  )
+
   it('has its addresses at once, and sends nothing by itself', async () => {
     const guest = guestWith({ subnets: ['10.9.0.0/24', 'fd09::/64'], mtu: 4_000 })
     expect(await output(guest, 'ip address show -tentative; ls /sys/class/net')).toMatch(
-      /LOOPBACK,UP.*mtu 4000.*10.9.0.100\/24.*fd09::100\/64.*\nlo\ntun0\n$/s,
+      /LOOPBACK,UP.*mtu 4000.*10.9.0.100\/24.*fd09::100\/64.*\nlo\ntun0\nunused0\n$/s,
     )
     expect(guest.hasSent()).toBe(false)
     await output(guest, 'bash -c "echo >/dev/udp/2001:db8::1/9"')

@@ -1,4 +1,4 @@
-/** A guest: namespaces whose only link is a TUN device, and the programs in them. It needs no node, and no root. */
+/** A guest: namespaces whose only way out is a TUN device, and the programs in them. It needs no node, and no root. */
 
 import { existsSync, readlinkSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -12,6 +12,7 @@ import { GuestHelper, guestShim } from './helper.ts'
 import { GuestLoopback } from './loopback.ts'
 import { type GuestProgram, type GuestSpawnOptions, startInGuest } from './program.ts'
 import { gatewayIn, guestIn, USUAL_SUBNETS, withLength } from './subnets.ts'
+import { configureUnusedLink } from './unused-link.ts'
 
 export { GuestStartError } from './errors.ts'
 export { exitLike, type GuestExit, type GuestProgram, type GuestSpawnOptions } from './program.ts'
@@ -65,6 +66,7 @@ function configure(
 ): void {
   links.setUp('lo')
   links.set(DEVICE, { up: true, mtu, transmitQueueLength: QUEUE_PACKETS })
+  configureUnusedLink(links, addresses)
   for (const address of addresses) links.addAddress(DEVICE, address)
   for (const to of new Set(addresses.map(address => (address.includes(':') ? '::/0' : '0.0.0.0/0'))))
     links.addRoute({ to, device: DEVICE })
