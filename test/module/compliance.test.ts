@@ -90,7 +90,12 @@ const MODULES: readonly ModuleEntry[] = [
   { what: 'capture, recording', info: captureModule, options: { open: RECORDING, bad: BAD_CAPTURES } },
   {
     what: 'bypass',
-    info: bypassModule({ map: (_path, size) => new Uint8Array(size), own: 1, isAlive: () => true }),
+    info: bypassModule({
+      map: (_path, size) => new Uint8Array(size),
+      reserve: () => true,
+      own: 1,
+      isAlive: () => true,
+    }),
     options: {
       open: { folder: '/', out: 0, in: 1 },
       bad: [{}, 7, { folder: '/', out: 1, in: 1 }, { folder: '/', out: -1, in: 1 }],

@@ -288,7 +288,11 @@ it('shared memory passes no more long datagrams at a time than half a socket hol
     files.get(path) ?? files.set(path, new Uint8Array(size)).get(path)!
   const [from, to] = makeWire({ frames: true, mtu: 9_000 }).map((driver, end) => {
     const stream = Stream.open(test.runtime, driver)
-    stream.push(bypassModule({ map, own: 7, isAlive: () => true }), { folder: '/m', out: end, in: 1 - end })
+    stream.push(bypassModule({ map, reserve: () => true, own: 7, isAlive: () => true }), {
+      folder: '/m',
+      out: end,
+      in: 1 - end,
+    })
     return stream
   })
   const runs: number[][] = []

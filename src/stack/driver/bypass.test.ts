@@ -18,16 +18,17 @@ afterEach(() => {
 })
 
 /** Cables in a row, as those of a lab; the files are memory of this process. */
-function cables(count: number, { isAlive = true } = {}) {
+function cables(count: number, { isAlive = true, room = { files: Infinity, slots: Infinity } } = {}) {
   const test = makeTestRuntime({ arenaOptions: { sizeBytes: 64 * 1024 * 1024 } })
   runtimes.push(test)
   const files = new Map<string, Uint8Array>()
-  const map = (path: string, size: number): Uint8Array => {
+  const map = (path: string, size: number): Uint8Array | null => {
+    if (!files.has(path) && files.size >= room.files) return null
     const file = files.get(path) ?? new Uint8Array(size)
     files.set(path, file)
     return file
   }
-  const info = bypassModule({ map, own: 7, isAlive: () => isAlive })
+  const info = bypassModule({ map, reserve: () => room.slots-- > 0, own: 7, isAlive: () => isAlive })
   const ends = Array.from({ length: count }, (_, i) =>
     makeWire({ frames: true }).map((driver, end) => {
       const stream = Stream.open(test.runtime, driver)
@@ -111,6 +112,35 @@ describe('driver/bypass', () => {
     expect(test.arena.copies.link.bytes).toBe(3 * SLOTS * SIZE)
     expect(countersOf(c)).toMatchObject({ 'frames-passed-on': 3 * SLOTS })
     expect(countersOf(a)).toMatchObject({ 'no-slot': 0 })
+  })
+
+  it('reserves only the slots that it needs, sends by the device and reports it when refused, and tries again', () => {
+    const room = { files: 2, slots: 2 }
+    const { test, ends } = cables(1, { room })
+    const [a, b] = ends as [Stream, Stream]
+    const burst = (...fills: number[]): void => {
+      for (const fill of fills) a.putmsg(frame(a, fill))
+      test.settle()
+      expect(takeAll(b)).toEqual(fills)
+    }
+    for (const fill of [1, 2, 3]) burst(fill)
+    expect([room.slots, test.runtime.deviations.read().deviations]).toEqual([1, []])
+    burst(4, 5, 6, 7)
+    expect(countersOf(a)).toMatchObject({ 'frames-out': 5, 'no-slot': 2 })
+    expect(test.runtime.deviations.read().deviations).toMatchObject([{ kind: 'skipped', count: 1 }])
+    room.slots = 2
+    test.advance(milliseconds(1_000))
+    burst(8, 9, 10, 11)
+    expect(countersOf(a)).toMatchObject({ 'frames-out': 9, 'no-slot': 2 })
+  })
+
+  it.each([0, 1])('carries frames both ways and reports it, with room for %i of its two files', files => {
+    const { test, ends } = cables(1, { room: { files, slots: SLOTS } })
+    for (const end of ends) end.putmsg(frame(end, 5))
+    test.settle()
+    expect(ends.map(takeAll)).toEqual([[5], [5]])
+    expect(ends.map(end => countersOf(end)['frames-out'])).toEqual([files, 0])
+    expect(test.runtime.deviations.read().deviations[0]).toMatchObject({ kind: 'skipped' })
   })
 
   it('sends by the device when no slot is free', () => {

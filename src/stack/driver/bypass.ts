@@ -4,7 +4,8 @@
  * they are.
  * Large frames thus stay in order with all other frames, and a cut cable stops them too. Each is copied only once,
  * because routers and switches on the path pass the same memory on.
- * While a tool such as tcpdump captures either end of the link, all frames go through the device.
+ * While a tool such as tcpdump captures either end of the link, all frames go through the device. So do the frames
+ * for which the file system has no memory left.
  */
 
 import { i32le, putI32le } from '../base/bytes.ts'
@@ -28,13 +29,15 @@ import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable } from '../streams/queue.ts'
 import { fitsRead, holdsRead, READ_PACKETS, readCost } from '../streams/read-bound.ts'
 import type { Stream } from '../streams/stream.ts'
-import { FILES_MAX, SLOT_BYTES, SLOTS, SLOTS_BYTES, Slots, slotAt } from './slots.ts'
+import { FILES_MAX, SLOT_BYTES, SLOTS, SLOTS_BYTES, Slots, STATES_BYTES, slotAt } from './slots.ts'
 import { readVirtioHeader, VIRTIO_DROPS, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
 /** Smallest frame, in bytes, sent through shared memory. Below this, the kernel's copies cost less than a note. */
 const LARGE_BYTES = 4_096
 /** Interval between checks for a packet capture. Each check wakes an idle node. */
 const CAPTURE_CHECK = milliseconds(500)
+/** Pause after a refused reservation, before the next try. */
+const RESERVE_PAUSE = milliseconds(1_000)
 
 const TYPE = 12
 /** High byte of a note's EtherType: IEEE 802 local experimental, which no kernel parses. */
@@ -77,25 +80,37 @@ class Memories {
   readonly release = (_bytes: Uint8Array, place: number): void =>
     this.all[Math.floor(place / SLOTS)]!.giveBack(place % SLOTS)
   private readonly files: SharedFiles
-  private readonly folder: string
+  readonly folder: string
 
   constructor(files: SharedFiles, folder: string) {
     this.files = files
     this.folder = folder
   }
 
-  /** Returns a file's slots, mapping it on first use. @throws StackError */
-  open(number: number): Slots {
+  /** Returns a file's slots, mapping it on first use. @returns null if there is no room for it @throws StackError */
+  open(number: number): Slots | null {
     const { all, files, folder } = this
-    all[number] ??= new Slots(files.map(`${folder}/${number}`, SLOTS_BYTES), files)
+    if (all[number] !== undefined) return all[number]
+    const bytes = files.map(`${folder}/${number}`, SLOTS_BYTES, STATES_BYTES)
+    if (bytes === null) return null
+    all[number] = new Slots(bytes, files)
     return all[number]
+  }
+
+  /** Stands in for a file that has no room. It has no reader, so no frame is sent through it. */
+  unshared(): Slots {
+    return new Slots(new Uint8Array(STATES_BYTES), this.files)
+  }
+
+  reserve(number: number, slot: number): boolean {
+    return this.files.reserve(`${this.folder}/${number}`, slotAt(slot), SLOT_BYTES)
   }
 
   /** Like `open`, for the file of a node that is not a neighbour. @returns null if there is no such file */
   find(number: number): Slots | null {
     if (number < 0 || number >= FILES_MAX) return null
     try {
-      return this.all[number] ?? this.open(number)
+      return this.open(number)
     } catch {
       return null
     }
@@ -114,17 +129,43 @@ class Bypass {
   readonly checkTimer: Timer
   /** Frames passed up in this run, as `readCost` counts them. */
   passed = 0
+  private readonly stream: Stream
+  private reserveAt = 0
 
   constructor(q: Queue<Bypass>, memories: Memories, options: BypassOptions, watchOf: WatchOf) {
     this.memories = memories
     this.out = options.out
-    this.outgoing = memories.open(options.out)
-    this.incoming = memories.open(options.in)
+    this.stream = q.stream
+    const [outgoing, incoming] = [memories.open(options.out), memories.open(options.in)]
+    if (outgoing === null || incoming === null) this.reportRefusal()
+    this.outgoing = outgoing ?? memories.unshared()
+    this.incoming = incoming ?? memories.unshared()
     this.watch = watchOf(q.stream)
     this.checkTimer = q.stream.runtime.timer(q, () => this.checkCapture(q))
     this.checkCapture(q)
     this.incoming.open()
     q.stream.runtime.drops.watch(q, this.counters)
+  }
+
+  /** Reserves the memory of an outgoing slot. */
+  readonly reserve = (slot: number): boolean => {
+    const now = this.stream.runtime.clock.now()
+    if (now < this.reserveAt) return false
+    if (this.memories.reserve(this.out, slot)) return true
+    this.reserveAt = after(now, RESERVE_PAUSE)
+    this.reportRefusal()
+    return false
+  }
+
+  private reportRefusal(): void {
+    this.stream.runtime.deviations.note({
+      kind: 'skipped',
+      place: `${this.stream.name}/bypass`,
+      count: 1,
+      unit: 'request',
+      text: 'for shared memory refused, so large frames went through the device, which is slower',
+      remedy: `make room in the file system of ${this.memories.folder}; in Docker, use --shm-size=1g`,
+    })
   }
 
   /** Checks whether this end's device is being captured, and stores the result in shared memory for the other end. */
@@ -252,7 +293,7 @@ function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
     counters['frames-passed-on']++
   } else {
     const now = q.stream.runtime.recent[0]!
-    const slot = outgoing.free(now)
+    const slot = outgoing.free(now, q.state.reserve)
     if (slot < 0) {
       counters['no-slot']++
       return false

@@ -15,11 +15,14 @@ const WORDS_A_LINE = 16
 const READER = 0
 /** Index of the word that is 1 while a kernel tool such as tcpdump captures the reader's end of the link. */
 const CAPTURED = 1
+/** Index of the word that counts the slots whose memory is reserved. A later run of the sender can use them too. */
+const RESERVED = 2
 const FIRST_STATE = WORDS_A_LINE
 /** Word offset of the frame's number within a slot's cache line. */
 const NUMBER = 1
-const FIRST_SLOT = 12 * 1024
-export const SLOTS_BYTES = FIRST_SLOT + SLOTS * SLOT_BYTES
+/** Size of the states, in bytes, which come before the first slot. */
+export const STATES_BYTES = 12 * 1024
+export const SLOTS_BYTES = STATES_BYTES + SLOTS * SLOT_BYTES
 
 /** State of a free slot. A used slot's state is the frame's number, or the negated id of the process that took it. */
 const FREE = 0
@@ -31,7 +34,7 @@ const NUMBERS = 0x3fff_ffff
 const LOST_US = 1_000_000
 
 const stateOf = (slot: number): number => FIRST_STATE + slot * WORDS_A_LINE
-export const slotAt = (slot: number): number => FIRST_SLOT + slot * SLOT_BYTES
+export const slotAt = (slot: number): number => STATES_BYTES + slot * SLOT_BYTES
 
 /** This process's id, and a liveness check for other processes. */
 export interface Processes {
@@ -49,7 +52,7 @@ export class Slots {
 
   constructor(bytes: Uint8Array, processes: Processes) {
     this.bytes = bytes
-    this.words = new Int32Array(bytes.buffer, bytes.byteOffset, FIRST_SLOT >> 2)
+    this.words = new Int32Array(bytes.buffer, bytes.byteOffset, STATES_BYTES >> 2)
     this.processes = processes
   }
 
@@ -76,10 +79,20 @@ export class Slots {
     Atomics.store(this.words, CAPTURED, on ? 1 : 0)
   }
 
-  /** Finds the first free slot, which keeps the working set small and cached. @returns -1 if there is none */
-  free(now: number): number {
+  /**
+   * Finds the first free slot, which keeps the working set small and cached.
+   * @param reserve - gives memory to a slot before its first use, or returns false
+   * @returns -1 if there is none
+   */
+  free(now: number, reserve: (slot: number) => boolean): number {
     const { words, sentAt } = this
-    for (let slot = 0; slot < SLOTS; slot++) if (Atomics.load(words, stateOf(slot)) === FREE) return slot
+    for (let slot = 0; slot < SLOTS; slot++) {
+      if (Atomics.load(words, stateOf(slot)) !== FREE) continue
+      if (slot < words[RESERVED]!) return slot
+      if (!reserve(slot)) break
+      words[RESERVED] = slot + 1
+      return slot
+    }
     // Old frames are given up last, since their receiver may only have stalled.
     for (let slot = 0; slot < SLOTS; slot++) {
       const state = Atomics.load(words, stateOf(slot))
