@@ -41,8 +41,8 @@ const PROGRAMS = {
   ],
   chromium: [
     '',
-    `--allow shop.example:80 --impair 'delay=1ms rate=10mbit' -- chromium --headless --disable-gpu --dump-dom ${SHOP}`,
-    'welcome',
+    `--allow shop.example:80 --impair 'delay=1ms rate=10mbit' -- chromium --headless --disable-gpu --dump-dom ${SHOP}/online`,
+    'online: true',
   ],
   dig: ['', '-- dig +short shop.example A shop.example AAAA +tcp', `${SERVER.v4}\n${SERVER.v6}`],
 }
@@ -50,6 +50,10 @@ const PROGRAMS = {
 describeOutside('programs under putnext exec', ['curl'], outside => {
   const web = createServer(async ({ url }, response) => {
     const path = new URL(url!, SHOP).pathname
+    if (path === '/online')
+      return void response.end(
+        '<!doctype html><script>document.write("online: " + navigator.onLine)</script>',
+      )
     const body = path === '/' ? 'welcome\n' : await readFile(outside.folder + path).catch(() => null)
     response.writeHead(body === null ? 404 : 200).end(body)
   })

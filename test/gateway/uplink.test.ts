@@ -1,13 +1,14 @@
-/** A lab's uplink through a gateway. The cases of the ordinary user share one lab, in their order. */
+/** A lab's uplink through a gateway, and the gateway that resolves names for NAT. The cases of the ordinary user share one lab, in their order. */
 
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { type ProcessRecord, readJournal, summarize } from '../../src/lab/state/journal.ts'
 import { isAlive, signalProcess } from '../../src/lab/state/marks.ts'
-import { describeOutside, PUTNEXT, SERVER } from '../support/gateway/outside.ts'
+import { OutsideNameServer } from '../support/gateway/name-server.ts'
+import { describeOutside, PUTNEXT, RESOLVER, SERVER } from '../support/gateway/outside.ts'
 import { until } from '../support/until.ts'
 
 const BODY = 'x'.repeat(300_000)
@@ -107,6 +108,39 @@ describeOutside('an uplink through a gateway', ['curl', 'nft', 'nsenter'], outsi
     expect(await root(`lab exec c -- curl -sS ${PAGE}`)).toBe(BODY)
     expect(await outside.run('nft', 'list', 'ruleset')).toMatchObject({ code: 0, stdout: '' })
     expect(readFileSync(forwarding, 'utf8')).toBe('0\n')
+    const gateway = recordOf('gateway', '/run/putnext')
+    await root('lab down out')
+    expect(isAlive(gateway)).toBe(false)
+  })
+
+  it("resolves names for root's NAT, wherever on the host the server is, and opens nothing else", async () => {
+    const resolver = (address: string): void =>
+      writeFileSync('/etc/resolv.conf', `nameserver ${address}\nsearch example\n`)
+    onTestFinished(async () => {
+      writeFileSync('/etc/resolv.conf', `nameserver ${RESOLVER}\n`)
+      await outside.run('nft', 'flush', 'ruleset')
+    })
+    const input = 'type filter hook input priority 0; policy drop; iif lo accept; tcp dport 8000 accept;'
+    expect((await outside.run('nft', `table inet own { chain in { ${input} }; }`)).code).toBe(0)
+    resolver(RESOLVER)
+    write('ethernet: true\nuplink: b\nnodes: {b: , c: {kind: linux}}\nlinks: [b -- c]')
+    await root('lab up out.yaml')
+    expect(await root(`curl b ${PAGE}`)).toBe(BODY)
+    const closed = await outside.run(...PUTNEXT, 'lab', 'exec', 'c', '--', 'curl', 'http://192.0.0.53:8000/')
+    expect(closed.code).toBe(7)
+    await kill(recordOf('gateway', '/run/putnext'))
+    await root('lab fault reset')
+    for (const [i, address] of ['::1', SERVER.v4].entries()) {
+      const dns = new OutsideNameServer()
+      onTestFinished(() => dns.close())
+      dns.names.set(`only${i}.example`, [SERVER.v4])
+      await dns.listen(address)
+      resolver(address)
+      // The same file still describes the lab, so this server needs the gateway too.
+      await root('lab up out.yaml')
+      const overTcp = i === 0 ? '' : 'env RES_OPTIONS=use-vc '
+      expect(await root(`lab exec c -- ${overTcp}getent hosts only${i}`)).toContain(SERVER.v4)
+    }
     const gateway = recordOf('gateway', '/run/putnext')
     await root('lab down out')
     expect(isAlive(gateway)).toBe(false)

@@ -1,5 +1,5 @@
 /** A lab with an uplink, on a host that is a namespace of its own, and a network behind it that knows no route back. */
-import { execFileSync, spawn } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -31,6 +31,20 @@ nodes: { s: { kind: switch }, a: , b: , c: { kind: linux } }
 links: [a -- s, b -- s, b -- c]
 `,
 )
+const forward = (rules: string, family = 'inet'): string =>
+  `nft 'table ${family} own { chain across { type filter hook forward priority 0; ${rules}; }; }'`
+const OUT = 'packets from the lab (TCP to port 443, UDP to port 53)'
+/** A shell command that sets a firewall up, and what that firewall blocks. */
+const FIREWALLS: readonly [string, string | null][] = [
+  [forward('policy drop'), OUT],
+  [`ip route add default via 198.51.100.1; ${forward('oifname wan reject')}`, OUT],
+  [forward('ip protocol udp drop'), 'packets from the lab (UDP to port 53)'],
+  [forward('policy drop; iifname "pn*" accept'), 'replies to the lab'],
+  [forward('policy drop; oifname wan accept; iifname wan ct state established accept'), null],
+  [forward('policy drop; ip saddr 10.75.0.0/16 accept; ct state established accept'), null],
+  [forward('policy drop', 'ip6'), null],
+  ['iptables-legacy -P FORWARD DROP', OUT],
+]
 const reason = [
   missing('shim', 'namespaces', 'tun', 'ip'),
   findProgram(['nft']) === null ? 'no nft' : '',
@@ -100,6 +114,32 @@ describe.skipIf(reason !== '')(titled('a lab with an uplink', reason), () => {
       expect(onHost('nft', 'list', 'ruleset')).toBe('')
       expect(onHost('sysctl', '-n', 'net.ipv4.ip_forward')).toBe('0\n')
       expect(ip(`-n ${HOST} -br link`)).not.toContain('pn')
+    },
+  )
+
+  it.for(FIREWALLS)(
+    'warns only if the firewall blocks it, and no probe leaves: %s',
+    ([rules, blocked], { skip }) => {
+      skip(rules.startsWith('iptables') && findProgram(['iptables-legacy']) === null, 'no iptables-legacy')
+      onHost('sh', '-ec', rules)
+      const count = 'type filter hook prerouting priority 0; counter;'
+      execFileSync('nsenter', [`--net=/run/netns/${NET}`, 'nft', `table ip seen { chain in { ${count} }; }`])
+      const before = onHost('nft', 'list', 'ruleset')
+      const file = join(directory, 'pxu.yaml')
+      writeFileSync(file, 'version: 1\nname: pxu\nuplink: c\nnodes: { c: { kind: linux } }\n')
+      const { status, stderr } = spawnSync(
+        'nsenter',
+        [INTO_HOST, process.execPath, COMMAND, 'lab', 'up', file],
+        {
+          encoding: 'utf8',
+          env: { ...process.env, PUTNEXT_STATE_DIR: directory },
+        },
+      )
+      const warned = /warning: .*does not forward (.*), so .*node: c, via: gateway/.exec(stderr)?.[1] ?? null
+      expect([status, warned], stderr).toEqual([0, blocked])
+      expect(ip(`netns exec ${NET} nft list ruleset`)).toContain('counter packets 0 ')
+      expect(onHost('nft', 'list', 'ruleset')).toContain(before)
+      expect(onHost('nft', 'list', 'ruleset') + ip(`-n ${HOST} link`)).not.toContain('probe')
     },
   )
 })

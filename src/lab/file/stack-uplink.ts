@@ -8,6 +8,12 @@ export const UPLINK_DEVICE = 'uplink0'
 export const UPLINK_SUBNET = '10.75.0.0/24'
 
 /**
+ * The device and subnet of the gateway that only resolves names, beside a NAT uplink. The gateway is 192.0.0.53, in a
+ * block that is never routed on the internet (RFC 6890).
+ */
+export const UPLINK_RESOLVER = { device: 'uplink3', subnet: '192.0.0.52/30' } as const
+
+/**
  * The two devices that join a stack to the kernel in its namespace. On an Ethernet the stack forwards, and that kernel
  * only leads out. The addresses are those that RFC 7335 reserves for use within a host.
  */

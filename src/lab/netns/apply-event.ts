@@ -15,6 +15,7 @@ import { updateTunnels } from './relay.ts'
 import { routerState, startRouter } from './router-state.ts'
 import type { RunningLab } from './running-lab.ts'
 import { updateUplink } from './uplink.ts'
+import { hasGateway } from './uplink-gateway.ts'
 import { saveVerdict } from './verdicts.ts'
 
 type ApplyFault = (lab: RunningLab, target: string, event: LabEvent, signal?: AbortSignal) => unknown
@@ -86,7 +87,7 @@ export async function applyEvent(lab: RunningLab, event: LabEvent, signal?: Abor
   if (isForOtherMachine(lab, event)) return
   // This starts the cable process again if it has died.
   if (event.action === 'reset') await updateCable(lab)
-  if (event.action === 'reset' && lab.topology.uplinkVia === 'gateway') await updateUplink(lab)
+  if (event.action === 'reset' && hasGateway(lab.topology)) await updateUplink(lab)
   if (event.action === 'reset' && routerState(lab) === 'dead') await startRouter(lab)
   for (const plain of plainEvents(event, lab.topology, () => faultState(lab)))
     await FAULTS[plain.action]!(lab, plain.targets[0] ?? '', plain, signal)

@@ -99,6 +99,7 @@ function wholeReason(before: Topology, after: Topology, { summary, difference }:
     if (before[key] !== after[key]) return `"${key}" differs`
   if (before.uplinkVia !== after.uplinkVia || before.uplinkSubnet !== after.uplinkSubnet)
     return '"uplink" differs'
+  if (before.uplinkResolves !== after.uplinkResolves) return "this machine's name server differs"
   const driven = ({ links }: Topology): unknown => links.filter(link => !hasCable(link))
   if (!isDeepStrictEqual(driven(before), driven(after))) return 'a link with a "driver" differs'
   if (summary.version === 1 || summary.pieces.size === 0) return 'an earlier version of Putnext made this lab'

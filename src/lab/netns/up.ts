@@ -31,6 +31,8 @@ export interface UpOptions {
   readonly inUserNamespace?: boolean
   /** Receives progress messages, one line each. */
   readonly say?: (text: string) => void
+  /** Receives the reasons for which a part of the lab will not work as usual. Default: `say`. */
+  readonly warn?: (text: string) => void
   /** When aborted, the partial lab is removed and the call throws the signal's reason. */
   readonly signal?: AbortSignal
   /**
@@ -134,10 +136,12 @@ interface Work {
 
 async function makeLab({ directory, journal, id, topology }: Work, options: UpOptions): Promise<void> {
   const { signal } = options
-  const say = options.say ?? SILENT
+  const { say = SILENT, warn = say } = options
   const mark = labMark(topology.name, id)
   directory.writeTopology(topology)
   if (topology.ethernet === true) directory.makeMemory()
+  if (topology.ethernet === true && !directory.hasMemory)
+    warn(`cannot make ${directory.memory}, so large frames go through the devices, which is slower`)
   const inUserNamespace = options.inUserNamespace === true
   if (inUserNamespace) startHolder(journal, mark)
   const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
@@ -152,7 +156,7 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   const { memories } = summarize(readJournal(directory.journal))
   const place: LabPlace = { site, directory, topology, memories }
   const lab = new RunningLab(topology.name, options.shim, options.state, true)
-  await makeUplink(lab)
+  await makeUplink(lab, warn)
   await updateCable(lab)
   await options.beforeNodes?.(lab)
   await startNodes(place, journal, { say, signal, healthTimeoutMs: options.healthTimeoutMs })

@@ -1,6 +1,7 @@
 /**
  * Starts the gateway of a lab's uplink (`uplink-process.ts`). It runs in the host's network and may not enter the lab's
  * user namespace, so the command opens the device and sends it over a Unix socket.
+ * Beside a NAT uplink, the same program is only the lab's name server: no route leads through it.
  */
 import { rmSync } from 'node:fs'
 import { constants } from 'node:os'
@@ -12,12 +13,12 @@ import { orThrow } from '../../stack/host/host-error.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { openTun } from '../../stack/host/tun.ts'
 import { compiledFile } from '../base/compiled-file.ts'
-import { UPLINK_DEVICE, UPLINK_OF_STACK, UPLINK_SUBNET } from '../file/stack-uplink.ts'
+import { UPLINK_DEVICE, UPLINK_OF_STACK, UPLINK_RESOLVER, UPLINK_SUBNET } from '../file/stack-uplink.ts'
 import { spawnOnHost } from '../state/host-ports.ts'
 import { Journal } from '../state/journal.ts'
 import { isAlive, recordOf, signalProcess } from '../state/marks.ts'
 import { subnetOf } from '../topology/addressing.ts'
-import { FABRIC } from '../topology/topology.ts'
+import { FABRIC, type Topology } from '../topology/topology.ts'
 import { HEALTH_TIMEOUT_MS } from './health.ts'
 import { using } from './namespaces.ts'
 import { logTail } from './node-process.ts'
@@ -28,8 +29,11 @@ const NAME = `${FABRIC}.uplink`
 const POLL_MS = 20
 const { EAGAIN, EBADMSG } = constants.errno
 
+export const hasGateway = ({ uplinkVia, uplinkResolves }: Topology): boolean =>
+  uplinkVia === 'gateway' || uplinkResolves === true
+
 export function gatewayState(lab: RunningLab): 'unused' | 'running' | 'dead' {
-  if (lab.topology.uplinkVia !== 'gateway') return 'unused'
+  if (!hasGateway(lab.topology)) return 'unused'
   const { gateway } = lab.summary()
   return gateway !== null && isAlive(gateway) ? 'running' : 'dead'
 }
@@ -51,7 +55,10 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
   const { site, directory } = lab
   const { shim, mark } = site
   const path = resolve(directory.path, NAME)
-  const subnet = lab.topology.uplinkSubnet ?? UPLINK_SUBNET
+  const { uplinkResolves, uplinkSubnet = UPLINK_SUBNET } = lab.topology
+  const { device: name, subnet } = uplinkResolves
+    ? UPLINK_RESOLVER
+    : { device: UPLINK_DEVICE, subnet: uplinkSubnet }
   const held: number[] = []
   const hold = (fd: number): number => {
     held.push(orThrow(fd, "hand the uplink's device to its gateway"))
@@ -76,13 +83,11 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
     const accept = (): number => shim.unixAccept(listener)
     const socket = hold(await awaited(accept, fd => fd !== -EAGAIN))
     journal.write({ kind: 'gateway', ...gateway! })
-    const device = hold(
-      openTun(shim, { name: UPLINK_DEVICE, namespace: netnsPath(namespace, site.directory) }).fd,
-    )
+    const device = hold(openTun(shim, { name, namespace: netnsPath(namespace, site.directory) }).fd)
     using(site, namespace, control => {
-      control.set(UPLINK_DEVICE, { alias: mark, up: true })
-      control.addAddress(UPLINK_DEVICE, `${addressIn(subnet, 2)}/30`)
-      control.addRoute({ to: '0.0.0.0/0', via: addressIn(subnet, 1), device: UPLINK_DEVICE })
+      control.set(name, { alias: mark, up: true })
+      control.addAddress(name, `${addressIn(subnet, 2)}/30`)
+      if (!uplinkResolves) control.addRoute({ to: '0.0.0.0/0', via: addressIn(subnet, 1), device: name })
     })
     shim.sendDescriptor(socket, device)
     // A byte without a descriptor reports that the gateway serves.

@@ -13,7 +13,7 @@ import { LinkControl } from '../../stack/host/netlink/links.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { getSysctl, setSysctl } from '../../stack/host/sysctl.ts'
-import { UPLINK_DEVICE } from '../file/stack-uplink.ts'
+import { UPLINK_DEVICE, UPLINK_RESOLVER } from '../file/stack-uplink.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
 import type { NamespaceSite } from './namespaces.ts'
 
@@ -23,7 +23,7 @@ const TURNED_ON = 'forwarding-was-off'
 /** Number of subnets in 10.75.0.0/16, with four addresses for each lab. */
 const SUBNETS = 2 ** 14
 
-interface Ends {
+export interface NatEnds {
   readonly table: string
   readonly device: string
   readonly subnet: string
@@ -36,7 +36,7 @@ interface NatSubnets {
   readonly taken: readonly string[]
 }
 
-function endsOf(lab: string, { given, taken }: NatSubnets = { taken: [] }): Ends {
+function endsOf(lab: string, { given, taken }: NatSubnets = { taken: [] }): NatEnds {
   const number = crc32c(new TextEncoder().encode(lab)) >>> 0
   const first = (number % SUBNETS) * 4
   const within = (subnet: string): string => `${addressIn(subnet, first & 255)}/30`
@@ -51,18 +51,22 @@ function endsOf(lab: string, { given, taken }: NatSubnets = { taken: [] }): Ends
   }
 }
 
+/** Whether an interface of this host leads into a lab. */
+export const isNatDevice = (name: string): boolean => /^pn[0-9a-f]+$/.test(name)
+
 /** @throws StackError if nftables is missing or the host refuses an operation */
 export function makeNat(
   site: NamespaceSite,
   directory: LabDirectory,
   namespace: string,
   subnets: NatSubnets,
-): void {
+): NatEnds {
   if (findProgram(['nft']) === null)
     throw new StackError('ERR_NOT_FOUND', 'an uplink needs nft(8)', {
       hint: 'install nftables, or write "uplink: {node: NODE, via: gateway}"',
     })
-  const { device, host, node, subnet, table } = endsOf(directory.lab, subnets)
+  const ends = endsOf(directory.lab, subnets)
+  const { device, host, node, subnet, table } = ends
   const outside = new LinkControl(site.shim)
   const inside = new LinkControl(site.shim, namespace)
   try {
@@ -83,7 +87,9 @@ export function makeNat(
   nft(
     `table ip ${table}\ndelete table ip ${table}\n${masquerade(table, `ip saddr ${subnet} oifname != "${device}"`)}`,
   )
-  insideNamespace(site.shim, namespace, () => nft(masquerade(table, `oifname "${UPLINK_DEVICE}"`)))
+  const rules = [UPLINK_DEVICE, UPLINK_RESOLVER.device].map(name => masquerade(table, `oifname "${name}"`))
+  insideNamespace(site.shim, namespace, () => nft(rules.join('')))
+  return ends
 }
 
 const masquerade = (table: string, what: string): string => `table ip ${table} {
@@ -94,9 +100,11 @@ const masquerade = (table: string, what: string): string => `table ip ${table} {
 }
 `
 
-function nft(rules: string): void {
-  const { status, stderr } = spawnSync('nft', ['-f', '-'], { input: rules, encoding: 'utf8' })
+/** @returns the output */
+export function nft(rules: string): string {
+  const { status, stdout, stderr } = spawnSync('nft', ['-f', '-'], { input: rules, encoding: 'utf8' })
   if (status !== 0) throw new StackError('ERR_HOST', `nft refuses the rules of the uplink: ${stderr.trim()}`)
+  return stdout
 }
 
 function hasNat(directory: LabDirectory): boolean {

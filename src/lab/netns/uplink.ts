@@ -4,16 +4,18 @@ import { addressIn, checkSubnet, freeSubnet, SPARE_SUBNETS } from '../../stack/h
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { hostRoutes } from '../../stack/host/netlink/host-routes.ts'
 import type { LinkControl } from '../../stack/host/netlink/links.ts'
+import { inspectTunNode } from '../../stack/host/privilege.ts'
 import { prefixesOf } from '../file/routes/destinations.ts'
-import { hasStackBetween, UPLINK_OF_STACK, UPLINK_SUBNET } from '../file/stack-uplink.ts'
+import { hasStackBetween, UPLINK_OF_STACK, UPLINK_RESOLVER, UPLINK_SUBNET } from '../file/stack-uplink.ts'
 import { familyOf } from '../topology/addressing.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { using } from './namespaces.ts'
 import { isInside } from './privileges.ts'
 import type { RunningLab } from './running-lab.ts'
-import { updateGateway } from './uplink-gateway.ts'
+import { hasGateway, updateGateway } from './uplink-gateway.ts'
 import { makeNat } from './uplink-nat.ts'
+import { hostSearchList, serverBeyondNat } from './uplink-resolver.ts'
 
 /** Carries the choice of a subnet into a lab's user namespace, where the host's routes do not show. */
 const SUBNET_VARIABLE = 'PUTNEXT_UPLINK_SUBNET'
@@ -39,29 +41,67 @@ export function withUplink(topology: Topology, inUserNamespace = false): Topolog
       hint: 'run the command as root, or write "via: gateway"',
     })
   const given = topology.uplinkSubnet && checkSubnet(topology.uplinkSubnet)
-  if (uplink === undefined || uplinkVia === 'nat') return topology
+  if (uplink === undefined) return topology
+  if (uplinkVia === 'nat') return withResolver(topology)
   const subnet = given ?? gatewaySubnet(topology)
-  const withServer = (node: LabNode): LabNode =>
-    node.kind === 'switch' ? node : { ...node, dns: { servers: [addressIn(subnet, 1)], ...node.dns } }
   return {
     ...topology,
     uplinkVia,
     ...(subnet !== UPLINK_SUBNET && { uplinkSubnet: subnet }),
-    nodes: topology.nodes.map(withServer),
+    nodes: withServer(topology, subnet),
   }
 }
 
-/** @throws StackError if the host refuses an operation */
-export async function makeUplink(lab: RunningLab): Promise<void> {
+function withResolver(topology: Topology): Topology {
+  if (serverBeyondNat() === undefined || inspectTunNode().state !== 'ok') return topology
+  const nodes = withServer(topology, UPLINK_RESOLVER.subnet, hostSearchList())
+  return { ...topology, uplinkResolves: true, nodes }
+}
+
+/** Makes the gateway of a subnet the name server of the nodes that have no other. */
+const withServer = ({ nodes }: Topology, subnet: string, defaults: LabNode['dns'] = {}): LabNode[] =>
+  nodes.map(node =>
+    node.kind === 'switch' || node.dns?.servers !== undefined
+      ? node
+      : { ...node, dns: { servers: [addressIn(subnet, 1)], ...defaults, ...node.dns } },
+  )
+
+/**
+ * @param warn - receives the reasons for which the uplink will not work
+ * @throws StackError if the host refuses an operation
+ */
+export async function makeUplink(lab: RunningLab, warn: (text: string) => void): Promise<void> {
   const { site, topology } = lab
   const { name, uplink, uplinkVia } = topology
   if (uplink === undefined) return
   const namespace = netnsPath(namespaceName(name, uplink), site.directory)
-  if (uplinkVia !== 'gateway')
-    makeNat(site, lab.directory, namespace, { given: topology.uplinkSubnet, taken: takenPrefixes(topology) })
+  if (uplinkVia !== 'gateway') await makeCheckedNat(lab, namespace, warn)
   if (hasStackBetween(topology, uplink))
     using(site, namespaceName(name, uplink), control => joinStack(control, namespace, site.mark))
   await updateUplink(lab)
+}
+
+async function makeCheckedNat(
+  { site, directory, topology }: RunningLab,
+  namespace: string,
+  warn: (text: string) => void,
+): Promise<void> {
+  const ends = makeNat(site, directory, namespace, {
+    given: topology.uplinkSubnet,
+    taken: takenPrefixes(topology),
+  })
+  const blocked = await (await import('./uplink-firewall.ts')).blockedByFirewall(site.shim, namespace, ends)
+  if (blocked !== null)
+    warn(
+      `this machine's firewall does not forward ${blocked}, so the uplink will not work: ` +
+        `write "uplink: {node: ${topology.uplink}, via: gateway}", or allow forwarding from and to ${ends.device}`,
+    )
+  const server = topology.uplinkResolves ? undefined : serverBeyondNat()
+  if (server !== undefined)
+    warn(
+      `without /dev/net/tun, the lab may not reach this machine's name server ${server}: ` +
+        'provide the device, or give the nodes "dns: {servers: [ADDRESS]}"',
+    )
 }
 
 /** Updates the routes after the lab's nodes or links changed, and starts a gateway that does not run. */
@@ -71,7 +111,7 @@ export async function updateUplink(lab: RunningLab): Promise<void> {
   if (uplink === undefined) return
   const namespace = namespaceName(name, uplink)
   if (hasStackBetween(topology, uplink)) using(site, namespace, control => leadIntoStack(control, topology))
-  if (topology.uplinkVia === 'gateway') await updateGateway(lab, namespace, labPrefixes(topology))
+  if (hasGateway(topology)) await updateGateway(lab, namespace, labPrefixes(topology))
 }
 
 function joinStack(control: LinkControl, namespace: string, mark: string): void {

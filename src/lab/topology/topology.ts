@@ -251,6 +251,8 @@ export interface Topology {
   readonly uplinkVia?: 'gateway' | 'nat'
   /** The /24 of the uplink's device; absent for the usual one. */
   readonly uplinkSubnet?: string
+  /** Present if a NAT uplink has a gateway that resolves names, because it cannot reach this host's name server. */
+  readonly uplinkResolves?: true
   /** Events for mode `sim` and for `--play`, in the order of the file; absent for none. */
   readonly events?: readonly LabEvent[]
   /** @deprecated Never set: the memory of a node does not depend on the settings of links. */

@@ -132,7 +132,7 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   }
   const say = timed(out)
   const shim = loadShim()
-  const options = { shim, inUserNamespace: isInside(), say, signal }
+  const options = { shim, inUserNamespace: isInside(), say, warn: (text: string) => out.warn(text), signal }
   const result = await (changes ? reconfigure(topology, options) : bringUp(topology, options))
   out.report({ ...describe(topology), result })
   say(`the lab ${topology.name} is up${result === 'already' ? ' already, nothing was done' : ''}`)
