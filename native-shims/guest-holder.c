@@ -1,7 +1,6 @@
 /* The helper that holds a guest's namespaces and keeps its private files in place. */
 #include "guest.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <net/if.h>
 #include <poll.h>
@@ -10,7 +9,6 @@
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/ioctl.h>
-#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,59 +16,7 @@
 #include <linux/if_tun.h>
 #include <linux/netlink.h>
 
-/* A directory that is known to exist. File systems are mounted on it for a moment, so nothing is written to disk. */
-#define STAGE "/dev/net"
-
-static int bind_to(const char *from, const char *to) { return mount(from, to, NULL, MS_BIND | MS_REC, NULL); }
-static int mount_empty(const char *path) { return mount("putnext", path, "tmpfs", 0, "mode=755"); }
-
-static void show_own_links(void) {
-  if (mount("sysfs", STAGE, "sysfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0) return;
-  bind_to(STAGE "/class/net", "/sys/class/net");
-  bind_to(STAGE "/devices/virtual/net", "/sys/devices/virtual/net");
-  umount2(STAGE, MNT_DETACH);
-}
-
-/* A missing file cannot be mounted on. So /etc becomes a read-only directory with the host's entries, and `added`. */
-static void mirror_etc(const char *added) {
-  char from[PATH_BYTES], to[PATH_BYTES];
-  DIR *etc = opendir("/etc");
-  guest_must(STEP_MOUNT, etc == NULL ? -1 : mount_empty(STAGE));
-  for (struct dirent *entry; (entry = readdir(etc)) != NULL;) {
-    char link[PATH_BYTES] = "";
-    snprintf(from, sizeof from, "/etc/%s", entry->d_name);
-    snprintf(to, sizeof to, STAGE "/%s", entry->d_name);
-    if (readlink(from, link, sizeof link - 1) > 0) guest_must(STEP_MOUNT, symlink(link, to));
-    else if ((entry->d_type == DT_DIR ? mkdir(to, 0755) : guest_put(AT_FDCWD, to, "")) == 0) bind_to(from, to);
-  }
-  closedir(etc);
-  snprintf(to, sizeof to, STAGE "/%s", added);
-  guest_must(STEP_MOUNT, guest_put(AT_FDCWD, to, ""));
-  guest_must(STEP_MOUNT, mount(NULL, STAGE, NULL, MS_REMOUNT | MS_RDONLY, NULL));
-  guest_must(STEP_MOUNT, mount(STAGE, "/etc", NULL, MS_MOVE, NULL));
-}
-
 static const char *name_of(const char *path) { return strrchr(path, '/') + 1; }
-static bool is_in_etc(const char *path) { return strncmp(path, "/etc/", 5) == 0 && name_of(path) == path + 5; }
-
-/*
- * Mounts a text on a path. A symbolic link is covered itself, so its target may be missing or change.
- * Only the files of /etc itself can be written: scripts for containers add to resolv.conf and hosts.
- */
-static int cover(const char *path, const char *text) {
-  char place[PATH_BYTES];
-  int target = open(path, O_PATH | O_NOFOLLOW), result = -1;
-  if (target < 0) return -1;
-  snprintf(place, sizeof place, "/proc/self/fd/%d", target);
-  if (mount_empty(STAGE) == 0) {
-    bool is_ready = guest_put(AT_FDCWD, STAGE "/file", "%s", text) >= 0 &&
-                    (is_in_etc(path) || mount(NULL, STAGE, NULL, MS_REMOUNT | MS_RDONLY, NULL) == 0);
-    if (is_ready) result = bind_to(STAGE "/file", place);
-    umount2(STAGE, MNT_DETACH);
-  }
-  close(target);
-  return result;
-}
 
 /* Returns the number of the watch on a file's directory. Asking again gives the same number. */
 static int watch_directory(int watch, const char *path) {
@@ -88,7 +34,7 @@ static void cover_again(int watch, char **files) {
     for (char **file = files; *file != NULL; file += 2) {
       bool is_named = event->len > 0 && strcmp(event->name, name_of(file[0])) == 0;
       if ((event->mask & IN_Q_OVERFLOW) != 0 || (is_named && event->wd == watch_directory(watch, file[0])))
-        cover(file[0], file[1]);
+        guest_cover(file[0], NULL, file[1]);
     }
     at += sizeof *event + event->len;
   }
@@ -124,7 +70,7 @@ static void hold_unused_link(void) {
 void guest_hold(char **files, char **hidden) {
   umask(022);
   pid_t shown = guest_make_namespaces();
-  show_own_links();
+  guest_show_own_links();
   struct ifreq request = {.ifr_name = "tun0", .ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR};
   int tun = guest_must(STEP_TUN, open("/dev/net/tun", O_RDWR | O_NONBLOCK));
   guest_must(STEP_TUN, ioctl(tun, TUNSETIFF, &request));
@@ -134,12 +80,9 @@ void guest_hold(char **files, char **hidden) {
   int watch = inotify_init();
   for (char **file = files; *file != NULL; file += 2) {
     watch_directory(watch, file[0]);
-    if (cover(file[0], file[1]) == 0) continue;
-    guest_must(STEP_MOUNT, is_in_etc(file[0]) ? 0 : -1);
-    mirror_etc(name_of(file[0]));
-    guest_must(STEP_MOUNT, cover(file[0], file[1]));
+    guest_provide(file[0], NULL, file[1]);
   }
-  for (; *hidden != NULL; hidden++) guest_must(STEP_MOUNT, mount_empty(*hidden));
+  for (; *hidden != NULL; hidden++) guest_must(STEP_MOUNT, guest_mount_empty(*hidden));
   guest_report(shown, 0);
   send_descriptor(CHANNEL, tun);
   send_descriptor(CHANNEL, netlink);

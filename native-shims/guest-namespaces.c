@@ -60,9 +60,9 @@ static pid_t start_mapper(int self, int *begin) {
   _exit((map_all(self, "uid_map") ? MAPPED_USERS : 0) | (map_all(self, "gid_map") ? MAPPED_GROUPS : 0));
 }
 
-static void map_own_group(int process, unsigned gid) {
+static void map_own_group(int process, unsigned inside, unsigned gid) {
   guest_must(STEP_MAP, guest_put(process, "setgroups", "deny"));
-  guest_must(STEP_MAP, guest_put(process, "gid_map", "%u %u 1", gid, gid));
+  guest_must(STEP_MAP, guest_put(process, "gid_map", "%u %u 1", inside, gid));
 }
 
 /*
@@ -89,7 +89,7 @@ static pid_t join_stand_in(void) {
   snprintf(path, sizeof path, "/proc/%d", pid);
   int at = open(path, O_PATH);
   guest_must(STEP_MAP, guest_put(at, "uid_map", "%u %u 1", uid, uid));
-  map_own_group(at, gid);
+  map_own_group(at, gid, gid);
   int user = openat(at, "ns/user", O_RDONLY), net = openat(at, "ns/net", O_RDONLY), mnt = openat(at, "ns/mnt", O_RDONLY);
   guest_must(STEP_ENTER, setns(user, CLONE_NEWUSER));
   guest_must(STEP_ENTER, setns(net, CLONE_NEWNET));
@@ -97,15 +97,15 @@ static pid_t join_stand_in(void) {
   return pid;
 }
 
-static void make_user_namespace(void) {
+void guest_make_user_namespace(bool as_root) {
   unsigned uid = geteuid(), gid = getegid();
   int self = open("/proc/self", O_PATH), begin = -1, status = 0;
   pid_t mapper = uid == 0 ? start_mapper(self, &begin) : 0;
   guest_must(STEP_UNSHARE, unshare(CLONE_NEWUSER | CLONE_NEWNET | CLONE_NEWNS));
   if (mapper != 0 && close(begin) == 0) waitpid(mapper, &status, 0);
   if ((WEXITSTATUS(status) & MAPPED_USERS) == 0)
-    guest_must(STEP_MAP, guest_put(self, "uid_map", "%u %u 1", uid, uid));
-  if ((WEXITSTATUS(status) & MAPPED_GROUPS) == 0) map_own_group(self, gid);
+    guest_must(STEP_MAP, guest_put(self, "uid_map", "%u %u 1", as_root ? 0 : uid, uid));
+  if ((WEXITSTATUS(status) & MAPPED_GROUPS) == 0) map_own_group(self, as_root ? 0 : gid, gid);
   close(self);
 }
 
@@ -132,7 +132,7 @@ pid_t guest_make_namespaces(void) {
   for (int i = 0; i < INHERITED_COUNT; i++) host[i] = openat(net, INHERITED[i], O_RDONLY);
   pid_t shown = getpid();
   if (geteuid() != 0 && prctl(PR_GET_DUMPABLE) != 1) shown = join_stand_in();
-  else if (unshare(CLONE_NEWNET | CLONE_NEWNS) != 0) make_user_namespace();
+  else if (unshare(CLONE_NEWNET | CLONE_NEWNS) != 0) guest_make_user_namespace(false);
   guest_must(STEP_MOUNT, mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL));
   set_network(net, host);
   close(net);

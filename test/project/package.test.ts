@@ -15,6 +15,7 @@ const module = (name: string): string[] => [`dist/${name}.js`, `dist/${name}.js.
 const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl']
 const WHOLE = [
   ...PREBUILT.map(system => `prebuilds/linux-${system}/putnext.node`),
+  ...['x64', 'arm64'].map(cpu => `prebuilds/linux-${cpu}-musl/putnext-enter`),
   ...['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'scripts/build-shim', 'native-shims/tun.c'],
   ...module('index'),
   ...module('cli/main'),

@@ -10,8 +10,10 @@ import { dirname, join, posix, resolve } from 'node:path'
 import { typeEntries, typesReached } from '../build/types.mjs'
 import { filesUnder, isMain, report } from './source-text.mjs'
 
-const PREBUILT = ['x64-glibc', 'x64-musl', 'arm64-glibc', 'arm64-musl'].map(
-  system => `prebuilds/linux-${system}/putnext.node`,
+const PREBUILT = ['x64', 'arm64'].flatMap(cpu =>
+  ['glibc/putnext.node', 'musl/putnext.node', 'musl/putnext-enter'].map(
+    file => `prebuilds/linux-${cpu}-${file}`,
+  ),
 )
 const NEEDED = ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'scripts/build-shim', ...PREBUILT]
 /** With the dependencies. */

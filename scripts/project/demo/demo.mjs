@@ -25,12 +25,14 @@ Starts a node on a TUN device in a network namespace, pushes a module onto it, a
 run RPC, a lease, a commit and Raft over a transport from a file, on lossy links. Each step is checked, and prints its
 commands. It takes under a minute, and leaves nothing, also after Ctrl-C.
 
-Without root it uses a user namespace. If that is not allowed either, it runs the nodes in one process.
+Without root it uses a user namespace. Wherever labs in namespaces cannot run, it runs the nodes in one process.
 
   --inproc   run the nodes in one process
   --help     this text
 `
 const NOT_PERMITTED = 77
+/** Further errors that mean that this machine cannot run labs in namespaces. */
+const LACKS = ['ERR_SHIM_MISSING', 'ERR_NOT_SUPPORTED']
 const LABS = ['tour', 'raft']
 const fileOf = (/** @type {string} */ lab) => `docs/examples/labs/${lab}.yaml`
 
@@ -44,10 +46,11 @@ async function tryNamespaces() {
   const args = ['lab', 'up', fileOf('tour'), '--json']
   const { code, stdout, stderr } = await putnext(args, { mayFail: true, quiet: true })
   if (code === 0) return ''
-  if (code !== NOT_PERMITTED)
+  const { error } = JSON.parse(/^\{.*"error".*$/m.exec(stdout)?.[0] ?? '{}')
+  if (code !== NOT_PERMITTED && !LACKS.includes(error?.code))
     throw new NotSo(`putnext ${args.join(' ')} ended with ${code}:\n${stdout}${stderr}`)
-  const { error } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
-  return `${error.message}\nremedy: ${error.hint}`
+  if (error === undefined) return stderr.trim()
+  return error.hint === undefined ? error.message : `${error.message}\nremedy: ${error.hint}`
 }
 
 /** @param {string} lab @param {boolean} inNamespaces @param {string[]} [more] arguments */

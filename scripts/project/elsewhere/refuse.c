@@ -1,6 +1,7 @@
 // refuse WHAT COMMAND...: runs a command under a seccomp filter that imitates a machine without a feature.
 //   ipv6        socket(AF_INET6) fails with EAFNOSUPPORT, as on a kernel booted with ipv6.disable=1
 //   namespaces  no namespace can be made or entered, as under Docker's default profile
+//   mounts      mount(2) fails, as under Docker's AppArmor profile, or in a user namespace that Ubuntu restricts
 // It needs CAP_SYS_ADMIN or no_new_privs. It does not set the latter, because ping must keep its file capabilities.
 #define _GNU_SOURCE
 #include <errno.h>
@@ -39,12 +40,17 @@ static struct sock_filter namespaces[] = {
     ALLOW,
 };
 
+static struct sock_filter mounts[] = {LOAD(nr), IF(BPF_JEQ, SYS_mount, 1), FAIL(EACCES), ALLOW};
+
 int main(int count, char **words) {
-  if (count < 3 || (strcmp(words[1], "ipv6") != 0 && strcmp(words[1], "namespaces") != 0)) {
-    fputs("usage: refuse ipv6|namespaces COMMAND...\n", stderr);
+  struct sock_fprog program = {0};
+  if (count > 2 && strcmp(words[1], "ipv6") == 0) program = PROGRAM(ipv6);
+  if (count > 2 && strcmp(words[1], "namespaces") == 0) program = PROGRAM(namespaces);
+  if (count > 2 && strcmp(words[1], "mounts") == 0) program = PROGRAM(mounts);
+  if (program.len == 0) {
+    fputs("usage: refuse ipv6|namespaces|mounts COMMAND...\n", stderr);
     return 2;
   }
-  struct sock_fprog program = strcmp(words[1], "ipv6") == 0 ? PROGRAM(ipv6) : PROGRAM(namespaces);
   if (prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0) execvp(words[2], words + 2);
   perror("refuse");
   return 126;

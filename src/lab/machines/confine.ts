@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
+import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
 import { shellExitCode } from '../../stack/host/process/processes.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
@@ -25,21 +26,16 @@ export const TUNNEL_FD = 3
 /** A pipe that closes when the first process ends. */
 export const PARENT_FD = 4
 
-/** The shell stays as process 1, because Node would not reap orphans. */
-const INIT = `mount -t tmpfs putnext ${MEMORY_DIRECTORY} || exit; "$@"; exit`
-
-/** With `slave`, the lab still sees the home directories that an automounter adds later. */
-const NAMESPACES = ['--pid', '--fork', '--kill-child', '--mount-proc', '--net', '--propagation', 'slave']
-
 /** @returns the exit code of the confined agent */
 export async function runConfined(program: string, settings: AgentSettings): Promise<number> {
-  const asUser = accessForMachine().way === 'user-namespace' ? ['--user', '--map-root-user'] : []
+  const apart: EnterAction[] = accessForMachine().way === 'direct' ? [['mounts'], ['network']] : [['user']]
+  const [helper, ...words] = enterWords(...apart, ['processes'], ['scratch', MEMORY_DIRECTORY])
   const { fd, port } = openTunnelSocket(loadShim(), settings.port)
   const addresses = Object.values(networkInterfaces()).flatMap(
     all => all?.flatMap(({ cidr }) => cidr ?? []) ?? [],
   )
   const agent = [process.execPath, program, JSON.stringify({ ...settings, port, addresses })]
-  const child = spawn('unshare', [...asUser, ...NAMESPACES, '--', 'sh', '-c', INIT, 'sh', ...agent], {
+  const child = spawn(helper, [...words, ...agent], {
     stdio: ['inherit', 'inherit', 'inherit', fd, 'pipe'],
     env: { ...process.env, [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: `${MEMORY_DIRECTORY}/putnext` },
   })

@@ -5,6 +5,7 @@ import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { enterWords } from '../../stack/host/enter.ts'
 import { insideNamespace, netnsPath } from '../../stack/host/namespace.ts'
 import { MONITOR_VARIABLE } from '../../stack/host/process/own-process.ts'
 import { withholdDescriptors } from '../../stack/host/process/processes.ts'
@@ -162,7 +163,8 @@ export function logTail(directory: LabDirectory, node: string): string {
 /** Keeps the user namespace of a lab open when the command that made it has ended. */
 export function startHolder(journal: Journal, mark: string): ProcessRecord {
   journal.write({ kind: 'process', node: '(holder)' })
-  const child = spawnMarked(mark, 'sleep', ['infinity'])
+  const [helper, ...words] = enterWords(['hold'])
+  const child = spawnMarked(mark, helper, words)
   const record = child.pid === undefined ? null : recordOf(child.pid)
   if (record === null)
     throw new StackError('ERR_HOST', 'cannot start a process that holds the user namespace')

@@ -2,10 +2,15 @@
  * The privileges that a lab in namespaces needs, and how to get them without being root: a user namespace, in which an
  * ordinary user has all capabilities over the namespaces that are made there.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { accessSync, constants, existsSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { explainTunNode, findProgram, type Privileges, readPrivileges } from '../../stack/host/privilege.ts'
+import { type EnterAction, enterWords, tryActions } from '../../stack/host/enter.ts'
+import { ERRNO } from '../../stack/host/host-error.ts'
+import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
+import { explainNamespaceFailure, requireOwnProc } from '../../stack/host/namespace-failure.ts'
 import { runInForeground } from '../../stack/host/process/foreground.ts'
 import { listenFor, PARENT_LISTENS_VARIABLE } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
@@ -16,88 +21,70 @@ import type { Topology } from '../topology/topology.ts'
 /** Set in commands that run inside a lab's user namespace. */
 export const INSIDE_VARIABLE = 'PUTNEXT_USER_NAMESPACE'
 
-type Access =
-  /** This process may make namespaces and devices. */
-  | { readonly way: 'direct' }
-  /** This process may create them inside its own user namespace. */
-  | { readonly way: 'user-namespace' }
-  | { readonly way: 'none'; readonly missing: string; readonly remedy: string }
+interface Access {
+  /** This process may make namespaces and devices itself, or only inside a user namespace of its own. */
+  readonly way: 'direct' | 'user-namespace'
+}
 
-/** @param needsTun - the lab has nodes with a stack of their own, or a gateway */
-export function judgeAccess(
-  privileges: Privileges,
-  programs: { readonly unshare: boolean; readonly nsenter: boolean },
-  needsTun: boolean,
-): Access {
-  const { capabilities, tun, userNamespacesBarredBy } = privileges
-  if (needsTun && tun.state !== 'ok') {
-    const { detail, remedy } = explainTunNode(tun)
-    return { way: 'none', missing: `/dev/net/tun does not open: ${detail}`, remedy }
+/** The calls that every lab makes. Its commands enter network namespaces, and return to their own. */
+const AS_A_LAB: readonly EnterAction[] = [
+  ['join-network', '/proc/self/ns/net'],
+  ['network'],
+  ['mounts'],
+  ['host-name', 'trial'],
+  ['loopback'],
+  ['set', '/proc/sys/net/ipv4/ip_forward', '1'],
+]
+
+/** An ordinary user may have capabilities, and still cannot name a namespace where `ip netns` does. */
+function mayNameNamespaces(): boolean {
+  try {
+    accessSync(existsSync(NETNS_DIRECTORY) ? NETNS_DIRECTORY : dirname(NETNS_DIRECTORY), constants.W_OK)
+    return true
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'EACCES'
   }
-  const has = capabilities.includes('CAP_NET_ADMIN') && capabilities.includes('CAP_SYS_ADMIN')
-  if (has) return { way: 'direct' }
-  const lacking = (['CAP_NET_ADMIN', 'CAP_SYS_ADMIN'] as const).filter(one => !capabilities.includes(one))
-  const without = `${lacking.join(' and ')} ${lacking.length > 1 ? 'are' : 'is'} missing`
-  if (userNamespacesBarredBy !== '') {
-    return {
-      way: 'none',
-      missing: `${without}, and ordinary users cannot have user namespaces here (${userNamespacesBarredBy})`,
-      remedy: 'run as root (sudo), or change that setting',
-    }
+}
+
+/**
+ * Tries how this process can make namespaces.
+ * @param doing - completes "cannot ..."
+ * @param more - further actions that have to work there
+ * @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy
+ */
+export function findAccess(doing: string, ...more: readonly EnterAction[]): Access {
+  if (process.platform !== 'linux')
+    throw new StackError('ERR_PERMISSION', `cannot ${doing}: that needs Linux, not ${process.platform}`, {
+      hint: `use ${process.platform === 'win32' ? 'WSL 2' : 'a virtual machine'} or a Linux container (see docs/install.md)`,
+    })
+  requireOwnProc()
+  const direct = tryActions(...AS_A_LAB, ...more)
+  if (direct === null && (isInside() || mayNameNamespaces())) return { way: 'direct' }
+  const mayHelp = direct === null || (!isInside() && [ERRNO.EPERM, ERRNO.EACCES].includes(direct.errno))
+  const failure = mayHelp ? tryActions(['user'], ...AS_A_LAB, ...more) : direct
+  if (failure === null) return { way: 'user-namespace' }
+  throw explainNamespaceFailure(doing, failure, 'lab')
+}
+
+/** As {@link findAccess}, for one machine of a lab on several. Its tunnels need TAP devices. */
+export const accessForMachine = (): Access => findAccess('run a part of a lab', ['tun'], ['processes'])
+
+/** As {@link findAccess}, with the devices that this lab needs. */
+export function accessFor({ nodes, uplink, uplinkVia }: Topology): Access {
+  const doing = 'start a lab in namespaces'
+  try {
+    const hasGateway = uplink !== undefined && uplinkVia === 'gateway'
+    if (hasGateway || nodes.some(node => node.kind !== 'linux')) return findAccess(doing, ['tun'])
+    const access = findAccess(doing)
+    // In a user namespace, the uplink is a gateway by default.
+    const isDefault = uplink !== undefined && uplinkVia === undefined
+    return isDefault && access.way === 'user-namespace' ? findAccess(doing, ['tun']) : access
+  } catch (error) {
+    if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION') throw error
+    throw new StackError(error.code, error.message, {
+      hint: `${error.hint}; or use --mode inproc, which needs no privileges`,
+    })
   }
-  if (!programs.unshare || !programs.nsenter) {
-    return {
-      way: 'none',
-      missing: `${without}, and so are unshare and nsenter, which would make it unnecessary`,
-      remedy: 'run as root (sudo), or install util-linux',
-    }
-  }
-  return { way: 'user-namespace' }
-}
-
-const installedPrograms = (): { unshare: boolean; nsenter: boolean } => ({
-  unshare: findProgram(['unshare']) !== null,
-  nsenter: findProgram(['nsenter']) !== null,
-})
-
-/** As {@link accessFor}, for one machine of a lab on several. Its tunnels need TAP devices. */
-export function accessForMachine(): Exclude<Access, { way: 'none' }> {
-  const programs = installedPrograms()
-  if (!programs.unshare)
-    throw new StackError('ERR_NOT_FOUND', 'unshare is missing', { hint: 'install util-linux' })
-  const access = judgeAccess(readPrivileges(), programs, true)
-  if (access.way !== 'none') return access
-  throw new StackError('ERR_PERMISSION', access.missing, { hint: access.remedy })
-}
-
-const UNSHARE_OPTIONS = ['-U', '-r', '-n', '-m', '--']
-
-/** Makes a user namespace on trial. No setting shows that a seccomp filter refuses it, as in a container. */
-export function tryUserNamespace(): Access {
-  const { status, stderr, error } = spawnSync('unshare', [...UNSHARE_OPTIONS, 'true'], { encoding: 'utf8' })
-  if (status === 0) return { way: 'user-namespace' }
-  const missing = error?.message ?? stderr.trim()
-  return { way: 'none', missing, remedy: 'run as root (sudo), or allow user namespaces' }
-}
-
-/** Finds out how this process can make namespaces and devices. A user namespace is tried out. */
-export function findAccess(needsTun: boolean, privileges: Privileges = readPrivileges()): Access {
-  const judged = judgeAccess(privileges, installedPrograms(), needsTun)
-  return judged.way === 'user-namespace' ? tryUserNamespace() : judged
-}
-
-/** @throws StackError `ERR_PERMISSION` that names the missing privilege and a remedy */
-export function accessFor(topology: Topology): Exclude<Access, { way: 'none' }> {
-  const privileges = readPrivileges()
-  const { uplink, uplinkVia = privileges.capabilities.includes('CAP_NET_ADMIN') ? 'nat' : 'gateway' } =
-    topology
-  const needsTun =
-    topology.nodes.some(node => node.kind !== 'linux') || (uplink !== undefined && uplinkVia === 'gateway')
-  const access = findAccess(needsTun, privileges)
-  if (access.way !== 'none') return access
-  throw new StackError('ERR_PERMISSION', `a lab in namespaces is not possible: ${access.missing}`, {
-    hint: `${access.remedy}; or use --mode inproc, which needs no privileges`,
-  })
 }
 
 export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
@@ -128,7 +115,7 @@ function runAgain(before: readonly string[], signal: AbortSignal): Promise<numbe
 
 /** Runs this command in a new user namespace, in which its user is root. @returns its exit code */
 export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
-  return runAgain(['unshare', ...UNSHARE_OPTIONS], signal)
+  return runAgain(enterWords(['user']), signal)
 }
 
 /**
@@ -137,9 +124,7 @@ export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
  */
 export function runInLab(lab: string, signal: AbortSignal): Promise<number> | null {
   const enter = enterCommand(lab, holderOf(new LabDirectory(lab)))
-  if (enter.length === 0) return null
-  // Entering a mount namespace changes to its root directory, so change back.
-  return runAgain([...enter, 'sh', '-c', 'cd "$0" && exec "$@"', process.cwd()], signal)
+  return enter.length === 0 ? null : runAgain(enter, signal)
 }
 
 /**
@@ -153,5 +138,5 @@ export function enterCommand(lab: string, holder: ProcessRecord | null): string[
       hint: 'remove it with: putnext lab prune',
     })
   }
-  return ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', '--']
+  return enterWords(['join', `/proc/${holder.pid}`])
 }

@@ -100,12 +100,8 @@ export class LabDirectory {
     return existsSync(this.path)
   }
 
-  /**
-   * Atomically claims the lab's name. The folder appears with the journal's first line in it, or not at all.
-   * @param owner - the command that brings the lab up
-   * @returns false if the name is taken
-   */
-  claim(first: JournalEntry, owner: ProcessRecord): boolean {
+  /** Makes the state directory. @returns its path @throws StackError if this lab's sockets cannot be there */
+  prepare(): string {
     const state = join(this.path, '..')
     makeStateDirectory(state)
     const longest = join(this.path, 'x'.repeat(15)).length + '.sock'.length
@@ -114,6 +110,16 @@ export class LabDirectory {
         hint: 'choose a shorter one with PUTNEXT_STATE_DIR',
       })
     }
+    return state
+  }
+
+  /**
+   * Atomically claims the lab's name. The folder appears with the journal's first line in it, or not at all.
+   * @param owner - the command that brings the lab up
+   * @returns false if the name is taken
+   */
+  claim(first: JournalEntry, owner: ProcessRecord): boolean {
+    const state = this.prepare()
     const claim = join(state, `${CLAIM_PREFIX}${owner.pid}-${owner.startTime}-${this.lab}`)
     try {
       mkdirSync(claim, { mode: 0o700 })

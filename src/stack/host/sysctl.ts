@@ -13,7 +13,7 @@ const ADVICE: Advice = {
   EACCES: { meaning: 'you lack permission to change it', hint: 'run as root or with CAP_NET_ADMIN' },
   EROFS: {
     meaning: '/proc/sys is mounted read-only',
-    hint: 'in a container: --privileged, or mount proc anew',
+    hint: 'start a container with --security-opt systempaths=unconfined',
   },
 }
 

@@ -1,6 +1,7 @@
 /** Checks the settings of this machine's kernel hosts against it, before anything starts. */
-import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { tryActions } from '../../../stack/host/enter.ts'
+import { ERRNO } from '../../../stack/host/host-error.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { sysctlPath } from '../../../stack/host/sysctl.ts'
 import type { Complaint } from '../../topology/complaints.ts'
@@ -10,20 +11,20 @@ import { podman } from './container.ts'
 
 type Verdict = string | null
 
-/** Messages by the exit code of the trial. With any other code there was no trial, and the start decides. */
-const SYSCTL_FAULTS: Readonly<Record<number, string>> = {
-  3: "a host has no such setting or interface; 'sysctl -a' in a host lists its settings",
-  4: 'this setting belongs to the whole machine: set it there',
-  5: 'the kernel refuses this value',
-}
+const MACHINE_WIDE = 'this setting belongs to the whole machine: set it there'
 
-/** Tries a setting in a network namespace that ends at once. */
+/** Tries a setting in a network namespace that ends at once. If there can be no trial, the start decides. */
 function trySysctl(path: string, value: string): Verdict {
   // Linux lets every namespace write this one.
-  if (path.endsWith('/nf_hooks_lwtunnel')) return SYSCTL_FAULTS[4]!
-  const script = '[ -f "$0" ] || exit 3; true > "$0" || exit 4; printf "%s\\n" "$1" > "$0" || exit 5'
-  const flags = process.geteuid?.() === 0 ? '-n' : '-Urn'
-  return SYSCTL_FAULTS[spawnSync('unshare', [flags, 'sh', '-c', script, path, value]).status ?? 0] ?? null
+  if (path.endsWith('/nf_hooks_lwtunnel')) return MACHINE_WIDE
+  if (process.platform !== 'linux') return null
+  const direct = tryActions(['network'], ['set', path, value])
+  const failure = direct?.step === 'unshare' ? tryActions(['user'], ['set', path, value]) : direct
+  if (failure?.step === 'link') return 'the kernel refuses this value'
+  if (failure?.step !== 'proc' || failure.errno === ERRNO.EROFS) return null
+  return failure.errno === ERRNO.EACCES || failure.errno === ERRNO.EPERM
+    ? MACHINE_WIDE
+    : "a host has no such setting or interface; 'sysctl -a' in a host lists its settings"
 }
 
 async function findImage(image: string): Promise<Verdict> {

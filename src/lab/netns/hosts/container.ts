@@ -3,6 +3,7 @@ import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:chil
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
+import { enterWords } from '../../../stack/host/enter.ts'
 import type { ProcessRecord } from '../../state/journal.ts'
 import { holderOf, type LabDirectory } from '../../state/lab-directory.ts'
 import { isAlive, MARK_VARIABLE, recordOf } from '../../state/marks.ts'
@@ -24,7 +25,7 @@ const idOutside = (kind: 'uid' | 'gid'): string =>
 /** Without root, podman must use the lab's user namespace: from one of its own it could not join the host's network. */
 function podmanWords(holder: ProcessRecord | null = null): string[] {
   if (!isInside() && process.geteuid!() === 0) return ['podman']
-  const enter = holder !== null && isAlive(holder) ? enterCommand('', holder) : ['unshare', '-Urm']
+  const enter = holder !== null && isAlive(holder) ? enterCommand('', holder) : enterWords(['user'])
   const ids = [`_CONTAINERS_ROOTLESS_UID=${idOutside('uid')}`, `_CONTAINERS_ROOTLESS_GID=${idOutside('gid')}`]
   const words = ['env', '_CONTAINERS_USERNS_CONFIGURED=done', ...ids, 'podman', '--cgroup-manager=cgroupfs']
   return isInside() ? words : [...enter, ...words]

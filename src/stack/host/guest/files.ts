@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'n
 import { hostname, networkInterfaces, userInfo } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { formatAddress, parseAddress } from '../../base/address/address.ts'
+import { privateNsswitch } from '../name-sources.ts'
 import { readText } from '../privilege.ts'
 
 const SSH_CONFIGS = ['/etc/ssh/ssh_config', '/usr/etc/ssh/ssh_config', '/usr/local/etc/ssh_config']
@@ -17,14 +18,6 @@ function unlessFailed<T>(read: () => T): T | undefined {
   } catch {
     return undefined
   }
-}
-
-/** Other sources of host names, such as resolve and mdns, ask the host's daemons over Unix sockets. */
-function privateNsswitch(): Record<string, string> {
-  const text = readText('/etc/nsswitch.conf').replace(/^[ \t]*hosts\b.*/gm, line =>
-    line.includes('myhostname') ? 'hosts: files myhostname dns' : 'hosts: files dns',
-  )
-  return text === '' ? {} : { '/etc/nsswitch.conf': `${text}\n` }
 }
 
 /** The paths that an absolute pattern of glob(7) can mean. */

@@ -1,12 +1,13 @@
 /** A guest: namespaces whose only way out is a TUN device, and the programs in them. It needs no node, and no root. */
 
-import { existsSync, readlinkSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../base/errors.ts'
+import { NSCD } from '../name-sources.ts'
+import { explainNamespaceFailure, requireOwnProc } from '../namespace-failure.ts'
 import type { HostRoute } from '../netlink/host-routes.ts'
 import type { LinkControl } from '../netlink/links.ts'
 import { linuxHint } from '../other-system.ts'
-import { openFailure } from './errors.ts'
 import { guestFiles } from './files.ts'
 import { GuestHelper, guestShim } from './helper.ts'
 import { GuestLoopback } from './loopback.ts'
@@ -56,8 +57,6 @@ export interface Guest {
 const DEVICE = 'tun0'
 /** One packet for each connection. With the kernel's 500, many connections lose packets and retransmit in step. */
 const QUEUE_PACKETS = 16_384
-/** The C library asks a daemon here before it reads nsswitch.conf. */
-const NSCD = '/var/run/nscd'
 
 function configure(
   links: LinkControl,
@@ -84,11 +83,7 @@ export function openGuest(options: GuestOptions = {}): Guest {
         hint: linuxHint(),
       },
     )
-  // With the /proc of another PID namespace, programs would enter the namespaces of an unrelated process.
-  if (!existsSync('/proc/self') || readlinkSync('/proc/self') !== `${process.pid}`)
-    throw new StackError('ERR_NOT_SUPPORTED', '/proc does not show this process', {
-      hint: 'mount it, as with unshare --mount-proc',
-    })
+  requireOwnProc()
   const firstCwd = process.cwd()
   const temporary = (options.temporary ?? []).filter(path => path !== '').map(path => resolve(path))
   const { subnets = USUAL_SUBNETS } = options
@@ -100,7 +95,12 @@ export function openGuest(options: GuestOptions = {}): Guest {
   for (const [path, text] of Object.entries(guestFiles(options.files ?? {}, addresses)))
     files.push(resolve(path), text)
   const lists = [temporary, [], files, [NSCD, ...(options.hidden ?? [])].filter(existsSync)]
-  const holder = new GuestHelper({ lists, descriptors: 3, explain: openFailure })
+  const holder = new GuestHelper({
+    lists,
+    descriptors: 3,
+    explain: (step, errno) =>
+      explainNamespaceFailure('make a network for the program', { step, errno }, 'exec'),
+  })
   const [descriptor, netlink, diag] = holder.descriptors as [number, number, number]
   const loopback = new GuestLoopback(netlink, diag, DEVICE)
   try {

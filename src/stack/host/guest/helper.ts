@@ -4,6 +4,7 @@ import { closeSync, openSync, readSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { StackError } from '../../base/errors.ts'
 import { ERRNO, orThrow } from '../host-error.ts'
+import { NAMESPACE_STEPS, type NamespaceStep } from '../namespace-failure.ts'
 import { loadShim, type Shim } from '../shim.ts'
 
 interface GuestShim extends Shim {
@@ -20,9 +21,6 @@ interface GuestShim extends Shim {
 
 export const guestShim = (): GuestShim => loadShim() as GuestShim
 
-const STEPS = ['unshare', 'map', 'tun', 'mount', 'enter', 'cwd', 'exec'] as const
-export type GuestStep = (typeof STEPS)[number]
-
 const REPORT_BYTES = 8
 const ZERO = Uint8Array.of(0)
 
@@ -37,7 +35,7 @@ interface HelperPlan {
   readonly lists: readonly (readonly (string | Buffer)[])[]
   /** Number of descriptors that follow the first report. */
   readonly descriptors?: number
-  explain(step: GuestStep, errno: number): Error
+  explain(step: NamespaceStep, errno: number): Error
 }
 
 function packed(list: readonly (string | Buffer)[]): Uint8Array {
@@ -70,7 +68,7 @@ export class GuestHelper {
     orThrow(this.pid, 'start a process')
     const fd = fds[3]!
     // These values stay if the helper cannot take over its descriptors, and so cannot report.
-    const first = Int32Array.of(-ERRNO.EBADF, STEPS.indexOf('enter'))
+    const first = Int32Array.of(-ERRNO.EBADF, NAMESPACE_STEPS.indexOf('enter'))
     readSync(fd, first)
     this.programPid = first[0]!
     const hasFailed = this.programPid < 0
@@ -81,7 +79,7 @@ export class GuestHelper {
         this.onReport(report.readInt32LE(0), report.readInt32LE(4))
     })
     this.ended = new Promise(resolve => channel.on('close', () => resolve(void shim.guestReap(this.pid))))
-    if (hasFailed) throw explain(STEPS[first[1]!]!, -this.programPid)
+    if (hasFailed) throw explain(NAMESPACE_STEPS[first[1]!]!, -this.programPid)
   }
 
   send(signal: number): void {

@@ -9,7 +9,6 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { findAccess } from '../../../lab/netns/privileges.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { forShell } from '../../../stack/base/text/shell.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
@@ -144,9 +143,7 @@ const MODULE_ONLY: Partial<CopiesPlan> = {
   workShare: 1,
 }
 
-/** Whether this process cannot have devices, but could have them in a user namespace, as a lab does. */
-export const needsUserNamespace = (): boolean =>
-  tryShim() !== null && findAccess(true).way === 'user-namespace'
+export { needsUserNamespace } from '../harness/site.ts'
 
 /**
  * Cleans up on failure.
@@ -263,8 +260,6 @@ async function countAll(
 
 function openSite(warnings: Set<string>): BenchSite | null {
   try {
-    const access = findAccess(true)
-    if (access.way === 'none') throw new StackError('ERR_PERMISSION', access.missing)
     return new BenchSite(requirePrivileges())
   } catch (error) {
     if (!(error instanceof StackError)) throw error

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { compiledFile } from '../../../lab/base/compiled-file.ts'
 import { processesInside } from '../../../lab/state/marks.ts'
+import { enterWords } from '../../../stack/host/enter.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { tuneKernel } from '../harness/network.ts'
 import { type PeerSite, spawnIn } from '../harness/peers.ts'
@@ -19,9 +20,9 @@ export interface ExecRelay {
 /** MTU at which both peers are fastest: they have no offload. */
 const MTU = 65_520
 
-/** slirp4netns starts no command. It runs in the namespace `$0`, and ends with this shell. */
-const SLIRP = `coproc nsenter --net="$0" slirp4netns -c --mtu=${MTU} -e 0 -r 3 $$ tap0 3>&1 >/dev/null
-shift; read -n1 <&$COPROC && "$@"; exit`
+/** slirp4netns starts no command. The helper `$1` runs it in the namespace `$0`. It ends with this shell. */
+const SLIRP = `coproc "$1" join-network "$0" -- slirp4netns -c --mtu=${MTU} -e 0 -r 3 $$ tap0 3>&1 >/dev/null
+shift 2; read -n1 <&$COPROC && "$@"; exit`
 /** Without forwarded ports pasta splices nothing, so all passes its tap device. */
 const PASTA = `pasta -q -f -4 --config-net --runas 0 -m ${MTU} -t none -u none -T none -U none`
 
@@ -38,10 +39,11 @@ export function relaysIn({ namespace }: PeerSite, state: string): ExecRelay[] {
     findProgram([name]) === null
       ? []
       : [{ name, title: `${name} ${versionOf(name, debianPackage)}, MTU ${MTU}`, isRival: true, words }]
+  const inNewNetwork = enterWords(['network'])
   const words = ['env', `PUTNEXT_STATE_DIR=${state}`, process.execPath, compiledFile('cli/main.js'), 'exec']
   return [
     { name: 'putnext', title: 'putnext exec, MTU 1500', isRival: false, words },
-    ...peer('slirp4netns', 'slirp4netns', ['unshare', '-n', 'bash', '-c', SLIRP, namespace]),
+    ...peer('slirp4netns', 'slirp4netns', [...inNewNetwork, 'bash', '-c', SLIRP, namespace, inNewNetwork[0]]),
     ...peer('pasta', 'passt', PASTA.split(' ')),
   ]
 }

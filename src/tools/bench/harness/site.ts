@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isInside } from '../../../lab/netns/privileges.ts'
+import { findAccess, isInside } from '../../../lab/netns/privileges.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { orThrow } from '../../../stack/host/host-error.ts'
 import {
@@ -17,7 +17,6 @@ import {
   NETNS_DIRECTORY,
 } from '../../../stack/host/namespace.ts'
 import { LinkControl } from '../../../stack/host/netlink/links.ts'
-import { inspectTunNode, readPrivileges } from '../../../stack/host/privilege.ts'
 import { MEMORY_DIRECTORY } from '../../../stack/host/shared-memory.ts'
 import { loadShim, type Shim } from '../../../stack/host/shim.ts'
 import { type PeerSite, TUN } from './peers.ts'
@@ -26,20 +25,31 @@ const PREFIX = 'putnext-bench'
 const NAMESPACE = /^putnext-bench-(\d+)-[a-z]+$/
 const DIRECTORY = /^putnext-bench-(\d+)-\w{6}$/
 
-const HINT =
-  'run it as root; "putnext bench udp --inproc" and "putnext bench modules" measure without devices'
+const WITHOUT_DEVICES = '"putnext bench udp --inproc" and "putnext bench modules" measure without devices'
+
+const MEASURING = 'measure in namespaces'
+
+/** Whether this process cannot have devices, but could have them in a user namespace, as a lab does. */
+export function needsUserNamespace(): boolean {
+  try {
+    return findAccess(MEASURING, ['tun']).way === 'user-namespace'
+  } catch (error) {
+    if (error instanceof StackError) return false
+    throw error
+  }
+}
 
 /** @throws StackError `ERR_PERMISSION` that names what is missing, `ERR_SHIM_MISSING` */
 export function requirePrivileges(): Shim {
-  const { capabilities } = readPrivileges()
-  for (const needed of ['CAP_SYS_ADMIN', 'CAP_NET_ADMIN'] as const) {
-    if (!capabilities.includes(needed))
-      throw new StackError('ERR_PERMISSION', `measuring in namespaces needs ${needed}`, { hint: HINT })
+  try {
+    if (findAccess(MEASURING, ['tun']).way === 'direct') return loadShim()
+  } catch (error) {
+    if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION') throw error
+    throw new StackError(error.code, error.message, { hint: `${error.hint}; ${WITHOUT_DEVICES}` })
   }
-  const { state } = inspectTunNode()
-  if (state !== 'ok')
-    throw new StackError('ERR_PERMISSION', `measuring needs /dev/net/tun, which is ${state}`, { hint: HINT })
-  return loadShim()
+  throw new StackError('ERR_PERMISSION', 'measuring in namespaces needs CAP_SYS_ADMIN and CAP_NET_ADMIN', {
+    hint: `run it as root; ${WITHOUT_DEVICES}`,
+  })
 }
 
 /** Whether `name` contains the id of a process that no longer exists. */

@@ -6,7 +6,7 @@ const doctor: CommandSpec = {
   summary: "check this machine's requirements, and explain how to fix any problems",
   description:
     'Checks the native addon, the TUN device, your privileges, user namespaces and external tools. ' +
-    'As a test, the command opens a device in a temporary network namespace.\n\n' +
+    'As a test, the command starts a tiny lab in network namespaces, and removes it.\n\n' +
     'For each running node, the command also shows which ports are open and which callers they accept. ' +
     'It warns about certificates that will expire soon.\n\n' +
     'The exit code is 0 if nodes can run on this machine, 77 if a privilege is missing, ' +
@@ -18,13 +18,13 @@ const doctor: CommandSpec = {
   load: async () => (await import('./doctor.ts')).doctor,
 }
 
-/** `doctor` runs it in a separate namespace. */
+/** `doctor` runs it on a host of its test lab. */
 const probe: CommandSpec = {
   name: 'doctor-probe',
   isInternal: true,
   summary: 'open a TUN device here and report its capabilities',
   examples: [{ command: 'doctor-probe --json', text: 'Probe a device (run this in a separate namespace)' }],
-  load: async () => (await import('./doctor.ts')).doctorProbe,
+  load: async () => (await import('./trial-lab.ts')).doctorProbe,
 }
 
 export const DOCTOR_COMMANDS: readonly CommandSpec[] = [doctor, probe]

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { deviceCheck, probeInNamespace, toolChecks } from './doctor.ts'
+import { toolChecks } from './doctor.ts'
 
 it('says that an optional tool is not installed, and what it is for', () => {
   vi.stubEnv('PATH', '/nowhere')
@@ -8,10 +8,4 @@ it('says that an optional tool is not installed, and what it is for', () => {
     { name: 'ip', state: 'optional', detail: 'not installed; needed only to inspect namespaces by hand' },
     { name: 'tshark', state: 'optional', detail: 'not installed; useful for reading capture files' },
   ])
-})
-
-it('says which package to install if unshare is missing', () => {
-  vi.stubEnv('PATH', '/nowhere')
-  onTestFinished(() => void vi.unstubAllEnvs())
-  expect(deviceCheck(probeInNamespace()).remedy).toBe('install util-linux, which contains unshare')
 })

@@ -1,14 +1,12 @@
 /** `putnext doctor`: checks each prerequisite of a node and suggests a fix for any that is missing. */
 
-import { spawnSync } from 'node:child_process'
 import { accessSync, closeSync, constants } from 'node:fs'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { userNamespaceRemedy } from '../../../stack/host/guest/errors.ts'
 import { openGuest } from '../../../stack/host/guest/guest.ts'
+import { tunCause } from '../../../stack/host/namespace-failure.ts'
 import { loadOptionalPackage } from '../../../stack/host/optional-package.ts'
-import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import {
   explainTunNode,
   findProgram,
@@ -17,22 +15,14 @@ import {
   TUN_PATH,
   type TunNodeState,
 } from '../../../stack/host/privilege.ts'
-import { loadShim, type Shim, shimHint } from '../../../stack/host/shim.ts'
-import { makeStateDirectory } from '../../../stack/host/socket-file.ts'
-import {
-  OFFLOAD_CSUM,
-  OFFLOAD_TSO4,
-  OFFLOAD_TSO6,
-  OFFLOAD_USO4,
-  OFFLOAD_USO6,
-  openTun,
-} from '../../../stack/host/tun.ts'
+import { loadShim, shimHint } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { toolPlugins } from '../plugin.ts'
 import { wrap } from '../text-layout.ts'
 import { guestDifferences } from './guest-differences.ts'
+import { type ProbeResult, trialDirectory, tryLab } from './trial-lab.ts'
 
 /** `privilege` and `missing` prevent nodes from running on devices. `optional` is informational. */
 export type CheckState = 'ok' | 'missing' | 'privilege' | 'optional'
@@ -47,28 +37,21 @@ export interface DoctorCheck {
 
 const ok = (name: string, detail: string): DoctorCheck => ({ name, state: 'ok', detail, remedy: '' })
 
-/** Result of the probe in a namespace. */
-export type ProbeResult =
-  | {
-      readonly kind: 'opened'
-      readonly how: 'root' | 'user namespace'
-      readonly offloads: readonly string[]
-      readonly multiQueue: boolean
-    }
-  | { readonly kind: 'refused'; readonly reason: string; readonly remedy?: string }
-
 const NODE_WANTED = [20, 19] as const
-const PROBE_TIMEOUT_MS = 20_000
-const PROBE_DEVICE = 'doctor0'
 
 export const doctor: CommandRun = async invocation => {
   const { out } = invocation
   const privileges = readPrivileges()
   const shim = shimCheck(privileges)
   const probe: ProbeResult =
-    shim.state === 'ok'
-      ? probeInNamespace()
-      : { kind: 'refused', reason: 'not tried, because the native addon does not load' }
+    shim.state === 'ok' || process.platform !== 'linux'
+      ? tryLab()
+      : {
+          kind: 'refused',
+          reason: 'not tried, because the native addon does not load',
+          remedy: '',
+          lacksPrivilege: true,
+        }
   const exec = await execCheck()
   const checks = [
     nodeCheck(process.versions.node),
@@ -77,6 +60,7 @@ export const doctor: CommandRun = async invocation => {
     tunNodeCheck(privileges),
     capabilityCheck(privileges, probe),
     userNamespaceCheck(privileges, exec),
+    labCheck(probe),
     deviceCheck(probe),
     offloadCheck(probe),
     multiQueueCheck(probe),
@@ -190,8 +174,11 @@ function compilerCheck({ compiler }: Privileges, built: boolean): DoctorCheck {
 const TUN_PRIVILEGES: readonly TunNodeState[] = ['denied', 'barred', 'restricted']
 
 export function tunNodeCheck({ tun }: Pick<Privileges, 'tun'>): DoctorCheck {
-  const { detail, remedy } = explainTunNode(tun)
-  if (tun.state === 'ok') return ok(TUN_PATH, detail)
+  if (process.platform !== 'linux')
+    return { name: TUN_PATH, state: 'missing', detail: 'only Linux has it', remedy: '' }
+  const cause = tunCause('lab', tun)
+  if (cause === null) return ok(TUN_PATH, explainTunNode(tun).detail)
+  const [detail, remedy] = cause
   const state = TUN_PRIVILEGES.includes(tun.state) ? 'privilege' : 'missing'
   return { name: TUN_PATH, state, detail, remedy }
 }
@@ -206,28 +193,35 @@ export function capabilityCheck(
   const detail = `user ${uid} does not have this capability`
   if (probe.kind === 'opened')
     return { name, state: 'optional', detail: `${detail}, so labs use a user namespace`, remedy: '' }
-  return {
-    name,
-    state: 'privilege',
-    detail,
-    remedy:
-      'run as root (sudo) or in a user namespace (unshare -Urn); start a container with --cap-add NET_ADMIN',
-  }
+  return { name, state: 'optional', detail, remedy: '' }
 }
 
+/** The settings may forbid user namespaces while a profile allows them to this program, so only the attempt counts. */
 function userNamespaceCheck(
-  { userNamespacesBarredBy: bar, inUserNamespace }: Privileges,
+  { userNamespacesBarredBy: bar, inUserNamespace, capabilities }: Privileges,
   exec: DoctorCheck,
 ): DoctorCheck {
   const name = 'user namespaces'
-  // No setting shows a seccomp filter or a chroot; only the attempt does.
-  if (bar === '' && exec.detail.includes('namespaces'))
-    return { name, state: 'optional', detail: 'blocked', remedy: 'see the line "exec" below' }
+  const blocked = bar === '' ? 'blocked' : `blocked by ${bar}`
+  if (process.platform !== 'linux')
+    return { name, state: 'optional', detail: 'only Linux has them', remedy: '' }
+  if (exec.detail.includes('namespaces'))
+    return { name, state: 'optional', detail: blocked, remedy: 'see the lines "lab" and "exec" below' }
   if (inUserNamespace) return ok(name, 'this process runs in a user namespace')
   if (bar === '') return ok(name, 'allowed')
-  const remedy =
-    process.platform === 'linux' ? `to run labs and exec without root: ${userNamespaceRemedy(bar)}` : ''
-  return { name, state: 'optional', detail: `blocked by ${bar}`, remedy }
+  if (!capabilities.includes('CAP_SYS_ADMIN')) return ok(name, `allowed to this Node, although ${bar}`)
+  return {
+    name,
+    state: 'optional',
+    detail: `${blocked} for other users`,
+    remedy: 'run "putnext doctor" as such a user',
+  }
+}
+
+function labCheck(probe: ProbeResult): DoctorCheck {
+  if (probe.kind === 'opened') return ok('lab', 'a test lab started in network namespaces, and was removed')
+  const { reason, remedy, lacksPrivilege } = probe
+  return { name: 'lab', state: lacksPrivilege ? 'privilege' : 'missing', detail: reason, remedy }
 }
 
 /** Makes the namespaces and the device as `putnext exec` does. */
@@ -251,9 +245,9 @@ export function deviceCheck(probe: ProbeResult): DoctorCheck {
     )
   return {
     name: 'TUN device',
-    state: 'privilege',
-    detail: probe.reason,
-    remedy: probe.remedy ?? 'fix the missing items above first',
+    state: 'optional',
+    detail: 'not tried, because the test lab did not start',
+    remedy: '',
   }
 }
 
@@ -285,14 +279,15 @@ export function multiQueueCheck(probe: ProbeResult): DoctorCheck {
 }
 
 function stateCheck(): DoctorCheck {
-  const directory = stateDirectory()
+  const name = 'state directory'
   try {
-    makeStateDirectory(directory)
-    accessSync(directory, constants.W_OK)
-    return ok('state directory', directory)
-  } catch {
-    const remedy = 'set PUTNEXT_STATE_DIR to a directory that you can write to'
-    return { name: 'state directory', state: 'privilege', detail: `cannot write to ${directory}`, remedy }
+    trialDirectory().prepare()
+    accessSync(stateDirectory(), constants.W_OK)
+    return ok(name, stateDirectory())
+  } catch (error) {
+    const { code, message } = error as StackError
+    const remedy = 'set PUTNEXT_STATE_DIR to a short path that you can write to'
+    return { name, state: code === 'ERR_BAD_ARGUMENT' ? 'missing' : 'privilege', detail: message, remedy }
   }
 }
 
@@ -320,78 +315,4 @@ export function toolChecks(): DoctorCheck[] {
           remedy: cap.remedy,
         },
   ]
-}
-
-// ---- the probe, in a process and a namespace of its own
-
-const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
-
-/** Opens a device in isolation: as root in a new network namespace, else in a new user namespace. */
-export function probeInNamespace(): ProbeResult {
-  if (findProgram(['unshare']) === null)
-    return {
-      kind: 'refused',
-      reason: 'not tried, because unshare(1) is not installed',
-      remedy: 'install util-linux, which contains unshare',
-    }
-  const attempts = [
-    { how: 'root', flags: ['-n'] },
-    { how: 'user namespace', flags: ['-Urn'] },
-  ] as const
-  let reason = ''
-  for (const { how, flags } of attempts) {
-    const { stdout, stderr } = runProbe(flags)
-    const reported = readProbe(stdout)
-    if (reported?.offloads !== undefined)
-      return { kind: 'opened', how, offloads: reported.offloads, multiQueue: reported.multiQueue === true }
-    reason = reported?.message ?? stderr.trim().split('\n').at(-1) ?? 'the test process printed nothing'
-  }
-  return { kind: 'refused', reason }
-}
-
-function runProbe(flags: readonly string[]): { readonly stdout: string; readonly stderr: string } {
-  const command = [...flags, process.execPath, MAIN, 'doctor-probe', '--json']
-  try {
-    return spawnSync('unshare', command, { encoding: 'utf8', timeout: PROBE_TIMEOUT_MS })
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ERR_ACCESS_DENIED') throw error
-    return { stdout: '', stderr: "not tried, because Node's permission model forbids child processes" }
-  }
-}
-
-function readProbe(text: string): { offloads?: string[]; multiQueue?: boolean; message?: string } | null {
-  try {
-    const envelope = JSON.parse(text) as { result?: { offloads: string[] }; error?: { message: string } }
-    return { ...envelope.result, ...envelope.error }
-  } catch {
-    return null
-  }
-}
-
-const OFFLOAD_NAMES: readonly (readonly [number, string])[] = [
-  [OFFLOAD_CSUM, 'csum'],
-  [OFFLOAD_TSO4, 'tso4'],
-  [OFFLOAD_TSO6, 'tso6'],
-  [OFFLOAD_USO4, 'uso4'],
-  [OFFLOAD_USO6, 'uso6'],
-]
-
-export const doctorProbe: CommandRun = async ({ out }) => {
-  const shim = loadShim()
-  const device = openTun(shim, { name: PROBE_DEVICE })
-  shim.fdClose(device.fd)
-  const offloads = OFFLOAD_NAMES.filter(([bit]) => (device.offloads & bit) !== 0).map(([, name]) => name)
-  out.report({ offloads, multiQueue: opensTwoQueues(shim) }, offloads.join(' '))
-}
-
-function opensTwoQueues(shim: Shim): boolean {
-  const fds: number[] = []
-  try {
-    while (fds.length < 2) fds.push(openTun(shim, { name: `${PROBE_DEVICE}q`, multiQueue: true }).fd)
-    return true
-  } catch {
-    return false
-  } finally {
-    for (const fd of fds) shim.fdClose(fd)
-  }
 }

@@ -125,7 +125,7 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   const access = accessFor(topology)
   if (access.way === 'user-namespace') {
     out.note(
-      'not root: the lab starts in a separate user namespace (only "lab exec" can see its network namespaces)',
+      `${process.geteuid?.() === 0 ? 'root lacks capabilities here' : 'not root'}: the lab starts in a separate user namespace (only "lab exec" can see its network namespaces)`,
     )
     out.handOver()
     return await runInNewUserNamespace(signal)

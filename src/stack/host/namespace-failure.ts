@@ -1,0 +1,133 @@
+/**
+ * Explains why namespaces could not be made, for `exec`, labs and benchmarks alike. The machine's settings only explain
+ * a call that has failed. They never predict one: an AppArmor profile or a seccomp filter changes the outcome.
+ */
+import { existsSync, readlinkSync } from 'node:fs'
+import { StackError } from '../base/errors.ts'
+import { ERRNO, errnoName, hostError } from './host-error.ts'
+import { explainTunNode, inspectTunNode, readText, TUN_PATH, userNamespaceBar } from './privilege.ts'
+
+/** In the order of `enum step` in native-shims/guest.h. */
+export const NAMESPACE_STEPS = [
+  'unshare',
+  'map',
+  'tun',
+  'mount',
+  'enter',
+  'cwd',
+  'exec',
+  'link',
+  'proc',
+] as const
+export type NamespaceStep = (typeof NAMESPACE_STEPS)[number]
+
+export interface NamespaceFailure {
+  readonly step: NamespaceStep
+  readonly errno: number
+}
+
+const FOR_EXEC = `--device ${TUN_PATH} --security-opt seccomp=unconfined --security-opt apparmor=unconfined`
+/** The options of `docker run` for each use. A lab also has to write the settings of its namespaces in /proc/sys. */
+const CONTAINER_OPTIONS = { exec: FOR_EXEC, lab: `${FOR_EXEC} --security-opt systempaths=unconfined` }
+type NamespaceUse = keyof typeof CONTAINER_OPTIONS
+type Cause = readonly [cause: string, remedy: string]
+
+const REFUSALS = [ERRNO.EPERM, ERRNO.EACCES, ERRNO.ENOSPC, ERRNO.EINVAL, ERRNO.ENOSYS, ERRNO.EROFS]
+
+const isInContainer = (): boolean =>
+  ['/.dockerenv', '/run/.containerenv'].some(existsSync) ||
+  / \/proc\/sys proc ro\b/.test(readText('/proc/self/mounts'))
+
+/** A container gets all its options at once, so that one new start is enough. */
+function containerRemedy(use: NamespaceUse): string {
+  const bar = userNamespaceBar()
+  const onHost = bar.includes(' = ') ? `; and on its host: ${settingRemedy(bar)}` : ''
+  return `start the container with ${CONTAINER_OPTIONS[use]}${onHost}`
+}
+
+function settingRemedy(bar: string): string {
+  const [setting, value] = bar.split(' = ')
+  return `sudo sysctl -w ${setting}=${bar.includes('max_') ? 15_000 : 1 - Number(value)}`
+}
+
+/** @param bar - a result of {@link userNamespaceBar} */
+function userNamespaceRemedy(bar: string, use: NamespaceUse): string {
+  if (isInContainer()) return containerRemedy(use)
+  if (!bar.includes(' = ')) return 'run as root'
+  if (!bar.includes('apparmor')) return settingRemedy(bar)
+  const profile = `abi <abi/4.0>, profile putnext "${process.execPath}" flags=(unconfined) { userns, }`
+  const file = '/etc/apparmor.d/putnext'
+  return `allow them to this Node: echo '${profile}' | sudo tee ${file} && sudo apparmor_parser -r ${file}; or to all programs: ${settingRemedy(bar)}`
+}
+
+/** @returns why the TUN device's file does not open, with the remedy; null if it opens */
+export function tunCause(use: NamespaceUse, tun = inspectTunNode()): Cause | null {
+  if (tun.state === 'ok') return null
+  const { detail, remedy } = explainTunNode(tun)
+  const isWithheld = tun.state === 'barred' || (tun.state === 'missing' && isInContainer())
+  return [detail, isWithheld ? containerRemedy(use) : remedy]
+}
+
+function causeOf({ step, errno }: NamespaceFailure, use: NamespaceUse): Cause | null {
+  const tun = step === 'tun' ? tunCause(use) : null
+  if (tun !== null) return [`${TUN_PATH} does not open: ${tun[0]}`, tun[1]]
+  if (!REFUSALS.includes(errno)) return null
+  const container = containerRemedy(use)
+  if (step === 'proc')
+    return [
+      errno === ERRNO.EROFS ? '/proc/sys is read-only' : 'parts of /proc are masked or forbidden',
+      `${container}; in a systemd unit, remove ProtectKernelTunables`,
+    ]
+  if (
+    step === 'map' &&
+    (process.getuid!() !== process.geteuid!() || process.getgid!() !== process.getegid!())
+  )
+    return [
+      'this process has changed only its effective user or group',
+      'change them with process.setgid() and process.setuid(), or start the network first',
+    ]
+  const bar = userNamespaceBar()
+  if (step === 'map' && process.geteuid!() === 0 && !bar.includes('apparmor'))
+    return ['root needs CAP_SETFCAP', 'start a container with --cap-add SETFCAP, or as an ordinary user']
+  if (errno === ERRNO.ENOSPC && !bar.includes('max_'))
+    return [
+      'a limit on namespaces is reached',
+      'raise the sysctl user.max_user_namespaces, user.max_net_namespaces or user.max_mnt_namespaces',
+    ]
+  // A container shows its host's AppArmor setting, so the filter comes first.
+  const isFiltered = /^Seccomp:\s*2/m.test(readText('/proc/self/status'))
+  if ((step === 'unshare' || step === 'enter') && errno !== ERRNO.ENOSPC && isFiltered)
+    return [
+      'a seccomp filter forbids namespaces',
+      `${container}; in a systemd unit, remove RestrictNamespaces`,
+    ]
+  if (bar !== '') return [`user namespaces are barred by ${bar}`, userNamespaceRemedy(bar, use)]
+  if (step === 'tun' || step === 'link')
+    return ['devices need CAP_NET_ADMIN', 'start a container with --cap-add NET_ADMIN']
+  return [
+    `the system forbids ${step === 'mount' ? 'mounts' : 'user namespaces'}`,
+    `run outside of a chroot, or ${container}`,
+  ]
+}
+
+/** @param doing - completes "cannot ..." @returns `ERR_PERMISSION` with a remedy, if a privilege is missing */
+export function explainNamespaceFailure(
+  doing: string,
+  failure: NamespaceFailure,
+  use: NamespaceUse,
+): StackError {
+  const cause = causeOf(failure, use)
+  if (cause === null) return hostError(doing, failure.errno)
+  return new StackError('ERR_PERMISSION', `cannot ${doing}: ${cause[0]} (${errnoName(failure.errno)})`, {
+    hint: cause[1],
+  })
+}
+
+/** @throws StackError `ERR_NOT_SUPPORTED` if /proc is that of another PID namespace */
+export function requireOwnProc(): void {
+  // Programs would enter the namespaces of an unrelated process.
+  if (!existsSync('/proc/self') || readlinkSync('/proc/self') !== `${process.pid}`)
+    throw new StackError('ERR_NOT_SUPPORTED', '/proc does not show this process', {
+      hint: 'mount it, as with unshare --mount-proc',
+    })
+}
