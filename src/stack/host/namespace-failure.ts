@@ -34,9 +34,8 @@ type Cause = readonly [cause: string, remedy: string]
 
 const REFUSALS = [ERRNO.EPERM, ERRNO.EACCES, ERRNO.ENOSPC, ERRNO.EINVAL, ERRNO.ENOSYS, ERRNO.EROFS]
 
-const isInContainer = (): boolean =>
-  ['/.dockerenv', '/run/.containerenv'].some(existsSync) ||
-  / \/proc\/sys proc ro\b/.test(readText('/proc/self/mounts'))
+/** A file such as /.dockerenv is no sign: virtual machines that are made from an image have it too. */
+const isInContainer = (): boolean => / \/proc\/sys proc ro\b/.test(readText('/proc/self/mounts'))
 
 /** A container gets all its options at once, so that one new start is enough. */
 function containerRemedy(use: NamespaceUse): string {
@@ -57,7 +56,7 @@ function userNamespaceRemedy(bar: string, use: NamespaceUse): string {
   if (!bar.includes('apparmor')) return settingRemedy(bar)
   const profile = `abi <abi/4.0>, profile putnext "${process.execPath}" flags=(unconfined) { userns, }`
   const file = '/etc/apparmor.d/putnext'
-  return `allow them to this Node: echo '${profile}' | sudo tee ${file} && sudo apparmor_parser -r ${file}; or to all programs: ${settingRemedy(bar)}`
+  return `allow them to this Node: echo '${profile}' | sudo tee ${file} && sudo apparmor_parser -r ${file}; or to all programs (for a container, on its host): ${settingRemedy(bar)}`
 }
 
 /** @returns why the TUN device's file does not open, with the remedy; null if it opens */
