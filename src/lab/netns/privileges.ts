@@ -11,6 +11,7 @@ import { type EnterAction, enterWords, tryActions } from '../../stack/host/enter
 import { ERRNO } from '../../stack/host/host-error.ts'
 import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
 import { explainNamespaceFailure, requireOwnProc } from '../../stack/host/namespace-failure.ts'
+import { linuxHint } from '../../stack/host/other-system.ts'
 import { runInForeground } from '../../stack/host/process/foreground.ts'
 import { listenFor, PARENT_LISTENS_VARIABLE } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
@@ -55,7 +56,7 @@ function mayNameNamespaces(): boolean {
 export function findAccess(doing: string, ...more: readonly EnterAction[]): Access {
   if (process.platform !== 'linux')
     throw new StackError('ERR_PERMISSION', `cannot ${doing}: that needs Linux, not ${process.platform}`, {
-      hint: `use ${process.platform === 'win32' ? 'WSL 2' : 'a virtual machine'} or a Linux container (see docs/install.md)`,
+      hint: linuxHint(),
     })
   requireOwnProc()
   const direct = tryActions(...AS_A_LAB, ...more)
