@@ -81,7 +81,8 @@ export function accessFor({ nodes, uplink, uplinkVia }: Topology): Access {
     const isDefault = uplink !== undefined && uplinkVia === undefined
     return isDefault && access.way === 'user-namespace' ? findAccess(doing, ['tun']) : access
   } catch (error) {
-    if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION') throw error
+    const mayRunInProcess = process.platform !== 'win32'
+    if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION' || !mayRunInProcess) throw error
     throw new StackError(error.code, error.message, {
       hint: `${error.hint}; or use --mode inproc, which needs no privileges`,
     })
