@@ -73,6 +73,7 @@ export function mergeStatus(
       one.node === FABRIC ? { ...one, machine: topology.machines!.names[at]! } : one,
     ),
   )
+  const ended = reports.flatMap(report => report.ended ?? [])
   const isVerified = reports.some(({ wrongPackets }) => wrongPackets !== undefined)
   return {
     name: topology.name,
@@ -86,6 +87,7 @@ export function mergeStatus(
     ...(silent >= 0 && {
       cableProblem: `on ${topology.machines!.names[silent]}, ${reports[silent]!.cableProblem}`,
     }),
+    ...(ended.length > 0 && { ended }),
     ...(isVerified && { wrongPackets: reports.flatMap(({ wrongPackets }) => wrongPackets ?? []) }),
     ...(queueFaults.length > 0 && { queueFaults }),
     ...withFailures(failures),

@@ -1,8 +1,10 @@
 /** The status of a lab's nodes and links. */
 
+import { deathText } from '../../node/base/dead-node.ts'
 import { withFailures } from '../../node/base/failed-module.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
+import { endOf, endText, type ProcessEnd } from '../../stack/host/process/process-end.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { differencesOf, type FaultState, type FileDifference } from '../file/events/differences.ts'
 import type { Partition } from '../file/events/partition.ts'
@@ -55,8 +57,10 @@ interface NodeStatus {
   readonly state: ProcessState | 'up'
   /** Whether the control port answers. A paused node's does not. */
   readonly healthy: boolean
-  /** Reason why a node that is up or running is not healthy. */
+  /** Reason why a node is not healthy, unless a fault has stopped or paused it. */
   readonly problem?: string
+  /** The signal or exit code of a dead node's process, if it was recorded. */
+  readonly ended?: ProcessEnd
   readonly pid: number | null
   readonly namespace: string
   readonly addresses: readonly string[]
@@ -72,6 +76,11 @@ interface LinkStatus extends LinkImpairment {
   readonly addresses: readonly (readonly string[])[]
   readonly state: 'up' | 'down'
 }
+
+/** The logs of the processes that serve a whole lab. */
+const HELPER_LOGS = { cable: FABRIC, router: `${FABRIC}.router`, gateway: `${FABRIC}.uplink` } as const
+type LabHelper = keyof typeof HELPER_LOGS
+type HelperEnd = ProcessEnd & { readonly process: LabHelper; readonly machine?: string }
 
 export interface LabStatus {
   readonly name: string
@@ -93,6 +102,8 @@ export interface LabStatus {
   readonly router?: 'running' | 'dead'
   /** State of the uplink's gateway, if the lab has one. */
   readonly gateway?: 'running' | 'dead'
+  /** Present if some of these three processes are dead: how they ended, if that was recorded. */
+  readonly ended?: readonly HelperEnd[]
   /** Present with `verify: true`. */
   readonly wrongPackets?: readonly BlamedModule[]
   /** Present if users' queues have failed: the reasons. */
@@ -123,13 +134,26 @@ function withAddresses(
   return statuses.map((status, i) => ({ ...status, addresses: nodeAddressesNow(topology, nodes[i]!, live) }))
 }
 
+async function helperEnds(lab: RunningLab, states: Record<LabHelper, string>): Promise<HelperEnd[]> {
+  const { machines } = lab.topology
+  const ends: HelperEnd[] = []
+  for (const process of Object.keys(states) as LabHelper[]) {
+    const end = states[process] === 'dead' ? await endOf(lab.directory.log(HELPER_LOGS[process])) : null
+    if (end !== null)
+      ends.push({ process, ...end, ...(machines && { machine: machines.names[machines.here!]! }) })
+  }
+  return ends
+}
+
 async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
   const isStack = node.kind !== 'linux'
   const control = lab.directory.socket(node.name)
   const state = isStack ? processState(lab, node.name) : hostState(lab.summary(), node.name)
-  const isSilent = state === 'running' && !(await controlAnswers(control))
-  const problem =
-    state === 'up' ? hostProblem(lab.directory, node.name) : isSilent ? nodeSilence(lab, node.name) : null
+  const hasDied = isStack && state === 'dead'
+  const ended = hasDied ? await endOf(control) : null
+  let problem = state === 'up' ? hostProblem(lab.directory, node.name) : null
+  if (hasDied) problem = deathText(`${lab.name}/${node.name}`, ended)
+  else if (state === 'running' && !(await controlAnswers(control))) problem = nodeSilence(lab, node.name)
   const machine = lab.topology.machines?.names[machineOf(lab.topology, node.name)]
   return {
     name: node.name,
@@ -138,6 +162,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
     state,
     healthy: (state === 'up' || state === 'running') && problem === null,
     ...(problem !== null && { problem }),
+    ...(ended !== null && { ended }),
     pid: lab.process(node.name)?.pid ?? null,
     namespace: namespaceName(lab.name, node.name),
     addresses: node.addresses.map(cidrAddress),
@@ -247,6 +272,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
   const silent = nodes.flatMap(({ name, healthy }) => (healthy ? [] : name))
   const machines = lab.topology.machines === undefined ? [] : [await machineStatus(lab)]
   const verdict = await askVerdict(lab, cableProblem === null ? silent : [...silent, FABRIC])
+  const ended = await helperEnds(lab, { cable, router, gateway })
   return {
     ...status,
     ...(await askModuleFaults(lab.directory, lab.topology, status)),
@@ -256,6 +282,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
     ...(cableProblem !== null && { cableProblem }),
     ...(router !== 'unused' && { router }),
     ...(gateway !== 'unused' && { gateway }),
+    ...(ended.length > 0 && { ended }),
   }
 }
 
@@ -265,11 +292,13 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
   const { state } = await askLab(directory, undefined, CONTROL_TIMEOUT_MS)
   const asked = topology.nodes.map(async (node): Promise<NodeStatus> => {
     const control = directory.socket(node.name)
-    const healthy = await controlAnswers(control)
+    const { pause = [], ended = [] } = state.nodes
+    const fault = ended.includes(node.name) ? 'stopped' : pause.includes(node.name) ? 'paused' : null
+    const healthy = fault === null && (await controlAnswers(control))
     return {
       name: node.name,
       kind: node.kind === 'switch' ? 'switch' : 'stack',
-      state: healthy ? 'running' : 'dead',
+      state: fault ?? (healthy ? 'running' : 'dead'),
       healthy,
       pid: owner?.pid ?? null,
       namespace: '-',
@@ -296,11 +325,23 @@ export function isHealthy(status: LabStatus): boolean {
   )
 }
 
-export function differenceLines({ name, differences, cable, router, gateway }: LabStatus): string[] {
+export function differenceLines({
+  name,
+  differences,
+  cable,
+  router,
+  gateway,
+  ended = [],
+}: LabStatus): string[] {
   const lines = differences.map(({ text }) => `  ${text}`)
-  if (cable === 'dead') lines.push('  the process that impairs its links has died')
-  if (router === 'dead') lines.push('  the process that routes around faults does not run')
-  if (gateway === 'dead') lines.push('  the gateway of its uplink has died')
+  const how = (helper: LabHelper): string =>
+    ended
+      .filter(({ process }) => process === helper)
+      .map(end => ` (${endText(end)}${end.machine === undefined ? '' : ` on ${end.machine}`})`)
+      .join('')
+  if (cable === 'dead') lines.push(`  the process that impairs its links has died${how('cable')}`)
+  if (router === 'dead') lines.push(`  the process that routes around faults does not run${how('router')}`)
+  if (gateway === 'dead') lines.push(`  the gateway of its uplink has died${how('gateway')}`)
   return lines.length === 0
     ? []
     : [`${name} differs from its file (undo: lab fault reset --lab ${name}):`, ...lines]

@@ -10,7 +10,7 @@ import { isListening } from '../../stack/host/socket-file.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import { impairedNow, isImpairedInCable, needsCable } from '../file/impairments.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { endProcesses, isAlive, spawnMarked } from '../state/marks.ts'
+import { endProcesses, isAlive, signalProcess, spawnHelper } from '../state/marks.ts'
 import { FABRIC, type LabLink } from '../topology/topology.ts'
 import { logTail } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
@@ -102,12 +102,11 @@ async function startCable(lab: RunningLab): Promise<void> {
   for (; performance.now() < end && (await isListening(cableSocket(directory))); await delay(POLL_MS))
     if (cableState(lab) === 'running') return
   const args = [compiledFile('lab/cable.js'), name, resolve(dirname(directory.path))]
-  const child = spawnMarked(site.mark, process.execPath, args, directory.log(FABRIC))
+  const child = spawnHelper(site.mark, args, directory.log(FABRIC))
   for (; cableState(lab) !== 'running'; await delay(POLL_MS)) {
-    const mayCome =
-      (child.exitCode ?? child.signalCode) === null || (await isListening(cableSocket(directory)))
+    const mayCome = child.ended() === null || (await isListening(cableSocket(directory)))
     if (mayCome && performance.now() < end) continue
-    child.kill('SIGKILL')
+    if (child.record !== null) signalProcess(child.record, 'SIGKILL')
     throw startFailure(`the cable process of ${name}`, logTail(directory, FABRIC), mayCome ? UPDATE_MS : null)
   }
 }

@@ -1,14 +1,14 @@
 /** The processes of a lab in mode netns: nodes, commands in namespaces, the holder of a user namespace. */
 
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { enterWords } from '../../stack/host/enter.ts'
 import { insideNamespace, netnsPath } from '../../stack/host/namespace.ts'
 import { MONITOR_VARIABLE } from '../../stack/host/process/own-process.ts'
-import { withholdDescriptors } from '../../stack/host/process/processes.ts'
+import { spawnWatched } from '../../stack/host/process/process-end.ts'
 import { removeSocketFile } from '../../stack/host/socket-file.ts'
 import { BOARD_VARIABLE } from '../../stack/machine/host.ts'
 import { compiledFile } from '../base/compiled-file.ts'
@@ -112,43 +112,24 @@ export function startNode(
   for (const path of Object.values(directory.sockets(node.name))) removeSocketFile(path)
   const main = compiledFile('cli/main.js')
   journal.write({ kind: 'process', node: node.name, us: hostNowUs() })
-  withholdDescriptors()
-  const log = openSync(directory.log(node.name), 'a', 0o600)
-  let child: ChildProcess
-  try {
-    child = spawnInside(
-      place,
-      node.name,
-      process.execPath,
-      [main, 'node', 'run', directory.nodeFile(node.name), ...publishing(published)],
-      {
-        detached: true,
-        env: {
-          [BOARD_VARIABLE]: directory.loadBoard,
-          ...(place.topology.nodes.length > MONITORED_NODES_MAX && { [MONITOR_VARIABLE]: 'off' }),
-        },
-        stdio: ['ignore', log, log, ...published.map(({ descriptor }) => descriptor)],
-      },
-    )
-  } finally {
-    closeSync(log)
+  const env = {
+    [BOARD_VARIABLE]: directory.loadBoard,
+    ...(place.topology.nodes.length > MONITORED_NODES_MAX && { [MONITOR_VARIABLE]: 'off' }),
   }
-  let end: string | null = null
-  child.on('exit', (code, signal) => {
-    end = describeEnd(code, signal)
-  })
-  child.on('error', error => {
-    end = error.message
-  })
-  child.unref()
-  const record = child.pid === undefined ? null : recordOf(child.pid)
+  const { record, ended } = spawnWatched(
+    (shell, args, options) =>
+      spawnInside(place, node.name, shell, args, { ...options, env: { ...options.env, ...env } }),
+    [process.execPath, main, 'node', 'run', directory.nodeFile(node.name), ...publishing(published)],
+    directory.log(node.name),
+    published.map(({ descriptor }) => descriptor),
+  )
   if (record === null)
     throw new StackError('ERR_HOST', `the node ${node.name} cannot be started`, {
       hint: 'a limit may be reached: see "ulimit -u", "ulimit -Hn" and the pids.max of this container or session',
     })
   journal.write({ kind: 'pid', node: node.name, ...record })
   journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
-  return { record, ended: () => end }
+  return { record, ended }
 }
 
 /** The last lines of a node's log, for an error message. */

@@ -10,9 +10,8 @@ import { type JournalSummary, type ProcessRecord, readJournal, summarize } from 
 import type { LabDirectory } from '../state/lab-directory.ts'
 import {
   endProcesses,
-  guardedBy,
   isAlive,
-  keptBy,
+  isAttendant,
   labMark,
   markedProcesses,
   processesInside,
@@ -104,7 +103,7 @@ export async function removeLab(
         : ownNamespaces(site, summary.namespaces),
   )
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
-  const count = living().filter(record => guardedBy(record) === null && keptBy(record) === null).length
+  const count = living().filter(record => !isAttendant(record)).length
   await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], say)
   const ended = endProcesses(() => nextToEnd(living(), summary))
   const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)

@@ -6,7 +6,7 @@ import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { endProcesses, isAlive, recordOf, spawnMarked } from '../state/marks.ts'
+import { endProcesses, isAlive, spawnHelper } from '../state/marks.ts'
 import { FABRIC, type LabOutage, type Topology } from '../topology/topology.ts'
 
 /** A value that the commands of a lab pass to each other in its directory. */
@@ -54,8 +54,7 @@ export async function startRouter({ topology, name, directory, site }: LabToRout
   await stopRouter(directory)
   if (topology.routing?.mode !== 'shortest') return outageNote(directory).write(undefined)
   const args = [compiledFile('lab/router.js'), name, resolve(dirname(directory.path))]
-  const child = spawnMarked(site.mark, process.execPath, args, directory.log(`${FABRIC}.router`))
-  const record = child.pid === undefined ? null : recordOf(child.pid)
+  const { record } = spawnHelper(site.mark, args, directory.log(`${FABRIC}.router`))
   if (record === null) throw new StackError('ERR_HOST', 'cannot start the process for "routing: shortest"')
   routerNote(directory).write(record)
 }

@@ -69,7 +69,7 @@ async function startGateway(lab: RunningLab, namespace: string): Promise<void> {
     for (const stale of [path, controlPath(lab)]) rmSync(stale, { force: true })
     const listener = hold(shim.unixListen(path, 1))
     const args = [compiledFile('lab/uplink.js'), path, controlPath(lab), subnet]
-    const gateway = recordOf(await spawnOnHost(mark, process.execPath, args, directory.log(NAME)))
+    const gateway = recordOf(await spawnOnHost(mark, args, directory.log(NAME)))
     const end = performance.now() + HEALTH_TIMEOUT_MS
     const awaited = async (call: () => number, isWanted: (result: number) => boolean): Promise<number> => {
       for (; gateway !== null && isAlive(gateway) && performance.now() < end; await delay(POLL_MS)) {

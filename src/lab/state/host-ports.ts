@@ -11,7 +11,7 @@ import { setTimeout } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
 import { onKernel } from '../../stack/base/on-kernel.ts'
 import type { LabNode, PortOnHost } from '../topology/topology.ts'
-import { spawnMarked } from './marks.ts'
+import { spawnHelper } from './marks.ts'
 
 const RETRY_MS = 50
 const TRIES = 20
@@ -74,7 +74,7 @@ export const PARENT_LISTENS_VARIABLE = 'PUTNEXT_PARENT_LISTENS'
 const hasParentOutside = (): boolean =>
   process.env[PARENT_LISTENS_VARIABLE] === '1' && process.connected === true
 
-type MarkedProgram = Parameters<typeof spawnMarked>
+type MarkedProgram = Parameters<typeof spawnHelper>
 
 /** The parent's answer. For a port it comes with the server, unless `code` says why there is none. */
 interface ParentAnswer {
@@ -82,16 +82,16 @@ interface ParentAnswer {
   readonly pid?: number | undefined
 }
 
-/** As `spawnMarked`, but in the host's network. @returns the process id, or -1 */
+/** As `spawnHelper`, but in the host's network. @returns the process id, or -1 */
 export async function spawnOnHost(...program: MarkedProgram): Promise<number> {
-  return (hasParentOutside() ? (await askParent(program))[0] : spawnMarked(...program)).pid ?? -1
+  return (hasParentOutside() ? (await askParent(program))[0] : spawnHelper(...program).record)?.pid ?? -1
 }
 
 /** Opens the ports that a child in another network namespace asks for, and sends it the sockets. */
 export function listenFor(child: ChildProcess): void {
   child.on('message', (at: PortOnHost | MarkedProgram) => {
     if (Array.isArray(at))
-      return void child.send({ pid: spawnMarked(...at).pid } satisfies ParentAnswer, () => {})
+      return void child.send({ pid: spawnHelper(...at).record?.pid } satisfies ParentAnswer, () => {})
     listen(at).then(
       server => {
         server.on('connection', socket => socket.destroy())

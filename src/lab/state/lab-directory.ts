@@ -16,6 +16,7 @@ import { PORT_SUFFIX, stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
+import { endRecordPath } from '../../stack/host/process/process-end.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../../stack/host/socket-file.ts'
 import { hostsText, resolvText } from '../file/hosts.ts'
@@ -194,7 +195,8 @@ export class LabDirectory {
     const { control, ipc } = this.sockets(node)
     const { resolv } = this.namesOf(node)
     const { certificate, key } = this.trustFiles(node)
-    for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), this.log(node)])
+    const log = this.log(node)
+    for (const path of [control, ipc, resolv, certificate, key, this.nodeFile(node), log, endRecordPath(log)])
       rmSync(path, { force: true })
     for (const path of [control + JOINED_SUFFIX, this.hostFile(node, '')])
       rmSync(path, { recursive: true, force: true })

@@ -5,10 +5,11 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
+import { spawnWatched, WAITER_VARIABLE, type WatchedProcess } from '../../stack/host/process/process-end.ts'
 import { processIds, statFields, withholdDescriptors } from '../../stack/host/process/processes.ts'
 import { GUARD_VARIABLE } from '../../stack/host/process/waiting-guard.ts'
 import type { ProcessRecord } from './journal.ts'
@@ -18,15 +19,22 @@ import { isSameStart, lookAtProcess } from './process-table.ts'
 export const MARK_VARIABLE = 'PUTNEXT_LAB'
 
 /** Starts a process that outlives this command and ends with the lab. */
-export function spawnMarked(mark: string, program: string, args: string[], log = '/dev/null'): ChildProcess {
+export function spawnMarked(mark: string, program: string, args: string[]): ChildProcess {
   withholdDescriptors()
-  const output = openSync(log, 'a', 0o600)
   const env = { ...process.env, [MARK_VARIABLE]: mark }
-  const child = spawn(program, args, { detached: true, stdio: ['ignore', output, output], env })
-  closeSync(output)
+  const child = spawn(program, args, { detached: true, stdio: 'ignore', env })
   child.on('error', () => {}).unref()
   return child
 }
+
+/** As {@link spawnMarked}, for a Node.js program whose output and end go to `log`. */
+export const spawnHelper = (mark: string, args: string[], log: string): WatchedProcess =>
+  spawnWatched(
+    (program, words, options) =>
+      spawn(program, words, { ...options, env: { ...process.env, ...options.env, [MARK_VARIABLE]: mark } }),
+    [process.execPath, ...args],
+    log,
+  )
 
 /** @param id - generated anew each time a lab is brought up */
 export function labMark(lab: string, id: string): string {
@@ -86,9 +94,14 @@ export function markedProcesses(mark: string): ProcessRecord[] {
   return processesThat(pid => (readProc(pid, 'environ') ?? '').split('\0').includes(wanted))
 }
 
-function pidIn({ pid }: ProcessRecord, variable: string): number | null {
+function variableOf({ pid }: ProcessRecord, variable: string): string | null {
   const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${variable}=`))
-  return entry === undefined ? null : Number(entry.slice(variable.length + 1))
+  return entry?.slice(variable.length + 1) ?? null
+}
+
+function pidIn(record: ProcessRecord, variable: string): number | null {
+  const value = variableOf(record, variable)
+  return value === null ? null : Number(value)
 }
 
 /** The process id of the node that this process guards. Null if it is not a guard. */
@@ -96,6 +109,10 @@ export const guardedBy = (record: ProcessRecord): number | null => pidIn(record,
 
 /** The process id of this node's keeper. Null if it is not a keeper's child. */
 export const keptBy = (record: ProcessRecord): number | null => pidIn(record, KEEPER_VARIABLE)
+
+/** Returns true for a process that only serves another one: a guard, a keeper's child, or a waiting shell. */
+export const isAttendant = (record: ProcessRecord): boolean =>
+  [GUARD_VARIABLE, KEEPER_VARIABLE, WAITER_VARIABLE].some(variable => variableOf(record, variable) !== null)
 
 /**
  * Finds processes by namespace. The lab's mark is not enough: servers such as sshd overwrite their environment with

@@ -8,6 +8,7 @@ import type { Verdict } from '../../stack/base/verdict.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import { endHint } from '../base/dead-node.ts'
 import { DRAIN_MS } from '../base/drain-time.ts'
 import type { NodeEvent } from '../base/event-log.ts'
 import type { FailedModule } from '../base/failed-module.ts'
@@ -435,7 +436,9 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
   if (error.code === 'ENOENT' || error.code === 'ECONNREFUSED')
     return new StackError('ERR_NOT_FOUND', `no node listens on ${path}`, {
       cause: error,
-      hint: 'start it with "putnext node run", "putnext lab up", or in a lab that is up "putnext lab fault start"',
+      hint:
+        (await endHint(path)) ??
+        'start it with "putnext node run", "putnext lab up", or in a lab that is up "putnext lab fault start"',
     })
   if (error.code === 'EACCES')
     return new StackError('ERR_ACCESS', `the socket ${path} belongs to another user`, {
@@ -498,14 +501,16 @@ async function* chunks(
   } catch (error) {
     // Check the signal first: an abort looks the same as a response that the node cut off.
     signal?.throwIfAborted()
-    throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? gone(path, error) : error
+    throw (error as NodeJS.ErrnoException).code === 'ECONNRESET' ? await gone(path, error) : error
   }
 }
 
-function gone(path: string, cause: unknown): StackError {
+async function gone(path: string, cause: unknown): Promise<StackError> {
   return new StackError('ERR_HANGUP', `the node at ${path} has gone: it was stopped, or it crashed`, {
     cause,
-    hint: 'start it again with "putnext node run", or in a lab with "putnext lab fault start"; its own output shows why it ended',
+    hint:
+      (await endHint(path)) ??
+      'start it again with "putnext node run", or in a lab with "putnext lab fault start"; its own output shows why it ended',
   })
 }
 
