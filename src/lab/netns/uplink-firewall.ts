@@ -2,7 +2,7 @@
  * Finds out by trying whether this host's firewall lets a lab's NAT uplink pass. The probes cross the firewall like any
  * packet of the lab. Rules in the lab's own table then count and drop them, so none leaves the host.
  */
-import { createSocket } from 'node:dgram'
+import { createSocket, type Socket } from 'node:dgram'
 import { readSync, writeSync } from 'node:fs'
 import { connect, type LookupFunction } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -78,14 +78,16 @@ async function happens(hasHappened: () => boolean): Promise<boolean> {
 }
 
 /** Answers at once, so that Node opens the socket while this thread is in the lab's namespace. */
-const atOnce =
-  (address: string): LookupFunction =>
-  (_name, _options, done) =>
-    done(null, address, 4)
+function lookup(
+  address: string,
+  _options: unknown,
+  done: (error: null, address: string, family: 4) => void,
+): void {
+  done(null, address, 4)
+}
 
 /** @returns a socket of the lab that has sent one packet */
-function sendDatagram({ shim, namespace, ends }: Probing, to: string): ReturnType<typeof createSocket> {
-  const lookup: LookupFunction = (address, ...rest) => atOnce(address)(address, ...rest)
+function sendDatagram({ shim, namespace, ends }: Probing, to: string): Socket {
   const socket = onKernel(() => createSocket({ type: 'udp4', lookup })).on('error', () => {})
   insideNamespace(shim, namespace, () => socket.bind({ address: ends.node, exclusive: true }))
   socket.send('probe', PORTS.udp, to)
@@ -95,7 +97,9 @@ function sendDatagram({ shim, namespace, ends }: Probing, to: string): ReturnTyp
 async function blockedOnTheWayOut(probing: Probing, to: string): Promise<string | null> {
   const { shim, namespace, ends } = probing
   const udp = sendDatagram(probing, to)
-  const place = { host: 'probe', port: PORTS.tcp, lookup: atOnce(to), autoSelectFamily: false }
+  // Given an address instead of a name, Node would open the socket later.
+  const toTarget: LookupFunction = (_name, options, done) => lookup(to, options, done)
+  const place = { host: 'probe', port: PORTS.tcp, lookup: toTarget, autoSelectFamily: false }
   const tcp = insideNamespace(shim, namespace, () => onKernel(() => connect(place))).on('error', () => {})
   let missing = Object.entries(PORTS)
   try {
@@ -124,7 +128,7 @@ async function blockedOnTheWayBack(probing: Probing): Promise<string | null> {
   const { shim, host, ends } = probing
   if (inspectTunNode().state !== 'ok') return null
   const { fd, name } = openTun(shim, { name: mirrorOf(ends.device), vnetHeader: false })
-  let socket: ReturnType<typeof createSocket> | undefined
+  let socket: Socket | undefined
   try {
     // Labs that start together need different addresses.
     const to = addressIn(FAR_SUBNET, 3 + (host.get(name).index % 250))
