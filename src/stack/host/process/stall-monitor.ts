@@ -43,18 +43,28 @@ function countSignals(shared: Int32Array): () => NodeJS.Signals[] {
 /** Resolves when the monitor listens. It lasts as long as the process, and does not keep it alive. */
 export async function startStallMonitor(shared: Int32Array): Promise<void> {
   const countedSignals = countSignals(shared)
+  let signals = countedSignals()
   const thread = new Worker(distFile('host/stall-thread.js'), {
     name: 'stall monitor',
-    workerData: { shared, signals: countedSignals() } satisfies MonitorData,
+    workerData: { shared, signals } satisfies MonitorData,
     // Node has no public way for a thread to receive signals. The option holds only for this thread.
     execArgv: ['--expose-internals'],
     env: {},
     stdout: true,
     stderr: true,
   })
+  const tellMonitor = (): void => {
+    const before = signals
+    signals = countedSignals()
+    if (signals.join() === before.join()) return
+    const taken = Atomics.load(shared, SLOT.signalLists)
+    thread.postMessage(signals)
+    // Until the monitor listens, a signal would reach only this thread, which may stall at any moment.
+    if (taken > 0) Atomics.wait(shared, SLOT.signalLists, taken, BEAT_MS)
+  }
   const onListener = (name: string | symbol): void => {
     // `newListener` comes before the listener is added.
-    if (String(name).startsWith('SIG')) queueMicrotask(() => thread.postMessage(countedSignals()))
+    if (String(name).startsWith('SIG')) queueMicrotask(tellMonitor)
   }
   ;(process as NodeJS.EventEmitter).on('newListener', onListener).on('removeListener', onListener)
   setInterval(() => Atomics.add(shared, SLOT.beats, 1), BEAT_MS).unref()

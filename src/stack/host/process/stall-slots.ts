@@ -1,2 +1,2 @@
 /** Indexes of the numbers that the main thread shares with the stall monitor. */
-export const SLOT = { beats: 0, handledSignals: 1, reports: 2, isJson: 3 } as const
+export const SLOT = { beats: 0, handledSignals: 1, reports: 2, isJson: 3, signalLists: 4 } as const

@@ -36,6 +36,8 @@ function listenFor(names: readonly NodeJS.Signals[]): void {
   for (const name of listened) if (!names.includes(name)) process.off(name, onSignal)
   for (const name of names) if (!listened.includes(name)) process.on(name, onSignal)
   listened = names
+  Atomics.add(shared, SLOT.signalLists, 1)
+  Atomics.notify(shared, SLOT.signalLists)
 }
 
 /** A full pipe must not stop this thread too. */
