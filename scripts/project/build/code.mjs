@@ -7,6 +7,7 @@ import { bindNames } from './bind.mjs'
 import { planChunks } from './chunks.mjs'
 import { writeEntryFiles } from './entry-files.mjs'
 import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS, WITH_EFFECTS } from './inputs.mjs'
+import { thinMap } from './maps.mjs'
 
 /** @typedef {import('./chunks.mjs').SourceModule} SourceModule */
 
@@ -31,7 +32,7 @@ const CHEAP = /^(node:)?(buffer|events|fs|module|os|path|process|timers\/promise
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
 /** Largest map that stands in its script, as a comment that V8 only scans. */
-const INLINE_MAP_BYTES = 24_000
+const INLINE_MAP_BYTES = 20_000
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
 /** The bundler imports its helpers even into files that use none. */
@@ -202,10 +203,12 @@ export async function buildCode(root) {
       },
     },
   })
-  inlineSmallMaps(
-    root,
-    output.filter(file => file.type === 'chunk'),
-  )
+  const scripts = output.filter(file => file.type === 'chunk')
+  for (const { fileName, code } of scripts) {
+    const path = join(root, 'dist', `${fileName}.map`)
+    if (existsSync(path)) writeFileSync(path, thinMap(readFileSync(path, 'utf8'), code))
+  }
+  inlineSmallMaps(root, scripts)
   for (const file of output)
     if (file.type === 'chunk' && file.fileName === 'simulate/index.js')
       writeEntryFiles(`${root}dist/simulate`, file.exports)
