@@ -8,6 +8,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import { afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { machineStatus } from '../../src/lab/inspect/machine-status.ts'
 import { applyEvent } from '../../src/lab/netns/apply-event.ts'
 import { pruneLabs } from '../../src/lab/netns/prune.ts'
 import {
@@ -204,6 +205,17 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     await setMtu('b', 9_000)
     expect(await ping('a', 'b', '-Mdo', '-s8000')).toContain('8008 bytes from')
     for (const node of ['a', 'b']) await setMtu(node, 1_500)
+  })
+
+  it("a segment counts the frames that a member sends beyond the file's MTU", async () => {
+    const caps = async () =>
+      (await machineStatus(labOf('x'))).deviations!.filter(({ kind }) => kind === 'cap')
+    await inside('x', 'ip', 'link', 'set', 'eth0', 'mtu', '12000')
+    expect(await ping('x', 'z')).toContain(' 1 received')
+    expect(await caps()).toEqual([])
+    await ping('x', 'z', '-Mdo', '-s11000', '-W0.1')
+    expect(await caps()).toMatchObject([{ node: 'x', place: 'lan', count: 1 }])
+    await inside('x', 'ip', 'link', 'set', 'eth0', 'mtu', '9000')
   })
 
   it('TCP carries the right bytes between a kernel and a stack', async () => {

@@ -13,6 +13,7 @@ rules:
   - { apiGroups: [batch], resources: [jobs], verbs: [create, delete] }
   - { apiGroups: [""], resources: [pods], verbs: [create, get, list] }
   - { apiGroups: [""], resources: [pods/exec], verbs: [create, get] }
+  - { apiGroups: [""], resources: [events], verbs: [list] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

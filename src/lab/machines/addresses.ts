@@ -25,15 +25,18 @@ export function inNetworks(networks: readonly string[]): (address: string) => bo
   return address => list.check(address, `ipv${familyOf(address)}`)
 }
 
+const isLocal = inNetworks(LOCAL_NETWORKS)
+
 export interface MachineAddresses {
   readonly name: string
   /** All addresses of the machine, such as `192.0.2.1/24`. */
   readonly cidrs: readonly string[]
+  /** The address at which the engine has reached the machine. */
+  readonly login?: string | undefined
 }
 
 /** @returns the addresses that tunnels may use, those of IPv4 first */
 function usableCidrs({ name, cidrs }: MachineAddresses, networks: readonly string[]): string[] {
-  const isLocal = inNetworks(LOCAL_NETWORKS)
   const isUsable = networks.length > 0 ? inNetworks(networks) : (address: string) => !isLocal(address)
   const usable = cidrs.filter(cidr => isUsable(cidrAddress(cidr)))
   if (usable.length > 0) return usable.sort((a, b) => familyOf(a) - familyOf(b))
@@ -43,25 +46,58 @@ function usableCidrs({ name, cidrs }: MachineAddresses, networks: readonly strin
   })
 }
 
+/** @returns the machine's own address, with its prefix, at which the engine has reached it */
+const loginCidr = ({ cidrs, login }: MachineAddresses): string | undefined =>
+  login === undefined ? undefined : cidrs.find(cidr => inNetworks([login])(cidrAddress(cidr)))
+
 /**
- * Prefers an address whose subnet holds the most other machines. An address that another machine has too comes last,
- * because it belongs to a local bridge, such as Docker's.
+ * A machine that was reached at an address that it lacks is behind NAT. It keeps its own addresses unless `--network`
+ * names the outer one, or a machine without NAT is in none of its subnets: a cloud's machines share a private network.
+ */
+function withOuterAddresses(
+  machines: readonly MachineAddresses[],
+  networks: readonly string[],
+): MachineAddresses[] {
+  const reached = machines.filter(({ login }) => login !== undefined && !isLocal(login))
+  const direct = reached.filter(machine => loginCidr(machine) !== undefined)
+  return machines.map(machine => {
+    if (!reached.includes(machine) || direct.includes(machine)) return machine
+    const { cidrs, login } = machine
+    const outer = `${login}/${familyOf(login!) === 4 ? 32 : 128}`
+    if (networks.length > 0) return { ...machine, cidrs: [...cidrs, outer] }
+    const isNear = (other: MachineAddresses): boolean =>
+      other.cidrs.some(
+        cidr => !isLocal(cidrAddress(cidr)) && !cidrs.includes(cidr) && inNetworks(cidrs)(cidrAddress(cidr)),
+      )
+    return direct.every(isNear) ? machine : { ...machine, cidrs: [outer] }
+  })
+}
+
+/**
+ * Takes the addresses by which the user has named all machines. Otherwise it prefers an address whose subnet holds the
+ * most other machines, and among those the subnet of the most logins. An address that another machine has too comes
+ * last, because it belongs to a local bridge, such as Docker's.
  * @param networks - the values of `--network`
  * @returns one address for each machine
  * @throws StackError `ERR_ADDR_NOT_AVAILABLE` if a machine has none
  */
-export function chooseAddresses(
-  machines: readonly MachineAddresses[],
-  networks: readonly string[],
-): string[] {
+export function chooseAddresses(given: readonly MachineAddresses[], networks: readonly string[]): string[] {
+  const machines = withOuterAddresses(given, networks)
   const usable = machines.map(machine => usableCidrs(machine, networks))
+  const named = machines.flatMap(({ name, login }, at) =>
+    isIP(name.replace(/.*@/, '')) === 0 ? [] : (loginCidr({ name, login, cidrs: usable[at]! }) ?? []),
+  )
+  if (named.length === machines.length) return named.map(cidrAddress)
   // A host that is named twice has all its addresses twice.
   const hosts = [...new Map(usable.map(cidrs => [cidrs.join(), cidrs.map(cidrAddress)])).values()]
   const hostsIn = (network: string): number => {
     const isInside = inNetworks([network])
     return hosts.filter(addresses => addresses.some(isInside)).length
   }
-  const rank = (cidr: string): number => (hostsIn(cidrAddress(cidr)) > 1 ? 0 : hostsIn(cidr))
+  const logins = machines.flatMap(({ login }) => login ?? [])
+  const loginShare = (cidr: string): number => logins.filter(inNetworks([cidr])).length / (logins.length + 1)
+  const rank = (cidr: string): number =>
+    hostsIn(cidrAddress(cidr)) > 1 ? 0 : hostsIn(cidr) + loginShare(cidr)
   return usable.map(cidrs => {
     const ranks = cidrs.map(rank)
     return cidrAddress(cidrs[ranks.indexOf(Math.max(...ranks))]!)

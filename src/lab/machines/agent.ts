@@ -6,9 +6,11 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { grantedCpus } from '../../stack/host/process/granted.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { checkHosts } from '../netns/hosts/check.ts'
+import { machineNote } from '../netns/launched-lab.ts'
 import { type MachineRoundTrip, probeTunnels, type RelaySettings, startRelay } from '../netns/relay.ts'
 import { removeLab } from '../netns/remove.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
@@ -18,6 +20,7 @@ import type { Topology } from '../topology/topology.ts'
 import { serveRun } from './agent-run.ts'
 import { AgentChannel, joinStreams } from './channel.ts'
 import { type AgentSettings, PARENT_FD, TUNNEL_FD } from './confine.ts'
+import { LogFollower, type LogPieces } from './log-copies.ts'
 import { messagesOf, PROTOCOL_VERSION, send, sentError, type TaskReply } from './messages.ts'
 import { pathWithOwnPrograms } from './own-programs.ts'
 import { checkDigests, type FileDigests } from './same-files.ts'
@@ -27,6 +30,11 @@ export const AGENT_END_MS = 5_000
 
 /** A relay waits longer than the launcher, which gives the better message if a whole machine has died. */
 const RELAY_SILENCES = 2
+/** Bounds of the wait for a tunnel's first answer, in ms. Between them, it is as long as the silence. */
+const [PROBE_MS_MIN, PROBE_MS_MAX] = [10_000, 120_000]
+
+/** Slurm may count the CPUs of a step without binding the step to them. */
+const ownCpus = (): number => Math.min(grantedCpus(), Number(process.env['SLURM_CPUS_ON_NODE']) || Infinity)
 
 export interface AgentGreeting {
   readonly protocol: number
@@ -35,6 +43,7 @@ export interface AgentGreeting {
   readonly hasIpv6: boolean
   readonly addresses: readonly string[]
   readonly port: number
+  readonly cpus: number
 }
 
 interface LinksStep {
@@ -56,10 +65,15 @@ export class ShareSteps {
   private readonly fail: (error: Error) => void
   private startNodes = (): void => {}
   private up: Promise<unknown> | undefined
+  private follower: LogFollower | undefined
 
   constructor(silenceMs: number, fail: (error: Error) => void) {
     this.silenceMs = silenceMs
     this.fail = fail
+  }
+
+  async clock(_: null): Promise<number> {
+    return Date.now()
   }
 
   async links(step: LinksStep): Promise<null> {
@@ -85,7 +99,7 @@ export class ShareSteps {
   }
 
   probe(_: null): Promise<MachineRoundTrip[]> {
-    return probeTunnels(this.lab!, Math.max(this.silenceMs, 10_000))
+    return probeTunnels(this.lab!, Math.min(Math.max(this.silenceMs, PROBE_MS_MIN), PROBE_MS_MAX))
   }
 
   async nodes(_: null): Promise<null> {
@@ -94,8 +108,14 @@ export class ShareSteps {
     return null
   }
 
+  async logs(_: null): Promise<LogPieces> {
+    this.follower ??= new LogFollower(this.lab!.directory.path)
+    return this.follower.next()
+  }
+
   private async openTunnels(lab: RunningLab, { key, trust, peers }: LinksStep): Promise<void> {
     this.lab = lab
+    machineNote(lab.directory).write({ ...peers[lab.topology.machines!.here!]!, cpus: ownCpus() })
     for (const [name, text] of Object.entries(trust)) {
       mkdirSync(lab.directory.trust, { recursive: true })
       writeFileSync(join(lab.directory.trust, name), text, { mode: name.endsWith('.key') ? 0o600 : 0o644 })
@@ -110,7 +130,7 @@ export class ShareSteps {
   }
 }
 
-export type StepName = 'links' | 'probe' | 'nodes'
+export type StepName = 'clock' | 'links' | 'probe' | 'nodes' | 'logs'
 
 async function serveStep(steps: ShareSteps, name: StepName, stream: Duplex): Promise<void> {
   const reply = (message: TaskReply<unknown>): void => void send(stream, message)
@@ -138,7 +158,7 @@ export async function runAgent({ port, silenceMs, addresses = [] }: AgentSetting
   process.env['PATH'] = pathWithOwnPrograms(join(MEMORY_DIRECTORY, 'putnext-bin'), process.env['PATH'])
   const channel = new AgentChannel(process.stdin, process.stdout)
   const versions = { protocol: PROTOCOL_VERSION, putnext: VERSION, node: process.versions.node }
-  channel.greet<AgentGreeting>({ ...versions, hasIpv6: kernelHasIpv6(), addresses, port })
+  channel.greet<AgentGreeting>({ ...versions, hasIpv6: kernelHasIpv6(), addresses, port, cpus: ownCpus() })
   let steps: ShareSteps | undefined
   try {
     await new Promise((resolve, reject) => {

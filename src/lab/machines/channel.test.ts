@@ -8,11 +8,11 @@ import { AgentChannel } from './channel.ts'
 
 const SILENCE_MS = 10_000
 
-function connected(accept: (service: string, stream: Duplex) => void) {
+function connected(accept: (service: string, stream: Duplex) => void, silenceMs = SILENCE_MS) {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   const [down, up] = [new PassThrough(), new PassThrough()]
   const launcher = new AgentChannel(up, down)
-  const ends = [launcher.run(SILENCE_MS), new AgentChannel(down, up).run(SILENCE_MS, accept)]
+  const ends = [launcher.run(silenceMs), new AgentChannel(down, up).run(silenceMs, accept)]
   return { launcher, down, up, ends }
 }
 
@@ -85,6 +85,23 @@ describe('the channel between a launcher and an agent', () => {
     up.end()
     expect(await ends[0]).toBe('closed')
     expect([await early, await text(launcher.open('any'))]).toEqual(['', ''])
+  })
+
+  it('ignores what a login prints between messages, and ends if that damages one', async () => {
+    const { launcher, up, ends } = connected(echo)
+    up.write('You have mail.\n{"id":1,"event":"close"}\nno newline')
+    expect(await text(launcher.open('echo').end('hello'))).toBe('hello')
+    up.write('putnext-message 22 {"id":1,"data":"AAmailAA"}\n')
+    await expect(ends[0]).rejects.toThrow('printed into a message')
+  })
+
+  it('is never idle for more than 10 s, however long the silence is', async () => {
+    const { up, launcher } = connected(echo, 3_600_000)
+    const beat = vi.spyOn(up, 'write').mockReturnValue(true)
+    vi.advanceTimersByTime(10_000)
+    expect([beat.mock.calls.length, launcher.isQuiet]).toEqual([1, false])
+    vi.advanceTimersByTime(1_800_000)
+    expect(launcher.isQuiet).toBe(true)
   })
 
   it('lives on heartbeats alone, and ends after the silence', async () => {

@@ -4,10 +4,14 @@
  * own stream, and the memory is bounded.
  */
 import { Duplex, type Readable, type Writable } from 'node:stream'
-import { linesOf, send } from './messages.ts'
+import { linesOf } from './messages.ts'
 
-/** Heartbeats in the time of silence that counts as death. */
+/** Least number of heartbeats in the time of silence that counts as death. */
 const BEATS = 10
+/** Longest time between two heartbeats, in ms. Proxies and API servers close a stream that is idle for a minute. */
+const BEAT_MS_MAX = 10_000
+/** Begins a message, and gives its length. A background job of the login may print anything before it. */
+const MESSAGE_START = /putnext-message (\d+) /
 /** Longest output of a login before the greeting, in lines. */
 const BANNER_LINES_MAX = 10_000
 /** Begins the agent's first line. It is the same in all versions, so that they can report their difference. */
@@ -87,6 +91,7 @@ export class AgentChannel {
   private readonly streams = new Map<number, ChannelStream>()
   private lastId = 0
   private missedBeats = 0
+  private beats = BEATS
   private isOver = false
 
   constructor(input: Readable, output: Writable) {
@@ -95,6 +100,11 @@ export class AgentChannel {
     this.lines = linesOf(input, () => {
       this.missedBeats = 0
     })
+  }
+
+  /** True if nothing has come for half of the silence. */
+  get isQuiet(): boolean {
+    return this.missedBeats > this.beats / 2
   }
 
   /** Sends the agent's first line. A login's banner may lack its last newline. */
@@ -118,12 +128,13 @@ export class AgentChannel {
    */
   async run(silenceMs: number, accept?: (service: string, stream: Duplex) => void): Promise<AgentChannelEnd> {
     let timer: NodeJS.Timeout | undefined
+    this.beats = Math.max(BEATS, Math.ceil(silenceMs / BEAT_MS_MAX))
     // Beats are counted instead of time, so that a stall of this process does not look like silence of the other.
     const silence = new Promise<AgentChannelEnd>(resolve => {
       timer = setInterval(() => {
-        if (++this.missedBeats > BEATS) resolve('silent')
-        else send(this.output, {})
-      }, silenceMs / BEATS)
+        if (++this.missedBeats > this.beats) resolve('silent')
+        else this.post({})
+      }, silenceMs / this.beats)
     })
     try {
       return await Promise.race([this.dispatch(accept), silence])
@@ -137,14 +148,19 @@ export class AgentChannel {
   /** Opens a stream. Only the launcher does that, so the numbers of the two sides cannot collide. */
   open(service: string): Duplex {
     const id = ++this.lastId
-    send<ChannelMessage>(this.output, { id, open: service })
+    this.post({ id, open: service })
     const stream = this.add(id)
     if (this.isOver) stream.receive({ event: 'close' })
     return stream
   }
 
+  private post(message: ChannelMessage): void {
+    const text = JSON.stringify(message)
+    if (this.output.writable) this.output.write(`putnext-message ${text.length} ${text}\n`)
+  }
+
   private add(id: number): ChannelStream {
-    const stream = new ChannelStream(message => send(this.output, { id, ...message }))
+    const stream = new ChannelStream(message => this.post({ id, ...message }))
     this.streams.set(id, stream)
     return stream.on('close', () => this.streams.delete(id))
   }
@@ -152,7 +168,14 @@ export class AgentChannel {
   private async dispatch(accept?: (service: string, stream: Duplex) => void): Promise<AgentChannelEnd> {
     for await (const line of this.lines) {
       if (this.isOver) break
-      const message = JSON.parse(line) as ChannelMessage
+      const start = MESSAGE_START.exec(line)
+      if (start === null) continue
+      const text = line.slice(start.index + start[0].length)
+      if (text.length !== Number(start[1]))
+        throw new Error(
+          'a program of the login has printed into a message; silence the background jobs of its rc files',
+        )
+      const message = JSON.parse(text) as ChannelMessage
       if (message.id === undefined) continue
       if (message.open === undefined) this.streams.get(message.id)?.receive(message)
       else accept?.(message.open, this.add(message.id))

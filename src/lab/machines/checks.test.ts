@@ -6,16 +6,26 @@ import { VERSION } from '../../node/node.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { chooseAddresses } from './addresses.ts'
 import type { AgentGreeting } from './agent.ts'
+import { checkClocks } from './clocks.ts'
 import { PROTOCOL_VERSION } from './messages.ts'
-import { checkVersions } from './remote-agent.ts'
+import { checkVersions, silenceError } from './remote-agent.ts'
 import { delayWarnings } from './round-trips.ts'
 import { checkDigests, digestsOf } from './same-files.ts'
 
 describe("the machines' addresses", () => {
   const LOCAL = '127.0.0.1/8 ::1/128 fe80::1/64'
-  const chosen = (machines: string[], networks: string[] = []): string =>
+  const chosen = (
+    machines: string[],
+    networks: string[] = [],
+    logins: string[] = [],
+    names = logins,
+  ): string =>
     chooseAddresses(
-      machines.map((own, at) => ({ name: `m${at + 1}`, cidrs: `${LOCAL} ${own}`.trim().split(' ') })),
+      machines.map((own, at) => ({
+        name: names[at] ?? `m${at + 1}`,
+        login: logins[at],
+        cidrs: `${LOCAL} ${own}`.trim().split(' '),
+      })),
       networks,
     ).join(' ')
   const DUAL = ['2001:db8::1/64 192.0.2.1/24 198.51.100.1/24', '2001:db8::2/64 192.0.2.2/24 198.51.100.2/24']
@@ -32,6 +42,28 @@ describe("the machines' addresses", () => {
     const [a, b] = ['172.17.0.1/16 192.0.2.1/24', '172.17.0.1/16 198.51.100.1/24']
     expect(chosen([a, b])).toBe('192.0.2.1 198.51.100.1')
     expect(chosen([a, a, b])).toBe('192.0.2.1 192.0.2.1 198.51.100.1')
+  })
+
+  it('are those by which the user has named the machines, even if another subnet joins them', () => {
+    const routed = ['192.0.2.1/24 10.1.0.1/24', '192.0.2.2/24 10.2.0.1/24']
+    expect(chosen(routed, [], ['10.1.0.1', '10.2.0.1'], ['me@10.1.0.1', '10.2.0.1'])).toBe(
+      '10.1.0.1 10.2.0.1',
+    )
+    expect(chosen(routed, ['192.0.2.0/24'], ['10.1.0.1', '10.2.0.1'])).toBe('192.0.2.1 192.0.2.2')
+  })
+
+  it('are in the subnet of the logins among equal ones, also for a machine that was reached by its loopback', () => {
+    expect(chosen(DUAL, [], ['198.51.100.1', '198.51.100.2'], [])).toBe('198.51.100.1 198.51.100.2')
+    expect(chosen(DUAL, [], ['127.0.0.1', '198.51.100.2'])).toBe('198.51.100.1 198.51.100.2')
+  })
+
+  it('are the outer ones of machines behind NAT, unless all machines may share a private network', () => {
+    const outer = ['203.0.113.1', '203.0.113.2']
+    const docker = '172.17.0.1/16'
+    expect(chosen([`${docker} 203.0.113.1/24`, `${docker} 10.0.0.2/24`], [], outer)).toBe(outer.join(' '))
+    expect(chosen(['203.0.113.1/32 10.0.0.1/24', '10.0.0.2/24'], [], outer)).toBe('10.0.0.1 10.0.0.2')
+    expect(chosen(['10.1.0.1/24', '10.2.0.1/24'], [], outer)).toBe('10.1.0.1 10.2.0.1')
+    expect(chosen(['10.1.0.1/24', '10.2.0.1/24'], outer, outer)).toBe(outer.join(' '))
   })
 
   it('follow --network, which takes networks and addresses', () => {
@@ -55,6 +87,32 @@ describe("a machine's versions", () => {
   it("may differ in Node's minor version", () => {
     expect(() => checkVersions('m2', { ...same, node: `${same.node.split('.')[0]}.99.0` })).not.toThrow()
   })
+})
+
+describe("the machines' clocks", () => {
+  const check = (...leads: [number, number][]): void =>
+    checkClocks(
+      leads.map(([least, most], at) => ({
+        name: `m${at + 1}`,
+        leastMs: least * 1_000,
+        mostMs: most * 1_000,
+      })),
+    )
+
+  it('must agree with this one and with each other', () => {
+    expect(() => check([0, 0], [-181, -180])).toThrow('the clock of m2 is 180 s behind')
+    expect(() => check([70, 70])).toThrow('this machine is 70 s behind that of m1')
+    expect(() => check([-40, -40], [40, 40])).toThrow('m1 is 80 s behind that of m2')
+  })
+
+  it('do not differ because of a slow answer', () => {
+    expect(() => check([-100, 1], [-1, 100])).not.toThrow()
+  })
+})
+
+it('does not blame one machine for the silence of several', () => {
+  expect(silenceError(['m2'], 10_000).message).toBe('the machine m2 was silent for 10 s')
+  expect(silenceError(['m1', 'm2'], 10_000).message).toMatch(/m1, m2 were silent.* network of this machine/)
 })
 
 describe('the warning about short delays', () => {

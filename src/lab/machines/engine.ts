@@ -12,6 +12,8 @@ export interface EngineRequest {
   readonly count?: number | undefined
   /** The value of `--image`. Set only if the engine has `takesImage`. */
   readonly image?: string | undefined
+  /** The text of the file of `--pod-patch`. Set only if the engine has `takesImage`. */
+  readonly podPatch?: string | undefined
   /** The engine's own options: the values of `--engine-option`, one word each. */
   readonly options: readonly string[]
 }
@@ -19,6 +21,8 @@ export interface EngineRequest {
 export interface EngineMachine {
   /** The machine's name, for messages. */
   readonly name: string
+  /** The IP address at which the engine reaches the machine, if it knows that. */
+  readonly address?: string | undefined
   /** @returns a command for this machine that runs `words` there, and passes their standard streams on unchanged */
   command(words: CommandWords): CommandWords
   /** Environment of that command; the launcher's by default. */

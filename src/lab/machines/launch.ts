@@ -6,6 +6,7 @@ import { isatty } from 'node:tty'
 import { StackError } from '../../stack/base/errors.ts'
 import { withholdDescriptors } from '../../stack/host/process/processes.ts'
 import { compiledFile } from '../base/compiled-file.ts'
+import type { MachineGrant } from '../netns/launched-lab.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { EngineRequest } from './engine.ts'
 import { resultOf, send } from './messages.ts'
@@ -26,11 +27,15 @@ export interface LaunchPlan {
   readonly silenceMs: number
   /** The values of `--network`. */
   readonly networks: readonly string[]
+  /** The Slurm job of `lab up`, if its machines are the lab's. */
+  readonly job?: string | undefined
 }
 
 export interface LaunchResult {
   readonly result: 'up' | 'already'
   readonly roundTrips: readonly RoundTripBetween[]
+  /** By machine. Like the round trips, it is empty for a lab that was up already. */
+  readonly grants: readonly MachineGrant[]
 }
 
 /**

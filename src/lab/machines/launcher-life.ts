@@ -76,7 +76,8 @@ async function holdLab(
   const id = randomBytes(8).toString('hex')
   const ended = once(life.signal, 'abort').then(() => Promise.reject(life.signal.reason))
   ended.catch(() => {})
-  if (!(await claim(directory, plan, id))) return reply({ result: { result: 'already', roundTrips: [] } })
+  if (!(await claim(directory, plan, id)))
+    return reply({ result: { result: 'already', roundTrips: [], grants: [] } })
   const watchdog = startWatchdog(directory, plan)
   const launcher = new Launcher(plan, directory, life, say)
   // No command can reach a lab without its files. A logout removes them if they are in XDG_RUNTIME_DIR.
@@ -84,14 +85,17 @@ async function holdLab(
   let isUp = false
   void commandGone.then(() => isUp || life.abort(onPurpose('"lab up" has ended')))
   try {
-    const roundTrips = await Promise.race([launcher.bringUp(id), ended])
+    const result = await Promise.race([launcher.bringUp(id), ended])
     isUp = true
-    reply({ result: { result: 'up', roundTrips } })
+    reply({ result })
     await ended
   } catch (error) {
     life.abort(error)
     const { code, message } = sentError(error)
-    if (isUp && code !== 'ERR_CONN_ABORTED') reportEnd(directory, message)
+    if (isUp && code !== 'ERR_CONN_ABORTED') {
+      await launcher.copyLastLogs()
+      reportEnd(directory, message)
+    }
     say('rolling back')
     await launcher.stop()
     await removeLab(directory, null, say).catch((failure: Error) => {
@@ -112,7 +116,7 @@ export async function runLauncher(): Promise<void> {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   process.on('uncaughtException', error => life.abort(error))
   process.on('SIGINT', () => life.abort(onPurpose('the lab was taken down')))
-  for (const signal of ['SIGTERM', 'SIGHUP'])
+  for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'])
     process.on(signal, () => life.abort(new StackError('ERR_HOST', `its launcher got ${signal}`)))
   const messages = messagesOf<LaunchPlan>(process.stdin)
   const { value: plan } = await messages.next()

@@ -12,21 +12,23 @@ import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import { untilServing } from '../netns/late-services.ts'
-import { addRelease } from '../netns/launched-lab.ts'
+import { addRelease, type MachineGrant } from '../netns/launched-lab.ts'
 import { withoutIpv6 } from '../netns/without-ipv6.ts'
 import { labCertifier } from '../plugin.ts'
 import { Journal } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { agentSocket } from '../state/launcher-state.ts'
+import { agentSocket, copiedLogs } from '../state/launcher-state.ts'
 import { machineOf } from '../topology/placement.ts'
 import type { Topology } from '../topology/topology.ts'
 import { chooseAddresses } from './addresses.ts'
 import { AGENT_END_MS, type AgentGreeting } from './agent.ts'
 import { joinStreams } from './channel.ts'
+import { type ClockLead, checkClocks } from './clocks.ts'
 import type { CommandWords, EngineTools } from './engine.ts'
 import { EngineProcess } from './engine-process.ts'
 import { engineOf } from './engines.ts'
-import type { LaunchPlan } from './launch.ts'
+import type { LaunchPlan, LaunchResult } from './launch.ts'
+import { saveLogPieces } from './log-copies.ts'
 import { linesOf } from './messages.ts'
 import { agentCommand, RemoteAgent } from './remote-agent.ts'
 import type { RoundTripBetween } from './round-trips.ts'
@@ -37,6 +39,16 @@ const KEY_BYTES = 32
 const WAITING_MS = 10_000
 /** Longest wait for the agents to end, in ms. An agent that takes longer still ends by itself. */
 const STOP_MS = AGENT_END_MS + 2_000
+/** Most logins in progress. By default sshd drops some beyond 10, and a jump host sees them all. */
+const LOGINS_AT_ONCE = 8
+/** Interval at which the logs are copied, and the longest wait for their last copy, in ms. */
+const [LOGS_MS, LAST_LOGS_MS] = [1_000, 2_000]
+
+interface GreetedMachine extends AgentGreeting {
+  readonly name: string
+  /** The address at which the engine has reached it. */
+  readonly login: string | undefined
+}
 
 export class Launcher {
   private readonly plan: LaunchPlan
@@ -56,7 +68,7 @@ export class Launcher {
     this.say = say
   }
 
-  async bringUp(id: string): Promise<RoundTripBetween[]> {
+  async bringUp(id: string): Promise<LaunchResult> {
     const { agents, directory, plan } = this
     const greetings = await this.startAgents(id)
     let topology: Topology = {
@@ -68,7 +80,10 @@ export class Launcher {
       this.say(`the kernel of ${lacking.name} has no IPv6: the lab has IPv4 only`)
       topology = withoutIpv6(topology)
     }
-    const roundTrips = await this.makeLinks(topology, greetings)
+    if (topology.nodes.some(({ trust }) => trust !== undefined))
+      checkClocks(await Promise.all(agents.map(agent => this.clockOf(agent))))
+    const grants = this.grantsOf(greetings)
+    const roundTrips = await this.makeLinks(topology, grants)
     await Promise.all(agents.map(agent => agent.step('nodes', null)))
     const stacks = topology.nodes.filter(({ kind }) => kind !== 'linux')
     for (const [machine, agent] of agents.entries())
@@ -78,7 +93,8 @@ export class Launcher {
     // A service may need nodes of a machine that came up later than its own.
     await this.waitFor('services to be found by name', untilServing(directory, topology.nodes))
     this.journal.write({ kind: 'up' })
-    return roundTrips
+    for (const machine of agents.keys()) void this.followLogs(machine)
+    return { result: 'up', roundTrips, grants }
   }
 
   /** Ends the agents, and then the commands that hold their machines. */
@@ -87,35 +103,65 @@ export class Launcher {
     for (const { child } of this.holders) child.stdin.end()
   }
 
-  private async startAgents(id: string): Promise<AgentGreeting[]> {
+  /** Fetches the last lines from the machines that still answer. */
+  async copyLastLogs(): Promise<void> {
+    await Promise.race([Promise.all(this.agents.map((_, at) => this.copyLogs(at))), delay(LAST_LOGS_MS)])
+  }
+
+  /** The lab must go on without a copy, as when the launcher's disk is full. */
+  private copyLogs(machine: number): Promise<void> {
+    return this.agents[machine]!.step('logs', null)
+      .then(pieces => saveLogPieces(copiedLogs(this.directory), machine, pieces))
+      .catch(() => {})
+  }
+
+  private async followLogs(machine: number): Promise<void> {
+    for (; !this.life.signal.aborted; await delay(LOGS_MS)) await this.copyLogs(machine)
+  }
+
+  private async startAgents(id: string): Promise<GreetedMachine[]> {
     const { on, request, port, silenceMs, topology } = this.plan
     this.directory.writeTopology(topology)
     const wanted = counted(topology.machines!.names.length, 'machine')
     const acquired = engineOf(on).engine.acquire(request, this.tools(id), process.env)
-    for (const { name, command, env } of await this.waitFor(`${wanted} from ${on}`, acquired)) {
-      const say = (text: string): void => this.say(`${name}: ${text}`)
-      this.agents.push(
-        new RemoteAgent(name, this.start(command(agentCommand({ port, silenceMs })), env, say), say),
-      )
+    const waiting = (await this.waitFor(`${wanted} from ${on}`, acquired)).entries()
+    const greeted: GreetedMachine[] = []
+    const logIn = async (): Promise<void> => {
+      for (const [at, { name, address, command, env }] of waiting) {
+        const say = (text: string): void => this.say(`${name}: ${text}`)
+        const login = this.start(command(agentCommand({ port, silenceMs })), env, say)
+        const agent = new RemoteAgent(name, login, say, this.agents)
+        this.agents.push(agent)
+        const greeting = agent.connect(silenceMs, error => this.life.abort(error))
+        greeted[at] = { ...(await this.waitFor(`${name} to answer`, greeting)), name, login: address }
+      }
     }
-    const connect = (agent: RemoteAgent): Promise<AgentGreeting> =>
-      this.waitFor(
-        `${agent.name} to answer`,
-        agent.connect(silenceMs, error => this.life.abort(error)),
+    await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, logIn))
+    return greeted
+  }
+
+  /** Reports the choice before it is tested, so that a user whose tunnels fail has seen it. */
+  private grantsOf(machines: readonly GreetedMachine[]): MachineGrant[] {
+    const candidates = machines.map(({ name, addresses, login }) => ({ name, cidrs: addresses, login }))
+    const addresses = chooseAddresses(candidates, this.plan.networks)
+    return machines.map(({ name, port, cpus }, at) => {
+      this.say(
+        `${name} has ${counted(cpus, 'CPU')}, and gets its frames at ${addresses[at]}, UDP port ${port}`,
       )
-    return await Promise.all(this.agents.map(connect))
+      return { address: addresses[at]!, port, cpus }
+    })
+  }
+
+  private async clockOf(agent: RemoteAgent): Promise<ClockLead> {
+    const beforeMs = Date.now()
+    const thereMs = await agent.step('clock', null)
+    return { name: agent.name, leastMs: thereMs - Date.now(), mostMs: thereMs - beforeMs }
   }
 
   /** Makes the links on all machines, and probes the tunnels between them. */
-  private async makeLinks(
-    topology: Topology,
-    greetings: readonly AgentGreeting[],
-  ): Promise<RoundTripBetween[]> {
+  private async makeLinks(topology: Topology, peers: readonly MachineGrant[]): Promise<RoundTripBetween[]> {
     const { agents } = this
     this.directory.writeTopology(topology)
-    const machines = greetings.map(({ addresses }, at) => ({ name: agents[at]!.name, cidrs: addresses }))
-    const addresses = chooseAddresses(machines, this.plan.networks)
-    const peers = greetings.map(({ port }, at) => ({ address: addresses[at]!, port }))
     const names = agents.map(({ name }) => name)
     const key = randomBytes(KEY_BYTES).toString('hex')
     const shared = { key, peers, cwd: process.cwd(), trust: await this.makeAuthority(topology) }

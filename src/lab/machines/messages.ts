@@ -3,7 +3,7 @@ import type { Readable, Writable } from 'node:stream'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 
 /** Version of everything that the launcher, the agents and the commands send to each other. */
-export const PROTOCOL_VERSION = 1
+export const PROTOCOL_VERSION = 2
 
 /** Longest message, in characters. The largest one has the whole topology. */
 const MESSAGE_MAX = 256 * 2 ** 20

@@ -45,6 +45,18 @@ export function checkVersions(machine: string, { protocol, putnext, node }: Agen
     })
 }
 
+/** @param quiet - the machines that are silent, or about to count as silent */
+export function silenceError(quiet: readonly string[], silenceMs: number): StackError {
+  const time = `silent for ${silenceMs / 1_000} s`
+  const message =
+    quiet.length === 1
+      ? `the machine ${quiet[0]} was ${time}`
+      : `the machines ${quiet.join(', ')} were ${time}, so the network of this machine may have failed`
+  return new StackError('ERR_TIMED_OUT', message, {
+    hint: 'to outlast a pause, allow more time with --silence',
+  })
+}
+
 export class RemoteAgent {
   readonly name: string
   readonly channel: AgentChannel
@@ -53,8 +65,16 @@ export class RemoteAgent {
   /** Rejects with the reason when the machine is lost. */
   private lost: Promise<never> | undefined
   private isListening = false
+  /** All agents of the lab. */
+  private readonly all: readonly RemoteAgent[]
 
-  constructor(name: string, process: EngineProcess, say: (text: string) => void) {
+  constructor(
+    name: string,
+    process: EngineProcess,
+    say: (text: string) => void,
+    all: readonly RemoteAgent[],
+  ) {
+    this.all = all
     this.name = name
     this.process = process
     this.say = say
@@ -98,12 +118,9 @@ export class RemoteAgent {
     const end = await this.channel.run(silenceMs).catch((error: Error) => error)
     this.isListening = false
     if (end === 'silent')
-      throw new StackError(
-        'ERR_TIMED_OUT',
-        `the machine ${this.name} was silent for ${silenceMs / 1_000} s`,
-        {
-          hint: 'if the machine is only slow, allow more time with --silence',
-        },
+      throw silenceError(
+        this.all.flatMap(({ name, channel }) => (channel.isQuiet ? name : [])),
+        silenceMs,
       )
     const reason = end === 'closed' ? await this.reasonOfEnd() : `its output is damaged: ${end.message}`
     throw new StackError('ERR_CONN_RESET', `the agent on the machine ${this.name} has ended: ${reason}`)

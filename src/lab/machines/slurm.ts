@@ -9,6 +9,19 @@ const HOLDER = '"$0" -p "JSON.stringify(process.env)" && exec cat >/dev/null'
 /** `--overlap` lets the step share the job's CPUs with other steps, such as those of a second lab. */
 const STEP = ['--nodes=1', '--ntasks=1', '--ntasks-per-node=1', '--overlap', '--cpu-bind=none', '--quiet']
 
+/**
+ * srun reads most of its options from variables too, and a job sets many for its own tasks. These few instead lead to
+ * the cluster and the job. @see srun(1), "Input environment variables"
+ */
+const JOB_VARIABLE =
+  /^SLURM_(CONF|CONF_SERVER|JWT|CLUSTERS|CLUSTER_NAME|WORKING_CLUSTER|CONTAINER|JOBID|NODELIST|NODE_ALIASES|(JOB|ARRAY|SUBMIT|SPANK)_.*)$/
+
+/** Without the job's settings for tasks, a step gets all CPUs and memory of its machine, and plain streams. */
+const forSteps = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+  Object.fromEntries(
+    Object.entries(env).filter(([name]) => !/^(SLURMD?|SRUN)_/.test(name) || JOB_VARIABLE.test(name)),
+  )
+
 const isInJob = (env: NodeJS.ProcessEnv): boolean => Boolean(env['SLURM_JOB_ID'])
 
 function count(request: EngineRequest, env: NodeJS.ProcessEnv): number {
@@ -45,7 +58,7 @@ export const slurm: Engine = {
 
   async acquire(request, tools, outside) {
     const wanted = count(request, outside)
-    const env = isInJob(outside) ? outside : await allocate(request, wanted, tools)
+    const env = forSteps(isInJob(outside) ? outside : await allocate(request, wanted, tools))
     // The user's options go to the command that asks for resources.
     const options = isInJob(outside) ? request.options : []
     const names = await tools.run(['scontrol', 'show', 'hostnames'], { env })

@@ -1,4 +1,4 @@
-/** The steps of `removeLab` for a lab that was started with `lab up --on`. They do nothing for any other lab. */
+/** The notes of a lab that was started with `lab up --on`, and its steps of `removeLab`, which do nothing for another lab. */
 import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -25,6 +25,17 @@ interface LaunchRecord {
 }
 
 export const launchNote = (directory: LabDirectory): LabNote<LaunchRecord> => new LabNote(directory, 'launch')
+
+/** The address and UDP port at which a machine gets its frames, and the CPUs that the lab may use there. */
+export interface MachineGrant {
+  readonly address: string
+  readonly port: number
+  readonly cpus: number
+}
+
+/** Only the share of a machine has this note. */
+export const machineNote = (directory: LabDirectory): LabNote<MachineGrant> =>
+  new LabNote(directory, 'machine')
 
 export function addRelease(directory: LabDirectory, command: readonly string[]): void {
   const record = launchNote(directory).read()!

@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { ORIGIN_FILE } from '../../node/base/lab-origin.ts'
 import { PORT_SUFFIX, stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
@@ -21,6 +22,7 @@ import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../../stack/host/socket-file.ts'
 import { hostsText, resolvText } from '../file/hosts.ts'
 import type { Topology } from '../topology/topology.ts'
+import { foreignLab, ownOrigin } from './foreign-lab.ts'
 import { Journal, type JournalEntry, type ProcessRecord, readJournal, summarize } from './journal.ts'
 import { isAlive } from './marks.ts'
 
@@ -33,15 +35,33 @@ const HOSTS = 'hosts'
 const CLAIM_PREFIX = '.claim-'
 const CLAIM = /^\.claim-(\d+)-(\d+)-/
 
+/** A lab that root has brought up needs no process, so it is never abandoned. */
+function refusalOf(path: string): StackError | null {
+  return foreignLab(path, () => {
+    const { up, owner, holder, namespaces } = summarize(readJournal(join(path, JOURNAL)))
+    if (up && holder === null && namespaces.length > 0) return false
+    return ![owner, holder].some(record => record !== null && isAlive(record))
+  })
+}
+
 /** The files of one lab. */
 export class LabDirectory {
   readonly lab: string
   readonly path: string
 
-  /** @param state - the state directory; see {@link stateDirectory} */
+  /**
+   * @param state - the state directory; see {@link stateDirectory}
+   * @throws StackError `ERR_BUSY` for the lab of another Slurm job, or of another machine
+   */
   constructor(lab: string, state: string = stateDirectory()) {
     this.lab = lab
     this.path = join(state, lab)
+    this.refuseForeign()
+  }
+
+  private refuseForeign(): void {
+    const refusal = refusalOf(this.path)
+    if (refusal !== null) throw refusal
   }
 
   get journal(): string {
@@ -127,10 +147,12 @@ export class LabDirectory {
       const journal = new Journal(join(claim, JOURNAL))
       journal.write(first)
       journal.close()
+      writeFileSync(join(claim, ORIGIN_FILE), JSON.stringify(ownOrigin()))
       renameSync(claim, this.path)
       return true
     } catch (error) {
       rmSync(claim, { recursive: true, force: true })
+      this.refuseForeign()
       if (['EEXIST', 'ENOTEMPTY'].includes((error as NodeJS.ErrnoException).code ?? '')) return false
       throw new StackError('ERR_ACCESS', `cannot make the directory ${this.path}`, {
         cause: error,
@@ -211,7 +233,8 @@ export class LabDirectory {
     if (this.hasMemory) rmSync(this.memory, { recursive: true, force: true })
     if (!existsSync(this.path)) return
     for (const file of readdirSync(this.path))
-      if (file !== JOURNAL) rmSync(join(this.path, file), { recursive: true, force: true })
+      if (file !== JOURNAL && file !== ORIGIN_FILE)
+        rmSync(join(this.path, file), { recursive: true, force: true })
     // A watcher may add a file at this moment, since its nodes have ended.
     rmSync(this.path, { recursive: true, force: true, maxRetries: 3 })
   }
@@ -225,12 +248,16 @@ function entriesOf(state: string): string[] {
     .sort()
 }
 
-/** Names of all labs that have a journal, complete or not. */
+/** Names of all labs that have a journal, complete or not, except those of other Slurm jobs and machines. */
 export function knownLabs(state: string = stateDirectory()): string[] {
   return entriesOf(state).filter(
-    name => !name.startsWith('.') && existsSync(new LabDirectory(name, state).journal),
+    name => !name.startsWith('.') && existsSync(join(state, name, JOURNAL)) && !refusalOf(join(state, name)),
   )
 }
+
+/** The reason for each lab that {@link knownLabs} leaves out. */
+export const foreignLabs = (state: string = stateDirectory()): StackError[] =>
+  entriesOf(state).flatMap(name => (name.startsWith('.') ? [] : (refusalOf(join(state, name)) ?? [])))
 
 /** Removes leftovers of commands that were killed while claiming a lab's name. @returns the number removed */
 export function removeStaleClaims(state: string = stateDirectory()): number {

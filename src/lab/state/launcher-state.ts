@@ -1,8 +1,8 @@
 /**
  * The launcher of a lab on several machines, as commands see it. A lab that ends by itself leaves one note with the
- * reason, until the next `lab up`, `lab down` or `lab prune`.
+ * reason, and the copies of its logs, until the next `lab up`, `lab down` or `lab prune`.
  */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { FABRIC } from '../topology/topology.ts'
 import { LabDirectory } from './lab-directory.ts'
@@ -15,6 +15,12 @@ export const agentSocket = ({ path }: LabDirectory, machine: number): string =>
 
 const notePath = ({ path, lab }: LabDirectory): string => join(dirname(path), NOTE_PREFIX + lab)
 
+/** The folder in which the launcher collects the machines' logs. */
+export const copiedLogs = ({ path }: LabDirectory): string => join(path, `${FABRIC}.logs`)
+
+/** The place of that folder once the lab has ended by itself. */
+export const keptLogs = ({ path, lab }: LabDirectory): string => join(dirname(path), `.logs-${lab}`)
+
 interface EndNote {
   readonly version: 1
   /** A sentence with the time and the reason. */
@@ -23,18 +29,23 @@ interface EndNote {
   readonly names: readonly string[]
 }
 
-/** Leaves the note. @returns its text */
+/** Leaves the note and the logs. @returns the text of {@link whyLabEnded} */
 export function noteEnd(directory: LabDirectory, reason: string): string {
   const text = `the lab ${directory.lab} ended at ${new Date().toISOString().slice(0, 19)}Z: ${reason}`
   const names = [directory.lab, ...(directory.readTopology()?.nodes.map(({ name }) => name) ?? [])]
   writeFileSync(notePath(directory), JSON.stringify({ version: 1, text, names } satisfies EndNote), {
     mode: 0o600,
   })
-  return text
+  if (existsSync(copiedLogs(directory)) && !existsSync(keptLogs(directory)))
+    renameSync(copiedLogs(directory), keptLogs(directory))
+  return whyLabEnded(directory) ?? text
 }
 
 /** @returns a sentence, or undefined unless the lab has ended by itself */
-export const whyLabEnded = (directory: LabDirectory): string | undefined => readEnd(directory)?.text
+export function whyLabEnded(directory: LabDirectory): string | undefined {
+  const [text, logs] = [readEnd(directory)?.text, keptLogs(directory)]
+  return text === undefined || !existsSync(logs) ? text : `${text}\nits logs are in ${logs}`
+}
 
 export function readEnd(directory: LabDirectory): EndNote | undefined {
   try {
@@ -44,7 +55,10 @@ export function readEnd(directory: LabDirectory): EndNote | undefined {
   }
 }
 
-export const forgetEnd = (directory: LabDirectory): void => rmSync(notePath(directory), { force: true })
+export function forgetEnd(directory: LabDirectory): void {
+  for (const path of [keptLogs(directory), notePath(directory)])
+    rmSync(path, { recursive: true, force: true })
+}
 
 /** The labs that have such a note. */
 export function endedLabs(state: string): LabDirectory[] {

@@ -324,7 +324,9 @@ export class TunnelRelay {
       `${fault} between the machines ${own} (UDP port ${this.carrier.port}) ` +
         `and ${other} (${endpoint}): ${facts.join(', and ')}`,
       {
-        hint: 'let UDP pass between these two ports in both directions; --udp-port chooses the port, and --network the addresses',
+        hint:
+          'let UDP pass between these two ports in both directions; --udp-port chooses the port, and --network the addresses. ' +
+          'A machine behind NAT needs a public address of its own: name it by that in --on ssh:, and add that to --network',
       },
     )
   }
@@ -342,7 +344,7 @@ export class TunnelRelay {
   private lossOf({ link, machine, lost, lostAtMs }: OpenTunnel): Deviation[] {
     // Without a gap in the datagrams, the frames were for a tunnel of a partition that this machine had yet to open.
     if (lost === 0 || this.inbox.datagramsFrom(machine).lost === 0) return []
-    const text = `lost by the real network from ${this.lab.topology.machines!.names[machine]}`
+    const text = `lost by the real network from ${this.lab.topology.machines!.names[machine]} (a frame may be a GSO packet with 64 KiB of TCP)`
     return [{ ...networkDeviation(`${link.name} (in)`, lost, text), lastMs: lostAtMs }]
   }
 

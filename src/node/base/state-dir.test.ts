@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, wr
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
   controlSocketPath,
   knownNodes,
@@ -32,6 +32,19 @@ describe('node/state directory', () => {
     expect(stateDirectory({ XDG_RUNTIME_DIR: '/run/user/7' })).toBe(
       user === 0 ? '/run/putnext' : '/run/user/7/putnext',
     )
+  })
+
+  it("is not in a login's runtime directory on the machine of a Slurm job, unless it is there already", () => {
+    const user = vi.spyOn(process, 'geteuid').mockReturnValue(process.geteuid!() || 7)
+    vi.stubEnv('TMPDIR', join(directory, 'missing'))
+    onTestFinished(() => {
+      user.mockRestore()
+      vi.unstubAllEnvs()
+    })
+    const job = { XDG_RUNTIME_DIR: directory, SLURMD_NODENAME: 'm1' }
+    expect(stateDirectory(job)).toBe(join(directory, 'missing', `putnext-${process.geteuid!()}`))
+    mkdirSync(join(directory, 'putnext'))
+    expect(stateDirectory(job)).toBe(join(directory, 'putnext'))
   })
 
   it('knows nodes by their sockets, those of labs too', () => {

@@ -6,6 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { isListening, removeSocketFile, statSocketFile } from '../../stack/host/socket-file.ts'
 import { isFarNode, refuseFarAttach } from './far-node.ts'
+import { areOtherJobs, originOf } from './lab-origin.ts'
 
 const SOCKET_SUFFIX = '.sock'
 /** File suffix of a node's IPC socket, if the configuration enables the port without giving a path. */
@@ -27,8 +28,10 @@ export function stateDirectory(env: Environment = process.env): string {
   if (chosen !== undefined && chosen !== '') return chosen
   if (process.geteuid?.() === 0) return '/run/putnext'
   const runtime = env['XDG_RUNTIME_DIR']
-  if (runtime !== undefined && runtime !== '') return join(runtime, 'putnext')
-  return ownTemporaryDirectory()
+  if (runtime === undefined || runtime === '') return ownTemporaryDirectory()
+  const path = join(runtime, 'putnext')
+  // A Slurm job inherits the variable of a login. On the job's machine, that directory is missing, or comes and goes.
+  return env['SLURMD_NODENAME'] && !existsSync(path) ? ownTemporaryDirectory() : path
 }
 
 /**
@@ -74,6 +77,9 @@ export function portPathBeside(control: string): string {
 /** Returns the IPC socket path of a further thread. @param first - that of the node's first thread */
 export const threadPortPath = (first: string, index: number): string => `${first}.${index}`
 
+const isOfOtherJob = (folder: string, { SLURM_JOB_ID: job }: Environment): boolean =>
+  job !== undefined && areOtherJobs(originOf(folder)?.job, job)
+
 /** Names of the nodes that have a socket: `n1`, and `LAB/n1` for those of labs. */
 export function knownNodes(env: Environment = process.env): string[] {
   const directory = stateDirectory(env)
@@ -84,7 +90,9 @@ export function knownNodes(env: Environment = process.env): string[] {
         )
       : []
   if (!existsSync(directory)) return []
-  const labs = readdirSync(directory, { withFileTypes: true }).filter(entry => entry.isDirectory())
+  const labs = readdirSync(directory, { withFileTypes: true }).filter(
+    entry => entry.isDirectory() && !isOfOtherJob(join(directory, entry.name), env),
+  )
   return [
     ...sockets(directory),
     ...labs.flatMap(({ name }) => sockets(join(directory, name)).map(node => `${name}/${node}`)),
@@ -102,8 +110,10 @@ export interface KernelHostName {
 const isNamed = (full: string, node: string): boolean => full === node || full.endsWith(`/${node}`)
 
 /** The kernel hosts that NODE may mean, as `LAB/NODE`. They have no socket, but their lab's record lists them. */
-function kernelHostsNamed(node: string, state: string): string[] {
+function kernelHostsNamed(node: string, env: Environment): string[] {
+  const state = stateDirectory(env)
   return (existsSync(state) ? readdirSync(state) : []).flatMap(lab => {
+    if (isOfOtherJob(join(state, lab), env)) return []
     try {
       const { mode, nodes } = JSON.parse(readFileSync(join(state, lab, 'lab.json'), 'utf8'))
       const hosts = (nodes as Record<'name' | 'kind', string>[]).filter(
@@ -123,7 +133,7 @@ function kernelHostsNamed(node: string, state: string): string[] {
 export function kernelHostOf(node: string, env: Environment = process.env): KernelHostName | null {
   if (isSocketPath(node) || knownNodes(env).some(name => isNamed(name, node))) return null
   const state = stateDirectory(env)
-  const [found, other] = kernelHostsNamed(node, state).map(name => name.split('/'))
+  const [found, other] = kernelHostsNamed(node, env).map(name => name.split('/'))
   return found && !other ? { lab: found[0]!, name: found[1]!, state } : null
 }
 
@@ -146,7 +156,7 @@ export function resolveNode(node: string, env: Environment = process.env): strin
     throw new StackError('ERR_NOT_FOUND', `each machine of the lab has a ${node} of its own`, {
       hint: 'run this command at an end of the link: putnext lab exec NODE -- putnext ...',
     })
-  if (found.length === 0) found.push(...kernelHostsNamed(node, stateDirectory(env)))
+  if (found.length === 0) found.push(...kernelHostsNamed(node, env))
   if (found.length === 1)
     throw new StackError('ERR_NOT_FOUND', `${found[0]} is a kernel host, and this command needs a stack`, {
       hint: `run Linux's tools there: putnext lab exec ${found[0]} -- COMMAND; ping, capture, route, connections, lab status, lab logs and lab fault work on it too`,

@@ -1,5 +1,6 @@
-/** Explains a command's failure by a lab on several machines that has ended by itself. */
-import { endedLabs, readEnd } from '../../lab/state/launcher-state.ts'
+/** Explains a command's failure by a lab that has ended by itself, or that belongs to another job or machine. */
+import { foreignLabs } from '../../lab/state/lab-directory.ts'
+import { endedLabs, readEnd, whyLabEnded } from '../../lab/state/launcher-state.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { CommandHost } from './command-host.ts'
@@ -9,9 +10,10 @@ export function withEndedLab(error: StackError, words: readonly string[], host: 
   const named = new Set(words.flatMap(word => word.split(/--|[^\w-]/)))
   const lacksLab = /\bno lab\b/.test(error.message)
   const reasons = endedLabs(stateDirectory(host.env))
-    .flatMap(directory => readEnd(directory) ?? [])
-    .filter(({ names }) => lacksLab || names.some(name => named.has(name)))
-    .map(({ text }) => text)
+    .filter(directory => lacksLab || readEnd(directory)?.names.some(name => named.has(name)))
+    .flatMap(directory => whyLabEnded(directory) ?? [])
+  if (/\bno (lab|node)\b/.test(error.message))
+    for (const { message, hint } of foreignLabs(stateDirectory(host.env))) reasons.push(`${message}: ${hint}`)
   return reasons.length === 0
     ? error
     : new StackError(error.code, error.message, { hint: reasons.join('\n') })

@@ -258,7 +258,8 @@ describe.skipIf(withoutEngine('slurm') !== '')(
 
     it('ends with a message after scancel, and leaves nothing else', async () => {
       await head.sh('scancel --name=putnext-machines')
-      await head.untilClean([`head: file ${head.state}/.ended-machines`])
+      await head.untilEnded('machines')
+      expect(await head.sh('putnext lab logs machines/n2')).toContain('n2')
       const { stdout, stderr } = await head.run('putnext lab status machines')
       expect(stdout + stderr).toContain('the lab machines ended at')
       await head.run('putnext lab down machines')

@@ -1,10 +1,13 @@
 /** Labs of three kernel hosts on three machines: two at once, networks that lose their frames, and sudden ends. */
-import { writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { readJournal, summarize } from '../../../src/lab/state/journal.ts'
+import { grantedCpus } from '../../../src/stack/host/process/granted.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { eventually } from '../../support/eventually.ts'
 import type { TestAccount } from '../../support/machines/cluster.ts'
+import { until } from '../../support/until.ts'
 import { HeadSession, type TestEngine, withoutEngine } from './session.ts'
 
 const LAB = `version: 1
@@ -31,6 +34,7 @@ async function sessionWithLab(engine: TestEngine, account: TestAccount): Promise
   write('small.yaml', LAB)
   write('marked.yaml', LAB.replace('a -- b', '{ endpoints: [a, b], modules: [./mark.mjs] }'))
   write('mark.mjs', MODULE)
+  write('talking.yaml', LAB.replace('a, b, c', 'a, b: { exec: [echo last words] }, c'))
   return head
 }
 
@@ -46,7 +50,7 @@ async function killLauncher(head: HeadSession, lab: string): Promise<void> {
 }
 
 async function expectEnded(head: HeadSession, lab: string, reason: RegExp): Promise<void> {
-  await head.untilClean([`head: file ${head.state}/.ended-${lab}`])
+  await head.untilEnded(lab)
   const { stdout, stderr } = await head.run(`putnext lab status ${lab}`)
   expect(stdout + stderr).toMatch(reason)
   await head.sh('putnext lab prune')
@@ -65,7 +69,10 @@ describe.skipIf(withoutEngine('ssh') !== '')(
     afterAll(() => head?.cluster.stop())
 
     it('runs two labs with the same addresses at once, and one outlives the launcher of the other', async () => {
-      expect(await start(head, 'small.yaml')).toMatch(/round trip/)
+      // The second lab would share the first one's logins, if those became masters.
+      const config = join(head.cluster.homeOf('user'), '.ssh/config')
+      appendFileSync(config, 'ControlMaster auto\nControlPath ~/shared-%h\n')
+      expect(await start(head, 'small.yaml')).toMatch(/m2 has \d+ CPUs?, .* at 198.51.100.12,.*round trip/s)
       await start(head, 'marked.yaml --name second')
       await head.sh('putnext lab fault down b--c --lab small')
       const ping = 'ping -n -4 -c 1 -W 60 b; ping -n -4 -c 1 -W 60 c'
@@ -129,9 +136,13 @@ describe.skipIf(withoutEngine('ssh') !== '')(
       m3.sh('nft delete table firewall')
     })
 
-    it('ends when a machine loses power, and the others clean up', async () => {
-      await start(head, 'small.yaml', SHORT_SILENCE)
+    it('ends when a machine loses power, keeps its log, and the others clean up', async () => {
+      await start(head, 'talking.yaml', SHORT_SILENCE)
+      const copy = `/proc/${head.cluster.head.pid}/root${head.state}/small/fabric.logs/b.log`
+      await until(() => existsSync(copy), "the copy of b's log")
       await head.cluster.machines[1]!.losePower()
+      await head.untilEnded('small')
+      expect(await head.sh('putnext lab logs b --follow')).toContain('last words')
       await expectEnded(head, 'small', /the lab small ended at .*\bm2\b/)
     })
   },
@@ -149,5 +160,28 @@ describe.skipIf(withoutEngine('slurm') !== '')(titled('on Slurm, as root', witho
     expect(await head.sh("squeue --noheader --format='%j %D'")).toBe('putnext-small 3\n')
     await killLauncher(head, 'small')
     await expectEnded(head, 'small', /the lab small ended at .*launcher/)
+  })
+
+  it("takes all CPUs of a batch job, keeps another job out, and explains its end by Slurm's warning", async () => {
+    const script = `export PATH='$PATH' SLURM_CONF=$SLURM_CONF SRUN_CPUS_PER_TASK=1 SLURM_LABELIO=1
+      putnext lab up small.yaml --on slurm --silence 120s --json >up.json; echo \\$SLURM_JOB_ID >job; exec sleep 3600`
+    await head.sh(`sbatch --nodes=2 --ntasks-per-node=2 --export=NONE --nodelist=m1,m2 --wrap="${script}"`)
+    await until(() => existsSync(join(head.cluster.folder, 'job')), 'the start of the lab')
+    const job = (await head.sh('cat job')).trim()
+    expect(JSON.parse(await head.sh('cat up.json')).result.grants).toMatchObject([
+      { machine: 'm1', address: '198.51.100.11', cpus: Math.min(2, grantedCpus()) },
+      { machine: 'm2', address: '198.51.100.12' },
+    ])
+    const onM1 = (command: string) => head.run(`srun --jobid=${job} --overlap -N1 -n1 -w m1 ${command} 2>&1`)
+    expect((await onM1('putnext lab status')).stdout).toMatch(/^m2 +198.51.100.12 +\d/m)
+    for (const words of ['lab down small', 'lab exec a -- true'])
+      expect((await onM1(`env SLURM_JOB_ID=999 putnext ${words}`)).stdout).toContain(
+        `belongs to the Slurm job ${job}`,
+      )
+    await head.sh(`scancel --signal=USR1 ${job}`)
+    const note = `/proc/${head.cluster.machines[0]!.pid}/root${head.state}/.ended-small`
+    await eventually(() => (existsSync(note) ? readFileSync(note, 'utf8') : '')).toContain(
+      'the lab got SIGUSR1',
+    )
   })
 })

@@ -119,9 +119,16 @@ export class HeadSession {
     return this.inventory().filter(line => !this.before.has(line))
   }
 
-  /** Waits until only `allowed` is left, on the machines and in Slurm's queue. */
-  async untilClean(allowed: readonly string[] = []): Promise<void> {
-    await eventually(() => this.leftovers()).toEqual(allowed)
+  /** Waits until only the note and the logs of a lab that has ended by itself are left. */
+  untilEnded(lab: string): Promise<void> {
+    return this.untilClean([`head: file ${this.state}/.ended-${lab}`], `${this.state}/.logs-${lab}`)
+  }
+
+  /** Waits until only `allowed` and the head's folder `logs` are left, on the machines and in Slurm's queue. */
+  async untilClean(allowed: readonly string[] = [], logs?: string): Promise<void> {
+    const isLog = (line: string): boolean =>
+      logs !== undefined && line.startsWith('head:') && line.includes(logs)
+    await eventually(() => this.leftovers().filter(line => !isLog(line))).toEqual(allowed)
     if (this.engine !== 'slurm') return
     await until(
       async () => (await this.sh('squeue --noheader --states=pending,running')) === '',

@@ -4,13 +4,19 @@ import { LITTLE_ENDIAN, type NetlinkAttributes, parseAttributes } from './netlin
 import { encodeLinkQuery, IFINFO_SIZE } from './rtnetlink.ts'
 
 const IFLA_STATS64 = 23
-/** Offset of `tx_dropped` in `struct rtnl_link_stats64`. */
-const TX_DROPPED = 56
+/** Offsets of `rx_dropped` and `tx_dropped` in `struct rtnl_link_stats64`. */
+const [RX_DROPPED, TX_DROPPED] = [48, 56]
 
 export function attributesOf(control: LinkControl, name: string): NetlinkAttributes {
   const [answer] = control.request(`find ${name}`, sequence => encodeLinkQuery(sequence, name))
   return parseAttributes(answer!.body, IFINFO_SIZE)
 }
 
+const counterOf = (control: LinkControl, name: string, offset: number): number =>
+  Number(attributesOf(control, name).get(IFLA_STATS64)!.getBigUint64(offset, LITTLE_ENDIAN))
+
 export const droppedOnSend = (control: LinkControl, name: string): number =>
-  Number(attributesOf(control, name).get(IFLA_STATS64)!.getBigUint64(TX_DROPPED, LITTLE_ENDIAN))
+  counterOf(control, name, TX_DROPPED)
+
+export const droppedOnReceive = (control: LinkControl, name: string): number =>
+  counterOf(control, name, RX_DROPPED)

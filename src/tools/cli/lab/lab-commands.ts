@@ -103,7 +103,7 @@ const up: CommandSpec = {
       type: 'string',
       value: 'ENGINE',
       summary:
-        'run the lab on several machines, which this engine provides: ssh:HOST,HOST,..., slurm or kubernetes',
+        'experimental: run the lab on several machines, which this engine provides: ssh:HOST,HOST,..., slurm or kubernetes',
     },
     machines: {
       type: 'integer',
@@ -126,6 +126,11 @@ const up: CommandSpec = {
       value: 'IMAGE',
       summary: 'with --on kubernetes: container image that has Node and Putnext at the same paths as here',
     },
+    'pod-patch': {
+      type: 'string',
+      value: 'FILE',
+      summary: 'with --on kubernetes: apply this strategic merge patch, in YAML or JSON, to each pod',
+    },
     silence: {
       type: 'duration',
       value: 'TIME',
@@ -147,7 +152,7 @@ const up: CommandSpec = {
       value: 'CIDR',
       repeat: true,
       summary: 'with --on: send the traffic between the machines only to addresses in this network',
-      fallback: 'the subnet that most machines share',
+      fallback: 'the addresses in --on, or else the subnet that most machines share',
     },
   },
   examples: [

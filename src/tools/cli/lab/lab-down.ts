@@ -2,8 +2,8 @@
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { pruneLabs } from '../../../lab/netns/prune.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
-import type { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { endedLabs, forgetEnd, whyLabEnded } from '../../../lab/state/launcher-state.ts'
+import { foreignLabs, type LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { endedLabs, forgetEnd, readEnd, whyLabEnded } from '../../../lab/state/launcher-state.ts'
 import { labNameOf } from '../../../lab/state/targets.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -15,7 +15,7 @@ import { timed } from './timed.ts'
 
 /** Says why a lab on several machines has ended by itself, if it has, and removes that note. */
 function reportEnd(directory: LabDirectory, out: Output): void {
-  const reason = whyLabEnded(directory)
+  const reason = readEnd(directory)?.text
   if (reason !== undefined) out.warn(reason)
   forgetEnd(directory)
 }
@@ -47,6 +47,7 @@ export const labPrune: CommandRun = async ({ args, out }) => {
   }
   const ended = endedLabs(stateDirectory())
   for (const directory of ended) reportEnd(directory, out)
+  for (const { message } of foreignLabs()) out.note(`${message}: left alone`)
   if (labs.length + ended.length === 0) out.note('no lab has left anything')
   out.report({ labs })
   return failed ? EXIT_FAILED : undefined

@@ -2,14 +2,35 @@
 
 import { existsSync, type FSWatcher, watch } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
+import { join } from 'node:path'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
-import { knownLabs } from '../../../lab/state/lab-directory.ts'
+import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { endedLabs, keptLogs, readEnd } from '../../../lab/state/launcher-state.ts'
 import { type LabTarget, resolveLabNode } from '../../../lab/state/targets.ts'
 import { FABRIC } from '../../../lab/topology/topology.ts'
+import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { CommandRun, Invocation } from '../command.ts'
+
+/** Finds the log that a lab on several machines has left. A bare name means a running lab's node, if there is one. */
+function keptLog(
+  word: string,
+): { readonly path: string; readonly ended: LabDirectory; readonly name: string } | null {
+  const name = word.slice(word.indexOf('/') + 1)
+  const found = endedLabs(stateDirectory())
+    .map(ended => ({ path: join(keptLogs(ended), `${name}.log`), ended, name }))
+    .filter(({ path, ended }) => [name, `${ended.lab}/${name}`].includes(word) && existsSync(path))
+  const hasNode = (lab: string): boolean =>
+    new LabDirectory(lab).readTopology()?.nodes.some(node => node.name === word) === true
+  return found.length === 1 && !knownLabs().some(hasNode) ? found[0]! : null
+}
 
 export const labLogs: CommandRun = async invocation => {
   const word = invocation.args.required('NODE')
+  const kept = keptLog(word)
+  if (kept !== null) {
+    invocation.out.warn(readEnd(kept.ended)?.text ?? `the lab ${kept.ended.lab} has ended`)
+    return await printLog(kept.path, { lab: kept.ended.lab, name: kept.name }, invocation, false)
+  }
   const [first, second] = word.split('/')
   // The cable process has a log too.
   const isCable = second === FABRIC && knownLabs().includes(first!)
@@ -22,6 +43,7 @@ async function printLog(
   path: string,
   { lab, name }: LabTarget,
   { args, out, signal }: Invocation,
+  mayGrow = true,
 ): Promise<undefined> {
   const file = await open(path, 'r')
   try {
@@ -31,7 +53,7 @@ async function printLog(
     const count = args.number('lines')
     for (const line of count === undefined ? lines : lines.slice(Math.max(0, lines.length - count)))
       print(line)
-    let isFollowing = args.flag('follow')
+    let isFollowing = mayGrow && args.flag('follow')
     while (isFollowing) {
       // Ask before reading: a node writes its last lines just before `lab down` removes the log.
       isFollowing = !signal.aborted && existsSync(path)

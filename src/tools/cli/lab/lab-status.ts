@@ -6,7 +6,7 @@ import { machineLines } from '../../../lab/inspect/machine-status.ts'
 import { differenceLines, impairmentText, isHealthy, type LabStatus } from '../../../lab/inspect/status.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
-import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { foreignLabs, knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { endedLabs, whyLabEnded } from '../../../lab/state/launcher-state.ts'
 import { labNameOf } from '../../../lab/state/targets.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
@@ -106,6 +106,7 @@ export const labStatusCommand: CommandRun = async invocation => {
     texts.push(statusText(status, out))
   }
   if (names.length === 0) out.note('no lab is up')
+  if (word === undefined) for (const { message } of foreignLabs()) out.note(`${message}: not shown`)
   if (word === undefined)
     for (const ended of endedLabs(stateDirectory())) out.warn(whyLabEnded(ended) ?? ended.lab)
   out.report({ labs }, texts.join('\n\n'))

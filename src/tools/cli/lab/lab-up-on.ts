@@ -1,4 +1,5 @@
 /** `lab up --on`: a lab on several machines. */
+import { readFileSync } from 'node:fs'
 import { refuseAcrossMachines } from '../../../lab/file/across-machines.ts'
 import { inNetworks } from '../../../lab/machines/addresses.ts'
 import { engineOf } from '../../../lab/machines/engines.ts'
@@ -6,6 +7,7 @@ import { type LaunchPlan, type LaunchResult, launch } from '../../../lab/machine
 import { delayWarnings, roundTripText } from '../../../lab/machines/round-trips.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -15,8 +17,21 @@ const SILENCE_MS = 10_000
 /** Most round trips that are listed. A lab with more shows its longest ones. */
 const LISTED_MAX = 10
 
+function readPatch(file: string | undefined): string | undefined {
+  try {
+    return file === undefined ? undefined : readFileSync(file, 'utf8')
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    throw new UsageError(`cannot read ${file}: ${code}`, 'give --pod-patch a file with YAML or JSON')
+  }
+}
+
 /** Checks the options and the lab, and starts nothing. */
 export function planLaunch(on: string, lab: Topology, { args, host }: Invocation): LaunchPlan {
+  if (process.platform !== 'linux' && !args.flag('dry-run'))
+    throw new StackError('ERR_NOT_SUPPORTED', '--on needs Linux on this machine too', {
+      hint: 'log in to one of the machines, and run the command there',
+    })
   if (args.flag('reconfigure'))
     throw new UsageError(
       '--reconfigure cannot change a lab on several machines',
@@ -31,11 +46,15 @@ export function planLaunch(on: string, lab: Topology, { args, host }: Invocation
   const image = args.string('image')
   if (image !== undefined && engine.takesImage !== true)
     throw new UsageError(`--on ${on} uses no image`, 'leave out --image')
+  const patch = args.string('pod-patch')
+  if (patch !== undefined && engine.takesImage !== true)
+    throw new UsageError(`--on ${on} has no pods`, 'leave out --pod-patch')
   const request = {
     lab: lab.name,
     hosts,
     count: args.number('machines'),
     image,
+    podPatch: readPatch(patch),
     options: args.strings('engine-option'),
   }
   const length = engine.count(request, host.env)
@@ -45,16 +64,17 @@ export function planLaunch(on: string, lab: Topology, { args, host }: Invocation
   const networks = args.strings('network')
   inNetworks(networks)
   const [port = 0, silenceMs = SILENCE_MS] = [args.number('udp-port'), args.number('silence')]
-  return { topology, on, request, port, silenceMs, networks }
+  const job = on === 'slurm' ? host.env['SLURM_JOB_ID'] : undefined
+  return { topology, on, request, port, silenceMs, networks, job }
 }
 
 /** @returns the topology with the machines' real names, and the fields that the command reports */
 export async function launchLab(
   plan: LaunchPlan,
   { out, signal }: Invocation,
-): Promise<{ topology: Topology; result: LaunchResult['result']; roundTrips: object[] }> {
+): Promise<{ topology: Topology; result: LaunchResult['result']; roundTrips: object[]; grants: object[] }> {
   const say = timed(out)
-  const { result, roundTrips } = await launch(plan, say, signal)
+  const { result, roundTrips, grants } = await launch(plan, say, signal)
   const topology = new LabDirectory(plan.topology.name).readTopology() ?? plan.topology
   const { names } = topology.machines!
   const longest = roundTrips.toSorted((a, b) => b.roundTripMs - a.roundTripMs).slice(0, LISTED_MAX)
@@ -63,5 +83,6 @@ export async function launchLab(
   const how = result === 'already' ? 'already, nothing was done' : `on ${counted(names.length, 'machine')}`
   say(`the lab ${topology.name} is up ${how}`)
   const named = roundTrips.map(trip => ({ ...trip, machines: trip.machines.map(machine => names[machine]) }))
-  return { topology, result, roundTrips: named }
+  const granted = grants.map((grant, at) => ({ machine: names[at], ...grant }))
+  return { topology, result, roundTrips: named, grants: granted }
 }

@@ -41,7 +41,7 @@ function describe(topology: Topology): object {
 }
 
 /** The options that have an effect only with `--on`. */
-const MACHINE_OPTIONS = ['machines', 'engine-option', 'image', 'silence', 'udp-port', 'network']
+const MACHINE_OPTIONS = ['machines', 'engine-option', 'image', 'pod-patch', 'silence', 'udp-port', 'network']
 
 function readTopology({ args, out }: Invocation): Topology {
   const mode = args.string('mode')

@@ -1,0 +1,26 @@
+/** The machine and the Slurm job in which a lab was started. Several of either may share one state directory. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+export const ORIGIN_FILE = '.origin'
+
+export interface LabOrigin {
+  readonly host: string
+  /** Process IDs are valid only within one boot of a kernel, and one PID namespace. Both are empty without /proc. */
+  readonly boot: string
+  readonly pidNamespace: string
+  readonly job?: string | undefined
+}
+
+/** @param folder - that of a lab @returns null for a lab of an earlier version, and if there is no lab */
+export function originOf(folder: string): LabOrigin | null {
+  try {
+    return JSON.parse(readFileSync(join(folder, ORIGIN_FILE), 'utf8'))
+  } catch {
+    return null
+  }
+}
+
+/** A command outside of any job may use every lab, so that a user can log in and look. */
+export const areOtherJobs = (one: string | undefined, other: string | undefined): boolean =>
+  Boolean(one && other && one !== other)
