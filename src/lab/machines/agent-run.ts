@@ -52,12 +52,15 @@ function keep(pipe: Readable): number {
 }
 
 /** Sends the bytes of a kept pipe as they are. If the reader quits, the pipe's writer gets SIGPIPE. */
-function passKept(id: number, stream: Duplex): void {
+async function passKept(id: number, requests: AsyncIterator<RunRequest>, stream: Duplex): Promise<void> {
   const pipe = keptPipes.get(id)
   keptPipes.delete(id)
-  stream.on('close', () => pipe?.destroy()).on('finish', () => stream.destroy())
   if (pipe?.readable) pipe.pipe(stream)
   else stream.end()
+  // The reader sends nothing more, so this waits for its end.
+  await requests.next()
+  pipe?.destroy()
+  stream.destroy()
 }
 
 /** @returns the last reply, once all output of the command itself is sent */
@@ -110,10 +113,10 @@ export async function serveRun(stream: Duplex): Promise<void> {
   const requests = messagesOf<RunRequest>(stream)
   try {
     const { value: first } = await requests.next()
-    if (first?.claim !== undefined) return passKept(first.claim, stream)
+    if (first?.claim !== undefined) return await passKept(first.claim, requests, stream)
     if (first !== undefined) {
       const program = start(first, stream)
-      // This fails only on the half line of a caller that was killed.
+      // This fails only on a malformed request.
       passInput(requests, program, stream).catch(() => {})
       send<RunReply>(stream, await passOutput(program, stream))
     }
