@@ -9,12 +9,20 @@ import { existsSync, readdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
 import { NSCD, privateNsswitch } from '../../stack/host/name-sources.ts'
-import { findProgram } from '../../stack/host/privilege.ts'
+import { findProgram, readText } from '../../stack/host/privilege.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { type LabNode, namespaceName } from '../topology/topology.ts'
 import { spawnInContainer } from './hosts/container.ts'
 import { makeOwnRun, sharedInRun } from './hosts/own-run.ts'
 import { type LabPlace, spawnInside } from './node-process.ts'
+
+/** A source such as systemd-resolved would answer before the lab's names. Most machines need no change. */
+function ownNsswitch(): EnterAction[] {
+  const words = (text: string): string => text.trim().replace(/\s+/g, ' ')
+  return Object.entries(privateNsswitch()).flatMap(([path, text]) =>
+    words(text) === words(readText(path)) ? [] : [['text', path, text] as const],
+  )
+}
 
 /** Files that every program of a node sees in /etc. Those of /etc/netns/NAMESPACE come last, and so have priority. */
 function ownFiles(directory: LabDirectory, node: string): EnterAction[] {
@@ -28,7 +36,7 @@ function ownFiles(directory: LabDirectory, node: string): EnterAction[] {
     ),
   ]
   return [
-    ...Object.entries(privateNsswitch()).map(([path, text]) => ['text', path, text] as const),
+    ...ownNsswitch(),
     ...files.filter(([, from]) => existsSync(from)).map(([path, from]) => ['bind', path, from] as const),
   ]
 }
