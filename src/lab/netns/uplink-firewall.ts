@@ -149,24 +149,26 @@ async function blockedOnTheWayBack(probing: Probing): Promise<string | null> {
   }
 }
 
+/** @returns the next packet of the device, or null if none waits */
+function readPacket(fd: number): Buffer | null {
+  const packet = Buffer.alloc(1_500)
+  try {
+    return packet.subarray(0, readSync(fd, packet))
+  } catch {
+    return null
+  }
+}
+
 /** Returns a waiting datagram to its sender. Swapping addresses and ports keeps the checksums right. */
 function reflect(fd: number): boolean {
   const [PROTOCOL, ADDRESSES, UDP_PORTS] = [9, 12, 20]
-  const packet = Buffer.alloc(1_500)
-  let length: number
-  try {
-    length = readSync(fd, packet)
-  } catch {
-    return false
-  }
-  if (packet[0] !== 0x45 || packet[PROTOCOL] !== IPPROTO_UDP) return false
-  packet
-    .subarray(ADDRESSES, ADDRESSES + 8)
-    .swap64()
-    .swap32()
-  packet
-    .subarray(UDP_PORTS, UDP_PORTS + 4)
-    .swap32()
-    .swap16()
-  return writeSync(fd, packet, 0, length) === length
+  let packet = readPacket(fd)
+  // The kernel also sends its own IPv6 packets into a new device.
+  while (packet !== null && (packet[0] !== 0x45 || packet[PROTOCOL] !== IPPROTO_UDP)) packet = readPacket(fd)
+  if (packet === null) return false
+  const addresses = packet.subarray(ADDRESSES, ADDRESSES + 8)
+  const ports = packet.subarray(UDP_PORTS, UDP_PORTS + 4)
+  addresses.swap64().swap32()
+  ports.swap32().swap16()
+  return writeSync(fd, packet) === packet.length
 }

@@ -36,9 +36,14 @@ async function play(topology: Topology, lab: PlayedLab, say: Say, signal: AbortS
   return reports
 }
 
-async function inNamespaces(topology: Topology, say: Say, signal: AbortSignal): Promise<FlowReports> {
+async function inNamespaces(
+  topology: Topology,
+  say: Say,
+  signal: AbortSignal,
+  warn: Say,
+): Promise<FlowReports> {
   const shim = loadShim()
-  await bringUp(topology, { shim, inUserNamespace: isInside(), say, signal })
+  await bringUp(topology, { shim, inUserNamespace: isInside(), say, warn, signal })
   const running = new RunningLab(topology.name, shim)
   const reports = await play(
     topology,
@@ -67,6 +72,12 @@ async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal):
 export function realTimeRunner(folder: string, out: Output): LabRunner {
   const name = `sweep-${createHash('sha256').update(realpathSync(folder)).digest('hex').slice(0, 8)}`
   const say: Say = text => out.detail(text)
+  // Every run would repeat the same warnings.
+  const warned = new Set<string>()
+  const warn: Say = text => {
+    if (!warned.has(text)) out.warn(text)
+    warned.add(text)
+  }
   const remove = async (): Promise<void> => {
     const directory = new LabDirectory(name)
     if (directory.exists) await removeLab(directory, tryShim(), say)
@@ -76,7 +87,7 @@ export function realTimeRunner(folder: string, out: Output): LabRunner {
       // A sweep that was killed has left its lab.
       await remove()
       const run = topology.mode === 'netns' ? inNamespaces : inThisProcess
-      return await run({ ...topology, name }, say, signal).finally(remove)
+      return await run({ ...topology, name }, say, signal, warn).finally(remove)
     },
   }
 }
