@@ -164,8 +164,8 @@ it.skipIf(noPodman !== '')(titled("a lab works in podman with the manual's optio
     mkdir -m 1777 root/tmp; mkdir root/etc; for name in bin lib lib64; do ln -s usr/$name root/$name; done
     echo "$3" >root/lab.yaml; chmod 644 root/lab.yaml
     CONTAINERS_CONF=containers.conf podman --root graph --runroot "$0/run" --storage-driver vfs run --rm \\
-      --network none --user 1000 ${ADVISED} -v /usr:/usr:ro -v "$1:/node:ro" -v "$2:/work:ro" \\
-      --rootfs "$0/root" /node /work/dist/cli/main.js lab up /lab.yaml --json`
+      --network none --user 1000 ${ADVISED} -v /usr:/usr:ro -v "$1:/node:ro" -v "$2:/clone:ro" \\
+      --rootfs "$0/root" /node /clone/dist/cli/main.js lab up /lab.yaml --json`
   const { code, text } = run('unshare', [
     '-mn',
     'sh',

@@ -20,7 +20,7 @@ async function pings(isKernel, size, waitSeconds) {
   }
   const args = ['lab', 'exec', 'tour/host', '--', 'ping', '-q', ...how, '-i', '0.2', '-w', waitSeconds, N1]
   const { stdout } = await putnext(args, { mayFail: true })
-  return Number(/(\d+) received/.exec(stdout)?.[1] ?? Number.NaN)
+  return Number(/(\d+) (packets )?received/.exec(stdout)?.[1] ?? Number.NaN)
 }
 
 /** @returns {Promise<{ stack: number, edge: number }>} bytes that n1 has copied since its start */
