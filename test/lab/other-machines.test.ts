@@ -131,10 +131,10 @@ describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () =
     expect(JSON.stringify([doctor, up])).not.toMatch(/modprobe|sysctl|unshare|sudo/)
   })
 
-  it("a host has its own name servers if the machine's resolv.conf is missing or a dangling link", () => {
-    const etc = `mount -t tmpfs etc /etc; echo 'hosts: resolve [!UNAVAIL=return] files' >/etc/nsswitch.conf`
+  it("a host's users read its names under umask 077, if resolv.conf is missing or a dangling link", () => {
+    const etc = `umask 077; mount -t tmpfs etc /etc; echo 'hosts: resolve [!UNAVAIL=return] files' >/etc/nsswitch.conf`
     const lab = `echo '{ version: 1, name: h, nodes: { h: { kind: linux, dns: { servers: [192.0.2.1] } } } }' >/tmp/lab.yaml`
-    const files = '$(node dist/cli/main.js lab exec h/h -- cat /etc/resolv.conf /etc/nsswitch.conf)'
+    const files = `$(node dist/cli/main.js lab exec h/h -- ${findProgram(['setpriv'])} --reuid 1 cat /etc/hosts /etc/resolv.conf /etc/nsswitch.conf)`
     const read = `echo '{"files":"'${files}'"}'`
     const [, ...seen] = on(
       'busybox',
@@ -142,7 +142,7 @@ describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () =
       read,
       `ln -s /run/gone /etc/resolv.conf; ${read}`,
     )
-    const own = { files: expect.stringMatching(/nameserver 192.0.2.1 .*hosts: files dns$/) }
+    const own = { files: expect.stringMatching(/localhost.*nameserver 192.0.2.1 .*hosts: files dns$/) }
     expect(seen).toMatchObject([own, own])
   })
 })

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import {
+  chmodSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -42,6 +43,12 @@ function refusalOf(path: string): StackError | null {
     if (up && holder === null && namespaces.length > 0) return false
     return ![owner, holder].some(record => record !== null && isAlive(record))
   })
+}
+
+/** Writes in place, since running programs have the file mounted. Daemons read it as other users, whatever the umask. */
+function writeForPrograms(path: string, text: string): void {
+  writeFileSync(path, text)
+  chmodSync(path, 0o644)
 }
 
 /** The files of one lab. */
@@ -170,12 +177,11 @@ export class LabDirectory {
   }
 
   writeTopology(topology: Topology): void {
-    // Written in place: running programs have these files mounted.
-    writeFileSync(join(this.path, HOSTS), hostsText(topology), { mode: 0o644 })
+    writeForPrograms(join(this.path, HOSTS), hostsText(topology))
     for (const { dns, name } of topology.nodes) {
       const { resolv } = this.namesOf(name)
       if (dns === undefined) rmSync(resolv, { force: true })
-      else writeFileSync(resolv, resolvText(dns), { mode: 0o644 })
+      else writeForPrograms(resolv, resolvText(dns))
     }
     replaceFile(join(this.path, TOPOLOGY), `${JSON.stringify(topology, null, 2)}\n`, 0o600)
   }
