@@ -39,6 +39,7 @@ const fileOf = (/** @type {string} */ lab) => `docs/examples/labs/${lab}.yaml`
 /** The labs that this run has begun to start, and the folder of the stores' data. @type {Set<string>} */
 const ours = new Set()
 let data = ''
+let hasAddon = process.platform === 'linux'
 
 /** @returns {Promise<string>} why the nodes must run in one process; empty if the first lab is up in namespaces */
 async function tryNamespaces() {
@@ -49,6 +50,7 @@ async function tryNamespaces() {
   const { error } = JSON.parse(/^\{.*"error".*$/m.exec(stdout)?.[0] ?? '{}')
   if (code !== NOT_PERMITTED && !LACKS.includes(error?.code))
     throw new NotSo(`putnext ${args.join(' ')} ended with ${code}:\n${stdout}${stderr}`)
+  if (error?.code === 'ERR_SHIM_MISSING') hasAddon = false
   if (error === undefined) return stderr.trim()
   return error.hint === undefined ? error.message : `${error.message}\nremedy: ${error.hint}`
 }
@@ -75,6 +77,13 @@ async function story(why) {
   }
   await oneNode(inNamespaces)
   await putnext(['lab', 'down', 'tour'])
+  if (!hasAddon) {
+    tell(
+      'Steps 4 to 6 are left out: their programs attach to a node, which needs Linux and the native addon.\n' +
+        'To see them, run the demo in a container: docs/install.md says how.',
+    )
+    return
+  }
 
   chapter('Three nodes talk RPC over a transport from a file, on links that lose 3 % of the packets')
   data = mkdtempSync(join(tmpdir(), 'putnext-demo-'))
@@ -127,7 +136,9 @@ async function main() {
   }
   console.log('Putnext: a network stack in TypeScript, from a TUN device to Raft')
   await story(args.includes('--inproc') ? 'You asked for --inproc.' : await tryNamespaces())
-  console.log(`\nAll of it worked, in ${(performance.now() / 1_000).toFixed(1)} s.`)
+  console.log(
+    `\n${hasAddon ? 'All of it' : 'Steps 1 to 3'} worked, in ${(performance.now() / 1_000).toFixed(1)} s.`,
+  )
 }
 
 restoreRunAtExit()
