@@ -113,12 +113,7 @@ static void bind_file(char **args) {
   else guest_provide(args[0], args[1], NULL);
 }
 
-static void put_text(char **args) {
-  mode_t mask = umask(022);
-  guest_provide(args[0], NULL, args[1]);
-  umask(mask);
-}
-
+static void put_text(char **args) { guest_provide(args[0], NULL, args[1]); }
 static void hide(char **args) { guest_must(STEP_MOUNT, guest_mount_empty(args[0])); }
 static void scratch(char **args) { guest_must(STEP_MOUNT, mount("putnext", args[0], "tmpfs", 0, NULL)); }
 static void detach(char **args) { umount2(args[0], MNT_DETACH); }
@@ -232,6 +227,8 @@ int main(int count, char **words) {
   char **end = words + count, **dashes = words + 1;
   while (dashes < end && strcmp(*dashes, "--") != 0) dashes += 1 + action_at(dashes, end)->argument_count;
   is_trial = end - dashes < 2;
+  /* Daemons reach our files and mount points as other users. */
+  mode_t mask = umask(022);
   for (char **at = words + 1; at < dashes;) {
     const struct action *action = action_at(at, end);
     doing = action->doing;
@@ -240,6 +237,7 @@ int main(int count, char **words) {
     at += 1 + action->argument_count;
   }
   if (is_trial) return 0;
+  umask(mask);
   doing = "run";
   subject = dashes[1];
   execvp(dashes[1], dashes + 1);
