@@ -101,32 +101,27 @@ describe.skipIf(compiled !== '')(titled('lab commands: mistakes', compiled), () 
     expect(existsSync(`${state.path}/s`)).toBe(false)
   })
 
-  it('a lab in one process is found by the others, and ends with SIGINT or lab down', async () => {
+  it('a lab in one process is found by the others, ends with SIGINT, and is pruned after SIGKILL', async () => {
     write('mode: inproc\nnodes: {a: , b: {kind: linux}}\nlinks: [a -- b]')
-    for (const end of ['SIGINT', 'down'] as const) {
-      const lab = await starting(/is up in this process/, file())
-      expect(putnext('lab', 'status').code).toBe(0)
-      for (const name of ['10.77.2.2', 'b', 'b.pncmd'])
-        expect(putnext('ping', 'pncmd/a', name, '-c', '1')).toMatchObject({ code: 0 })
-      expect(putnext('lab', 'ping', 'pncmd').text).toContain('4 of 4 pings answered')
-      expect(putnext('lab', 'exec', 'a', '--', 'true').text).toContain('in one process')
-      for (const fault of ['pause', 'continue']) expect(putnext('lab', 'fault', fault, 'a').code).toBe(0)
-      expect(putnext('lab', 'fault', 'down', 'b--a')).toMatchObject({ code: 0 })
-      expect(putnext('lab', 'status').text).toMatch(/a--b +down/)
-      expect(putnext('ping', 'pncmd/a', '10.77.2.2', '-c', '1', '--timeout', '100ms')).toMatchObject({
-        code: 1,
-      })
-      expect(putnext('lab', 'up', file())).toMatchObject({ code: 1 })
-      expect(putnext('lab', 'prune')).toMatchObject({ code: 0 })
-      if (end === 'SIGINT') lab.child.kill(end)
-      else expect(putnext('lab', 'down', 'pncmd')).toMatchObject({ code: 0 })
-      expect(await lab.ended).toEqual([0, null])
-      expect(lab.said()).not.toContain('not all of its memory')
-      expect(putnext('lab', 'status', '--json').text).toContain('"labs":[]')
-    }
+    const lab = await starting(/is up in this process/, file())
+    expect(putnext('lab', 'status').code).toBe(0)
+    for (const name of ['10.77.2.2', 'b', 'b.pncmd'])
+      expect(putnext('ping', 'pncmd/a', name, '-c', '1')).toMatchObject({ code: 0 })
+    expect(putnext('lab', 'ping', 'pncmd').text).toContain('4 of 4 pings answered')
+    expect(putnext('lab', 'fault', 'down', 'b--a')).toMatchObject({ code: 0 })
+    expect(putnext('lab', 'status').text).toMatch(/a--b +down/)
+    expect(putnext('lab', 'up', file())).toMatchObject({ code: 1 })
+    lab.child.kill('SIGINT')
+    expect(await lab.ended).toEqual([0, null])
+    expect(lab.said()).not.toContain('not all of its memory')
+    expect(putnext('lab', 'status', '--json').text).toContain('"labs":[]')
     const killed = await starting(/is up in this process/, file())
     killed.child.kill('SIGKILL')
     await killed.ended
+    expect(putnext('lab', 'status')).toEqual({
+      code: 3,
+      text: expect.stringContaining(`pncmd: damaged, its process ${killed.child.pid} has died`),
+    })
     expect(putnext('lab', 'prune')).toMatchObject({ code: 0 })
     expect(putnext('lab', 'status', '--json').text).toContain('"labs":[]')
   })

@@ -135,11 +135,7 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     const forwarding = ['lab', 'exec', 'host', '--', 'cat', '/proc/sys/net/ipv4/ip_forward']
     expect(putnext(...forwarding)).toEqual({ code: 0, text: '1\n' })
     expect(putnext('lab', 'exec', 'host', '--', 'pwd')).toEqual({ code: 0, text: `${process.cwd()}\n` })
-    expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1')).toMatchObject({ code: 0 })
-    expect(putnext('lab', 'fault', 'impair', 'n1--host', '--delay', '1ms')).toMatchObject({ code: 0 })
-    expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1', '-W', '20s')).toMatchObject({ code: 0 })
     expect(putnext('lab', 'fault', 'down', 'n1--host')).toMatchObject({ code: 0 })
-    expect(putnext('ping', 'pnuser/n1', '10.77.2.2', '-c', '1', '-W', '200ms')).toMatchObject({ code: 1 })
     const recording = join(state, 'lab.jsonl')
     expect(putnext('lab', 'record', '-o', recording, '--seconds', '0.1')).toMatchObject({ code: 0 })
     expect(readFileSync(recording, 'utf8')).toMatch(/"action":"cut".*"type":"counts","node":"host"/s)

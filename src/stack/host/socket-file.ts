@@ -6,8 +6,8 @@ import { threadId } from 'node:worker_threads'
 import { StackError } from '../base/errors.ts'
 import { linuxHint } from './other-system.ts'
 
-/** sun_path of unix(7) holds 108 bytes with the ending zero. */
-export const SOCKET_PATH_BYTES_MAX = 107
+/** sun_path of unix(7) holds 108 bytes with the ending zero, and 104 on macOS. */
+export const SOCKET_PATH_BYTES_MAX: number = process.platform === 'darwin' ? 103 : 107
 /** Owner only: rw------- */
 const MODE = 0o600
 const UMASK = 0o177

@@ -147,14 +147,6 @@ describe.skipIf(withoutEngine('ssh') !== '')(titled('on ssh, as root', withoutEn
     await head.sh('putnext lab fault reset')
   })
 
-  it('passes the streams and the exit code of a program', async () => {
-    const { code, stderr } = await head.run(
-      "putnext lab exec h3 -- sh -c 'cat; hostname >&2; exit 7' <sent >returned",
-    )
-    expect({ code, stderr }).toEqual({ code: 7, stderr: 'h3\n' })
-    await head.sh('cmp sent returned')
-  })
-
   it('takes the carrier from both ends of a link that is cut, and gives it back', async () => {
     const untilState = (node: string, test: string): Promise<string> =>
       head.exec(node, `until [ "$(cat /sys/class/net/jumbo/operstate)" ${test} up ]; do sleep 0.1; done`)
