@@ -154,7 +154,7 @@ export class LabDirectory {
       const journal = new Journal(join(claim, JOURNAL))
       journal.write(first)
       journal.close()
-      writeFileSync(join(claim, ORIGIN_FILE), JSON.stringify(ownOrigin()))
+      writeFileSync(join(claim, ORIGIN_FILE), JSON.stringify({ version: 1, ...ownOrigin() }))
       renameSync(claim, this.path)
       return true
     } catch (error) {
