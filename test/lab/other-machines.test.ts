@@ -131,6 +131,28 @@ describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () =
     expect(JSON.stringify([doctor, up])).not.toMatch(/modprobe|sysctl|unshare|sudo/)
   })
 
+  const noSsh = lacking('ssh')
+  it.skipIf(noSsh !== '')(titled("ssh accepts root's settings in an ordinary user's lab", noSsh), () => {
+    const script = `mount -t tmpfs -o mode=755 ssh /etc/ssh; umask 022; cd /etc/ssh
+      echo 'Include site.conf' >ssh_config; echo 'Port 2222' >site.conf; exec "$@"`
+    const imitate = `${PACKAGE_ROOT}scripts/project/elsewhere/imitate`
+    const lab = `echo '{ version: 1, name: h, nodes: { h: { kind: linux } } }' >/tmp/lab.yaml`
+    const steps = `${lab}; ${UP}; node dist/cli/main.js lab exec h/h -- ssh -GT x`
+    const { text } = run('unshare', [
+      '-m',
+      'sh',
+      '-c',
+      script,
+      'sh',
+      imitate,
+      'ubuntu-unrestricted',
+      'sh',
+      '-c',
+      steps,
+    ])
+    expect(text).toMatch(/^port 2222$/m)
+  })
+
   it("a host's users read its names under umask 077, if resolv.conf is missing or a dangling link", () => {
     const etc = `umask 077; mount -t tmpfs etc /etc; echo 'hosts: resolve [!UNAVAIL=return] files' >/etc/nsswitch.conf`
     const lab = `echo '{ version: 1, name: h, nodes: { h: { kind: linux, dns: { servers: [192.0.2.1] } } } }' >/tmp/lab.yaml`

@@ -9,7 +9,7 @@ import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
 import { shellExitCode } from '../../stack/host/process/processes.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
-import { accessForMachine, INSIDE_VARIABLE } from '../netns/privileges.ts'
+import { accessForMachine, INSIDE_VARIABLE, newUserNamespace } from '../netns/privileges.ts'
 import { openTunnelSocket } from '../netns/relay.ts'
 
 /** The agent's only argument, as JSON. Other users can read it. */
@@ -28,7 +28,8 @@ export const PARENT_FD = 4
 
 /** @returns the exit code of the confined agent */
 export async function runConfined(program: string, settings: AgentSettings): Promise<number> {
-  const apart: EnterAction[] = accessForMachine().way === 'direct' ? [['mounts'], ['network']] : [['user']]
+  const apart: EnterAction[] =
+    accessForMachine().way === 'direct' ? [['mounts'], ['network']] : newUserNamespace()
   const [helper, ...words] = enterWords(...apart, ['processes'], ['scratch', MEMORY_DIRECTORY])
   const { fd, port } = openTunnelSocket(loadShim(), settings.port)
   const addresses = Object.values(networkInterfaces()).flatMap(

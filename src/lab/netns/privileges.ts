@@ -13,6 +13,7 @@ import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
 import { explainNamespaceFailure, requireOwnProc } from '../../stack/host/namespace-failure.ts'
 import { linuxHint } from '../../stack/host/other-system.ts'
 import { runInForeground } from '../../stack/host/process/foreground.ts'
+import { sshSettings } from '../../stack/host/ssh-settings.ts'
 import { listenFor, PARENT_LISTENS_VARIABLE } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 import { holderOf, LabDirectory } from '../state/lab-directory.ts'
@@ -115,9 +116,20 @@ function runAgain(before: readonly string[], signal: AbortSignal): Promise<numbe
   return runInForeground(start, signal, 'SIGTERM')
 }
 
+/** Linux takes no longer argument than 128 KiB. */
+const SSH_FILE_LENGTH_MAX = 32 * 1_024
+
+/** Makes a lab's user namespace. Only out here can ssh's files be seen to belong to root. */
+export const newUserNamespace = (): EnterAction[] => [
+  ['user'],
+  ...Object.entries(sshSettings())
+    .filter(([, text]) => text.length <= SSH_FILE_LENGTH_MAX)
+    .map(([path, text]) => ['text', path, text] as const),
+]
+
 /** Runs this command in a new user namespace, in which its user is root. @returns its exit code */
 export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
-  return runAgain(enterWords(['user']), signal)
+  return runAgain(enterWords(...newUserNamespace()), signal)
 }
 
 /**
