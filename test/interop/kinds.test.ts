@@ -265,6 +265,17 @@ describe.skipIf(reason !== '')(titled('a lab', reason), () => {
 
     linkCases(() => user)
     faultCases(() => user, kind)
+    if (kind.flags.includes('--on'))
+      it.each(['exec h2 -- true', 'logs h2', 'fault down h1--h2', 'down kinds'])(
+        "refuses lab %s in one machine's share",
+        async words => {
+          const { code, stderr } = await user.run(`putnext lab exec h1 -- putnext lab ${words}`)
+          expect([code, stderr]).toEqual([
+            1,
+            expect.stringMatching(/other machine.*where the lab was started/s),
+          ])
+        },
+      )
     if (kind.isOneProcess)
       it.each(['exec h2 -- true', 'logs h2'])('refuses lab %s', async words => {
         const { code, stderr } = await user.run(`putnext lab ${words}`)

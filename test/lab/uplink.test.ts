@@ -126,7 +126,9 @@ describe.skipIf(reason !== '')(titled('a lab with an uplink', reason), () => {
       execFileSync('nsenter', [`--net=/run/netns/${NET}`, 'nft', `table ip seen { chain in { ${count} }; }`])
       const before = onHost('nft', 'list', 'ruleset')
       const file = join(directory, 'pxu.yaml')
-      writeFileSync(file, 'version: 1\nname: pxu\nuplink: c\nnodes: { c: { kind: linux } }\n')
+      // The lab has the address that the probe would take first.
+      const host = '{ kind: linux, addresses: [203.0.113.1/24] }'
+      writeFileSync(file, `version: 1\nname: pxu\nuplink: c\nnodes: { c: ${host} }\n`)
       const { status, stderr } = spawnSync(
         'nsenter',
         [INTO_HOST, process.execPath, COMMAND, 'lab', 'up', file],

@@ -46,6 +46,14 @@ await simulate(async sim => console.log(...(await (await sim.host('a', './host.m
     expect(putnext(line).status).toBe(0)
   })
 
+  it('doctor advises only what works', () => {
+    expect(JSON.parse(putnext('doctor --json').stdout).result.can).toEqual({
+      netns: false,
+      inproc: false,
+      exec: false,
+    })
+  })
+
   it.each(['lab up lab.yaml', 'lab up lab.yaml --mode inproc', 'view lab.yaml', 'exec -- true'])(
     '"%s" is refused, and names WSL 2',
     line => {

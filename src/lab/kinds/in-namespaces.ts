@@ -83,6 +83,10 @@ export class ShareOfLab extends LabInNamespaces {
     return await super.log(node)
   }
 
+  override async end(): Promise<never> {
+    throw notHere(`the lab ${this.name} also has other machines`)
+  }
+
   private checkHere(node: string): void {
     if (!isHere(this.topology, node)) throw notHere(`${node} is on another machine of the lab ${this.name}`)
   }

@@ -5,7 +5,7 @@
  * @see ip-netns(8), mount_namespaces(7)
  */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
 import { NSCD, privateNsswitch } from '../../stack/host/name-sources.ts'
@@ -24,6 +24,13 @@ function ownNsswitch(): EnterAction[] {
   )
 }
 
+/** As `ip netns exec` does, this warns of a directory that /etc lacks, and goes on. */
+function canBeShown([path, from]: readonly [string, string]): boolean {
+  if (existsSync(path) || statSync(from, { throwIfNoEntry: false })?.isDirectory() !== true) return true
+  process.stderr.write(`warning: ${from} is left out, because there is no directory ${path} to mount it on\n`)
+  return false
+}
+
 /** Files that every program of a node sees in /etc. Those of /etc/netns/NAMESPACE come last, and so have priority. */
 function ownFiles(directory: LabDirectory, node: string): EnterAction[] {
   const { hosts, resolv } = directory.namesOf(node)
@@ -31,9 +38,9 @@ function ownFiles(directory: LabDirectory, node: string): EnterAction[] {
   const files: (readonly [string, string])[] = [
     ['/etc/hosts', resolve(hosts)],
     ['/etc/resolv.conf', resolve(resolv)],
-    ...(existsSync(folder) ? readdirSync(folder) : []).map(
-      name => [`/etc/${name}`, `${folder}/${name}`] as const,
-    ),
+    ...(existsSync(folder) ? readdirSync(folder) : [])
+      .map(name => [`/etc/${name}`, `${folder}/${name}`] as const)
+      .filter(canBeShown),
   ]
   return [
     ...ownNsswitch(),

@@ -8,7 +8,7 @@ import { connect, type LookupFunction } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { onKernel } from '../../stack/base/on-kernel.ts'
 import { IPPROTO_UDP } from '../../stack/base/wire.ts'
-import { addressIn } from '../../stack/host/guest/subnets.ts'
+import { addressIn, freeSubnet } from '../../stack/host/guest/subnets.ts'
 import { insideNamespace } from '../../stack/host/namespace.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
 import { inspectTunNode } from '../../stack/host/privilege.ts'
@@ -16,8 +16,8 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { openTun } from '../../stack/host/tun.ts'
 import { isNatDevice, type NatEnds, nft } from './uplink-nat.ts'
 
-/** Addresses for documentation (RFC 5737). They take the default route. */
-const FAR_SUBNET = '203.0.113.0/24'
+/** Addresses for documentation (RFC 5737). They take the default route, unless the lab or the host uses them. */
+const FAR_SUBNETS = ['203.0.113.0/24', '198.51.100.0/24', '192.0.2.0/24']
 const PORTS = { tcp: 443, udp: 53 } as const
 /** Longest wait for a probe, in ms. The kernel normally forwards it before the call that sends it returns. */
 const WAIT_MS = 1_000
@@ -31,6 +31,7 @@ interface Probing {
   /** Path of the uplink node's namespace. */
   readonly namespace: string
   readonly ends: NatEnds
+  readonly farSubnet: string
 }
 
 /** Call it before the nodes start: meanwhile, all of the lab's packets are dropped. @returns what is blocked, or null */
@@ -38,11 +39,12 @@ export async function blockedByFirewall(
   shim: Shim,
   namespace: string,
   ends: NatEnds,
+  takenPrefixes: readonly string[],
 ): Promise<string | null> {
   const { table, node, device } = ends
   using host = new LinkControl(shim)
-  const probing = { shim, host, namespace, ends }
-  const target = outsideAddress(host)
+  const probing = { shim, host, namespace, ends, farSubnet: freeSubnet(FAR_SUBNETS, takenPrefixes) }
+  const target = outsideAddress(probing)
   if (target === undefined) return null
   const rules = [
     `oifname "${mirrorOf(device)}" accept`,
@@ -59,13 +61,13 @@ export async function blockedByFirewall(
 }
 
 /** An address to which the host would forward: behind its default route, or else in another of its networks. */
-function outsideAddress(host: LinkControl): string | undefined {
+function outsideAddress({ host, farSubnet }: Probing): string | undefined {
   const networks = host
     .routes()
     .filter(
       ({ to, type, device = '' }) => type === undefined && /^[1-9]\d*\./.test(to) && !isNatDevice(device),
     )
-  return [FAR_SUBNET, ...networks.map(({ to }) => to)]
+  return [farSubnet, ...networks.map(({ to }) => to)]
     .flatMap(subnet => [1, 2, 0].map(digits => addressIn(subnet, digits)))
     .find(address => host.routes(address).some(({ type }) => type === undefined))
 }
@@ -131,7 +133,7 @@ async function blockedOnTheWayBack(probing: Probing): Promise<string | null> {
   let socket: Socket | undefined
   try {
     // Labs that start together need different addresses.
-    const to = addressIn(FAR_SUBNET, 3 + (host.get(name).index % 250))
+    const to = addressIn(probing.farSubnet, 3 + (host.get(name).index % 250))
     host.setUp(name)
     host.addRoute({ to: `${to}/32`, device: name })
     let hasReturned = false

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { addressIn, freeSubnet, SPARE_SUBNETS } from '../../stack/host/guest/subnets.ts'
@@ -14,7 +14,8 @@ import { findProgram } from '../../stack/host/privilege.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { getSysctl, setSysctl } from '../../stack/host/sysctl.ts'
 import { UPLINK_DEVICE, UPLINK_RESOLVER } from '../file/stack-uplink.ts'
-import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
+import { type LabDirectory, otherTopologies } from '../state/lab-directory.ts'
+import type { Topology } from '../topology/topology.ts'
 import type { NamespaceSite } from './namespaces.ts'
 
 const FORWARD = 'net.ipv4.ip_forward'
@@ -107,21 +108,19 @@ export function nft(rules: string): string {
   return stdout
 }
 
-function hasNat(directory: LabDirectory): boolean {
-  const topology = directory.readTopology()
-  return topology?.uplink !== undefined && topology.uplinkVia !== 'gateway'
-}
-
-const isWantedElsewhere = ({ lab, path }: LabDirectory): boolean =>
-  knownLabs(dirname(path)).some(other => other !== lab && hasNat(new LabDirectory(other, dirname(path))))
+const hasNat = (topology: Topology | null): boolean =>
+  topology?.uplink !== undefined && topology.uplinkVia !== 'gateway'
 
 /** Removes the parts that do not end with the lab's namespaces. May be called again. */
 export function removeNat(directory: LabDirectory, shim: Shim): void {
-  if (!hasNat(directory)) return
+  if (!hasNat(directory.readTopology())) return
   const { table } = endsOf(directory.lab)
   if (findProgram(['nft']) !== null) nft(`table ip ${table}\ndelete table ip ${table}\n`)
   if (existsSync(join(directory.path, TURNED_ON))) {
-    if (!isWantedElsewhere(directory)) setSysctl(shim, '', FORWARD, 0)
+    // The last lab that needs forwarding turns it off.
+    const heir = otherTopologies(directory).find(hasNat)
+    if (heir === undefined) setSysctl(shim, '', FORWARD, 0)
+    else writeFileSync(join(directory.path, '..', heir.name, TURNED_ON), '')
     rmSync(join(directory.path, TURNED_ON))
   }
 }

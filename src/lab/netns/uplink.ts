@@ -38,7 +38,7 @@ export function withUplink(topology: Topology, inUserNamespace = false): Topolog
   const { uplink, uplinkVia = inUserNamespace ? 'gateway' : 'nat' } = topology
   if (uplinkVia === 'nat' && inUserNamespace)
     throw new StackError('ERR_PERMISSION', 'only root can give a lab an uplink with "via: nat"', {
-      hint: 'run the command as root, or write "via: gateway"',
+      hint: 'write "via: gateway"; or run the command as root, and start a container with --privileged',
     })
   const given = topology.uplinkSubnet && checkSubnet(topology.uplinkSubnet)
   if (uplink === undefined) return topology
@@ -86,11 +86,10 @@ async function makeCheckedNat(
   namespace: string,
   warn: (text: string) => void,
 ): Promise<void> {
-  const ends = makeNat(site, directory, namespace, {
-    given: topology.uplinkSubnet,
-    taken: takenPrefixes(topology),
-  })
-  const blocked = await (await import('./uplink-firewall.ts')).blockedByFirewall(site.shim, namespace, ends)
+  const taken = takenPrefixes(topology)
+  const ends = makeNat(site, directory, namespace, { given: topology.uplinkSubnet, taken })
+  const { blockedByFirewall } = await import('./uplink-firewall.ts')
+  const blocked = await blockedByFirewall(site.shim, namespace, ends, taken)
   if (blocked !== null)
     warn(
       `this machine's firewall does not forward ${blocked}, so the uplink will not work: ` +

@@ -8,7 +8,7 @@ import { parseLab } from '../file/lab-file.ts'
 import { pruneLabs } from '../netns/prune.ts'
 import { ownOrigin } from './foreign-lab.ts'
 import type { ProcessRecord } from './journal.ts'
-import { foreignLabs, knownLabs, LabDirectory } from './lab-directory.ts'
+import { foreignLabs, knownLabs, LabDirectory, otherTopologies } from './lab-directory.ts'
 import { recordOf } from './marks.ts'
 import { resolveLabLink, resolveLabNode } from './targets.ts'
 
@@ -68,15 +68,15 @@ describe("another Slurm job's lab", () => {
     expect([knownLabs(), resolveNode('a')]).toEqual([['two'], first.socket('a')])
   })
 
+  it('counts for the settings of the machine that labs share', () => {
+    firstLab()
+    expect(otherTopologies(new LabDirectory('one'))).toMatchObject([{ name: 'two' }])
+  })
+
   it('can be pruned once it has died', async () => {
     const first = firstLab(DEAD)
     await pruneLabs({ shim: null })
     expect(first.exists).toBe(false)
-  })
-
-  it('does not count as dead if its processes are in another PID namespace', () => {
-    firstLab(DEAD, { pidNamespace: 'pid:[1]' })
-    expect(() => new LabDirectory('two')).toThrow(REFUSAL)
   })
 })
 
@@ -84,6 +84,13 @@ describe('a state directory that machines share', () => {
   it("keeps another machine's lab, whose processes seem dead here", async () => {
     const first = firstLab(DEAD, { host: 'login2', boot: 'other', job: undefined })
     expect(() => new LabDirectory('two')).toThrow('the lab two was started on the machine login2')
+    await pruneLabs({ shim: null })
+    expect(first.exists).toBe(true)
+  })
+
+  it('keeps the lab of another PID namespace, even with the same host name', async () => {
+    const first = firstLab(DEAD, { pidNamespace: 'pid:[1]', job: undefined })
+    expect(() => new LabDirectory('two')).toThrow('another container or PID namespace')
     await pruneLabs({ shim: null })
     expect(first.exists).toBe(true)
   })

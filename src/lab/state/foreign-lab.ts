@@ -26,12 +26,18 @@ export function foreignLab(folder: string, isAbandoned: () => boolean): StackErr
   const [lab, own] = [basename(folder), ownOrigin()]
   const isOtherBoot = origin.boot !== own.boot && origin.boot !== '' && own.boot !== ''
   const isHidden = origin.boot === own.boot && origin.pidNamespace !== own.pidNamespace
+  const hint = `run the command there, or give your lab another name with --name; if that lab is gone, remove ${folder}`
   // One difference is not enough: a lab's hosts have names of their own, and a machine may have booted again.
-  if (origin.host !== own.host && (isOtherBoot || isHidden))
-    return new StackError('ERR_BUSY', `the lab ${lab} was started on the machine ${origin.host}`, {
-      hint: `run the command there, or give your lab another name with --name; if that lab is gone, remove ${folder}`,
-    })
-  if (!areOtherJobs(origin.job, own.job) || isOtherBoot || (!isHidden && isAbandoned())) return null
+  if (origin.host !== own.host && isOtherBoot)
+    return new StackError('ERR_BUSY', `the lab ${lab} was started on the machine ${origin.host}`, { hint })
+  // Its processes would all seem dead from here.
+  if (isHidden)
+    return new StackError(
+      'ERR_BUSY',
+      `the lab ${lab} was started in another container or PID namespace, on ${origin.host}`,
+      { hint },
+    )
+  if (!areOtherJobs(origin.job, own.job) || isOtherBoot || isAbandoned()) return null
   return new StackError('ERR_BUSY', `the lab ${lab} belongs to the Slurm job ${origin.job}`, {
     hint: `give each job its own labs with "export PUTNEXT_STATE_DIR=$(mktemp -d)"; to use that job's lab, set SLURM_JOB_ID=${origin.job}`,
   })

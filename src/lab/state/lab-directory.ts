@@ -51,6 +51,14 @@ function writeForPrograms(path: string, text: string): void {
   chmodSync(path, 0o644)
 }
 
+function topologyIn(folder: string): Topology | null {
+  try {
+    return JSON.parse(readFileSync(join(folder, TOPOLOGY), 'utf8')) as Topology
+  } catch {
+    return null
+  }
+}
+
 /** The files of one lab. */
 export class LabDirectory {
   readonly lab: string
@@ -191,11 +199,7 @@ export class LabDirectory {
    * @returns null if the lab was abandoned before its topology was written
    */
   readTopology(): Topology | null {
-    try {
-      return JSON.parse(readFileSync(join(this.path, TOPOLOGY), 'utf8')) as Topology
-    } catch {
-      return null
-    }
+    return topologyIn(this.path)
   }
 
   /** Directory for the nodes' shared memory. It is outside the state directory, which may be on a disk. */
@@ -260,6 +264,10 @@ export function knownLabs(state: string = stateDirectory()): string[] {
     name => !name.startsWith('.') && existsSync(join(state, name, JOURNAL)) && !refusalOf(join(state, name)),
   )
 }
+
+/** The topologies of all other labs in this lab's state directory, those of other Slurm jobs included. */
+export const otherTopologies = ({ lab, path }: LabDirectory): Topology[] =>
+  entriesOf(join(path, '..')).flatMap(name => (name !== lab && topologyIn(join(path, '..', name))) || [])
 
 /** The reason for each lab that {@link knownLabs} leaves out. */
 export const foreignLabs = (state: string = stateDirectory()): StackError[] =>

@@ -34,7 +34,7 @@ describe('node/state directory', () => {
     )
   })
 
-  it("is not in a login's runtime directory on the machine of a Slurm job, unless it is there already", () => {
+  it("is not in a login's runtime directory on the machine of a Slurm job, even once that exists", () => {
     const user = vi.spyOn(process, 'geteuid').mockReturnValue(process.geteuid!() || 7)
     vi.stubEnv('TMPDIR', join(directory, 'missing'))
     onTestFinished(() => {
@@ -42,9 +42,10 @@ describe('node/state directory', () => {
       vi.unstubAllEnvs()
     })
     const job = { XDG_RUNTIME_DIR: directory, SLURMD_NODENAME: 'm1' }
-    expect(stateDirectory(job)).toBe(join(directory, 'missing', `putnext-${process.geteuid!()}`))
+    const temporary = join(directory, 'missing', `putnext-${process.geteuid!()}`)
+    expect(stateDirectory(job)).toBe(temporary)
     mkdirSync(join(directory, 'putnext'))
-    expect(stateDirectory(job)).toBe(join(directory, 'putnext'))
+    expect(stateDirectory(job)).toBe(temporary)
   })
 
   it('knows nodes by their sockets, those of labs too', () => {

@@ -28,10 +28,8 @@ export function stateDirectory(env: Environment = process.env): string {
   if (chosen !== undefined && chosen !== '') return chosen
   if (process.geteuid?.() === 0) return '/run/putnext'
   const runtime = env['XDG_RUNTIME_DIR']
-  if (runtime === undefined || runtime === '') return ownTemporaryDirectory()
-  const path = join(runtime, 'putnext')
   // A Slurm job inherits the variable of a login. On the job's machine, that directory is missing, or comes and goes.
-  return env['SLURMD_NODENAME'] && !existsSync(path) ? ownTemporaryDirectory() : path
+  return !runtime || env['SLURMD_NODENAME'] ? ownTemporaryDirectory() : join(runtime, 'putnext')
 }
 
 /**

@@ -41,7 +41,9 @@ const isInContainer = (): boolean => / \/proc\/sys proc ro\b/.test(readText('/pr
 function containerRemedy(use: NamespaceUse): string {
   const bar = userNamespaceBar()
   const onHost = bar.includes(' = ') ? `; and on its host: ${settingRemedy(bar)}` : ''
-  return `start the container with ${CONTAINER_OPTIONS[use]}${onHost}`
+  // With a writable /proc/sys, the container's root could change settings of the whole host.
+  const asUser = use === 'lab' && process.geteuid!() === 0 ? ' and an ordinary --user' : ''
+  return `start the container with ${CONTAINER_OPTIONS[use]}${asUser}${onHost}`
 }
 
 function settingRemedy(bar: string): string {

@@ -414,7 +414,7 @@ export function loadShim(root: string = PACKAGE_ROOT): Shim {
   const reason = (cause as Error).message
   const remedy = NOT_EXECUTABLE.test(reason) ? NOEXEC_HINT : hint
   const text = reason.includes(found) ? reason : `${found}: ${reason}`
-  throw new StackError('ERR_SHIM_MISSING', `the native addon does not load: ${text}; ${remedy}`, {
+  throw new StackError('ERR_SHIM_MISSING', `the native addon does not load: ${text}`, {
     hint: remedy,
     cause,
   })

@@ -64,6 +64,12 @@ describe.skipIf(process.platform !== 'linux')('a watched process', () => {
     expect([ended(), await endOf(log)]).toEqual(['an unknown signal or exit code', null])
   })
 
+  it('is not mistaken if its shell starts with a warning', async () => {
+    const { ended } = start(['sh', '-c', 'exit 137'], 'sh', '-c', 'echo warning >&2; exec sh "$@"', 'sh')
+    await until(() => ended() !== null, 'the end')
+    expect(await endOf(log)).toEqual({ exitCode: 137 })
+  })
+
   it.skipIf(findProgram(['bash']) === null)(
     'gets variables of any name, but not that of its shell',
     async () => {

@@ -16,9 +16,11 @@ export const WAITER_VARIABLE = 'PUTNEXT_WAITS_FOR'
 /**
  * Stdout is the log. Stderr is the record, whose path is $0. Its lines are this shell's id with the process's
  * /proc/PID/stat, the shell's own remark if a signal ended the process, and the result. Only that remark tells signal 9
- * from exit code 137, and bash makes it only outside its POSIX mode.
+ * from exit code 137, and bash makes it only outside its POSIX mode. The record is emptied first, because a shell may
+ * start with a warning, as of a missing locale.
  */
 const WAITER = `trap : HUP INT TERM
+: >"$0"
 command set +o posix 2>/dev/null
 (read -r putnext_stat </proc/self/stat && echo "$$ $putnext_stat" >&2 &&
 eval "unset ${WAITER_VARIABLE}; exec $${WAITER_VARIABLE} 2>&1")

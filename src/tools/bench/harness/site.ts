@@ -17,6 +17,7 @@ import {
   NETNS_DIRECTORY,
 } from '../../../stack/host/namespace.ts'
 import { LinkControl } from '../../../stack/host/netlink/links.ts'
+import { readPrivileges } from '../../../stack/host/privilege.ts'
 import { MEMORY_DIRECTORY } from '../../../stack/host/shared-memory.ts'
 import { loadShim, type Shim } from '../../../stack/host/shim.ts'
 import { type PeerSite, TUN } from './peers.ts'
@@ -27,6 +28,7 @@ const DIRECTORY = /^putnext-bench-(\d+)-\w{6}$/
 
 const WITHOUT_DEVICES = '"putnext bench udp --inproc" and "putnext bench modules" measure without devices'
 
+const AS_ROOT = 'run it as root, and start a container with --privileged'
 const MEASURING = 'measure in namespaces'
 
 /** Whether this process cannot have devices, but could have them in a user namespace, as a lab does. */
@@ -45,10 +47,15 @@ export function requirePrivileges(): Shim {
     if (findAccess(MEASURING, ['tun']).way === 'direct') return loadShim()
   } catch (error) {
     if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION') throw error
-    throw new StackError(error.code, error.message, { hint: `${error.hint}; ${WITHOUT_DEVICES}` })
+    // The remedy for labs may lead only to a user namespace.
+    const remedy =
+      readPrivileges().capabilities.includes('CAP_SYS_ADMIN') || process.platform !== 'linux'
+        ? error.hint
+        : AS_ROOT
+    throw new StackError(error.code, error.message, { hint: `${remedy}; ${WITHOUT_DEVICES}` })
   }
   throw new StackError('ERR_PERMISSION', 'measuring in namespaces needs CAP_SYS_ADMIN and CAP_NET_ADMIN', {
-    hint: `run it as root; ${WITHOUT_DEVICES}`,
+    hint: `${AS_ROOT}; ${WITHOUT_DEVICES}`,
   })
 }
 

@@ -1,6 +1,7 @@
 /** `putnext doctor`: checks each prerequisite of a node and suggests a fix for any that is missing. */
 
 import { accessSync, closeSync, constants } from 'node:fs'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -15,7 +16,7 @@ import {
   TUN_PATH,
   type TunNodeState,
 } from '../../../stack/host/privilege.ts'
-import { loadShim, shimHint } from '../../../stack/host/shim.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, EXIT_NOT_PERMITTED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
@@ -53,6 +54,10 @@ export const doctor: CommandRun = async invocation => {
           lacksPrivilege: true,
         }
   const exec = await execCheck()
+  // A signal that came during the trials is handled in the next turn of the event loop.
+  await nextTurn()
+  invocation.signal.throwIfAborted()
+  const state = stateCheck()
   const checks = [
     nodeCheck(process.versions.node),
     shim,
@@ -65,7 +70,7 @@ export const doctor: CommandRun = async invocation => {
     offloadCheck(probe),
     multiQueueCheck(probe),
     exec,
-    stateCheck(),
+    state,
     ok(
       'services',
       declaredServices()
@@ -75,7 +80,11 @@ export const doctor: CommandRun = async invocation => {
     ...toolChecks(),
   ]
   const code = verdict(checks)
-  const can = { netns: probe.kind === 'opened', inproc: true, exec: exec.state === 'ok' }
+  const can = {
+    netns: probe.kind === 'opened',
+    inproc: state.state === 'ok' && process.platform !== 'win32',
+    exec: exec.state === 'ok',
+  }
   const execDifferences = can.exec ? guestDifferences(privileges) : []
   const more = await Promise.all(toolPlugins.get().flatMap(plugin => plugin.doctor?.(invocation) ?? []))
   out.report(Object.assign({ checks, can, execDifferences }, ...more.map(({ fields }) => fields)), () => {
@@ -83,9 +92,12 @@ export const doctor: CommandRun = async invocation => {
     const lines = checks.flatMap(check => checkLines(check, width, out))
     if (can.exec) lines.push('', 'A program under exec differs from a program on this host in these ways:')
     lines.push(...execDifferences.map(text => wrap(text, out.columns, '  - ')))
-    return [...lines, '', wrap(summary(code), out.columns), ...more.flatMap(plugin => plugin.lines)].join(
-      '\n',
-    )
+    return [
+      ...lines,
+      '',
+      wrap(summary(code, can.inproc), out.columns),
+      ...more.flatMap(plugin => plugin.lines),
+    ].join('\n')
   })
   return code
 }
@@ -113,11 +125,13 @@ function checkLines(check: DoctorCheck, width: number, out: Output): string[] {
   return remedy === '' ? [line] : [line, wrap(remedy, out.columns, '-> '.padStart(head.length + 3))]
 }
 
-function summary(code: number): string {
+function summary(code: number, hasInproc: boolean): string {
   if (code === EXIT_DONE)
     return 'This machine can run nodes with TUN devices, and labs in network namespaces.'
   return (
-    'This machine can run labs in one process ("putnext lab up --mode inproc"). ' +
+    (hasInproc
+      ? 'This machine can run labs in one process ("putnext lab up --mode inproc"). '
+      : 'This machine can run simulated labs ("putnext lab up --mode sim"). ') +
     'To use TUN devices and network namespaces, fix the lines marked "missing".'
   )
 }
@@ -149,14 +163,9 @@ function shimCheck({ compiler }: Privileges): DoctorCheck {
     if (!(error instanceof StackError)) return { name, state: 'missing', detail: String(error), remedy: '' }
     const detail = error.message.split(';')[0]!
     if (error.code === 'ERR_PERMISSION') return { name, state: 'privilege', detail, remedy: error.hint ?? '' }
-    if (process.platform !== 'linux')
-      return {
-        name,
-        state: 'missing',
-        detail,
-        remedy: 'use Linux; on other systems, labs run only in one process',
-      }
-    const remedy = compiler === null ? `install a C compiler, then ${shimHint()}` : shimHint()
+    const { hint = '' } = error
+    const remedy =
+      compiler === null && hint.includes('C compiler') ? `install a C compiler, then ${hint}` : hint
     return { name, state: 'missing', detail, remedy }
   }
 }

@@ -40,13 +40,12 @@ export const trialDirectory = (): LabDirectory => new LabDirectory(`dr-${process
 
 /** @returns the command's result @throws StackError with the command's own message and hint */
 function putnext(...words: string[]): unknown {
+  // Detached, the commands outlast a Ctrl-C, so the lab is always removed.
+  const options = { encoding: 'utf8', timeout: COMMAND_MS, detached: true } as const
   const { status, stdout, stderr, error } = spawnSync(
     process.execPath,
     [compiledFile('cli/main.js'), ...words],
-    {
-      encoding: 'utf8',
-      timeout: COMMAND_MS,
-    },
+    options,
   )
   const answer = lastJson(stdout ?? '')
   if (status === 0) return answer.result
