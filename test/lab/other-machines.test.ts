@@ -131,6 +131,24 @@ describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () =
     expect(JSON.stringify([doctor, up])).not.toMatch(/modprobe|sysctl|unshare|sudo/)
   })
 
+  it("an ordinary user's lab reports the loss of its user namespace, and leaves no shared memory", () => {
+    const lab = `echo '{ version: 1, name: h, ethernet: true, nodes: { h: { kind: linux } } }' >/tmp/lab.yaml`
+    const kill = `pid=$(pidof putnext-enter); kill -9 $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done`
+    const memory = `echo '{"memory":"'$(ls /dev/shm)'"}'`
+    const [, made, status, again, , left] = on(
+      'ubuntu-unrestricted',
+      `${lab}; ${UP}`,
+      memory,
+      `${kill}; node dist/cli/main.js lab status --json`,
+      UP,
+      'node dist/cli/main.js lab down h --json',
+      memory,
+    )
+    expect([made, left]).toMatchObject([{ memory: expect.stringContaining('putnext-lab-') }, { memory: '' }])
+    expect(status).toMatchObject({ code: 3, result: { labs: [{ condition: 'damaged' }] } })
+    expect(again).toMatchObject({ code: 1, error: { message: 'the lab h has lost its user namespace' } })
+  })
+
   const noSsh = lacking('ssh')
   it.skipIf(noSsh !== '')(titled("ssh accepts root's settings in an ordinary user's lab", noSsh), () => {
     const script = `mount -t tmpfs -o mode=755 ssh /etc/ssh; umask 022; cd /etc/ssh

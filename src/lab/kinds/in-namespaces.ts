@@ -10,17 +10,22 @@ import type { LabStatus } from '../inspect/status.ts'
 import { type ExecOptions, execInNode } from '../netns/exec.ts'
 import { runInLab } from '../netns/privileges.ts'
 import { RunningLab } from '../netns/running-lab.ts'
+import { isAlive } from '../state/marks.ts'
 import { isHere } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
-import { type LabCaller, type LabFault, LabHandle, type LabVisit } from './lab-handle.ts'
+import { type LabCaller, type LabFault, LabHandle, type LabProblem, type LabVisit } from './lab-handle.ts'
 
 export class LabInNamespaces extends LabHandle {
   namespaces(): RunningLab {
     return new RunningLab(this.name, loadShim(), dirname(this.directory.path))
   }
 
-  async status(_caller: LabCaller): Promise<LabStatus> {
-    return await (await import('../inspect/status.ts')).labStatus(this.namespaces())
+  async status(_caller: LabCaller): Promise<LabStatus | LabProblem> {
+    const status = await (await import('../inspect/status.ts')).labStatus(this.namespaces())
+    const { holder } = this.summary()
+    if (holder === null || isAlive(holder)) return status
+    const problem = `process ${holder.pid}, which held its user namespace, has ended; "putnext lab prune" removes the lab`
+    return { ...status, problem }
   }
 
   async enter({ out, signal }: LabCaller, _visit?: LabVisit): Promise<number | null> {
@@ -56,7 +61,7 @@ export class LabInNamespaces extends LabHandle {
 
 /** A lab on several machines, as a command on one of these machines sees it. */
 export class ShareOfLab extends LabInNamespaces {
-  override status(caller: LabCaller): Promise<LabStatus> {
+  override status(caller: LabCaller): Promise<LabStatus | LabProblem> {
     caller.out.note(`${this.name} also has nodes on other machines`)
     return super.status(caller)
   }

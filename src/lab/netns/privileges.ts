@@ -14,6 +14,7 @@ import { explainNamespaceFailure, requireOwnProc } from '../../stack/host/namesp
 import { linuxHint } from '../../stack/host/other-system.ts'
 import { runInForeground } from '../../stack/host/process/foreground.ts'
 import { sshSettings } from '../../stack/host/ssh-settings.ts'
+import { needsCable } from '../file/impairments.ts'
 import { listenFor, PARENT_LISTENS_VARIABLE } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 import { holderOf, LabDirectory } from '../state/lab-directory.ts'
@@ -72,11 +73,13 @@ export function findAccess(doing: string, ...more: readonly EnterAction[]): Acce
 export const accessForMachine = (): Access => findAccess('run a part of a lab', ['tun'], ['processes'])
 
 /** As {@link findAccess}, with the devices that this lab needs. */
-export function accessFor({ nodes, uplink, uplinkVia }: Topology): Access {
+export function accessFor(topology: Topology): Access {
+  const { nodes, links, uplink, uplinkVia } = topology
   const doing = 'start a lab in namespaces'
   try {
     const hasGateway = uplink !== undefined && uplinkVia === 'gateway'
-    if (hasGateway || nodes.some(node => node.kind !== 'linux')) return findAccess(doing, ['tun'])
+    const hasCable = links.some(link => needsCable(topology, link))
+    if (hasGateway || hasCable || nodes.some(node => node.kind !== 'linux')) return findAccess(doing, ['tun'])
     const access = findAccess(doing)
     // In a user namespace, the uplink is a gateway by default.
     const isDefault = uplink !== undefined && uplinkVia === undefined
@@ -147,10 +150,14 @@ export function runInLab(lab: string, signal: AbortSignal): Promise<number> | nu
  */
 export function enterCommand(lab: string, holder: ProcessRecord | null): string[] {
   if (holder === null || isInside()) return []
-  if (!isAlive(holder)) {
+  checkHolder(lab, holder)
+  return enterWords(['join', `/proc/${holder.pid}`])
+}
+
+/** @throws StackError `ERR_NOT_FOUND` if the process that held a lab's user namespace has ended */
+export function checkHolder(lab: string, holder: ProcessRecord | null): void {
+  if (holder !== null && !isAlive(holder))
     throw new StackError('ERR_NOT_FOUND', `the lab ${lab} has lost its user namespace`, {
       hint: 'remove it with: putnext lab prune',
     })
-  }
-  return enterWords(['join', `/proc/${holder.pid}`])
 }

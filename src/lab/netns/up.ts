@@ -15,6 +15,7 @@ import { updateCable } from './cable.ts'
 import { setRoutes } from './kernel-routes.ts'
 import { giveWay, makePieces } from './namespaces.ts'
 import { type LabPlace, startHolder } from './node-process.ts'
+import { checkHolder } from './privileges.ts'
 import { removeLab } from './remove.ts'
 import { startRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
@@ -113,6 +114,7 @@ export async function alreadyUp(
         hint: `"lab down ${topology.name}" removes it; --name gives this lab another name`,
       },
     )
+  checkHolder(topology.name, summary.holder)
   if (!summary.isWhole)
     throw new StackError('ERR_ALREADY', `the lab ${topology.name} was only partly reconfigured`, {
       hint: `"lab up --reconfigure" finishes the change; "lab down ${topology.name}" removes it`,

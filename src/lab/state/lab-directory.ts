@@ -51,6 +51,8 @@ function writeForPrograms(path: string, text: string): void {
   chmodSync(path, 0o644)
 }
 
+const isOwn = (path: string): boolean => existsSync(path) && lstatSync(path).uid === process.geteuid?.()
+
 function topologyIn(folder: string): Topology | null {
   try {
     return JSON.parse(readFileSync(join(folder, TOPOLOGY), 'utf8')) as Topology
@@ -204,7 +206,11 @@ export class LabDirectory {
 
   /** Directory for the nodes' shared memory. It is outside the state directory, which may be on a disk. */
   get memory(): string {
-    const name = createHash('sha256').update(`${process.geteuid?.()} ${this.path}`).digest('hex').slice(0, 16)
+    return this.memoryOf(process.geteuid?.())
+  }
+
+  private memoryOf(user: number | undefined): string {
+    const name = createHash('sha256').update(`${user} ${this.path}`).digest('hex').slice(0, 16)
     return join(MEMORY_DIRECTORY, `putnext-lab-${name}`)
   }
 
@@ -235,12 +241,14 @@ export class LabDirectory {
   }
 
   get hasMemory(): boolean {
-    return lstatSync(this.memory, { throwIfNoEntry: false })?.uid === process.geteuid?.()
+    return isOwn(this.memory)
   }
 
   /** Removes the lab's files. The journal is removed last, so that an interrupted removal can be resumed. */
   remove(): void {
-    if (this.hasMemory) rmSync(this.memory, { recursive: true, force: true })
+    // A lab in a user namespace has made its folder as that namespace's root.
+    for (const folder of [this.memory, this.memoryOf(0)])
+      if (isOwn(folder)) rmSync(folder, { recursive: true, force: true })
     if (!existsSync(this.path)) return
     for (const file of readdirSync(this.path))
       if (file !== JOURNAL && file !== ORIGIN_FILE)

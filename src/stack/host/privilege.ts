@@ -117,7 +117,7 @@ export function explainTunNode({ state, mode }: TunNode): {
     case 'denied':
       return {
         detail: `its mode ${mode} forbids access`,
-        remedy: `run as root, or let users open it: chmod 666 ${TUN_PATH} (creating a device still needs CAP_NET_ADMIN, but using one that you own does not)`,
+        remedy: `let users open it, for a container on its host: sudo chmod 666 ${TUN_PATH} (creating a device still needs CAP_NET_ADMIN, but using one that you own does not)`,
       }
     case 'barred':
       return {
