@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
 import { readJournal, summarize } from '../../src/lab/state/journal.ts'
+import { MEMORY_DIRECTORY } from '../../src/stack/host/shared-memory.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { type ShellResult, type TestAccount, TestCluster } from '../support/machines/cluster.ts'
@@ -212,7 +213,7 @@ async function signalProcesses(
   signals: Readonly<Record<'a' | 'b' | 'cable', string>>,
 ): Promise<void> {
   // An agent keeps its lab in a private /dev/shm.
-  const find = `find /run/putnext /tmp/putnext-[0-9]* /proc/[0-9]*/root/dev/shm/ -path '*/kinds/journal' 2>/dev/null`
+  const find = `find /run/putnext /tmp/putnext-[0-9]* /proc/[0-9]*/root${MEMORY_DIRECTORY}/ -path '*/kinds/journal' 2>/dev/null`
   for (const machine of cluster.all) {
     const path = machine.sh(`${find} | tail -1`).trim()
     if (path === '') continue

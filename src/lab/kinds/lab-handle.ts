@@ -14,7 +14,7 @@ import type { HostCaptureOptions } from '../inspect/machine-request.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import type { ByteSink } from '../machines/client.ts'
 import type { ExecOptions } from '../netns/exec.ts'
-import { conditionOf, type LabCondition } from '../netns/prune.ts'
+import { conditionOf, type LabIntegrity } from '../netns/prune.ts'
 import { type Removal, removeLab } from '../netns/remove.ts'
 import { notUp, type RunningLab } from '../netns/running-lab.ts'
 import { type JournalSummary, readJournal, summarize } from '../state/journal.ts'
@@ -97,7 +97,7 @@ export abstract class LabHandle {
     return summarize(readJournal(this.directory.journal))
   }
 
-  condition(): LabCondition {
+  condition(): LabIntegrity {
     return conditionOf(this.directory, this.summary())
   }
 

@@ -14,10 +14,10 @@ import { type Removal, removeLab } from './remove.ts'
 const SETTLE_MS = 50
 
 /** Why a lab is pruned, or left alone. */
-export type LabCondition = 'whole' | 'coming up' | 'half made' | 'damaged'
+export type LabIntegrity = 'whole' | 'coming up' | 'half made' | 'damaged'
 
 /** Classifies a lab. A node killed by `lab fault` is intentional; any other ended node makes the lab damaged. */
-export function conditionOf(directory: LabDirectory, summary: JournalSummary): LabCondition {
+export function conditionOf(directory: LabDirectory, summary: JournalSummary): LabIntegrity {
   if (!summary.up) return summary.owner !== null && isAlive(summary.owner) ? 'coming up' : 'half made'
   if (summary.changer !== null && isAlive(summary.changer)) return 'coming up'
   const topology = directory.readTopology()
@@ -38,7 +38,7 @@ export function conditionOf(directory: LabDirectory, summary: JournalSummary): L
 /** The outcome of pruning for one lab. */
 export interface PrunedLab {
   readonly name: string
-  readonly condition: LabCondition
+  readonly condition: LabIntegrity
   /** Null for a lab that was left alone. */
   readonly removal: Removal | null
   /** Why the lab could not be removed, or '' on success. */

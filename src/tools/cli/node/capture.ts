@@ -114,9 +114,8 @@ async function kernelRecorder(
     return (...rest) => recordKernel({ interface: invocation.args.required('NODE') }, options, ...rest)
   }
   await invocation.host.loadPlugins?.()
-  const { KernelHostTarget } = await import('./kernel-host.ts')
-  const { openLab } = await import('../../../lab/kinds/open-lab.ts')
-  const far = (await openLab(named.lab, named.state)).farRecorder(named.name, options)
+  const { KernelHostTarget, labOfHost } = await import('./kernel-host.ts')
+  const far = (await labOfHost(named)).farRecorder(named.name, options)
   if (far !== null) return far
   const onHost = await KernelHostTarget.open(named, invocation)
   if (typeof onHost === 'number') return onHost

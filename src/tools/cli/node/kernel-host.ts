@@ -1,4 +1,6 @@
 /** `ping` and `capture` on a kernel host of a lab, which has no control port. */
+
+import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import { hostFrames } from '../../../lab/netns/hosts/frames.ts'
@@ -12,6 +14,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { KernelCaptureOptions } from '../../../stack/driver/index.ts'
 import type { Invocation } from '../command.ts'
 
+export const labOfHost = ({ lab, state }: KernelHostName): Promise<LabHandle> => openLab(lab, state)
+
 export class KernelHostTarget {
   private readonly lab: RunningLab
   private readonly name: string
@@ -23,7 +27,7 @@ export class KernelHostTarget {
 
   /** @returns an exit code if the command had to run again, on the host's machine or in the lab's user namespace */
   static async open(host: KernelHostName, invocation: Invocation): Promise<KernelHostTarget | number> {
-    const lab = await openLab(host.lab, host.state)
+    const lab = await labOfHost(host)
     const exitCode = await lab.enter(invocation, { node: host.name })
     return exitCode ?? new KernelHostTarget(lab.namespaces()!, host.name)
   }
