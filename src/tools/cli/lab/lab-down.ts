@@ -47,7 +47,7 @@ export const labPrune: CommandRun = async ({ args, out }) => {
   }
   const ended = endedLabs(stateDirectory())
   for (const directory of ended) reportEnd(directory, out)
-  for (const { message } of foreignLabs()) out.note(`${message}: left alone`)
+  for (const { message, hint } of foreignLabs()) out.note(`${message}: left alone\n  hint: ${hint}`)
   if (labs.length + ended.length === 0) out.note('no lab has left anything')
   out.report({ labs })
   return failed ? EXIT_FAILED : undefined

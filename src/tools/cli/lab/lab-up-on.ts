@@ -1,5 +1,4 @@
 /** `lab up --on`: a lab on several machines. */
-import { readFileSync } from 'node:fs'
 import { refuseAcrossMachines } from '../../../lab/file/across-machines.ts'
 import { inNetworks } from '../../../lab/machines/addresses.ts'
 import { engineOf } from '../../../lab/machines/engines.ts'
@@ -9,6 +8,7 @@ import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
+import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { timed } from './timed.ts'
@@ -16,15 +16,6 @@ import { timed } from './timed.ts'
 const SILENCE_MS = 10_000
 /** Most round trips that are listed. A lab with more shows its longest ones. */
 const LISTED_MAX = 10
-
-function readPatch(file: string | undefined): string | undefined {
-  try {
-    return file === undefined ? undefined : readFileSync(file, 'utf8')
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    throw new UsageError(`cannot read ${file}: ${code}`, 'give --pod-patch a file with YAML or JSON')
-  }
-}
 
 /** Checks the options and the lab, and starts nothing. */
 export function planLaunch(on: string, lab: Topology, { args, host }: Invocation): LaunchPlan {
@@ -54,7 +45,7 @@ export function planLaunch(on: string, lab: Topology, { args, host }: Invocation
     hosts,
     count: args.number('machines'),
     image,
-    podPatch: readPatch(patch),
+    podPatch: patch === undefined ? undefined : readTextFile(patch),
     options: args.strings('engine-option'),
   }
   const length = engine.count(request, host.env)
