@@ -176,6 +176,11 @@ function programCases(user: () => LabUser): void {
     expect((await user().run("echo 'kill -KILL $$' | putnext lab exec h2")).code).toBe(137)
   })
 
+  it('warns once of an argument whose bytes it cannot pass on', async () => {
+    const { stderr } = await user().run('putnext lab exec h2 -- true "$(printf "caf\\351")"')
+    expect(stderr).toMatch(/^warning: an argument is not UTF-8.*\n$/)
+  })
+
   it('returns while a background program runs, and keeps its output', async () => {
     const script = '(until [ -e later ]; do sleep 0.1; done; echo late) & echo early'
     await user().sh(`putnext lab exec h2 -- sh -c '${script}' >server.log 2>&1; touch later`)

@@ -1,5 +1,6 @@
 /** `lab exec`: runs a command or a shell in a node of a lab. */
 
+import { isUtf8 } from 'node:buffer'
 import type { StdioOptions } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
@@ -7,6 +8,7 @@ import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { kernelAdvice } from '../../../lab/netns/exec.ts'
 import { resolveLabNode } from '../../../lab/state/targets.ts'
 import { nodeOf } from '../../../lab/topology/topology.ts'
+import { originalBytes } from '../../../stack/host/guest/inherited.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 
@@ -23,6 +25,11 @@ export const labExec: CommandRun = async invocation => {
   const lab = await openLab(labName)
   const isShell = args.rest.length === 0
   if (isShell) checkShellInput(`${labName}/${node}`)
+  // Node passes on only text. A command that runs again elsewhere gets that text, and does not warn again.
+  if (originalBytes(args.rest, 'cmdline').some(word => typeof word !== 'string' && !isUtf8(word)))
+    out.warn(
+      'an argument is not UTF-8, so the program gets U+FFFD for some bytes; pass it in a script on stdin',
+    )
   const elsewhere = await lab.enter(invocation, { node, input: isShell ? 'shell' : 'bytes' })
   if (elsewhere !== null) return elsewhere
   // A container may lack the user's shell, and a script is written for /bin/sh.
