@@ -80,7 +80,7 @@ export class Launcher {
       this.say(`the kernel of ${lacking.name} has no IPv6: the lab has IPv4 only`)
       topology = withoutIpv6(topology)
     }
-    if (topology.nodes.some(({ trust }) => trust !== undefined))
+    if (topology.nodes.some(node => labCertifier()?.certifies(node)))
       checkClocks(await Promise.all(agents.map(agent => this.clockOf(agent))))
     const grants = this.grantsOf(greetings)
     const roundTrips = await this.makeLinks(topology, grants)

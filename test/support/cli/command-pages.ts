@@ -31,7 +31,7 @@ Commands look for control sockets in the *state directory*, which is the first o
 
 1. The directory in \`PUTNEXT_STATE_DIR\`, if that variable is set.
 2. \`/run/putnext\`, for root.
-3. \`$XDG_RUNTIME_DIR/putnext\`, if that variable is set. On the machines of a Slurm job, this directory must also exist already.
+3. \`$XDG_RUNTIME_DIR/putnext\`, if that variable is set. A Slurm job skips this rule, because that directory belongs to a login. Putnext recognises a job by \`SLURMD_NODENAME\`.
 4. \`putnext-UID\` in the directory for temporary files.
 
 By default, each user therefore sees only the nodes that they started. This also applies to root. If you started a lab with \`sudo\`, use \`sudo\` for the other commands too.`
