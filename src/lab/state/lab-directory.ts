@@ -20,7 +20,7 @@ import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
 import { endRecordPath } from '../../stack/host/process/process-end.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
-import { makeStateDirectory, SOCKET_PATH_BYTES_MAX } from '../../stack/host/socket-file.ts'
+import { makeStateDirectory, SOCKET_PATH_BYTES_HERE } from '../../stack/host/socket-file.ts'
 import { hostsText, resolvText } from '../file/hosts.ts'
 import type { Topology } from '../topology/topology.ts'
 import { foreignLab, ownOrigin } from './foreign-lab.ts'
@@ -143,7 +143,7 @@ export class LabDirectory {
     const state = join(this.path, '..')
     makeStateDirectory(state)
     const longest = join(this.path, 'x'.repeat(15)).length + '.sock'.length
-    if (longest > SOCKET_PATH_BYTES_MAX) {
+    if (longest > SOCKET_PATH_BYTES_HERE) {
       throw new StackError('ERR_BAD_ARGUMENT', `the path ${this.path} is too long for control sockets`, {
         hint: 'choose a shorter one with PUTNEXT_STATE_DIR',
       })

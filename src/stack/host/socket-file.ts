@@ -6,8 +6,10 @@ import { threadId } from 'node:worker_threads'
 import { StackError } from '../base/errors.ts'
 import { linuxHint } from './other-system.ts'
 
-/** sun_path of unix(7) holds 108 bytes with the ending zero, and 104 on macOS. */
-export const SOCKET_PATH_BYTES_MAX: number = process.platform === 'darwin' ? 103 : 107
+/** sun_path of unix(7) holds 108 bytes with the ending zero. */
+export const SOCKET_PATH_BYTES_MAX = 107
+/** The bound on this system: macOS has four bytes less. */
+export const SOCKET_PATH_BYTES_HERE: number = process.platform === 'darwin' ? 103 : SOCKET_PATH_BYTES_MAX
 /** Owner only: rw------- */
 const MODE = 0o600
 const UMASK = 0o177
@@ -53,10 +55,10 @@ export function checkSocketPath(path: string): void {
         hint: linuxHint(),
       },
     )
-  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
+  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_HERE)
     throw new StackError(
       'ERR_BAD_CONFIG',
-      `the socket path ${path} is longer than ${SOCKET_PATH_BYTES_MAX} bytes`,
+      `the socket path ${path} is longer than ${SOCKET_PATH_BYTES_HERE} bytes`,
     )
 }
 
