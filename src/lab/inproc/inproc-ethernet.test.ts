@@ -1,5 +1,6 @@
 /** Labs with `ethernet: true` in one process: the same file as in namespaces makes the same network. */
 import { once } from 'node:events'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it } from 'vitest'
 import { ETHERNET_LAB } from '../../../test/support/lab/ethernet-lab.ts'
 import { connect } from '../../stack/socket/net/net.ts'
@@ -103,6 +104,8 @@ describe('lab/inproc-lab: on Ethernet', () => {
       () => lab!.setPartition([['a']]),
     ]) {
       break_()
+      // A frame that a timer has sent just before the fault is still on the wire, and arrives in the next turn.
+      await nextTurn()
       const before = framesFrom('a', 's1')
       expect((await unreached(300)).sort()).toEqual(withNode('a'))
       expect(framesFrom('a', 's1')).toBe(before)
