@@ -52,7 +52,7 @@ function endsOf(lab: string, { given, taken }: NatSubnets = { taken: [] }): NatE
   }
 }
 
-/** Whether an interface of this host leads into a lab. */
+/** Returns true for an interface of this host that leads into a lab. */
 export const isNatDevice = (name: string): boolean => /^pn[0-9a-f]+$/.test(name)
 
 /** @throws StackError if nftables is missing or the host refuses an operation */

@@ -31,7 +31,7 @@ const WITHOUT_DEVICES = '"putnext bench udp --inproc" and "putnext bench modules
 const AS_ROOT = 'run it as root, and start a container with --privileged'
 const MEASURING = 'measure in namespaces'
 
-/** Whether this process cannot have devices, but could have them in a user namespace, as a lab does. */
+/** Returns true if this process can make devices only inside a user namespace. */
 export function needsUserNamespace(): boolean {
   try {
     return findAccess(MEASURING, ['tun']).way === 'user-namespace'
