@@ -10,6 +10,14 @@ describe('base/errors', () => {
     expect(inspect(plain)).not.toContain('hint')
   })
 
+  it('an error keeps the unknown outcome of its cause, unless its maker knows better', () => {
+    const cause = new StackError('ERR_TIMED_OUT', 'no answer', { mayHaveRun: true })
+    const wrapped = new StackError('ERR_HOST', 'once', { cause })
+    expect(new StackError('ERR_HOST', 'twice', { cause: wrapped }).mayHaveRun).toBe(true)
+    expect(new StackError('ERR_HOST', 'a read', { cause, mayHaveRun: false }).mayHaveRun).toBe(false)
+    expect(new StackError('ERR_HOST', 'plain', { cause: new Error('no') }).mayHaveRun).toBe(false)
+  })
+
   it('errors of another copy of the package are known, and told apart by the classes that extend them', async () => {
     const copy = './errors.ts?another-copy'
     const { StackError: Other } = (await import(/* @vite-ignore */ copy)) as { StackError: typeof StackError }

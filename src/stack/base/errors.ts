@@ -52,7 +52,7 @@ export type ErrorCode = keyof typeof ERROR_CODES
 export interface StackErrorOptions extends ErrorOptions {
   /** The remedy, as one sentence. */
   readonly hint?: string
-  /** See {@link StackError.mayHaveRun}. */
+  /** See {@link StackError.mayHaveRun}. By default it is true if it is true for the `cause`. */
   readonly mayHaveRun?: boolean
 }
 
@@ -84,6 +84,7 @@ export class StackError extends Error {
     this.code = code
     if (options?.hint !== undefined) this.hint = options.hint
     if (options?.mayHaveRun !== undefined) this.mayHaveRun = options.mayHaveRun
+    else if (options?.cause instanceof StackError && options.cause.mayHaveRun) this.mayHaveRun = true
   }
 
   static override [Symbol.hasInstance](value: unknown): boolean {

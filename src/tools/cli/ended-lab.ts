@@ -16,5 +16,5 @@ export function withEndedLab(error: StackError, words: readonly string[], host: 
     for (const { message, hint } of foreignLabs(stateDirectory(host.env))) reasons.push(`${message}: ${hint}`)
   return reasons.length === 0
     ? error
-    : new StackError(error.code, error.message, { hint: reasons.join('\n') })
+    : new StackError(error.code, error.message, { hint: reasons.join('\n'), cause: error })
 }

@@ -113,7 +113,7 @@ async function blameMissingNode(
   const hint = await missingNodeHint(command, words, host).catch(() => null)
   if (hint === null) return error
   return isNotFound
-    ? new StackError(error.code, error.message, { hint })
+    ? new StackError(error.code, error.message, { hint, cause: error })
     : new UsageError('NODE is missing', hint)
 }
 
