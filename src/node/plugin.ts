@@ -85,7 +85,9 @@ export interface ServiceHooks {
   /** Runs before the services start, and before each change of them. Virtual time does not notice an import in `load`. */
   prepare?(services: ServicesConfig, load: <Code>(load: () => Promise<Code>) => Promise<Code>): HookWork
   /** Returns its members of each service's context. Add their types to the interface `ServiceContext`. */
-  context?(): Partial<ServiceContext>
+  context?(owner: object): Partial<ServiceContext>
+  /** Runs after a change of the services. @param owners - those of the contexts whose services still run */
+  changed?(owners: ReadonlySet<object>): HookWork
   /** Returns its counters, by the name of their group. */
   counters?(): Readonly<Record<string, Readonly<Record<string, number>>>>
   /** Runs while the node closes: before each service, and with null after the last. */

@@ -31,6 +31,17 @@ describe('cluster', () => {
     expect([w.views.size, w.problems]).toEqual([w.member('a').view!.number, []])
   })
 
+  it('a member that stops the work of a group hands its pieces over, and stays a member', async () => {
+    const w = await running(['a', 'b'], 1, PIECES)
+    const { member, runs } = w.processes.get('b')!
+    const { incarnation } = member
+    w.returnMs = 1_000
+    await w.world.until(member.stopWork('w'))
+    expect(runs.size).toBe(0)
+    await w.run(1_000)
+    expect([counts(w), member.incarnation, w.problems]).toEqual([{ a: 12, b: 0 }, incarnation, []])
+  })
+
   it.each([
     ['hears nothing', [false, true]],
     ['is not heard', [true, false]],

@@ -3,6 +3,7 @@
 import { anyAborted } from '../../stack/base/again.ts'
 import { delay } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { after, milliseconds } from '../../stack/base/time.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { checkOptions, need } from '../store/client/arguments.ts'
 import type { StoreClient } from '../store/client/client.ts'
@@ -112,6 +113,11 @@ export class Member {
     return this.place?.seat.incarnation ?? null
   }
 
+  /** True once {@link leave} was called. Such a member never joins again. */
+  get hasLeft(): boolean {
+    return this.leaving !== null
+  }
+
   /** Whether this member may act as master right now. */
   get isMaster(): boolean {
     return this.place?.decider.isMaster ?? false
@@ -158,6 +164,33 @@ export class Member {
     this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
     await this.place?.seat.publish({ serves: this.serves })
     this.look()
+  }
+
+  /**
+   * Stops accepting work from a group, and stays in the cluster. Other members take over the group's pieces.
+   * @returns once the group's programs have returned, or after nine heartbeats
+   */
+  async stopWork(group: string): Promise<void> {
+    checkName(group, 'group of work')
+    this.programs.delete(group)
+    this.serves = this.serves.filter(served => served.group !== group)
+    void this.publishServes()
+    const runs = [...this.running.values()].filter(({ piece }) => piece.group === group)
+    const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} no longer does the work of ${group}`)
+    for (const { piece } of runs) piece.stop(reason)
+    const end = after(this.time.clock.now(), milliseconds(this.heartbeatMs * LIFE_HEARTBEATS))
+    while (runs.some(({ hasStopped }) => !hasStopped) && this.time.clock.now() < end) await this.changed()
+  }
+
+  /** Retries while the membership lasts: otherwise this member would keep pieces that it does not run. */
+  private async publishServes(): Promise<void> {
+    const seat = this.place?.seat
+    while (seat?.signal.aborted === false)
+      try {
+        return await seat.publish({ serves: this.serves })
+      } catch {
+        await delay(this.time, this.heartbeatMs)
+      }
   }
 
   /**

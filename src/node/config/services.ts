@@ -78,7 +78,11 @@ export const servicePlaces = (
   )
 
 /** Formats the services for display, such as `echo 7/tcp+udp` or `files 80/tcp`. */
-export function servicesText(services: ServicesConfig, transport = 'tcp'): string {
+export function servicesText(
+  services: ServicesConfig,
+  transport = 'tcp',
+  unhealthy: readonly string[] = [],
+): string {
   const texts = new Map<string, string[]>()
   for (const { service, protocol, port } of servicePlaces(services)) {
     const kernel = kernelAddressOf(services[service])
@@ -90,6 +94,8 @@ export function servicesText(services: ServicesConfig, transport = 'tcp'): strin
     ])
   }
   const listening = [...texts].map(([key, protocols]) => `${key}/${protocols.toSorted().join('+')}`)
-  const described = configured(services).flatMap(({ info, options }) => info.describe?.(options) ?? [])
+  const described = configured(services).flatMap(({ name, info, options }) =>
+    unhealthy.includes(name) ? `${name} (unhealthy)` : (info.describe?.(options) ?? []),
+  )
   return [...listening, ...described].join(', ') || 'none'
 }

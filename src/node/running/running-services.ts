@@ -163,6 +163,8 @@ export class RunningServices {
       }
       this.started.sort((a, b) => place(a) - place(b))
     }
+    const owners = new Set(this.started.map(({ uses }) => uses))
+    for (const hooks of this.hooks) await hooks.changed?.(owners)
     await this.runOnOthers()
   }
 
@@ -256,7 +258,7 @@ export class RunningServices {
       audit: auditOf(node.runtime),
       programEnvironment: async () => (await import('./program-environment.ts')).programEnvironment(node),
     }
-    return Object.assign(context, ...this.hooks.map(hooks => hooks.context?.()))
+    return Object.assign(context, ...this.hooks.map(hooks => hooks.context?.(uses)))
   }
 
   readonly find: ServiceContext['find'] = <Options, Running extends RunningService>(
@@ -285,17 +287,9 @@ export class RunningServices {
   health(): ServicesHealth {
     const sum = { problems: [] as string[], services: [] as ServiceCalls[], ...this.stopped }
     for (const service of this.started) {
-      const { name, hosted, running } = service
-      let problem: unknown
-      try {
-        sum.services.push({ name: hosted ?? name, calls: count(sum, service) })
-        problem = running.health?.() ?? null
-      } catch (error) {
-        problem = `health() threw: ${error instanceof Error ? error.message : error}`
-      }
-      if (problem === null) continue
-      const text = typeof problem === 'string' ? problem : 'health() must return a sentence or null, at once'
-      sum.problems.push(`the service ${hosted ?? name} is unhealthy: ${text}`)
+      const name = service.hosted ?? service.name
+      const problem = problemOf(service, () => sum.services.push({ name, calls: count(sum, service) }))
+      if (problem !== null) sum.problems.push(`the service ${name} is unhealthy: ${problem}`)
     }
     for (const other of this.spread?.health ?? []) {
       sum.problems.push(...other.problems)
@@ -304,6 +298,12 @@ export class RunningServices {
       sum.errors += other.errors
     }
     return sum
+  }
+
+  /** The problem of each unhealthy service on this processor, by the service's name. */
+  unhealthy(): Record<string, string> {
+    const all = this.started.map(service => [service.hosted ?? service.name, problemOf(service)])
+    return Object.fromEntries(all.filter(([, problem]) => problem !== null))
   }
 
   /** Closes all services, even if one fails to close, as a store on a broken disk does. */
@@ -338,8 +338,23 @@ export class RunningServices {
   }
 }
 
-/** Adds a service's calls and errors. A user's service may have anything under their names. */
-/** @returns the service's calls */
+/** @param first - other use of the service, which may throw as well if it is a user's */
+function problemOf({ running }: Started, first?: () => void): string | null {
+  try {
+    first?.()
+    const problem: unknown = running.health?.() ?? null
+    return problem === null || typeof problem === 'string'
+      ? problem
+      : 'health() must return a sentence or null, at once'
+  } catch (error) {
+    return `health() threw: ${error instanceof Error ? error.message : error}`
+  }
+}
+
+/**
+ * Adds a service's calls and errors. A user's service may have anything under their names.
+ * @returns the service's calls
+ */
 function count(
   sum: { calls: number; errors: number },
   { info, running: { counters = {} } }: Started,

@@ -172,6 +172,8 @@ export interface ServiceInfo<
    * the service list.
    */
   readonly needs?: Readonly<Record<string, string>>
+  /** Further services that this one finds if the node has them. It restarts when they change, as with `needs`. */
+  uses?(node: NodeOutline): readonly string[]
   /**
    * Whether the service belongs to the network: its counters appear under `services`, and a network that has
    * `startServices` starts it instead of the node.

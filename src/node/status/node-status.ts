@@ -41,6 +41,8 @@ export interface NodeStatus {
   /** Name servers for all other names. */
   readonly dns: NameServers
   readonly services: NodeConfig['services']
+  /** Present while services are unhealthy: the problem of each, by its name. */
+  readonly unhealthyServices?: Readonly<Record<string, string>>
   readonly arena: { readonly bytes: number; readonly blocksInUse: number }
   readonly network: unknown
   /** Present if modules have failed, until they are replaced or dismissed. */
@@ -70,6 +72,7 @@ interface DescribedNode extends DescribedStack {
   readonly config: NodeConfig
   readonly uptimeSeconds: number
   readonly links: ReadonlyMap<string, NodeLink>
+  readonly services: { unhealthy(): Readonly<Record<string, string>> }
   readonly whole: { status(): StackStatus } | null
 }
 
@@ -84,6 +87,7 @@ export const stackStatus = ({ runtime, network }: DescribedStack): StackStatus =
 export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
   const { config, links } = node
   const stacks = node.whole?.status() ?? stackStatus(node)
+  const unhealthyServices = node.services.unhealthy()
   return {
     name: config.name,
     version,
@@ -93,6 +97,7 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     hosts: config.hosts,
     dns: nameServersOf(config, links.values()),
     services: withoutSecrets(config.services, ['services']),
+    ...(Object.keys(unhealthyServices).length > 0 && { unhealthyServices }),
     ...stacks,
   }
 }

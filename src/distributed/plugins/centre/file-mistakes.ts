@@ -6,7 +6,7 @@ import { validNodeConfig } from '../../../node/config/meaning.ts'
 import { ConfigError } from '../../../node/config/yaml-reader.ts'
 import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
 import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
-import { changedKeys } from './managed/live-keys.ts'
+import { changedKeys, restartedServices } from './managed/live-keys.ts'
 
 /** @returns one line for each mistake, which begins with its key */
 export function mistakesOf(file: unknown): string[] {
@@ -25,4 +25,10 @@ export function mistakesOf(file: unknown): string[] {
 export function restartKeysOf(before: unknown, after: unknown): readonly string[] {
   const [old, next] = [validNodeConfig(before), validNodeConfig(after)]
   return old === null || next === null ? [] : changedKeys(old, next).restart
+}
+
+/** @returns the running services that a node restarts when it applies the change; none if a file has mistakes */
+export function restartedServicesOf(before: unknown, after: unknown): readonly string[] {
+  const [old, next] = [validNodeConfig(before), validNodeConfig(after)]
+  return old === null || next === null ? [] : restartedServices(old, next)
 }

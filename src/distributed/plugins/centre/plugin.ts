@@ -29,6 +29,7 @@ declare module '../../../node/services/declaration.ts' {
     loadFileCheck(): Promise<{
       mistakesOf(file: unknown): readonly string[]
       restartKeysOf(before: unknown, after: unknown): readonly string[]
+      restartedServicesOf?(before: unknown, after: unknown): readonly string[]
     }>
     /** The public keys that sign packages, or their files, as the node file names them. */
     readonly packageKeys?: readonly string[] | undefined

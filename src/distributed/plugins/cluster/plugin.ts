@@ -35,8 +35,8 @@ declare module '../../../node/config/services.ts' {
 declare module '../../../node/services/declaration.ts' {
   interface ServiceContext {
     /**
-     * The node's client of a store, which all its services share and which ends with the node. Its calls wait until the
-     * store can be reached.
+     * The node's client of a store, which its services share and which ends with the last of them. Its calls wait
+     * until the store can be reached.
      * @param location - the cluster's store by default
      * @param event - name of the warning in the log if the store cannot be reached at first
      */

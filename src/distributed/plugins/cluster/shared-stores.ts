@@ -9,23 +9,31 @@ import type { SharedStore } from '../../store/client/late-store.ts'
 
 export function shareStores(node: ServicesHost): ServiceHooks {
   /** By their addresses and port. */
-  const stores = new Map<string, SharedStore>()
-  const clientOf: ServiceContext['store'] = async (location, event = 'cluster.no-store') => {
-    const { SharedStore } = await import('../../store/client/late-store.ts')
-    const { store, port } = location ?? node.config.cluster ?? NO_CLUSTER
-    const key = `${store.toSorted()} ${port}`
-    const shared = stores.get(key) ?? new SharedStore(node, store, port)
-    stores.set(key, shared)
-    shared.warnAs(event)
-    return shared.client
-  }
-  const close = async (): Promise<void> => {
-    await Promise.all([...stores.values()].map(store => store.close()))
-    stores.clear()
+  const stores = new Map<string, { readonly shared: SharedStore; readonly users: Set<object> }>()
+  const clientFor =
+    (user: object): ServiceContext['store'] =>
+    async (location, event = 'cluster.no-store') => {
+      const { SharedStore } = await import('../../store/client/late-store.ts')
+      const { store, port } = location ?? node.config.cluster ?? NO_CLUSTER
+      const key = `${store.toSorted()} ${port}`
+      const entry = stores.get(key) ?? { shared: new SharedStore(node, store, port), users: new Set() }
+      stores.set(key, entry)
+      entry.users.add(user)
+      entry.shared.warnAs(event)
+      return entry.shared.client
+    }
+  const closeUnused = async (running: ReadonlySet<object>): Promise<void> => {
+    const closing = [...stores].map(([key, { shared, users }]) => {
+      for (const user of users) if (!running.has(user)) users.delete(user)
+      return users.size === 0 && stores.delete(key) && shared.close()
+    })
+    await Promise.all(closing)
   }
   return {
-    context: () => ({ store: clientOf, cluster: node.config.cluster }),
+    context: owner => ({ store: clientFor(owner), cluster: node.config.cluster }),
+    // A store that does not answer must not hold up the change.
+    changed: running => void closeUnused(running).catch(() => {}),
     // The clients end their sessions, which may be in the node's own store.
-    closing: next => (next === null || next === ownStore ? close() : undefined),
+    closing: next => (next === null || next === ownStore ? closeUnused(new Set()) : undefined),
   }
 }

@@ -62,6 +62,7 @@ const options = v.pipe(
 
 export const authority = declareService({
   precedesCentre: true,
+  uses: () => ['store'],
   // The node renews its own certificate there.
   fixes: ['authority'],
   options,

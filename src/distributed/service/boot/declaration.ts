@@ -180,6 +180,7 @@ function ports({ dhcp, port }: BootConfig): ServicePort[] {
 
 export const boot = declareService({
   precedesCentre: true,
+  uses: () => ['authority', 'centre'],
   options,
   required: ['a directory', 'directory: PATH'],
   inLab: { directory: 'path', centre: 'node', 'dhcp.router': 'node', 'dhcp.dns': 'node' },

@@ -46,6 +46,7 @@ export const centre = declareService({
   ),
   usesClusterStore: true,
   precedesCentre: true,
+  uses: ({ cluster }) => (cluster === undefined ? ['store'] : []),
   ports: onTcp,
   rpcPort: CENTRE_PORT,
   // A command can do all that each of the nodes can.

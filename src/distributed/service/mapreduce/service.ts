@@ -1,4 +1,5 @@
 /** A node's MapReduce service: a worker for all jobs, and the master of the jobs that the cluster assigns to it. */
+import type { Member } from '../../cluster/member.ts'
 import { RpcServer } from '../../rpc/index.ts'
 import { GROUP } from './job/job-keys.ts'
 import { leadJob } from './job/master.ts'
@@ -7,10 +8,12 @@ import { mapreduceV1Service } from './mapreduce-types.ts'
 import { MapReduceWorker, type MasterPlace } from './worker.ts'
 
 export class MapReduceService {
+  private readonly member: Member
   private readonly server: RpcServer
   private readonly worker: MapReduceWorker
 
-  private constructor(server: RpcServer, worker: MapReduceWorker) {
+  private constructor(member: Member, server: RpcServer, worker: MapReduceWorker) {
+    this.member = member
     this.server = server
     this.worker = worker
   }
@@ -26,15 +29,18 @@ export class MapReduceService {
     try {
       await server.listen({ port })
     } catch (error) {
+      await worker.close()
       await server.close()
       throw error
     }
     // If the store does not answer, this is sent again with the next heartbeat.
     void member.work(GROUP, piece => leadJob(piece, given)).catch(() => {})
-    return new MapReduceService(server, worker)
+    return new MapReduceService(member, server, worker)
   }
 
+  /** The member stays in its cluster: other services use it too. */
   async close(): Promise<void> {
+    await this.member.stopWork(GROUP)
     await this.worker.close()
     await this.server.close()
   }

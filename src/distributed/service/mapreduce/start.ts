@@ -48,11 +48,10 @@ export async function startMapReduce(
     place.warm()
     return {
       async close() {
-        // The tasks run as the member's work, so the member stops them when it leaves.
-        await running.close()
         await service.close()
         await leavePlace()
       },
+      abandon: () => void leavePlace().catch(() => {}),
     }
   } catch (error) {
     await leavePlace()

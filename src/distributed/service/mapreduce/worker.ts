@@ -140,6 +140,8 @@ export class MapReduceWorker implements MapreduceV1Service {
     attempt.number = order.number
     if (attempt.report === null)
       await Promise.race([attempt.ended, delay(this.given.host.runtime, ANSWER_MS)])
+    // Closing has aborted the task, which must not count as its failure.
+    if (this.isClosed) return reportOf(OrderState.REFUSED, { problem: 'this worker stops' })
     const { progress, task, stuck } = attempt
     // A range is not a bad record: `--skip` cannot skip it.
     const where = typeof stuck === 'string' ? { problem: stuck } : { bad: badRecords(task, stuck) }

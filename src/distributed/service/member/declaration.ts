@@ -37,20 +37,5 @@ export const member = declareService({
       : null
   },
   describe: ({ cluster }) => [`member of ${cluster}`],
-  async start(given, context) {
-    const { Member } = await import('../../cluster/member.ts')
-    const { cluster, name = context.name, heartbeatMs } = given
-    const { runtime } = context.host
-    const store = await context.store(given, 'member.no-store')
-    // It joins as soon as the store can be reached.
-    const member = new Member(store, runtime, {
-      cluster,
-      name,
-      heartbeatMs,
-      address: context.address() ?? '',
-      onEvent: (level, event, text) => runtime.event(level, event, text),
-    })
-    let left: Promise<void> | null = null
-    return { member, store, close: () => (left ??= member.leave()) }
-  },
+  start: async (given, context) => (await import('./start.ts')).startMember(given, context),
 })

@@ -50,7 +50,6 @@ export const witness = declareService({
   async start(given, { host, disk, path }) {
     const { WitnessServer } = await import('../../store/device/server.ts')
     const server = await WitnessServer.start(host, { ...given, directory: path(given.directory), disk })
-    const close = (): void => void server.close()
-    return { close, abandon: close }
+    return { close: () => server.close(), abandon: () => void server.close() }
   },
 })

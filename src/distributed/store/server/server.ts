@@ -83,6 +83,8 @@ export class StoreServer {
   /** Index of the last durable entry when the store was opened. */
   private openedAt = 0
   /** The store's id, once it is in this node's log of events. */
+  /** The disk error after which the store is closed; null once it is open again. */
+  endReason: string | null = null
   private loggedId = 0n
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
@@ -331,6 +333,7 @@ export class StoreServer {
    */
   private ended(error: StackError): void {
     this.logEvent('error', 'store.ended', error)
+    this.endReason = error.message
     this.noteDiskError(error)
     this.shut()
     this.arm(this.retry, REOPEN_MS)
@@ -357,6 +360,7 @@ export class StoreServer {
     if (this.isClosed) return
     try {
       await this.open()
+      this.endReason = null
       if (this.store !== null) this.host.runtime.event('info', 'store.opened', 'the store goes on')
     } catch (error) {
       this.logEvent('error', 'store.closed', error)

@@ -58,7 +58,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
         `  link ${link} (${driver}): ${state}; ${mtu === 1_500 ? '' : `mtu ${mtu}; `}${addresses.join(', ') || (upper ? `below ${upper}` : 'no address')}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
     ),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
-    `  services: ${servicesText(services, status.transport)}`,
+    `  services: ${servicesText(services, status.transport, Object.keys(status.unhealthyServices ?? {}))}`,
     ...(status.transport === undefined ? [] : [`  transport of RPC: ${status.transport}`]),
     ...lines,
     ...Object.entries(status.gateway ?? {}).flatMap(([part, counters]) => {
@@ -77,9 +77,14 @@ async function remarksOn(status: NodeStatus, node: string): Promise<StatusText> 
     message: failureText(one),
     hint: failureHint(one, node),
   }))
+  const lines = texts.flatMap(text => text.lines)
+  // A plug-in may list a problem already.
+  const unhealthy = Object.entries(status.unhealthyServices ?? {})
+    .map(([name, problem]) => ({ message: `the service ${name} is unhealthy: ${problem}` }))
+    .filter(({ message }) => !lines.some(line => line.includes(message)))
   return {
-    warnings: [...failures, ...texts.flatMap(text => text.warnings)],
-    lines: texts.flatMap(text => text.lines),
+    warnings: [...failures, ...unhealthy, ...texts.flatMap(text => text.warnings)],
+    lines,
   }
 }
 

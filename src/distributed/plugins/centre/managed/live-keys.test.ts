@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { checkNodeConfig } from '../../../../node/config/config.ts'
-import { changedKeys, withKeys } from './live-keys.ts'
+import { changedKeys, restartedServices, withKeys } from './live-keys.ts'
 
 const configOf = (more: object) => checkNodeConfig({ version: 1, name: 'n', ...more })
 const wire = (more: object = {}) => ({ name: 'w', driver: 'wire', wire: 'w', ethernet: true, ...more })
@@ -69,4 +69,24 @@ it('withKeys copies and removes single keys', () => {
   const [before, after] = [configOf({ tcp: { synBacklog: 9 }, filter: '' }), configOf({ limits: { ttl: 3 } })]
   expect(withKeys(before, after, changedKeys(before, after).live)).toEqual(after)
   expect(withKeys(before, after, ['limits.ttl'])).toEqual({ ...before, limits: { ttl: 3 } })
+})
+
+const worker = { member: true, mapreduce: true, jobs: { directory: 'j' }, names: true, dns: true }
+
+it.each<[string, object, object, string[]]>([
+  ['only the changed one', worker, { ...worker, mapreduce: { tasks: 2 } }, ['mapreduce']],
+  [
+    'those that need it',
+    worker,
+    { ...worker, member: { heartbeatMs: 900 } },
+    ['member', 'mapreduce', 'jobs'],
+  ],
+  ['one that uses a new one', { dns: true }, { dns: true, names: true }, ['dns']],
+  ['one that uses a removed one', worker, { ...worker, names: false }, ['dns']],
+  ['none that waits for a restart', { names: true, balancer }, { names: { ttlMs: 5_000 }, balancer }, []],
+  ["a user's alone", { own: { a: 'a.mjs', b: 'b.mjs' } }, { own: { a: 'a.mjs', b: 'c.mjs' } }, ['b']],
+])('restartedServices: %s', (_, before, after, restarted) => {
+  const cluster = { name: 'c', store: '10.0.0.1' }
+  const [old, next] = [before, after].map(services => configOf({ cluster, services, forwarding: true }))
+  expect(restartedServices(old!, next!).toSorted()).toEqual(restarted.toSorted())
 })

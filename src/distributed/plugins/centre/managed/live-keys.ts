@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import { contradictions } from '../../../../node/config/meaning.ts'
-import { declaredServices } from '../../../../node/config/services.ts'
+import { configured, declaredServices } from '../../../../node/config/services.ts'
 import { isGiven } from '../../../../node/links/given-addresses.ts'
 import { isSameButModules } from '../../../../node/links/link-modules.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
@@ -34,6 +34,27 @@ export function changedKeys(before: NodeConfig, after: NodeConfig): ChangedKeys 
   if (isSplit && contradictions(withKeys(before, after, live)).length > 0) live.length = 0
   const restart = keys.filter(key => !live.includes(key)).map(key => (key === 'signing' ? 'modules' : key))
   return { live, restart: [...new Set(restart)] }
+}
+
+/** The services that run before and after the live part of a change, and restart for it. */
+export function restartedServices(before: NodeConfig, after: NodeConfig): string[] {
+  const applied = withKeys(before, after, changedKeys(before, after).live)
+  const changed = new Set(differing(before.services, applied.services))
+  const kept = configured(before.services).filter(({ name }) => applied.services[name] !== null)
+  // A service may use one that comes later in the list.
+  for (let count = 0; count < changed.size; ) {
+    count = changed.size
+    for (const { name, info } of kept) {
+      const used = [...Object.keys(info.needs ?? {}), ...(info.uses?.(before) ?? [])]
+      if (used.some(other => changed.has(other))) changed.add(name)
+    }
+  }
+  return kept.flatMap(({ name, info, options }) => {
+    if (!changed.has(name) || info.change !== undefined) return []
+    if (info.split === undefined) return name
+    const [from, to] = [info.split(options), info.split(applied.services[name])]
+    return differing(from, to).filter(hosted => hosted in from && hosted in to)
+  })
 }
 
 function isLive(key: string, before: NodeConfig, after: NodeConfig): boolean {

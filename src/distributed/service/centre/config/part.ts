@@ -88,6 +88,7 @@ class CentreConfiguration implements ConfigPart {
     this.checks = {
       hasPackage,
       restartKeysOf: (before, after) => context.restartKeysOf(before, after),
+      restartedServicesOf: (before, after) => context.restartedServicesOf?.(before, after) ?? [],
       mistakesOf: file => context.mistakesOf(file),
       pause: () => delay(context.host.runtime, 0),
     }

@@ -21,6 +21,7 @@ export interface ChangeChecks {
   hasPackage(name: string): boolean
   /** Returns the differing keys that a running node cannot apply, as `arena.size` or `links`. */
   restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
+  restartedServicesOf(before: NodeFile, after: NodeFile): readonly string[]
   pause(): Promise<void>
 }
 
@@ -33,6 +34,8 @@ export interface ChangeEffect {
   readonly restart: readonly string[]
   /** The packages that the nodes get or lose. They restart for these by themselves, which applies all keys. */
   readonly packages: readonly string[]
+  /** The running services that the nodes restart at once. Left out if there are none, and by centres up to 0.5.0. */
+  readonly services?: readonly string[]
 }
 
 export const namesText = (names: readonly string[], most = 4): string =>
@@ -189,11 +192,14 @@ export async function reachOf(
       const fixed = packages.length > 0 ? [] : checks.restartKeysOf(...files).map(parseKey)
       const keys = paths.map(keyText)
       const restart = paths.filter(path => fixed.some(one => startsWith(path, one))).map(keyText)
-      return cached(effects, JSON.stringify([keys, restart, packages]), () => ({
+      const isOfServices = packages.length === 0 && change.keys.includes('services')
+      const services = isOfServices ? checks.restartedServicesOf(...files) : []
+      return cached(effects, JSON.stringify([keys, restart, packages, services]), () => ({
         nodes: [],
         keys,
         restart,
         packages,
+        ...(services.length > 0 && { services }),
       }))
     })
     if (effect === null) continue

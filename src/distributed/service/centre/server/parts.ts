@@ -48,6 +48,8 @@ export interface CentreContext {
   mistakesOf(file: NodeFile): readonly string[]
   /** Returns the differing keys that a running node cannot apply, as `arena.size`; none if a file has mistakes. */
   restartKeysOf(before: NodeFile, after: NodeFile): readonly string[]
+  /** Returns the running services that a node restarts when it applies the change. */
+  readonly restartedServicesOf?: ((before: NodeFile, after: NodeFile) => readonly string[]) | undefined
   /**
    * Runs a command of `power` from the centre's values for that node. `off` needs `on` too, and waits until it is off.
    * @returns its output; null if there is none

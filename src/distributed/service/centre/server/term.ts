@@ -25,7 +25,7 @@ export interface TermCounters extends TableCounters {
 }
 
 export type TermContext = MachinesContext &
-  Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'keys' | 'outside'>
+  Pick<CentreContext, 'mistakesOf' | 'restartKeysOf' | 'restartedServicesOf' | 'keys' | 'outside'>
 
 export class CentreTerm {
   readonly table: NodeTable
@@ -80,6 +80,7 @@ export class CentreTerm {
       assignmentOf: node => table.assignments.of(node).assignment,
       mistakesOf: context.mistakesOf,
       restartKeysOf: context.restartKeysOf,
+      restartedServicesOf: context.restartedServicesOf,
       keys: context.keys,
       outside: context.outside,
       power: (name, action) => machines.power(name, action),

@@ -69,6 +69,7 @@ const options = v.pipe(
 
 export const dns = declareService({
   precedesCentre: true,
+  uses: () => ['names'],
   errorRate: { done: ['answered'], failed: ['forward-failed', 'refused-full', 'no-buffers'] },
   options,
   ports: onUdpAndTcp,

@@ -30,7 +30,7 @@ export function startDns(config: DnsConfig, { host, addresses, find, warn }: Ser
     tlsPort: trustOf(host.runtime) === null ? null : tlsPort,
   })
   const hidden = new Set<string>()
-  names?.watchAll(changed => {
+  const stopWatching = names?.watchAll(changed => {
     server.forget()
     for (const service of changed) {
       if (hidden.has(service) || !zone.hides(service) || !names.services.has(service)) continue
@@ -39,7 +39,10 @@ export function startDns(config: DnsConfig, { host, addresses, find, warn }: Ser
       warn('dns.hidden', text)
     }
   })
-  const close = (): void => server.close()
+  const close = (): void => {
+    stopWatching?.()
+    server.close()
+  }
   return {
     get counters() {
       return server.counters

@@ -38,18 +38,25 @@ function outcomeText({ state, number, proposal, needsApproval }: ChangeAnswer): 
   return `not made yet, since it reaches nearly all nodes. A second user runs:\nputnext config approve ${shortId(proposal!)}`
 }
 
+function restartsText(services: readonly string[]): string {
+  const hasTasks = services.includes('jobs') || services.includes('mapreduce')
+  const text = `restarts the service${services.length === 1 ? '' : 's'} ${services.join(', ')}`
+  return hasTasks ? `${text}, so running tasks start again` : text
+}
+
 function answerText(answer: ChangeAnswer, isVerbose: boolean): string {
   const { state, effects, restarted, known } = answer
   if (state === 'unchanged') return outcomeText(answer)
   const names = (nodes: readonly string[]): string => namesText(nodes, isVerbose ? Infinity : undefined)
   const reached = effects.reduce((sum, { nodes }) => sum + nodes.length, 0)
   const details = effects.slice(0, isVerbose ? Infinity : EFFECTS_MAX).map(effect => {
-    const { nodes, keys, restart, packages } = effect
+    const { nodes, keys, restart, packages, services = [] } = effect
     if (packages.length > 0)
       return `  ${names(nodes)}: ${names(keys)} with an immediate restart, for the package ${names(packages)}`
     const live = keys.filter(key => !restart.includes(key))
     const parts = [
       ...(live.length === 0 ? [] : [`${names(live)} at once`]),
+      ...(services.length === 0 ? [] : [restartsText(services)]),
       ...(restart.length === 0 ? [] : [`${names(restart)} after a restart`]),
     ]
     return `  ${names(nodes)}: ${parts.join('; ')}`

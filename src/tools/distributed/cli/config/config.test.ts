@@ -102,6 +102,12 @@ describe('putnext config', () => {
     expect(said.code === 0).toBe(code === 0)
   })
 
+  it('names the services that a change restarts', async () => {
+    expect(await output('config set n1 services.echo.port=70 --dry-run')).toContain(
+      'services.echo.port at once; restarts the service echo\n',
+    )
+  })
+
   it('says where a node must restart, and restarts it', async () => {
     const dry = await output('config set n2 arena.size=4MiB limits.ttl=5 --dry-run')
     expect(dry).toContain('n2: limits.ttl at once; arena.size after a restart\ndry run')
