@@ -1,4 +1,4 @@
-/** A server's refusals, as errors for the caller. */
+/** A server's refusals and lost answers, as errors for the caller. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import type { Mountstat3 } from '../nfs/protocol/mount3-types.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
@@ -8,7 +8,7 @@ type StatusName = keyof typeof Nfsstat3 | keyof typeof Mountstat3
 
 const USER =
   'the server decides by user and group, and many map root to the user nobody: name others with uid and gid (--uid, --gid). On a server of your own, "squash: none" lets root in'
-const FREE = 'remove files there, then do it again: nothing half written is left at the target'
+const FREE = 'remove files there, then do it again'
 
 /** Error code, message and hint for each `nfsstat3` value. `mountstat3` values have the same meanings. */
 const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string, hint?: string]>> = {
@@ -74,6 +74,11 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
     'another client changed it meanwhile',
     'read it, and do it again',
   ],
+  [Nfsstat3.NFS3ERR_BAD_COOKIE]: [
+    'ERR_CONFLICT',
+    'the server did not list the directory to its end',
+    'do it again when the directory changes less',
+  ],
   [Nfsstat3.NFS3ERR_NOTSUPP]: ['ERR_NOT_SUPPORTED', 'the server cannot do that'],
   [Nfsstat3.NFS3ERR_JUKEBOX]: [
     'ERR_BUSY',
@@ -101,6 +106,39 @@ export class FilesError extends StackError {
     this.status = name
     this.path = path
   }
+}
+
+/**
+ * The answer to a change was lost, and the server's state does not show whether this client or another one made it. Its
+ * code differs from that of a refusal, which callers take for "not done".
+ */
+export class UnknownChange extends StackError {
+  /** @param refusal - the server's answer afterwards */
+  constructor(refusal: FilesError) {
+    super(
+      'ERR_CONN_RESET',
+      `${refusal.path}: the server's answer was lost, so the change may have been made`,
+      {
+        cause: refusal,
+        mayHaveRun: true,
+        hint: 'look at the files before you do it again: another client may have made the same change',
+      },
+    )
+  }
+}
+
+/** As {@link isStatus}, for callers that need a state, no matter which client or attempt brought it about. */
+export const endsWith = (error: unknown, ...names: readonly StatusName[]): boolean =>
+  isStatus(error instanceof UnknownChange ? error.cause : error, ...names)
+
+/** Returns an error of the same class that has the outcome of a whole operation. Several calls may share the original. */
+export function withChange<E>(error: E, mayHaveRun: boolean): E {
+  if (!(error instanceof StackError) || error.mayHaveRun === mayHaveRun) return error
+  const copy = new StackError(error.code, error.message, 'cause' in error ? { cause: error.cause } : {})
+  const hint = mayHaveRun
+    ? { hint: `it may have been done, or a part of it: ${error.hint ?? 'look at the files'}` }
+    : {}
+  return Object.assign(Object.setPrototypeOf(copy, Object.getPrototypeOf(error)), error, { mayHaveRun }, hint)
 }
 
 /** The error for a target that is not a regular file and must not be replaced, such as a device that programs need. */

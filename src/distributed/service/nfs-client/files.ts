@@ -8,16 +8,16 @@ import type { XdrOpaque } from '../../rpc/xdr/index.ts'
 import { fromWireName, toWireName } from '../nfs/protocol/names.ts'
 import { type Fattr3, Ftype3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import { type ExportInfo, Exports } from './exports.ts'
-import { FilesError, isStatus } from './failure.ts'
+import { FilesError, isStatus, withChange } from './failure.ts'
 import { type FileStat, fileVersion, isUnwritten, statOf } from './file-stat.ts'
 import { type FilesPlace, readPlace } from './place.ts'
 import { readViews } from './reading.ts'
-import { emptyDirectory } from './removing.ts'
+import { removeDirectory } from './removing.ts'
 import { type FileSource, replaceFile } from './replacing.ts'
 import { type FilesOptions, ServerLink } from './server-link.ts'
 import type { Volume } from './volume.ts'
 import { type FileLocation, type FileSlot, seatOf, walk } from './walk.ts'
-import { FileWriter } from './writing.ts'
+import { writeInPlace } from './writing.ts'
 
 /** Most bytes that {@link Files.read} returns in one piece. */
 const READ_BYTES_MAX = 2 ** 31
@@ -47,7 +47,7 @@ export interface ReadRange {
 /**
  * The files of one server. Paths begin with the export: `/data/notes.txt`; without a leading slash they are relative to
  * the path given to {@link connect}. A refusal by the server is thrown as `FilesError`. Calls wait for an unreachable
- * server for up to `patienceMs`.
+ * server for up to `patienceMs`. A call that throws has changed nothing, unless the error's `mayHaveRun` is true.
  */
 export class Files {
   private readonly link: ServerLink
@@ -113,8 +113,8 @@ export class Files {
       try {
         return await this.readOnce(path, range)
       } catch (error) {
-        // The file was replaced: read the new one.
-        if (times >= READS_MAX || !isStatus(error, 'NFS3ERR_STALE')) throw error
+        // The file was replaced or truncated: read the new content.
+        if (times >= READS_MAX || !isStatus(error, 'NFS3ERR_STALE', 'NFS3ERR_NOT_SYNC')) throw error
       }
   }
 
@@ -147,7 +147,7 @@ export class Files {
    * Writes a whole file atomically. The data goes to a temporary `.putnext-…` file next to it, which is renamed once it
    * is on stable storage.
    * @param source - lent until the promise is settled
-   * @param mode - permissions of a new file
+   * @param mode - permissions of a new file. An existing file keeps its own, and its owner where that is permitted.
    */
   async write(path: string, source: string | FileSource, mode = 0o644): Promise<void> {
     await this.replace(path, typeof source === 'string' ? Buffer.from(source) : source, mode, false)
@@ -167,9 +167,7 @@ export class Files {
   /** Overwrites or extends part of an existing file. @returns once the bytes are on stable storage */
   async writeAt(path: string, offset: number, bytes: Uint8Array): Promise<void> {
     const { volume, handle } = await this.find(path)
-    const writer = new FileWriter(volume, handle, path)
-    await writer.write(offset, bytes)
-    await writer.commit()
+    await writeInPlace(volume, handle, path, offset, bytes)
   }
 
   async truncate(path: string, size: number): Promise<void> {
@@ -206,20 +204,20 @@ export class Files {
   async rename(from: string, to: string): Promise<void> {
     const [source, target] = [await this.seat(from, false), await this.seat(to, false)]
     if (source.volume !== target.volume) throw new FilesError(Nfsstat3.NFS3ERR_XDEV, `${from} to ${to}`)
-    await source.volume.rename(source.dir, source.name, target.dir, target.name, from)
+    await source.volume.rename(source.dir, source.name, target.dir, target.name, from, source.handle)
   }
 
   /** Removes a file, a symbolic link, or a directory that is empty. */
   async remove(path: string): Promise<void> {
-    const { volume, dir, name, attributes } = await this.seat(path, false)
+    const { volume, dir, name, attributes, handle } = await this.seat(path, false)
     if (attributes === null) throw new FilesError(Nfsstat3.NFS3ERR_NOENT, path)
-    if (attributes.type === Ftype3.NF3DIR) await volume.rmdir(dir, name, path)
-    else await volume.remove(dir, name, path)
+    if (attributes.type === Ftype3.NF3DIR) await volume.rmdir(dir, name, path, handle)
+    else await volume.remove(dir, name, path, handle)
   }
 
   /**
    * Removes a directory recursively. Symbolic links are removed, not followed.
-   * @returns the number of files and directories removed
+   * @returns the number of files and directories that this call is known to have removed
    */
   async removeTree(path: string): Promise<number> {
     const { volume, dir, name, handle } = await this.find(path, false)
@@ -227,9 +225,7 @@ export class Files {
       throw new StackError('ERR_BAD_ARGUMENT', `${path} is an export, which stays as it is`, {
         hint: 'name a directory in it',
       })
-    const removed = await emptyDirectory(volume, handle, path)
-    await volume.rmdir(dir, name, path)
-    return removed + 1
+    return removeDirectory(volume, dir, name, handle, path)
   }
 
   async space(path: string): Promise<Space> {
@@ -261,7 +257,7 @@ export class Files {
       return written !== null && isUnwritten(written, attributes) ? fileVersion(attributes) : null
     } catch (error) {
       if (error instanceof FilesError) return null
-      throw error
+      throw withChange(error, true)
     }
   }
 

@@ -7,6 +7,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { RpcClient } from '../../rpc/client/client.ts'
 import { RpcError } from '../../rpc/outcome.ts'
 import type { RpcCaller, RpcCallOptions, RpcProcedure } from '../../rpc/stub-types.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
@@ -36,7 +37,7 @@ export interface PatienceOptions {
 
 export class PatientCaller implements RpcCaller {
   /** The underlying caller, for calls that block by design. */
-  readonly caller: RpcCaller
+  readonly caller: RpcClient
   private readonly runtime: Runtime
   private readonly options: PatienceOptions
   private readonly callOptions: RpcCallOptions
@@ -45,7 +46,7 @@ export class PatientCaller implements RpcCaller {
   private repliedAt = 0
   private reason: WaitReason | null = null
 
-  constructor(caller: RpcCaller, runtime: Runtime, options: PatienceOptions) {
+  constructor(caller: RpcClient, runtime: Runtime, options: PatienceOptions) {
     this.caller = caller
     this.runtime = runtime
     this.options = options
@@ -93,31 +94,26 @@ export class PatientCaller implements RpcCaller {
 
   /**
    * Repeats a call until the server answers it.
-   * @param act - may run twice on the server if the first answer was lost. `isAgain` is then true, so that the caller
-   * can infer the first outcome from the second answer
+   * @param act - runs again if its answer was lost
    * @throws StackError `ERR_TIMED_OUT` if the server was unreachable for longer than `patienceMs`, with the last
-   * `RpcError` as its cause; or the server's refusal of the protocol
+   * `RpcError` as its cause; or the server's refusal of the protocol. Only the caller knows whether `act` changes
+   * anything, so it sets `mayHaveRun`.
    */
-  async answered<R extends { readonly status: number }>(
-    act: () => Promise<R>,
-  ): Promise<{ readonly answer: R; readonly isAgain: boolean }> {
+  async answered<R extends { readonly status: number }>(act: () => Promise<R>): Promise<R> {
     const { clock } = this.runtime
     const { signal } = this.options
     const begun = clock.now()
     const end = begun + this.options.patienceMs * 1_000
-    let isAgain = false
-    let isPutOff = false
     try {
       for (let failures = 0; ; failures++) {
         try {
           const answer = await act()
-          isPutOff = answer.status === Nfsstat3.NFS3ERR_JUKEBOX
-          if (!isPutOff || clock.now() >= end) return { answer, isAgain }
+          const isPutOff = answer.status === Nfsstat3.NFS3ERR_JUKEBOX
+          if (!isPutOff || clock.now() >= end) return answer
           if (clock.now() - begun >= SILENCE_MS * 1_000) this.report('busy', true)
         } catch (error) {
           const isLate = clock.now() >= end || signal?.aborted === true
           if (!isLost(error) || isLate) throw this.explained(error)
-          isAgain = true
         }
         const leftMs = Math.max(1, (end - clock.now()) / 1_000)
         await pause(this.runtime, Math.min(backoff(PAUSE_MS, PAUSE_MAX_MS, failures), leftMs), signal)
@@ -142,6 +138,7 @@ export class PatientCaller implements RpcCaller {
         `the file server at ${name} cannot be asked any more: ${gone.message}`,
         {
           cause: error,
+          mayHaveRun: false,
           hint: 'do it again when that runs, or by another node or the kernel: then it goes on while the server is away',
         },
       )
@@ -150,6 +147,7 @@ export class PatientCaller implements RpcCaller {
       `the file server at ${name} did not answer for ${patienceMs / 1_000} s`,
       {
         cause: error,
+        mayHaveRun: false,
         hint: 'look whether it runs and can be reached, then do it again, or wait longer (patienceMs, --wait)',
       },
     )

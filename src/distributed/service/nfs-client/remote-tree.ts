@@ -3,11 +3,11 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { fromWireName } from '../nfs/protocol/names.ts'
 import { Ftype3, type NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
-import { isStatus } from './failure.ts'
+import { endsWith, isStatus } from './failure.ts'
 import { statOf } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
-import { draftName, replaceFile } from './replacing.ts'
+import { replaceByDraft, replaceFile } from './replacing.ts'
 import type { FileChunk, FileLike, Item, SourceTree, TargetTree } from './tree.ts'
 import type { FoundFile, Volume } from './volume.ts'
 
@@ -74,7 +74,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     const { volume, handle } = place
     const own = below(path, name)
     const made = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
-      if (isStatus(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
+      if (endsWith(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
       throw error
     })
     if (made.attributes.type !== Ftype3.NF3DIR)
@@ -97,10 +97,11 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
 
   async link({ place, path }: Item<RemotePlace>, name: string, target: string): Promise<void> {
     const { volume, handle } = place
-    const draft = draftName(this.runtime)
     const own = below(path, name)
-    await volume.symlink(handle, draft, target, own)
-    await volume.rename(handle, draft, handle, name, own)
+    await replaceByDraft({ volume, dir: handle, name, path: own }, this.runtime, async draft => {
+      await volume.symlink(handle, draft, target, own)
+      return volume.lookup(handle, draft, own)
+    })
   }
 
   async preserve(

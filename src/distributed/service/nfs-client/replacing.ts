@@ -4,10 +4,11 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { betweenHoles } from '../nfs/file/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
-import { FilesError, noFile } from './failure.ts'
+import { endsWith, FilesError, noFile, UnknownChange, withChange } from './failure.ts'
 import { statOf } from './file-stat.ts'
+import { inheritOwner } from './ownership.ts'
 import { type FileChunk, HOLE_BYTES_MIN } from './tree.ts'
-import type { Volume } from './volume.ts'
+import type { FoundFile, Volume } from './volume.ts'
 import type { FileSlot } from './walk.ts'
 import { FileWriter } from './writing.ts'
 
@@ -31,52 +32,105 @@ export interface ReplaceOptions {
 }
 
 /**
+ * An existing file keeps its mode, and its owner where the server permits that.
  * @returns the new file's attributes from just before the rename; null unless requested
  * @throws FilesError; nothing is left on the server then, if it is reachable
  */
 export async function replaceFile(
-  { volume, dir, name, path, attributes }: FileSlot,
+  slot: FileSlot,
   source: FileSource | AsyncIterable<FileChunk>,
   mode: number,
   runtime: Runtime,
   { isTold = false, hasHoles = false }: ReplaceOptions = {},
 ): Promise<Fattr3 | null> {
-  if (attributes?.type === Ftype3.NF3DIR) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
-  if (attributes !== null && attributes.type !== Ftype3.NF3REG) throw noFile(path, statOf(attributes).type)
-  const own = attributes === null ? mode : attributes.mode & 0o7777
+  const { volume, dir, path, attributes: old } = slot
+  if (old?.type === Ftype3.NF3DIR) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
+  if (old !== null && old.type !== Ftype3.NF3REG) throw noFile(path, statOf(old).type)
+  const create = (draft: string): Promise<FoundFile> =>
+    volume.create(dir, draft, old === null ? mode : old.mode & 0o777, path, true)
+  let written: Fattr3 | null = null
+  await replaceByDraft(slot, runtime, create, async ({ handle, attributes: made }) => {
+    const chown = (uid: number | null, gid: number): Promise<boolean> =>
+      volume.setOwner(handle, uid, gid, path).then(() => true, unlessForbidden)
+    const kept = old === null ? null : await inheritOwner(old, made, chown)
+    await fill(volume, handle, path, source, hasHoles)
+    if (kept !== null && kept !== (made.mode & 0o7777)) await volume.setMode(handle, kept, path)
+    if (isTold) written = await volume.attributes(handle, path)
+  })
+  return written
+}
+
+function unlessForbidden(error: unknown): false {
+  if (endsWith(error, 'NFS3ERR_PERM', 'NFS3ERR_ACCES', 'NFS3ERR_INVAL', 'NFS3ERR_NOTSUPP')) return false
+  throw error
+}
+
+async function fill(
+  volume: Volume,
+  file: NfsFh3,
+  path: string,
+  source: FileSource | AsyncIterable<FileChunk>,
+  hasHoles: boolean,
+): Promise<void> {
+  const writer = new FileWriter(volume, file, path)
+  let offset = 0
+  for await (const bytes of source instanceof Uint8Array ? [source] : source) {
+    if (typeof bytes === 'number') {
+      offset += bytes
+      continue
+    }
+    const parts = hasHoles ? betweenHoles(bytes, HOLE_BYTES_MIN) : [{ begin: 0, end: bytes.length }]
+    for (const { begin, end } of parts) await writer.write(offset + begin, bytes.subarray(begin, end))
+    offset += bytes.length
+  }
+  await writer.commit()
+  if (hasHoles) await volume.setSize(file, offset, path)
+}
+
+/**
+ * Makes a file or link under a temporary name, and renames it. No other client makes or renames that name, so the
+ * server's state shows what became of a call whose answer was lost.
+ */
+export async function replaceByDraft(
+  { volume, dir, name, path }: Omit<FileSlot, 'attributes'>,
+  runtime: Runtime,
+  create: (draft: string) => Promise<FoundFile>,
+  complete?: (made: FoundFile) => Promise<void>,
+): Promise<void> {
   const draft = draftName(runtime)
   let isMade = false
+  let mayBeRenamed = false
   try {
-    const { handle } = await volume.create(dir, draft, own, path, true)
+    const made = await create(draft).catch(error => {
+      if (!(error instanceof UnknownChange)) throw error
+      if (!endsWith(error, 'NFS3ERR_EXIST')) throw error.cause
+      return volume.lookup(dir, draft, path)
+    })
     isMade = true
-    const writer = new FileWriter(volume, handle, path)
-    let offset = 0
-    for await (const bytes of source instanceof Uint8Array ? [source] : source) {
-      if (typeof bytes === 'number') {
-        offset += bytes
-        continue
-      }
-      const parts = hasHoles ? betweenHoles(bytes, HOLE_BYTES_MIN) : [{ begin: 0, end: bytes.length }]
-      for (const { begin, end } of parts) await writer.write(offset + begin, bytes.subarray(begin, end))
-      offset += bytes.length
-    }
-    await writer.commit()
-    if (hasHoles) await volume.setSize(handle, offset, path)
-    const written = isTold ? await volume.attributes(handle, path) : null
-    await volume.rename(dir, draft, dir, name, path)
-    if (volume.drafts.length > 0) await removeDrafts(volume)
-    return written
-  } catch (error) {
-    if (error instanceof FilesError && !isMade) throw error
-    if (await tidy(volume, dir, draft, isMade ? 0 : TIDY_TIMES, runtime)) throw error
+    await complete?.(made)
+    await volume.rename(dir, draft, dir, name, path, made.handle).catch(async error => {
+      mayBeRenamed = error instanceof StackError && error.mayHaveRun
+      // The draft's absence is no proof: it may have been deleted.
+      if (!(error instanceof UnknownChange && (await volume.isAt(dir, name, made.handle, path)))) throw error
+    })
+  } catch (thrown) {
+    if (thrown instanceof FilesError && !isMade && !thrown.mayHaveRun) throw thrown
+    const fate = await tidy(volume, dir, draft, isMade ? 0 : TIDY_TIMES, runtime)
+    const mayHaveRun = mayBeRenamed && fate !== 'removed'
+    const error = withChange(
+      thrown instanceof UnknownChange && !mayHaveRun ? thrown.cause : thrown,
+      mayHaveRun,
+    )
+    if (fate !== 'left') throw error
     if (volume.drafts.length < DRAFTS_MAX) volume.drafts.push({ dir, name: draft })
-    if (error instanceof StackError && !(error instanceof FilesError))
-      throw new StackError(error.code, error.message, {
-        cause: error.cause ?? error,
-        hint: `${error.hint ?? 'do it again'}. Part of it may be there as ${draft}: remove that then`,
-      })
-    throw error
+    if (!(error instanceof StackError) || error instanceof FilesError) throw error
+    throw new StackError(error.code, error.message, {
+      cause: error.cause ?? error,
+      mayHaveRun,
+      hint: `${error.hint ?? 'do it again'}. Part of it may be there as ${draft}: remove that then`,
+    })
   }
+  if (volume.drafts.length > 0) await removeDrafts(volume)
 }
 
 /** Whether the name is that of a draft: a file whose writer is still at work, or died. */
@@ -93,20 +147,18 @@ async function removeDrafts({ drafts, nfs }: Volume): Promise<void> {
     await nfs.remove({ object: draft }, { timeoutMs: TIDY_MS }).catch(() => drafts.push(draft))
 }
 
-/**
- * @param more - how many more times to check for a file that the server may still be creating
- * @returns whether nothing is left
- */
+/** Removes a draft. @param more - how many more times to check for a file that the server may still be creating */
 async function tidy(
   volume: Volume,
   dir: NfsFh3,
   name: string,
   more: number,
   runtime: Runtime,
-): Promise<boolean> {
+): Promise<'removed' | 'absent' | 'left'> {
   const answer = await volume.nfs.remove({ object: { dir, name } }, { timeoutMs: TIDY_MS }).catch(() => null)
-  if (answer?.status !== Nfsstat3.NFS3ERR_NOENT) return answer?.status === Nfsstat3.NFS3_OK
-  if (more === 0) return true
+  if (answer?.status !== Nfsstat3.NFS3ERR_NOENT)
+    return answer?.status === Nfsstat3.NFS3_OK ? 'removed' : 'left'
+  if (more === 0) return 'absent'
   await delay(runtime, TIDY_PAUSE_MS)
   return tidy(volume, dir, name, more - 1, runtime)
 }

@@ -201,6 +201,7 @@ export class ServerLink {
       : error.message.replace(/^.*cannot be reached: /, '')
     return new StackError(error.code, `${what} at ${this.name} cannot be reached: ${why}`, {
       cause: error,
+      mayHaveRun: false,
       ...(hint === undefined ? {} : { hint }),
     })
   }

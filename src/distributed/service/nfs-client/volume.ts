@@ -5,6 +5,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import {
   Createmode3,
+  type Diropargs3,
   type Fattr3,
   type FSINFO3resok,
   type FSSTAT3resok,
@@ -16,7 +17,7 @@ import {
   type Sattr3,
   TimeHow,
 } from '../nfs/protocol/nfs3-types.ts'
-import { FilesError, isStatus } from './failure.ts'
+import { FilesError, isStatus, UnknownChange, withChange } from './failure.ts'
 import type { PatientCaller } from './patience.ts'
 import { nfsOf } from './server-link.ts'
 import type { FileTimes } from './tree.ts'
@@ -73,32 +74,76 @@ export class Volume {
 
   /** @param root - root handle from the MOUNT protocol */
   static async open(name: string, root: NfsFh3, caller: PatientCaller): Promise<Volume> {
-    const { answer } = await caller.answered(() => nfsOf(caller).fsinfo({ fsroot: root }))
+    const answer = await caller.answered(() => nfsOf(caller).fsinfo({ fsroot: root }))
     if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, name)
     return new Volume(name, root, caller, answer.resok)
   }
 
-  /** @param path - for messages @throws FilesError */
+  /** Number of connections lost so far. The RPC client resends an idempotent call, such as WRITE, by itself then. */
+  get losses(): number {
+    return this.caller.caller.counters['connections-lost']
+  }
+
+  /** Makes a call that can be repeated without harm. @param path - for messages @throws FilesError */
   async ask<R extends Answer>(path: string, act: () => Promise<R>): Promise<Done<R>> {
-    const { answer } = await this.caller.answered(act)
+    const answer = await this.caller.answered(act)
     if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, path)
     return answer as Done<R>
   }
 
   /**
-   * Makes a change that may be sent twice if the connection is lost.
-   * @param second - the error status that a repeat gets if the first attempt succeeded
-   * @returns null if the first attempt made the change
+   * Makes a change, and sends it again if its answer is lost. A refusal proves nothing after that: it may be due to the
+   * first attempt, or to another client.
+   * @param check - runs before each repeat, and throws if a repeat could do harm
+   * @throws FilesError, UnknownChange; `mayHaveRun` is false only if nothing was changed
    */
   private async change<R extends Answer>(
     path: string,
-    second: number,
     act: () => Promise<R>,
-  ): Promise<Done<R> | null> {
-    const { answer, isAgain } = await this.caller.answered(act)
-    if (isAgain && answer.status === second) return null
-    if (answer.status !== Nfsstat3.NFS3_OK) throw new FilesError(answer.status, path)
-    return answer as Done<R>
+    check?: () => Promise<void>,
+  ): Promise<Done<R>> {
+    let isLost = false
+    const attempt = async (): Promise<R> => {
+      if (isLost) await check?.()
+      return act().catch(error => {
+        isLost ||= !(error instanceof StackError) || error.mayHaveRun
+        throw error
+      })
+    }
+    try {
+      return await this.ask(path, attempt)
+    } catch (error) {
+      if (isLost && error instanceof FilesError) throw new UnknownChange(error)
+      // A server may fail after the change, while it writes it to stable storage.
+      throw withChange(error, isLost || isStatus(error, 'NFS3ERR_IO', 'NFS3ERR_SERVERFAULT'))
+    }
+  }
+
+  /** Removes or moves a name. A repeat must not hit another file that has got the name meanwhile. */
+  private async takeName<R extends Answer>(
+    { dir, name }: Diropargs3,
+    path: string,
+    known: NfsFh3 | undefined,
+    act: () => Promise<R>,
+  ): Promise<void> {
+    const file = known ?? (await this.lookup(dir, name, path)).handle
+    await this.change(path, act, async () => {
+      if (!(await this.isAt(dir, name, file, path))) throw new FilesError(Nfsstat3.NFS3ERR_NOENT, path)
+    })
+  }
+
+  /** Whether a name leads to this very file. */
+  async isAt(dir: NfsFh3, name: string, file: NfsFh3, path: string): Promise<boolean> {
+    try {
+      const { handle, attributes } = await this.lookup(dir, name, path)
+      if (Buffer.compare(handle.data, file.data) === 0) return true
+      // A file may have several handles (RFC 1813 §2.5). Its ID is not reused while a handle is valid.
+      const { fileid, fsid } = await this.attributes(file, path)
+      return fileid === attributes.fileid && fsid === attributes.fsid
+    } catch (error) {
+      if (isStatus(error, 'NFS3ERR_NOENT', 'NFS3ERR_STALE')) return false
+      throw error
+    }
   }
 
   async attributes(object: NfsFh3, path: string): Promise<Fattr3> {
@@ -121,8 +166,11 @@ export class Volume {
     obj?: PostOpFh3,
     known?: PostOpAttr,
   ): Promise<FoundFile> {
-    if (obj?.handleFollows !== true || known?.attributesFollow !== true) return this.lookup(dir, name, path)
-    return { handle: obj.handle, attributes: known.attributes }
+    if (obj?.handleFollows && known?.attributesFollow)
+      return { handle: obj.handle, attributes: known.attributes }
+    return this.lookup(dir, name, path).catch(error => {
+      throw withChange(error, true)
+    })
   }
 
   async readlink(symlink: NfsFh3, path: string): Promise<string> {
@@ -133,48 +181,60 @@ export class Volume {
   async create(dir: NfsFh3, name: string, mode: number, path: string, isNew = false): Promise<FoundFile> {
     const objAttributes = withMode(mode)
     const how = { mode: isNew ? Createmode3.GUARDED : Createmode3.UNCHECKED, objAttributes }
-    const done = await this.change(path, Nfsstat3.NFS3ERR_EXIST, () =>
-      this.nfs.create({ where: { dir, name }, how }),
-    )
-    return this.made(dir, name, path, done?.resok.obj, done?.resok.objAttributes)
+    const { resok } = await this.change(path, () => this.nfs.create({ where: { dir, name }, how }))
+    return this.made(dir, name, path, resok.obj, resok.objAttributes)
   }
 
   async mkdir(dir: NfsFh3, name: string, mode: number, path: string): Promise<FoundFile> {
     const attributes = withMode(mode)
-    const done = await this.change(path, Nfsstat3.NFS3ERR_EXIST, () =>
-      this.nfs.mkdir({ where: { dir, name }, attributes }),
-    )
-    return this.made(dir, name, path, done?.resok.obj, done?.resok.objAttributes)
+    const { resok } = await this.change(path, () => this.nfs.mkdir({ where: { dir, name }, attributes }))
+    return this.made(dir, name, path, resok.obj, resok.objAttributes)
   }
 
   async symlink(dir: NfsFh3, name: string, target: string, path: string): Promise<void> {
     const symlink = { symlinkAttributes: withMode(0o777), symlinkData: target }
-    await this.change(path, Nfsstat3.NFS3ERR_EXIST, () => this.nfs.symlink({ where: { dir, name }, symlink }))
+    await this.change(path, () => this.nfs.symlink({ where: { dir, name }, symlink }))
   }
 
-  async remove(dir: NfsFh3, name: string, path: string): Promise<void> {
-    await this.change(path, Nfsstat3.NFS3ERR_NOENT, () => this.nfs.remove({ object: { dir, name } }))
+  /** @param file - the name's handle, if it is known; the same for `rmdir` and `rename` */
+  async remove(dir: NfsFh3, name: string, path: string, file?: NfsFh3): Promise<void> {
+    const object = { dir, name }
+    await this.takeName(object, path, file, () => this.nfs.remove({ object }))
   }
 
-  async rmdir(dir: NfsFh3, name: string, path: string): Promise<void> {
-    await this.change(path, Nfsstat3.NFS3ERR_NOENT, () => this.nfs.rmdir({ object: { dir, name } }))
+  async rmdir(dir: NfsFh3, name: string, path: string, file?: NfsFh3): Promise<void> {
+    const object = { dir, name }
+    await this.takeName(object, path, file, () => this.nfs.rmdir({ object }))
   }
 
-  async rename(from: NfsFh3, name: string, to: NfsFh3, newName: string, path: string): Promise<void> {
-    await this.change(path, Nfsstat3.NFS3ERR_NOENT, () =>
-      this.nfs.rename({ from: { dir: from, name }, to: { dir: to, name: newName } }),
-    )
+  async rename(
+    from: NfsFh3,
+    name: string,
+    to: NfsFh3,
+    newName: string,
+    path: string,
+    file?: NfsFh3,
+  ): Promise<void> {
+    const args = { from: { dir: from, name }, to: { dir: to, name: newName } }
+    await this.takeName(args.from, path, file, () => this.nfs.rename(args))
   }
 
-  async setMode(object: NfsFh3, mode: number, path: string): Promise<void> {
-    await this.ask(path, () =>
-      this.nfs.setattr({ object, newAttributes: withMode(mode), guard: { check: false } }),
-    )
+  private async set(object: NfsFh3, newAttributes: Sattr3, path: string): Promise<void> {
+    await this.change(path, () => this.nfs.setattr({ object, newAttributes, guard: { check: false } }))
   }
 
-  async setSize(object: NfsFh3, size: number, path: string): Promise<void> {
-    const newAttributes: Sattr3 = { ...UNCHANGED, size: { setIt: true, size } }
-    await this.ask(path, () => this.nfs.setattr({ object, newAttributes, guard: { check: false } }))
+  setMode(object: NfsFh3, mode: number, path: string): Promise<void> {
+    return this.set(object, withMode(mode), path)
+  }
+
+  /** @param uid - null leaves the user unchanged */
+  setOwner(object: NfsFh3, uid: number | null, gid: number, path: string): Promise<void> {
+    const user: Sattr3['uid'] = uid === null ? UNCHANGED.uid : { setIt: true, uid }
+    return this.set(object, { ...UNCHANGED, uid: user, gid: { setIt: true, gid } }, path)
+  }
+
+  setSize(object: NfsFh3, size: number, path: string): Promise<void> {
+    return this.set(object, { ...UNCHANGED, size: { setIt: true, size } }, path)
   }
 
   /** @param mode - null leaves the mode unchanged */
@@ -190,7 +250,7 @@ export class Volume {
       atime: { setIt, atime },
       mtime: { setIt, mtime },
     }
-    await this.ask(path, () => this.nfs.setattr({ object, newAttributes, guard: { check: false } }))
+    await this.set(object, newAttributes, path)
   }
 
   async space(path: string): Promise<FSSTAT3resok> {
@@ -230,7 +290,9 @@ export class Volume {
         const one = await this.entry(dir, name, `${path}/${name}`, entry.found)
         if (one !== null) listed.push(one)
       }
-      if (page.eof || page.entries.length === 0) return listed
+      if (page.eof) return listed
+      // An empty page has no cookie with which to go on.
+      if (page.entries.length === 0) throw new FilesError(Nfsstat3.NFS3ERR_BAD_COOKIE, path)
       if (listed.length > NAMES_MAX)
         throw new StackError('ERR_NO_BUFFERS', `${path} has more than ${NAMES_MAX} names`)
       cookieverf = page.cookieverf

@@ -31,6 +31,8 @@ export interface FileSlot {
   readonly path: string
   /** Attributes of the file; null if it does not exist. */
   readonly attributes: Fattr3 | null
+  /** Handle of the file, if it exists. */
+  readonly handle?: NfsFh3
 }
 
 /**
@@ -98,8 +100,8 @@ export async function seatOf(
   links = 0,
 ): Promise<FileSlot> {
   try {
-    const { dir, name, attributes } = await walk(volume, names, path, follows)
-    if (dir !== null) return { volume, dir, name, path, attributes }
+    const { dir, name, attributes, handle } = await walk(volume, names, path, follows)
+    if (dir !== null) return { volume, dir, name, path, attributes, handle }
   } catch (error) {
     if (!isStatus(error, 'NFS3ERR_NOENT')) throw error
   }

@@ -5,6 +5,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { XdrOpaque } from '../../rpc/xdr/index.ts'
 import { type NfsFh3, StableHow } from '../nfs/protocol/nfs3-types.ts'
+import { FilesError, isStatus, withChange } from './failure.ts'
 import type { Volume } from './volume.ts'
 
 /** Maximum WRITEs in flight per file. */
@@ -21,7 +22,28 @@ interface Piece {
   verifier: string
 }
 
+/** Writes into a file that other clients can see, so that a failure may leave a part of the bytes there. */
+export async function writeInPlace(
+  volume: Volume,
+  file: NfsFh3,
+  path: string,
+  offset: number,
+  bytes: Uint8Array,
+): Promise<void> {
+  const { losses } = volume
+  const writer = new FileWriter(volume, file, path)
+  try {
+    await writer.write(offset, bytes)
+    await writer.commit()
+  } catch (error) {
+    await writer.idle()
+    throw withChange(error, writer.mayHaveWritten || volume.losses > losses)
+  }
+}
+
 export class FileWriter {
+  /** False as long as the server has refused every WRITE. */
+  mayHaveWritten = false
   private readonly volume: Volume
   private readonly file: NfsFh3
   private readonly path: string
@@ -59,6 +81,7 @@ export class FileWriter {
     this.bytes += piece.bytes.length
     const sent = this.put(piece).catch(error => {
       this.failure ??= error
+      this.mayHaveWritten ||= !(error instanceof FilesError) || isStatus(error, 'NFS3ERR_IO')
     })
     this.sending.add(sent)
     void sent.then(() => this.sending.delete(sent))
@@ -70,6 +93,7 @@ export class FileWriter {
       const rest = bytes.subarray(at)
       const args = { file, offset: offset + at, count: rest.length, stable: StableHow.UNSTABLE }
       const { resok } = await volume.ask(path, () => volume.nfs.write({ ...args, data: XdrOpaque.of(rest) }))
+      this.mayHaveWritten = true
       const count = Math.min(resok.count, rest.length)
       if (count === 0)
         throw new StackError('ERR_PROTOCOL', `${path}: the server writes no bytes, but reports success`)
@@ -83,11 +107,16 @@ export class FileWriter {
     }
   }
 
+  /** @returns once no WRITE is in flight */
+  async idle(): Promise<void> {
+    await Promise.all(this.sending)
+  }
+
   /** @returns once all data is on stable storage @throws the error of a failed WRITE */
   async commit(): Promise<void> {
     const { volume, file, path } = this
     for (let times = 0; times < COMMITS_MAX; times++) {
-      await Promise.all(this.sending)
+      await this.idle()
       if (this.failure !== null) throw this.failure
       const { written } = this
       this.written = []

@@ -1,6 +1,6 @@
 /** `putnext fs ls`, `cat`, `put`, `mkdir`, `rm` and `mount-info`. */
 
-import { isStatus } from '../../../../distributed/service/nfs-client/failure.ts'
+import { endsWith, isStatus } from '../../../../distributed/service/nfs-client/failure.ts'
 import type {
   FileEntry,
   FileStat,
@@ -138,8 +138,8 @@ async function makeWithParents(files: Files, path: string, made: string[]): Prom
     await files.mkdir(path)
     made.push(path)
   } catch (error) {
-    // Another client may have made it meanwhile.
-    if (!isStatus(error, 'NFS3ERR_EXIST') || !(await isDirectory())) throw error
+    // Another client may have made it meanwhile, or an attempt whose answer was lost.
+    if (!endsWith(error, 'NFS3ERR_EXIST') || !(await isDirectory())) throw error
   }
 }
 
