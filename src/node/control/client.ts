@@ -475,9 +475,15 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
 
 function remoteError(status: number, text: string): StackError {
   try {
-    const { error } = JSON.parse(text) as { error: { code: string; message: string; hint?: string } }
+    const { error } = JSON.parse(text) as {
+      error: { code: string; message: string; hint?: string; mayHaveRun?: true }
+    }
     const code = error.code in ERROR_CODES ? (error.code as ErrorCode) : 'ERR_HOST'
-    return new StackError(code, error.message, error.hint === undefined ? {} : { hint: error.hint })
+    const { message, hint, mayHaveRun } = error
+    return new StackError(code, message, {
+      ...(hint !== undefined && { hint }),
+      ...(mayHaveRun && { mayHaveRun }),
+    })
   } catch {
     return new StackError('ERR_PROTOCOL', `the node answered with status ${status} and no reason`)
   }

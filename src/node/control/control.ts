@@ -237,10 +237,12 @@ export function errorAnswer(error: unknown): { status: number; document: unknown
     const message = error instanceof Error ? error.message : String(error)
     return { status: 500, document: { error: { code: 'ERR_INTERNAL', message } } }
   }
-  const { code, message, hint } = error
+  const { code, message, hint, mayHaveRun } = error
   return {
     status: error instanceof WrongMethod ? 405 : error instanceof PortFull ? 503 : (STATUS[code] ?? 500),
-    document: { error: { code, message, ...(hint === undefined ? {} : { hint }) } },
+    document: {
+      error: { code, message, ...(hint === undefined ? {} : { hint }), ...(mayHaveRun && { mayHaveRun }) },
+    },
   }
 }
 

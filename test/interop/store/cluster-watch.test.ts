@@ -78,9 +78,21 @@ describe.skipIf(reason !== '')(titled('a watch of three nodes', reason), () => {
     putnext('lab', 'fault', 'start', 'n3')
   })
 
-  it('its own node is cut off: it says so, and ends', async () => {
-    putnext('lab', 'fault', 'partition', 'n1')
-    await until(() => watch!.exitCode !== null, 'the end')
-    expect(said).toContain('a majority')
+  it('its own node is cut off: it says so, waits for a leader, and then tells what it has missed', async () => {
+    const shared = spawn(process.execPath, [MAIN, 'cluster', 'watch', 'n1'], { env })
+    let [heard, noted] = ['', '']
+    shared.stdout.on('data', data => (heard += String(data)))
+    shared.stderr.on('data', data => (noted += String(data)))
+    try {
+      await until(() => heard !== '', 'the first view')
+      putnext('lab', 'fault', 'partition', 'n1')
+      await until(() => /may be old: .*a majority/.test(said) && noted.includes('may be old'), 'the warnings')
+      putnext('kv', 'put', 'n2', 'k5', 'x')
+      putnext('lab', 'fault', 'heal')
+      await until(() => seen().length === 5 && noted.includes('answers again'), 'the change, and the store')
+      expect([seen().at(-1), watch!.exitCode, shared.exitCode]).toEqual(['k5', null, null])
+    } finally {
+      shared.kill('SIGKILL')
+    }
   })
 })

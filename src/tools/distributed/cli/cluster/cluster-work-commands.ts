@@ -28,6 +28,9 @@ const status: CommandSpec = {
 const watch: CommandSpec = {
   name: 'cluster watch',
   summary: "show a cluster's members whenever something changes",
+  description:
+    'While the store has no leader or does not answer, the command warns and waits. After 60 seconds of ' +
+    'waiting it exits with 1.',
   arguments: [NODE],
   options,
   examples: [{ command: 'cluster watch n1', text: 'Watch the cluster until you press Ctrl-C' }],

@@ -7,6 +7,7 @@ import {
   type MemberReport,
 } from '../../../../distributed/cluster/describe.ts'
 import { CLUSTERS, clusterKeys } from '../../../../distributed/cluster/names.ts'
+import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { endOfPrefix } from '../../../../distributed/store/client/text-keys.ts'
@@ -16,7 +17,7 @@ import { tableText } from '../../../../stack/base/text/table.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { storeOf } from '../remote/node-store.ts'
+import { followedStore, storeCallerOf } from '../remote/node-store.ts'
 import { NodeStoreCaller } from '../remote/node-store-caller.ts'
 import { findSoon } from '../remote/young-node.ts'
 
@@ -42,7 +43,7 @@ export const clusterStatus: CommandRun = async invocation => {
 
 export const clusterWatch: CommandRun = async invocation => {
   const { out, signal } = invocation
-  const { name, store, cluster } = await findCluster(invocation)
+  const { name, store, cluster } = await findCluster(invocation, caller => followedStore(caller, invocation))
   let last = ''
   const report = (): void => {
     const reported = describeCluster(cluster)
@@ -58,8 +59,10 @@ export const clusterWatch: CommandRun = async invocation => {
   }
 }
 
+const plainStore = (caller: RpcCaller): StoreClient => new StoreClient(new StoreV1Client(caller))
+
 /** Reads the cluster's current state from its store. In a replicated store, any member can name the leader. */
-export async function findCluster(invocation: Invocation): Promise<FoundCluster> {
+export async function findCluster(invocation: Invocation, clientOf = plainStore): Promise<FoundCluster> {
   const node = nodeClient(invocation)
   const { services, uptimeSeconds } = await node.status()
   const { cluster = null, store = [], port = 0 } = services.member ?? {}
@@ -67,10 +70,10 @@ export async function findCluster(invocation: Invocation): Promise<FoundCluster>
   const { signal } = invocation
   // An explicit port refers to the node's own store.
   if (store.length === 0 || invocation.args.number('port') !== undefined)
-    return findSoon({ uptimeSeconds, signal }, () => read(storeOf(invocation), given))
+    return findSoon({ uptimeSeconds, signal }, () => read(clientOf(storeCallerOf(invocation)), given))
   const patience = { uptimeSeconds, signal, leastMs: given === cluster ? JOIN_MS : 0 }
   const caller = new NodeStoreCaller(node, { addresses: store, port, hint: STORE_HINT }, signal)
-  const found = new StoreClient(new StoreV1Client(caller))
+  const found = clientOf(caller)
   return findSoon(patience, () => read(found, given))
 }
 
@@ -83,7 +86,7 @@ export async function findClusterStore(invocation: Invocation): Promise<Omit<Fou
   if (name === undefined || port === undefined || store.length === 0 || isElsewhere)
     return findCluster(invocation)
   const caller = new NodeStoreCaller(node, { addresses: store, port, hint: STORE_HINT }, signal)
-  return { name, store: new StoreClient(new StoreV1Client(caller)) }
+  return { name, store: plainStore(caller) }
 }
 
 async function read(store: StoreClient, given: string | null): Promise<FoundCluster> {

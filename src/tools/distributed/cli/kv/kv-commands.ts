@@ -82,6 +82,9 @@ const list: CommandSpec = {
 const watch: CommandSpec = {
   name: 'kv watch',
   summary: 'print changes to keys as they happen',
+  description:
+    'While the store has no leader or does not answer, the command warns and waits, and then prints the ' +
+    'changes that it has missed. After 60 seconds of waiting it exits with 1.',
   arguments: [STORE, PREFIX],
   options: {
     ...options,

@@ -6,7 +6,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import type { CommandHost } from '../../../cli/command-host.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
-import { inLine, storeOf, valueText } from '../remote/node-store.ts'
+import { followedStore, inLine, storeCallerOf, storeOf, valueText } from '../remote/node-store.ts'
 
 export const kvGet: CommandRun = async invocation => {
   const { args, out } = invocation
@@ -51,7 +51,8 @@ const entryLine = (key: string, value: string): string => inLine(key, EQUALS) + 
 export const kvWatch: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const since = BigInt(args.number('since') ?? 0)
-  for await (const { revision, changes } of storeOf(invocation).watch(args.optional('PREFIX') ?? '', since)) {
+  const store = followedStore(storeCallerOf(invocation), invocation)
+  for await (const { revision, changes } of store.watch(args.optional('PREFIX') ?? '', since)) {
     for (const { now } of changes) {
       const key = valueText(now.keyBytes)
       const value = now.changes > 0n ? valueText(now.value) : null

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { addressesOfHost } from '../../../../stack/base/address/hosts.ts'
+import type { StackError } from '../../../../stack/base/errors.ts'
 import { spawnPiped, whenClosed } from '../../../../stack/host/process/pipes.ts'
 import { sendSignal } from '../../../../stack/host/process/processes.ts'
 import type { CommandRun } from '../../../cli/command.ts'
@@ -60,7 +61,11 @@ export const nameRegister: CommandRun = async invocation => {
       // A check that fails while the node restarts says nothing about the service's health.
       if (now === health || end.aborted || !(await client.isRunning())) continue
       health = now
-      await made.update({ health })
+      const late = await made.update({ health }).catch((error: StackError) => {
+        if (!error.mayHaveRun) throw error
+        return error
+      })
+      if (late !== undefined) out.note(`${late.message}; ${late.hint}`)
       out.record({ service, name, health }, `${service}/${name} is ${healthText(health)}`)
     }
     if (signal.aborted) return

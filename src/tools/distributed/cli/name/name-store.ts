@@ -16,6 +16,14 @@ const WITHOUT_NAMES =
 
 /** @param signal - aborts calls; defaults to the command's signal */
 export async function namesStore(invocation: Invocation, signal = invocation.signal): Promise<StoreClient> {
+  const api = new StoreV1Client(await namesCaller(invocation, signal))
+  return new StoreClient(Object.assign(api, { isAway }))
+}
+
+export async function namesCaller(
+  invocation: Invocation,
+  signal = invocation.signal,
+): Promise<NodeStoreCaller> {
   const node = invocation.args.required('NODE')
   const client = nodeClient(invocation)
   const given = invocation.args.number('port')
@@ -29,8 +37,7 @@ export async function namesStore(invocation: Invocation, signal = invocation.sig
           port: elsewhere.port,
           hint: `the file of ${node} says that names are there: cluster.store, or services.names.store`,
         }
-  const api = new StoreV1Client(new NodeStoreCaller(client, place, signal))
-  return new StoreClient(Object.assign(api, { isAway }))
+  return new NodeStoreCaller(client, place, signal)
 }
 
 export async function openNames(invocation: Invocation, options: NamesOptions = {}): Promise<Names> {

@@ -298,7 +298,7 @@ const READS: ReadonlySet<string> = new Set(
   ).map(name => storeV1Procedures[name].name),
 )
 
-const changesStore = ({ name }: { readonly name: string }, value: unknown): boolean =>
+export const changesStore = ({ name }: { readonly name: string }, value: unknown): boolean =>
   name === storeV1Procedures.txn.name ? !isReadOnly((value as Change).txn) : !READS.has(name)
 
 /** Whether a call may be retried on the next member if this one is unresponsive or no longer leads. */

@@ -1,5 +1,6 @@
 /** Connects to the store that a command names: a node's store, through that node's stack, or a store at an address. */
 
+import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { storeStatus } from '../../../../distributed/store/client/status.ts'
 import { keyBytes } from '../../../../distributed/store/protocol/bytes.ts'
@@ -10,6 +11,7 @@ import type { Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 import { NodeStoreCaller } from './node-store-caller.ts'
+import { patiently } from './patient-store.ts'
 import { storeAddresses } from './store-address.ts'
 
 const ADDRESS_HINT =
@@ -44,6 +46,10 @@ export async function leaderApi(invocation: Invocation): Promise<StoreV1Client> 
 }
 
 export const storeOf = (invocation: Invocation): StoreClient => new StoreClient(storeApi(invocation))
+
+/** For commands that follow a store: reads wait for an election or a restart. */
+export const followedStore = (caller: RpcCaller, invocation: Invocation): StoreClient =>
+  new StoreClient(new StoreV1Client(patiently(caller, invocation)))
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

@@ -5,7 +5,8 @@ import { labelOf } from '../../../../distributed/service/naming/start.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { namesStore } from '../name/name-store.ts'
+import { namesCaller, namesStore } from '../name/name-store.ts'
+import { followedStore } from '../remote/node-store.ts'
 import { findSoon } from '../remote/young-node.ts'
 
 export const serviceList: CommandRun = async invocation => {
@@ -24,7 +25,14 @@ export const serviceMove: CommandRun = async invocation => {
   const service = invocation.args.required('SERVICE')
   const { name, uptimeSeconds } = await nodeClient(invocation).status()
   const node = labelOf(name)
-  const store = await namesStore(invocation)
-  await findSoon({ uptimeSeconds, signal: invocation.signal }, () => moveService(store, service, node))
-  invocation.out.report({ name: service, node }, `${service} runs on ${node}`)
+  const store = followedStore(await namesCaller(invocation), invocation)
+  const { out, signal } = invocation
+  try {
+    await findSoon({ uptimeSeconds, signal }, () => moveService(store, service, node))
+  } catch (error) {
+    if (signal.aborted)
+      out.note(`the move of ${service} may go on: "putnext service list" shows where it runs`)
+    throw error
+  }
+  out.report({ name: service, node }, `${service} runs on ${node}`)
 }
