@@ -95,7 +95,31 @@ describe('naming', () => {
       expect((await until(p.find('web'))).map(instance => instance.port)).toEqual([port])
       await until(made.update({ health: 'ill' }))
       expect(await found(p)).toEqual(['p ill'])
+      if (port % 2 === 0) continue
+      await until(made.close())
+      expect(await found(p)).toEqual([])
     }
+  })
+
+  it('an update without the store is no success, and is written later; one of a replaced instance fails', async () => {
+    const made = await until(p.register('web', { port: 80 }))
+    lab.lab.setPartition([['p'], ['n1', 'n2', 'n3', 'q']])
+    await lab.world.run(11_000)
+    await expect(until(made.update({ health: 'ill' }))).rejects.toMatchObject({ mayHaveRun: true })
+    lab.lab.setPartition(null)
+    await lab.world.run(40_000)
+    expect(await found(q)).toEqual(['p ill'])
+    const taken = q.register('web', { port: 81, name: 'p' })
+    const late = taken.then(() => made.update({ health: 'leaving' }))
+    await expect(until(late)).rejects.toMatchObject({ code: 'ERR_CONFLICT', mayHaveRun: false })
+  })
+
+  it('a registration that is under way when its names are closed does not outlive them', async () => {
+    const making = p.register('web', { port: 80 })
+    await until(p.close())
+    expect((await until(making)).signal.aborted).toBe(true)
+    await lab.world.run(100)
+    expect(await found(q)).toEqual([])
   })
 
   it('an instance whose program dies is gone when its lease ends; the next life has a larger number', async () => {

@@ -43,6 +43,10 @@ export class Names {
   private readonly own = new Map<string, readonly KeptRegistration[]>()
   /** Registrations that the store may already show, although it has not confirmed them yet. */
   private readonly unconfirmed = new Set<Promise<KeptRegistration>>()
+  /** Closed registrations that the cache may still show. */
+  private readonly closed = new Set<KeptRegistration>()
+  /** Number of calls of {@link close}. */
+  private closings = 0
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: NamesTime, options: NamesOptions = {}) {
@@ -65,6 +69,7 @@ export class Names {
     this.cache.onInstances = keys => {
       for (const key of keys ?? [...this.own.keys()])
         for (const made of this.own.get(key) ?? []) this.compare(made)
+      for (const made of this.closed) if (!this.mayShow(made)) this.closed.delete(made)
     }
     void this.cache.run()
   }
@@ -94,7 +99,7 @@ export class Names {
     const { name = this.options.name ?? '', addresses = this.options.addresses?.() ?? [] } = options
     const described: InstanceFields = { ...defaults, ...options, service, name, addresses }
     checkDescribed(described)
-    const { store, time } = this
+    const { store, time, closings } = this
     const onEvent = this.event.bind(this)
     const onAgain = this.compare.bind(this)
     let isMade = false
@@ -107,6 +112,10 @@ export class Names {
       isMade = true
       this.unconfirmed.delete(making)
     })
+    if (this.closings > closings) {
+      await made.close()
+      return made
+    }
     this.own.set(made.key, [...(this.own.get(made.key) ?? []), made])
     made.signal.addEventListener('abort', () => this.forget(made))
     this.compare(made)
@@ -114,7 +123,7 @@ export class Names {
   }
 
   /**
-   * Finds a service's instances. The result reflects all earlier registrations and updates made through this object.
+   * Finds a service's instances. The result reflects everything that was registered, updated or closed through this object.
    * @returns the instances, including unhealthy ones, sorted by priority and name
    * @throws StackError `ERR_TIMED_OUT` if the store does not answer
    */
@@ -131,7 +140,10 @@ export class Names {
           hint: 'try again later; "putnext kv status" says whether the store is healthy',
         },
       )
-    return this.cache.book.of(service)
+    const found = this.cache.book.of(service)
+    if (this.closed.size === 0) return found
+    const gone = new Set(Array.from(this.closed, ({ instance }) => instance.number))
+    return found.filter(({ number }) => !gone.has(number))
   }
 
   /**
@@ -165,7 +177,13 @@ export class Names {
     return this.cache.listen(onChange)
   }
 
+  private mayShow({ instance: { service, name, number } }: KeptRegistration): boolean {
+    const { book } = this.cache
+    return book.revision < number || book.get(service, name)?.number === number
+  }
+
   private forget(made: KeptRegistration): void {
+    if (this.mayShow(made)) this.closed.add(made)
     const others = (this.own.get(made.key) ?? []).filter(each => each !== made)
     if (others.length === 0) this.own.delete(made.key)
     else this.own.set(made.key, others)
@@ -183,6 +201,7 @@ export class Names {
 
   /** Stops watching, and closes all of this program's registrations. */
   async close(): Promise<void> {
+    this.closings++
     this.cache.end()
     // If the store is unreachable, the registrations expire by themselves.
     const confirmed = [...this.own.values()].flat().map(made => made.close())

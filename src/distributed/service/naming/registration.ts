@@ -4,8 +4,9 @@
  */
 
 import { anyAborted } from '../../../stack/base/again.ts'
-import { delay } from '../../../stack/base/delay.ts'
+import { delay, untilAnswered } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
 import { doIf, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -22,7 +23,10 @@ export interface Registration {
   readonly instance: Instance
   /** Aborted when the registration is closed, or when another program takes over its name. */
   readonly signal: AbortSignal
-  /** Updates the registered instance. @throws StackError once {@link signal} is aborted */
+  /**
+   * Updates the registered instance.
+   * @throws StackError once {@link signal} is aborted; with `mayHaveRun` if the change will be written later
+   */
   update(changes: InstanceUpdate): Promise<void>
   /** Unregisters the instance. */
   close(): Promise<void>
@@ -44,6 +48,8 @@ export interface RegistrationPlace {
 const ATTEMPTS_MAX = 10
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
+/** Interval in ms at which an update looks whether its instance is registered again. */
+const LOOK_MS = 50
 
 export class KeptRegistration implements Registration {
   private readonly place: RegistrationPlace
@@ -54,6 +60,8 @@ export class KeptRegistration implements Registration {
   private described: InstanceFields
   private kept: KeptLease | null = null
   private number = 0n
+  /** The store may lack the last update. */
+  private isBehind = false
   /** Store revision at which this was last written. */
   revision = 0n
   /** Serializes the writes to the store. */
@@ -166,16 +174,48 @@ export class KeptRegistration implements Registration {
     const described = { ...this.described, ...changes }
     checkDescribed(described)
     this.described = described
-    await this.inTurn(async () => {
-      this.signal.throwIfAborted()
-      const { kept, key, number } = this
-      // While unregistered, write nothing: registering again uses the current description.
-      if (kept === null || kept.signal.aborted) return
-      const written = put(key, storedInstance(this.xdr, this.described), kept.grant.lease)
-      const { result, revision } = await doIf(this.place.store, [madeAt(key, number)], [written])
-      if (result.succeeded) this.revision = revision
-      else kept.lose()
-    })
+    const { time, ttlMs } = this.place
+    const endAt = after(time.clock.now(), milliseconds(ttlMs))
+    try {
+      while (!(await this.inTurn(() => this.rewrite()))) {
+        if (time.clock.now() >= endAt) throw new StackError('ERR_TIMED_OUT', 'its lease has ended')
+        await delay(time, LOOK_MS)
+      }
+    } catch (cause) {
+      if (this.signal.aborted || !(cause instanceof StackError)) throw cause
+      void this.catchUp()
+      throw new StackError(
+        cause.code,
+        `${described.service}/${described.name} may not be updated yet: ${cause.message}`,
+        {
+          cause,
+          mayHaveRun: true,
+          hint: 'the change is kept, and is written as soon as the store answers',
+        },
+      )
+    }
+  }
+
+  /** @returns false if the instance must be registered again first */
+  private async rewrite(): Promise<boolean> {
+    this.signal.throwIfAborted()
+    const { kept, key, number } = this
+    if (kept === null || kept.signal.aborted) return false
+    const written = put(key, storedInstance(this.xdr, this.described), kept.grant.lease)
+    const { result, revision } = await doIf(this.place.store, [madeAt(key, number)], [written])
+    if (result.succeeded) this.revision = revision
+    else kept.lose()
+    return result.succeeded
+  }
+
+  /** Repeats an update whose caller has had an error, since a lease can outlast a failed write. */
+  private async catchUp(): Promise<void> {
+    if (this.isBehind) return
+    this.isBehind = true
+    const { signal } = this
+    const rewrite = (): Promise<boolean> => this.inTurn(() => this.rewrite())
+    await untilAnswered(this.place.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
+    this.isBehind = false
   }
 
   async close(): Promise<void> {
