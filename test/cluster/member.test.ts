@@ -3,6 +3,8 @@
 import { describe, expect, it } from 'vitest'
 import type { AssignmentRule, Piece } from '../../src/distributed/cluster/index.ts'
 import { clusterKeys } from '../../src/distributed/cluster/names.ts'
+import { remove, unchanged } from '../../src/distributed/cluster/steps.ts'
+import { anyAborted } from '../../src/stack/base/again.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import { timersOf } from '../../src/stack/machine/timers.ts'
 import { running } from './member-faults.ts'
@@ -162,6 +164,89 @@ describe('cluster', () => {
     expect([...w.cluster.pieces.keys()]).toEqual(['x/fails'])
     await w.run(2_500)
     expect([said, w.cluster.pieces.size]).toEqual([['b begins job', 'b ends fails'], 0])
+  })
+
+  it('a former owner can write until its program returns, and never again, even if the piece comes back', async () => {
+    const w = await MemberWorld.open()
+    const [a, b] = [w.start('a', {}, 0), w.start('b', {}, 0)]
+    const runs: Piece[] = []
+    const program = async (piece: Piece): Promise<void> => {
+      runs.push(piece)
+      await anyAborted(piece.signal)
+      await piece.store.put('checkpoint', `${runs.indexOf(piece)}`)
+    }
+    const giveTo = async (to: typeof a): Promise<void> => {
+      for (const one of [a, b])
+        await w.world.until(one.member.work('x', program, { weight: one === to ? 1 : 0 }))
+      await w.run(2_000)
+    }
+    await giveTo(a)
+    await w.world.until(a.member.add('x', ['p']))
+    await w.run(1_000)
+    const { store } = runs[0]!
+    // A write that has left its owner, and reaches the store after the move.
+    const { api } = store
+    const send = api.txn.bind(api)
+    let arrive = (): void => {}
+    api.txn = change => {
+      api.txn = send
+      return new Promise<void>(resolve => (arrive = resolve)).then(() => send(change))
+    }
+    const delayed = store.put('checkpoint', 'delayed')
+    await giveTo(b)
+    await giveTo(a)
+    arrive()
+    const refused = {
+      reason: 'lease-lost',
+      mayHaveRun: false,
+      message: expect.stringContaining('x/p has moved'),
+    }
+    await expect(w.world.until(delayed)).rejects.toMatchObject(refused)
+    for (const write of [
+      () => store.put('checkpoint', 'late'),
+      () => store.remove('checkpoint'),
+      () => store.transact(txn => txn.put('checkpoint', 'late')),
+      async () => store.begin().finish(),
+    ])
+      await expect(w.world.until<unknown>(write())).rejects.toMatchObject(refused)
+    expect(`${Buffer.from((await w.world.until(store.get('checkpoint')))!.value)}`).toBe('1')
+    const own = { compares: [unchanged('checkpoint', 0n)], success: [], failure: [remove('checkpoint')] }
+    const { result } = await w.world.until(runs[2]!.store.txn(own))
+    expect(result).toMatchObject({ succeeded: false, results: [{ remove: { removed: 1n } }] })
+  })
+
+  it.each(['removed', 'finished'])('a piece that is added just after it was %s runs again', async how => {
+    const w = await MemberWorld.open()
+    const { member } = w.start('a', {}, 0)
+    const runs: Piece[] = []
+    let end = (): void => {}
+    await w.world.until(
+      member.work('x', piece => {
+        runs.push(piece)
+        return new Promise<void>(resolve => (end = resolve))
+      }),
+    )
+    await w.world.until(member.add('x', ['p']))
+    await w.run(2_000)
+    if (how === 'removed') await w.world.until(member.remove('x', ['p']))
+    else {
+      runs[0]!.finish()
+      // The first attempt to delete the piece fails.
+      const { api } = runs[0]!.store
+      const send = api.txn.bind(api)
+      api.txn = () => {
+        api.txn = send
+        return Promise.reject(new Error('lost'))
+      }
+      end()
+      await w.run(1)
+    }
+    await w.world.until(member.add('x', ['p']))
+    if (how === 'removed') end()
+    await w.run(2_000)
+    expect(runs.map(({ signal }) => signal.aborted)).toEqual([true, false])
+    await expect(w.world.until(runs[0]!.store.put('k', 'v'))).rejects.toMatchObject({ reason: 'lease-lost' })
+    await w.world.until(runs[1]!.store.put('k', 'v'))
   })
 
   it('heartbeats write nothing: 100 members with one each 100 ms', async () => {

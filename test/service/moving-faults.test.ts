@@ -7,7 +7,7 @@ import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import { callByName } from '../../src/distributed/service/moving/follow.ts'
 import { HostedService } from '../../src/distributed/service/moving/hosted-service.ts'
 import { listServices, moveService } from '../../src/distributed/service/moving/move.ts'
-import type { ServiceModule } from '../../src/distributed/service/moving/service.ts'
+import type { ServiceContext, ServiceModule } from '../../src/distributed/service/moving/service.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
@@ -152,6 +152,96 @@ describe('services that move, and faults', () => {
     expect(await until(called)).toMatchObject({ outcome: 'unknown' })
     expect(await until(client.call(RUN, 3))).toBe(1)
     expect(ran.map(([, call]) => call)).toEqual([1, 3])
+  })
+
+  it('an old instance is told and closed before the next one starts, and writes nothing after that', async () => {
+    const given: ServiceContext[] = []
+    const order: string[] = []
+    const module: ServiceModule = {
+      start: context => {
+        const at = given.push(context) - 1
+        order.push(`start ${at}`)
+        context.signal.addEventListener('abort', () => order.push(`abort ${at}`))
+        const close = async (): Promise<void> => {
+          await context.store.put('total', `${at}`)
+          order.push(`close ${at}`)
+        }
+        return { services: [], close }
+      },
+    }
+    await host('a', module)
+    await lab.world.run(1_000)
+    await host('b', module)
+    await lab.world.run(1_000)
+    const { api } = given[0]!.store
+    const send = api.txn.bind(api)
+    let arrive = (): void => {}
+    api.txn = change => {
+      api.txn = send
+      return new Promise<void>(resolve => (arrive = resolve)).then(() => send(change))
+    }
+    const delayed = given[0]!.store.put('total', 'delayed')
+    for (const node of ['b', 'a']) await until(moveService(store, 'tally', node))
+    expect(order.join(', ')).toBe('start 0, abort 0, close 0, start 1, abort 1, close 1, start 2')
+    arrive()
+    for (const write of [() => delayed, ...[0, 1].map(at => () => given[at]!.store.put('total', 'late'))])
+      await expect(until(write())).rejects.toMatchObject({ reason: 'lease-lost', mayHaveRun: false })
+    expect(`${Buffer.from((await until(store.get('total')))!.value)}`).toBe('1')
+  })
+
+  it('a start that fails is told and fenced, and an instance that cannot be saved is neither', async () => {
+    const given: Record<string, ServiceContext> = {}
+    let canSave = false
+    const save = (): Uint8Array => (canSave ? Uint8Array.of(1) : (null as never))
+    await host('a', { start: context => tally({ save }).start((given['a'] = context)) })
+    await lab.world.run(1_000)
+    await host('b', { start: context => Promise.reject(new Error(`no ${(given['b'] = context).number}`)) })
+    await lab.world.run(1_000)
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toMatchObject({ mayHaveRun: false })
+    await until(given['a']!.store.put('k', 'v'))
+    expect(given['a']!.signal.aborted).toBe(false)
+    canSave = true
+    await expect(until(moveService(store, 'tally', 'b'))).rejects.toThrow('tally runs on a: no')
+    expect(given['b']!.signal.aborted).toBe(true)
+    await expect(until(given['b']!.store.put('k', 'v'))).rejects.toMatchObject({ reason: 'lease-lost' })
+  })
+
+  it('a close() that hangs delays a move, which loses no state; a caller that is cut off is told "unknown"', async () => {
+    const start: ServiceModule['start'] = async context => ({
+      ...(await tally().start(context)),
+      close: () => new Promise(() => {}),
+    })
+    await host('a', { start })
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    await host('b')
+    await lab.world.run(1_000)
+    const told = moveService(store, 'tally', 'b').catch((error: unknown) => error)
+    await lab.world.run(1_000)
+    expect(hosted.get('b')!.isRunning).toBe(false)
+    lab.lab.setPartition([['caller'], ['a', 'b', 'c', 'keeper']])
+    expect(await until(told)).toMatchObject({
+      mayHaveRun: true,
+      message: expect.stringContaining('may have moved'),
+    })
+    lab.lab.setPartition(null)
+    await lab.world.run(30_000)
+    expect([await runsOn(), await until(client.call(RUN, 2))]).toEqual(['b', 2])
+  })
+
+  it('a start whose first step is done but not confirmed is tried again', async () => {
+    const node = lab.lab.node('a')
+    const own = await until(connectStore(node, { address: node.config.services.names!.store[0]! }))
+    const send = own.api.txn.bind(own.api)
+    own.api.txn = async change => {
+      const reply = await send(change)
+      if (change.txn.success.length !== 2) return reply
+      own.api.txn = send
+      throw new RpcError('unknown', 'ERR_TIMED_OUT', 'the reply is lost')
+    }
+    const place = { name: 'tally', node: 'a', host: node, store: own, names: node.names! }
+    hosted.set('a', new HostedService({ ...place, module: tally() }))
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    expect(own.api.txn).toBe(send)
   })
 
   it('a node that stood still does not run calls any more', async () => {

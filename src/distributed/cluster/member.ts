@@ -13,12 +13,12 @@ import { Cluster } from './cluster.ts'
 import { Decider } from './decider.ts'
 import { HEARTBEAT_MS, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN } from './limits.ts'
 import { outMark, viewRoleMark } from './marks.ts'
-import { pieceXdr, type Served, type View } from './member-types.ts'
+import type { Served, View } from './member-types.ts'
 import { Mirror } from './mirror.ts'
 import { checkName, checkPieceName, clusterKeys } from './names.ts'
 import { Piece } from './piece.ts'
+import { addPieces, removePieces } from './pieces.ts'
 import { LIFE_HEARTBEATS, MemberSeat } from './seat.ts'
-import { doIf, ifUnchanged, put } from './steps.ts'
 import { hasMaster } from './views.ts'
 import { type PieceRun, PieceWorker, type Program } from './worker.ts'
 
@@ -45,6 +45,15 @@ const PIECES_MAX = 10_000
 const WEIGHT_MAX = 1_000_000
 /** Maximum attempts by a master to update a view that others are also changing. */
 const ATTEMPTS_MAX = 10
+/** Interval in ms at which `add` looks whether a finished piece is gone. */
+const FINISHING_MS = 10
+
+/** @returns GROUP/NAME for each name, once @throws StackError `ERR_BAD_ARGUMENT` */
+function pieceKeys(group: string, names: readonly string[]): string[] {
+  checkName(group, 'group of work')
+  for (const name of names) checkPieceName(name)
+  return [...new Set(names)].map(name => `${group}/${name}`)
+}
 
 interface Place {
   readonly seat: MemberSeat
@@ -215,35 +224,30 @@ export class Member {
     }
   }
 
-  /** Adds pieces of work, which are then assigned to members. Existing pieces are unchanged. */
+  /**
+   * Adds pieces of work, which are then assigned to members. Existing pieces are unchanged. A removed piece whose owner
+   * is still stopping starts again.
+   */
   async add(group: string, names: readonly string[]): Promise<void> {
-    checkName(group, 'group of work')
-    for (const name of names) checkPieceName(name)
-    const most = PIECES_MAX - this.cluster.pieces.size
-    if (names.length > most)
+    const { pieces, keys } = this.cluster
+    const added = pieceKeys(group, names)
+    if (added.filter(key => !pieces.has(key)).length > PIECES_MAX - pieces.size)
       throw new StackError('ERR_BUSY', `a cluster has at most ${PIECES_MAX} pieces of work`, {
         hint: 'make larger pieces',
       })
-    const value = this.xdr.encode(pieceXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })
-    const operations = [...new Set(names)].map(name => {
-      const key = this.cluster.keys.work(`${group}/${name}`)
-      return ifUnchanged(key, 0n, put(key, value))
-    })
-    await doIf(this.store, [], operations)
+    // The store still has a piece that has just finished here, so adding it now would do nothing.
+    while (added.some(key => this.isFinishing(key))) await delay(this.time, FINISHING_MS)
+    await addPieces(this.store, this.xdr, added.map(keys.work))
+  }
+
+  private isFinishing(key: string): boolean {
+    const run = this.running.get(key)
+    return run?.hasStopped === true && run.piece.isFinished && !run.piece.signal.aborted
   }
 
   /** Removes pieces of work. Their owners stop first. */
   async remove(group: string, names: readonly string[]): Promise<void> {
-    checkName(group, 'group of work')
-    for (const name of names) checkPieceName(name)
-    await this.store.transact(async txn => {
-      for (const name of new Set(names)) {
-        const key = this.cluster.keys.work(`${group}/${name}`)
-        const value = await txn.get(key)
-        if (value !== null)
-          txn.put(key, this.xdr.encode(pieceXdr, { ...this.xdr.decode(pieceXdr, value), isOver: true }))
-      }
-    })
+    await removePieces(this.store, this.xdr, pieceKeys(group, names).map(this.cluster.keys.work))
   }
 
   /**

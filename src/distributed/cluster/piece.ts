@@ -12,19 +12,25 @@ export class Piece {
    * `putnext/lease`.
    */
   readonly number: bigint
-  /** Changes through this client are refused once this member has dropped out. */
+  /** Changes through this client are refused once the piece has moved or is removed, or this member has dropped out. */
   readonly store: StoreClient
   private readonly seat: MemberSeat
   private readonly controller = new AbortController()
   /** Whether the work is complete, not merely stopped. */
   isFinished = false
 
-  constructor(seat: MemberSeat, group: string, name: string, number: bigint) {
+  constructor(
+    seat: MemberSeat,
+    group: string,
+    name: string,
+    number: bigint,
+    store: StoreClient = seat.store,
+  ) {
     this.seat = seat
     this.group = group
     this.name = name
     this.number = number
-    this.store = seat.store
+    this.store = store
   }
 
   /**

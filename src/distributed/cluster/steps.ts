@@ -33,6 +33,12 @@ export const unleased = (key: string): Compare => ({
   target: CompareTarget.COMPARE_LEASE,
 })
 
+/** True if the key exists, and its value sorts after `from` and before `to`. */
+export const valueBetween = (key: string, from: Uint8Array, to: Uint8Array): Compare[] => [
+  { ...unchanged(key, 0n), target: CompareTarget.COMPARE_VALUE, result: Comparison.GREATER, value: from },
+  { ...unchanged(key, 0n), target: CompareTarget.COMPARE_VALUE, result: Comparison.LESS, value: to },
+]
+
 export const put = (key: string, value: Uint8Array, lease = 0n): Operation => ({
   kind: OperationKind.PUT,
   put: { key, value, lease, previous: false, keepValue: false, keepLease: false },

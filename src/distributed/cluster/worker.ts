@@ -3,6 +3,7 @@
 import { Again } from '../../stack/base/again.ts'
 import { backoff, delay } from '../../stack/base/delay.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
+import { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
 import type { Operation } from '../store/protocol/store-types.ts'
 import type { Cluster, KnownPiece } from './cluster.ts'
@@ -10,7 +11,7 @@ import { startMark } from './marks.ts'
 import { pieceXdr } from './member-types.ts'
 import { Piece } from './piece.ts'
 import type { MemberSeat } from './seat.ts'
-import { doIf, ifUnchanged, put, remove } from './steps.ts'
+import { doIf, ifUnchanged, put, remove, valueBetween } from './steps.ts'
 
 /** Works on one piece. It should return when `piece.signal` is aborted. */
 export type Program = (piece: Piece) => Promise<unknown> | unknown
@@ -42,6 +43,7 @@ export interface PieceRun {
 /** Initial backoff before restarting a failed program, in heartbeats. Doubles after each failure. */
 const FAILED_HEARTBEATS = 2
 const FAILED_HEARTBEATS_MAX = 256
+const OWNER_AND_NUMBER_BYTES = 16
 
 export class PieceWorker {
   private readonly place: WorkerContext
@@ -91,8 +93,9 @@ export class PieceWorker {
     if (before?.seat === this.seat && before.piece.isFinished) return
     const program = programs.get(group)
     if (program === undefined) return
+    const store = this.storeOf(key, number, () => run.hasStopped && run.piece.signal.aborted)
     const run: PieceRun = {
-      piece: new Piece(this.seat, group, name, number),
+      piece: new Piece(this.seat, group, name, number, store),
       seat: this.seat,
       hasStopped: false,
     }
@@ -108,6 +111,18 @@ export class PieceWorker {
       run.hasStopped = true
       onStopped()
     })
+  }
+
+  /** Returns a client that may write for as long as the piece has this owner and number, also while it is stopping. */
+  private storeOf(key: string, number: bigint, hasEnded: () => boolean): StoreClient {
+    const { cluster, xdr } = this.place
+    const { store, life, incarnation: owner } = this.seat
+    // A stored piece begins with its owner and number, so these two values enclose it whatever the rest is.
+    const first = (of: bigint): Uint8Array =>
+      xdr.encode(pieceXdr, { owner, number: of, next: 0n, isOver: false }).slice(0, OWNER_AND_NUMBER_BYTES)
+    const compares = valueBetween(cluster.keys.work(key), first(number), first(number + 1n))
+    const message = `the piece ${key} has moved or is removed, and this was its former owner`
+    return StoreClient.fenced(store, life.grant, { compares, hasEnded, message })
   }
 
   private async run({ piece }: PieceRun, program: Program): Promise<void> {

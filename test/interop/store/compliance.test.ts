@@ -4,9 +4,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { remove as removal, unchanged, valueBetween } from '../../../src/distributed/cluster/steps.ts'
 import { connectEtcd } from '../../../src/distributed/service/etcd-client/connect.ts'
 import { EtcdStoreServer } from '../../../src/distributed/service/etcd-client/store-server.ts'
-import type { StoreClient } from '../../../src/distributed/store/client/client.ts'
+import { StoreClient } from '../../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../../src/distributed/store/client/remote.ts'
 import { Fence, Leases } from '../../../src/distributed/store/lease/index.ts'
 import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
@@ -315,6 +316,28 @@ describe.each(SUBJECTS)('%s', (name, reason, begin) => {
         displace('removed', key => other.remove(key)),
         displace('overwritten', key => other.put(key, 'x')),
       ])
+    })
+
+    it('a fence: changes and both branches of a transaction work behind it, and none once it has fallen', async () => {
+      const grant = await store.grant({ ttlMs: 60_000, savepoint: false })
+      const compares = valueBetween('fence/owner', Uint8Array.of(1), Uint8Array.of(2))
+      const fenced = StoreClient.fenced(store, grant, { compares, hasEnded: () => false, message: 'fenced' })
+      const otherwise = { compares: [unchanged('fence/k', 0n)], success: [], failure: [removal('fence/k')] }
+      await other.put('fence/owner', Uint8Array.of(1, 255))
+      await fenced.transact(async txn => txn.put('fence/k', `${await txn.get('fence/k')}`))
+      const { result } = await fenced.txn(otherwise)
+      expect(result).toMatchObject({ succeeded: false, results: [{ remove: { removed: 1n } }] })
+      await fenced.put('fence/k', 'kept')
+      for (const fall of [
+        () => other.put('fence/owner', Uint8Array.of(2, 0)),
+        () => other.remove('fence/owner'),
+      ]) {
+        await fall()
+        for (const write of [() => fenced.put('fence/k', 'late'), () => fenced.txn(otherwise)])
+          await expect(write()).rejects.toMatchObject({ reason: 'lease-lost', message: 'fenced' })
+      }
+      expect(`${Buffer.from((await other.get('fence/k'))!.value)}`).toBe('kept')
+      await store.api.release(grant)
     })
 
     it('watches: all changes from a revision on, in order, and how far it has come', async () => {

@@ -16,6 +16,8 @@ export class ServiceBoard implements Mirrored {
   running: Place | null = null
   /** The lease of the key `running`: 0n if it was overwritten without one, and null if it does not exist. */
   runningLease: bigint | null = null
+  /** The revision at which that key was made, which is the instance's number; 0 if it does not exist. */
+  runningSince = 0n
   /** The last node that ran the service, as far as this board has seen. */
   ranOn: string | null = null
   /** Candidate nodes, each with its error if it failed to run the service. */
@@ -29,7 +31,7 @@ export class ServiceBoard implements Mirrored {
 
   load(values: readonly KeyValue[], revision: bigint): void {
     this.home = this.running = this.runningLease = null
-    this.homeRevision = 0n
+    this.homeRevision = this.runningSince = 0n
     this.candidates.clear()
     for (const value of values) this.set(value)
     this.revision = revision
@@ -46,6 +48,7 @@ export class ServiceBoard implements Mirrored {
     if (key === keys.running) {
       this.running = place
       this.runningLease = createRevision === 0n ? null : lease
+      this.runningSince = createRevision
       if (place?.trouble === '') this.ranOn = place.node
     } else if (key === keys.home) {
       this.home = place

@@ -1,11 +1,12 @@
 /**
  * A service that this node can run. Exactly one candidate node runs it: the one that has put the key `running` into the
- * store, under a lease. The state is saved to the store in the same step that releases the key, so the next instance
- * always gets the complete state.
+ * store, under a lease. The state is saved to the store before the key is released, so the next instance always gets
+ * the complete state.
  */
 
 import { Again, within } from '../../../stack/base/again.ts'
 import { untilAnswered } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Mirror } from '../../cluster/mirror.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged, unleased } from '../../cluster/steps.ts'
@@ -15,6 +16,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { KeptLease } from '../../store/lease/lease.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import type { Operation, TxnDone } from '../../store/protocol/store-types.ts'
 import { checkLabel, checkServiceName } from '../naming/instance.ts'
 import { TTL_MS } from '../naming/limits.ts'
 import { dutyOf, ServiceBoard } from './board.ts'
@@ -48,8 +50,7 @@ const CLOSE_MS = 10_000
 
 /**
  * Offers this node as a candidate to run a movable service. A lease in the store selects one candidate to run it. When
- * the service moves, its state is saved in the same step that releases it, so the next instance gets the complete
- * state.
+ * the service moves, its state is saved and the old instance is closed before the next one starts.
  */
 export class HostedService {
   private readonly place: InstancePlace
@@ -70,6 +71,8 @@ export class HostedService {
   private failedRevision = 0n
   /** Revision at which this node last wrote its candidacy. */
   private reportedRevision = 0n
+  /** Number of the last instance whose key this node has removed, which the mirror may still show. */
+  private releasedNumber = 0n
   private acting: Promise<void> = Promise.resolve()
   private isOver = false
 
@@ -126,10 +129,16 @@ export class HostedService {
     else if (duty === 'keep') await this.keep(`${board.home!.node} is gone`)
   }
 
-  /** Repairs what foreign writes have done to keys, which would otherwise keep the service from starting. */
+  /** Repairs what foreign writes and lost replies have done to keys, which would keep the service from starting. */
   private async repairKeys(): Promise<void> {
-    const { keys, runningLease, candidates, revision } = this.board
+    const { keys, runningLease, runningSince, candidates, revision } = this.board
     if (runningLease === 0n) await doIf(this.store, [unleased(keys.running)], [remove(keys.running)])
+    if (
+      runningLease === this.seat!.grant.lease &&
+      this.instance === null &&
+      runningSince > this.releasedNumber
+    )
+      await doIf(this.store, [madeAt(keys.running, runningSince)], [remove(keys.running)])
     const isMissing = revision >= this.reportedRevision && !candidates.has(this.place.node)
     if (isMissing && this.retryAt === null) await this.reportTrouble('')
   }
@@ -231,7 +240,7 @@ export class HostedService {
       this.instance = instance
       place.onEvent('info', 'service.begun', `${place.name} runs here, as instance ${revision}`)
     } catch (error) {
-      void instance?.end()
+      await instance?.end()
       if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, wayBack)
     }
   }
@@ -275,6 +284,7 @@ export class HostedService {
     const goBack =
       wayBack === null ? [] : [ifUnchanged(home, begunAt, put(home, storedPlace(xdr, wayBack, why)))]
     await doIf(store, [], [...goBack, remove(running)])
+    this.releasedNumber = begunAt
   }
 
   private async move(): Promise<void> {
@@ -290,14 +300,17 @@ export class HostedService {
       await instance.open(sessions)
       return this.keep(errorText(error))
     }
-    await this.giveUp(instance, state, sessions)
+    try {
+      await this.giveUp(instance, state, sessions)
+    } catch (error) {
+      return this.unsaved(error)
+    }
     onEvent('info', 'service.moved', `${name} goes to ${to}`)
   }
 
   /**
-   * Releases the service and stores its state and sessions for the next instance. If the store's reply is lost, the
-   * outcome is unknown, so this instance does not resume. Instead it retries, for as long as no other node can have the
-   * service.
+   * Stores the state and sessions for the next instance, closes this one, and then releases the service. The state goes
+   * first, so that a `close()` that hangs or crashes cannot lose it.
    */
   private async giveUp(
     instance: ServiceInstance,
@@ -305,23 +318,39 @@ export class HostedService {
     sessions: readonly SavedSession[],
   ): Promise<void> {
     const { keys } = this.board
-    const seat = this.seat!
-    const steps = [
+    instance.abort()
+    await this.whileRunning(instance, [
       ...(state === null ? [] : [put(keys.state, storedState(this.xdr, state))]),
       put(keys.sessions, storedSessions(this.xdr, sessions)),
-      remove(keys.running),
-    ]
+    ])
+    this.instance = null
+    await instance.end()
+    // If the lease is lost now, its end releases the service.
+    await this.whileRunning(instance, [remove(keys.running)]).catch(() => {})
+    this.releasedNumber = instance.number
+  }
+
+  /**
+   * Makes a change for an instance that is ending. If the store's reply is lost, the outcome is unknown, so the instance
+   * cannot resume. The change is retried instead, for as long as no other node can have the service.
+   */
+  private async whileRunning({ number }: ServiceInstance, steps: Operation[]): Promise<void> {
+    const seat = this.seat!
     const store = this.store.under(seat.grant)
-    const save = (): Promise<unknown> => {
+    const send = (): Promise<TxnDone> => {
       seat.check()
-      return doIf(store, [madeAt(keys.running, instance.number)], steps)
+      return doIf(store, [madeAt(this.board.keys.running, number)], steps)
     }
-    await untilAnswered(this.time, RETRY_MS, save, error => {
+    const { result } = await untilAnswered(this.time, RETRY_MS, send, error => {
       if (error instanceof StoreRefusal && error.reason === 'lease-lost') seat.lose()
       return !seat.signal.aborted
     })
-    this.instance = null
-    await instance.end()
+    if (!result.succeeded) throw new StackError('ERR_CONFLICT', 'its key was removed from the store')
+  }
+
+  private unsaved(error: unknown): void {
+    const { name, onEvent } = this.place
+    onEvent('error', 'service.unsaved', `the state of ${name} may be lost: ${errorText(error)}`)
   }
 
   /** Cancels a move and keeps the service on this node. */
@@ -343,13 +372,13 @@ export class HostedService {
 
   private async leave(): Promise<void> {
     await this.acting
-    const { instance, seat, place } = this
+    const { instance, seat } = this
     if (instance !== null)
       try {
         const sessions = await instance.shut()
         await this.giveUp(instance, await instance.save(), sessions)
       } catch (error) {
-        place.onEvent('error', 'service.unsaved', `the state of ${place.name} is lost: ${errorText(error)}`)
+        this.unsaved(error)
         await instance.end()
       }
     // If the store is unreachable, the lease expires by itself.

@@ -1,4 +1,6 @@
 /** One instance of a service on a node: starts from its predecessor's state, and saves state for its successor. */
+
+import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -12,6 +14,7 @@ import type { Names } from '../naming/names.ts'
 import type { Registration } from '../naming/registration.ts'
 import { STATE_BYTES, type State } from './moving-types.ts'
 import type { ServiceContext, ServiceModule, StartedService } from './service.ts'
+import { Tenure } from './tenure.ts'
 
 /** Timeout for saving, in ms. Shorter than a node's timeout for closing the service. */
 const SAVE_MS = 8_000
@@ -30,24 +33,35 @@ export interface InstancePlace {
 
 /** Time that running calls get to finish when the service moves, in ms. */
 const GRACE_MS = 5_000
+/** Longest wait for a service's `close()`, in ms. The next instance starts only afterwards. */
+const CLOSE_MS = 5_000
 
 export class ServiceInstance {
   readonly number: bigint
   private readonly place: InstancePlace
   private readonly kept: KeptLease
+  private readonly tenure: Tenure
   private readonly started: StartedService
   private server: RpcServer | null = null
   private registration: Registration | null = null
+  private ending: Promise<void> | null = null
 
-  private constructor(place: InstancePlace, number: bigint, kept: KeptLease, started: StartedService) {
+  private constructor(
+    place: InstancePlace,
+    number: bigint,
+    kept: KeptLease,
+    tenure: Tenure,
+    started: StartedService,
+  ) {
     this.place = place
     this.number = number
     this.kept = kept
+    this.tenure = tenure
     this.started = started
   }
 
   /**
-   * @param store - refuses changes once the lease has ended
+   * @param number - the revision at which this node has made the key `running`
    * @param kept - the lease; no other node runs the service while it lasts
    * @throws the module's exception; StackError `ERR_NOT_SUPPORTED` the module is too old for the state
    */
@@ -66,21 +80,29 @@ export class ServiceInstance {
         `the state of ${name} has version ${state.stateVersion}, and this module knows ${stateVersion}`,
         { hint: 'install the newer module there first' },
       )
+    const tenure = new Tenure(name, store, number, kept)
     const context: ServiceContext = {
       host,
       names,
-      store,
+      store: tenure.store,
       number,
-      signal: kept.signal,
+      signal: tenure.signal,
       state: state?.bytes ?? null,
       stateVersion: state?.stateVersion ?? stateVersion,
     }
-    const started = await module.start(context)
-    if (!Array.isArray(started?.services))
-      throw new StackError('ERR_BAD_CONFIG', `start() of ${name} returns no services`, {
-        hint: 'return { services: [...] }, with what the ...Service() functions of the generated file give',
-      })
-    return new ServiceInstance(place, number, kept, started)
+    let started: StartedService
+    try {
+      started = await module.start(context)
+    } catch (error) {
+      tenure.end()
+      throw error
+    }
+    const instance = new ServiceInstance(place, number, kept, tenure, started)
+    if (Array.isArray(started?.services)) return instance
+    await instance.end()
+    throw new StackError('ERR_BAD_CONFIG', `start() of ${name} returns no services`, {
+      hint: 'return { services: [...] }, with what the ...Service() functions of the generated file give',
+    })
   }
 
   /**
@@ -157,21 +179,39 @@ export class ServiceInstance {
     })
   }
 
+  /** Tells the service to stop, as soon as it is certain that it will not go on here. */
+  abort(): void {
+    this.tenure.abort()
+  }
+
   /** Ends as if its process had died: peers are not notified. */
   abandon(): void {
     void this.server?.close()
   }
 
-  /** Stops the instance immediately and permanently, whatever it is doing. */
-  async end(): Promise<void> {
-    const { name, onEvent } = this.place
+  /** Stops the instance for good, whatever it is doing. Its `close()` can still write, if the lease lasts. */
+  end(): Promise<void> {
+    this.ending ??= this.stop()
+    return this.ending
+  }
+
+  private async stop(): Promise<void> {
+    const { name, host, onEvent } = this.place
     void this.registration?.close().catch(() => {})
     void this.server?.close()
-    try {
-      await this.started.close?.()
-    } catch (error) {
-      onEvent('warn', 'service.error', `${name}: close(): ${errorText(error)}`)
+    this.tenure.abort()
+    let problem: string | null = `it did not end within ${CLOSE_MS / 1_000} s`
+    const close = async (): Promise<void> => {
+      try {
+        await this.started?.close?.()
+        problem = null
+      } catch (error) {
+        problem = errorText(error)
+      }
     }
+    await within(host.runtime, CLOSE_MS, close())
+    this.tenure.end()
+    if (problem !== null) onEvent('warn', 'service.error', `${name}: close(): ${problem}`)
   }
 }
 

@@ -41,7 +41,7 @@ const viewOf = (name: string, { running, candidates }: ServiceBoard): ServiceVie
  * Moves a service to another node, with its state.
  * @returns once it runs there
  * @throws StackError `ERR_NOT_FOUND` if there is no such service, or that node cannot run it; `ERR_HOST` if the service
- * stays where it is, or fails to start there
+ * stays where it is, or fails to start there. If the error has `mayHaveRun`, the move may still happen.
  */
 export async function moveService(store: StoreClient, name: string, node: string): Promise<void> {
   const xdr = new XdrBytes()
@@ -58,26 +58,46 @@ export async function moveService(store: StoreClient, name: string, node: string
   )
   if (!asked.result.succeeded)
     throw new StackError('ERR_CONFLICT', `another client is moving ${name}, too`, { hint: 'try again' })
+  const failure = await outcomeOf(store, board, node, asked.revision).catch(cause => {
+    if (!(cause instanceof StackError)) throw cause
+    throw new StackError(cause.code, `${name} may have moved to ${node}, or move later: ${cause.message}`, {
+      cause,
+      mayHaveRun: true,
+      hint: '"putnext service list" shows where it runs; asking for the same move again is safe',
+    })
+  })
+  if (failure !== null) throw new StackError('ERR_HOST', `${name} ${failure}`)
+}
+
+/**
+ * Follows a move to its end.
+ * @param askedAt - the revision of the request
+ * @returns null once the service runs on `node`; otherwise what it does instead
+ */
+async function outcomeOf(
+  store: StoreClient,
+  board: ServiceBoard,
+  node: string,
+  askedAt: bigint,
+): Promise<string | null> {
+  const { keys } = board
   // Ignore an error that the node reported before this request: its module may have been fixed.
   let why = ''
-  for await (const reported of store.watch(keys.prefix, revision + 1n)) {
+  for await (const reported of store.watch(keys.prefix, board.revision + 1n)) {
     board.apply(reported)
-    if (reported.revision < asked.revision) continue
-    if (isAt(node, board)) return
+    if (reported.revision < askedAt) continue
+    if (isAt(node, board)) return null
     const { candidates, home, next, running } = board
     if (reported.changes.some(({ now }) => now.key === keys.at + node))
       why = (candidates.get(node) ?? `${node} is gone`) || why
     if (home !== null && home.node !== node) {
       why = home.trouble || why
       if (running?.trouble === '')
-        throw new StackError(
-          'ERR_HOST',
-          `${name} runs on ${running.node}: ${why || 'another client is moving it, too'}`,
-        )
+        return `runs on ${running.node}: ${why || 'another client is moving it, too'}`
     }
-    if (running === null && next === null && why !== '')
-      throw new StackError('ERR_HOST', `${name} does not run: ${why}`)
+    if (running === null && next === null && why !== '') return `does not run: ${why}`
   }
+  throw new StackError('ERR_STREAM_CLOSED', 'the watch of the store has ended')
 }
 
 const isAt = (node: string, { home, running }: ServiceBoard): boolean =>

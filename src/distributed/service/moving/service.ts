@@ -11,7 +11,7 @@ export interface ServiceContext {
   readonly host: SocketHost
   /** Finds other services. */
   readonly names: Names
-  /** Store for state that must survive a crash. It refuses changes once another instance may run. */
+  /** Store for state that must survive a crash. It refuses changes once this instance has ended. */
   readonly store: StoreClient
   /** The state that the previous instance saved; null for the first one. */
   readonly state: Uint8Array | null
@@ -19,7 +19,7 @@ export interface ServiceContext {
   readonly stateVersion: number
   /** Fencing token, larger for each instance. Pass it to resources outside the store; see `Fence`. */
   readonly number: bigint
-  /** Aborted as soon as another instance may run. */
+  /** Aborted when this instance must stop, and before another one may run: on a move, a stop, or the loss of the store. */
   readonly signal: AbortSignal
 }
 
@@ -32,7 +32,7 @@ export interface StartedService {
    * 8 seconds, during which the service cannot be called.
    */
   readonly save?: () => Awaitable<Uint8Array>
-  /** Stops anything else that the service started. */
+  /** Stops anything else that the service started. After a move, the next instance waits up to 5 seconds for it. */
   readonly close?: () => Awaitable<void>
 }
 

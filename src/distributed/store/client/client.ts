@@ -48,6 +48,7 @@ import {
 } from './text-keys.ts'
 import { Transaction } from './transaction.ts'
 import { notDone } from './unanswered.ts'
+import { sendFenced, type WriteFence } from './write-fence.ts'
 
 /**
  * The store's interface, implemented locally by `StoreService` and remotely by `StoreV1Client`. Its keys have one
@@ -132,6 +133,7 @@ export class StoreClient {
   private readonly firstPlace: StorePlace | null
   /** The lease on which this client's changes are conditional: the store refuses them once the lease has ended. */
   private readonly holder: Holder | null
+  private fence: WriteFence | null = null
 
   constructor(api: StoreApi, place: StorePlace | null = null, holder: Holder | null = null) {
     this.api = api
@@ -151,7 +153,19 @@ export class StoreClient {
 
   /** Returns a client whose changes are conditional on a lease: they are refused once it has ended. */
   under(holder: Holder): StoreClient {
-    return new StoreClient(this.api, this.place, holder)
+    const client = new StoreClient(this.api, this.place, holder)
+    client.fence = this.fence
+    return client
+  }
+
+  /**
+   * Like {@link under}, but changes are also refused once the right behind `fence` has ended.
+   * @internal
+   */
+  static fenced(store: StoreClient, holder: Holder, fence: WriteFence): StoreClient {
+    const client = store.under(holder)
+    client.fence = fence
+    return client
   }
 
   async close(): Promise<void> {
@@ -199,7 +213,7 @@ export class StoreClient {
       keepLease: false,
     }
     const change = changeOf([{ kind: OperationKind.PUT, put }], holder ?? this.holder)
-    return doneIn(await this.api.txn(change)).revision
+    return (await this.change(change)).revision
   }
 
   /**
@@ -209,7 +223,7 @@ export class StoreClient {
   async remove(key: Bytes, holder?: Holder): Promise<boolean> {
     const remove = { key: keyOf(key), end: '', previous: false }
     const change = changeOf([{ kind: OperationKind.REMOVE, remove }], holder ?? this.holder)
-    const { result } = doneIn(await this.api.txn(change))
+    const { result } = await this.change(change)
     const [done] = result.results
     return done?.kind === OperationKind.REMOVE && done.remove.removed > 0n
   }
@@ -222,10 +236,16 @@ export class StoreClient {
 
   private async send(txn: Txn, holder: Holder | null): Promise<TxnDone> {
     try {
-      return doneIn(await this.api.txn({ txn, holder, request: null }))
+      return await this.change({ txn, holder, request: null })
     } catch (error) {
       throw isReadOnly(txn) ? notDone(error) : error
     }
+  }
+
+  private async change(change: Change): Promise<TxnDone> {
+    const { api, fence } = this
+    if (fence === null || change.holder === null) return doneIn(await api.txn(change))
+    return sendFenced(fence, change.txn, async txn => doneIn(await api.txn({ ...change, txn })))
   }
 
   /**
@@ -242,7 +262,7 @@ export class StoreClient {
 
   /** Begins a transaction of several steps. @param holder - the lease on which the commit is conditional */
   begin(holder: Holder | null = null): Transaction {
-    return new Transaction((txn, by) => this.send(txn, by), holder ?? this.holder)
+    return new Transaction((txn, by) => this.send(txn, by), holder ?? this.holder, this.fence)
   }
 
   /**

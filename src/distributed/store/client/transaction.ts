@@ -20,6 +20,7 @@ import {
   type TxnDone,
 } from '../protocol/store-types.ts'
 import { type Look, look } from './pages.ts'
+import { checkFence, type WriteFence } from './write-fence.ts'
 
 /** Runs a single-step transaction. @throws StackError if it had no effect */
 export type Execute = (txn: Txn, holder: Holder | null) => Promise<TxnDone>
@@ -48,13 +49,15 @@ export class Transaction {
   private revision: Promise<bigint> | null = null
   private readonly execute: Execute
   private readonly holder: Holder | null
+  private readonly fence: WriteFence | null
   private readonly reads = new Map<string, Compare>()
   /** New values; null for what is removed. */
   private readonly writes = new Map<string, Uint8Array | null>()
   private isOver = false
 
-  constructor(execute: Execute, holder: Holder | null) {
+  constructor(execute: Execute, holder: Holder | null, fence: WriteFence | null = null) {
     this.execute = execute
+    this.fence = fence
     this.holder = holder
   }
 
@@ -100,7 +103,7 @@ export class Transaction {
    * @throws StackError `ERR_CONFLICT` data that was read has changed: nothing is done, start over
    */
   async commit(): Promise<bigint> {
-    const { txn, holder } = this.finish()
+    const { txn, holder } = this.asChange([])
     const done = await this.execute(txn, holder)
     if (done.result.succeeded) return done.revision
     throw new StoreRefusal('conflict')
@@ -108,10 +111,17 @@ export class Transaction {
 
   /** Ends the transaction, for `commitTogether`. @returns the change to commit */
   finish(): Change {
+    const { fence } = this
+    const change = this.asChange(fence?.compares ?? [])
+    if (fence !== null) checkFence(fence)
+    return change
+  }
+
+  private asChange(conditions: readonly Compare[]): Change {
     this.end()
     const success = [...this.writes].map(([key, value]) => operationOf(key, value))
     return {
-      txn: { compares: [...this.reads.values()], success, failure: [] },
+      txn: { compares: [...conditions, ...this.reads.values()], success, failure: [] },
       holder: this.holder,
       request: null,
     }
