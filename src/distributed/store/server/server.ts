@@ -82,9 +82,9 @@ export class StoreServer {
   private isStillFull: (() => boolean) | null = null
   /** Index of the last durable entry when the store was opened. */
   private openedAt = 0
-  /** The store's id, once it is in this node's log of events. */
   /** The disk error after which the store is closed; null once it is open again. */
   endReason: string | null = null
+  /** The store's id, once it is in this node's log of events. */
   private loggedId = 0n
 
   private constructor(host: SocketHost, given: StoreServerOptions) {
