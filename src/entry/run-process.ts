@@ -1,5 +1,6 @@
 /** Runs the `putnext` command: passes this process's arguments, streams and signals to {@link runCli}. */
 import { setMaxListeners } from 'node:events'
+import { createReadStream, fstatSync } from 'node:fs'
 import './tool-plugins.ts'
 import { claimProcess, reportStalls } from '../stack/host/process/own-process.ts'
 import type { CommandHost, MessageLog } from '../tools/cli/command-host.ts'
@@ -42,18 +43,31 @@ async function beginDaemon(isJson: boolean, hasProgram: boolean): Promise<Messag
 }
 
 let hasYielded = false
+const mayBreak = new Set<NodeJS.WritableStream>()
+let stdin: NodeJS.ReadableStream | null = null
+
+/** Node gives an empty stream for a directory or a block device, which would pass for an empty file. */
+function openStdin(): NodeJS.ReadableStream {
+  const stats = fstatSync(0)
+  return stats.isDirectory() || stats.isBlockDevice() ? createReadStream('', { fd: 0 }) : process.stdin
+}
+
 let exit = (code: number): never => process.exit(code)
 
 const host: CommandHost = {
   // Node opens stdin at the first access.
   get stdin() {
-    return process.stdin
+    stdin ??= openStdin()
+    return stdin
   },
   stdout: process.stdout,
   stderr: process.stderr,
   env: process.env,
   loadPlugins: () => import('./with-plugins.ts'),
   beginDaemon,
+  ignoreBrokenPipes(streams) {
+    for (const name of streams) mayBreak.add(process[name])
+  },
   yieldToProgram() {
     hasYielded = true
     reportStalls()
@@ -68,7 +82,8 @@ for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // The terminal may be gone during a shutdown, and a daemon counts its lost lines.
     if (controller.signal.aborted || log !== null || hasYielded) return
-    process.exit(error.code === 'EPIPE' ? 0 : EXIT_FAILED)
+    if (error.code !== 'EPIPE') process.exit(EXIT_FAILED)
+    if (!mayBreak.has(stream)) process.exit(0)
   })
 }
 

@@ -1,8 +1,12 @@
 import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { lose, refuse } from '../../../../test/support/nfs/faulty-calls.ts'
 import { Served } from '../../../../test/support/nfs/served.ts'
+import { until } from '../../../../test/support/until.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { ChangeFiles } from './change-files.ts'
 import { CachedFiles, type CachedFilesOptions, type Conflict, type Files } from './index.ts'
 
 let served: Served
@@ -34,6 +38,17 @@ const connect = (options: Partial<CachedFilesOptions> = {}): Promise<CachedFiles
     onConflict: conflict => conflicts.push(conflict),
     ...options,
   })
+/** Leaves a change in the folder, as a program does that ends while the server is away. */
+async function leave(...changes: readonly (readonly [path: string, text: string])[]): Promise<void> {
+  await files.close()
+  for (const [path, text] of changes) {
+    const ended = await ChangeFiles.open(unsent, 'nfs://127.0.0.1/data')
+    await ended.put({ path, base: null, bytes: Buffer.from(text) })
+    await ended.close()
+  }
+}
+/** A patience that a busy machine does not use up. */
+const PATIENT = { patienceMs: 60_000 }
 const text = async (path: string, from: Pick<Files, 'read'> = files): Promise<string> =>
   Buffer.from(await from.read(path)).toString()
 /** Calls that the server had of NFS. */
@@ -184,6 +199,100 @@ describe('nfs-client/cached-files', () => {
       'my a',
     ])
     expect([conflicts.length, readdirSync(unsent).filter(name => name.endsWith('.change'))]).toEqual([1, []])
+  })
+
+  it.each([
+    ['write', 'NFS3ERR_NOSPC'],
+    ['commit', 'NFS3ERR_DQUOT'],
+    ['create', 'NFS3ERR_ROFS'],
+    ['lookup', 'NFS3ERR_ACCES'],
+    ['rename', 'NFS3ERR_IO'],
+  ] as const)(
+    'a change stays queued while %s gets %s, also for the next program',
+    async (procedure, status) => {
+      await leave(['a', 'mine'])
+      const allow = refuse(procedure, status)
+      for (const programs of [1, 2]) {
+        if (programs === 2) await files.close()
+        files = await connect(PATIENT)
+        for (let times = 0; times < 2; times++) await expect(files.synced()).rejects.toMatchObject({ status })
+        expect([files.waiting, await text('a'), conflicts.length]).toEqual([['a'], 'mine', programs])
+      }
+      allow()
+      await files.synced()
+      expect([files.waiting, await text('a', other)]).toEqual([[], 'mine'])
+    },
+  )
+
+  it('a refused change holds up no other file, and is sent again unasked', async () => {
+    await leave(['d/a', 'one'], ['b', 'two'])
+    files = await connect(PATIENT)
+    await expect(files.synced()).rejects.toMatchObject({ status: 'NFS3ERR_NOENT' })
+    expect([await files.write('c', 'three'), await files.write('d/a', 'newer'), files.waiting]).toEqual([
+      true,
+      false,
+      ['d/a'],
+    ])
+    await until(() => conflicts.length === 2)
+    await other.mkdir('d')
+    await until(() => files.waiting.length === 0)
+    expect([await text('d/a', other), await text('b', other)]).toEqual(['newer', 'two'])
+  })
+
+  it('a handler that throws loses nothing, and stops nothing', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warn.mockRestore())
+    await leave(['a', 'mine'], ['d/b', 'refused'], ['c', 'fine'])
+    writeFileSync(served.path('a'), 'theirs')
+    const onConflict = (conflict: Conflict): void => {
+      conflicts.push(conflict)
+      throw new Error('a bug')
+    }
+    files = await connect({ ...PATIENT, onConflict })
+    await expect(files.synced()).rejects.toMatchObject({ status: 'NFS3ERR_NOENT' })
+    const { copy } = conflicts.find(({ path }) => path === 'a')!
+    expect([files.waiting, await text(copy!), await text('c', other)]).toEqual([['d/b'], 'mine', 'fine'])
+    expect(warn).toHaveBeenCalledTimes(2)
+  })
+
+  it('keeps the changes of two ended programs to one file', async () => {
+    await leave(['a', 'one'], ['a', 'two'])
+    files = await connect(PATIENT)
+    await files.synced()
+    expect([await text('a'), await text(conflicts[0]!.copy!)].sort()).toEqual(['one', 'two'])
+  })
+
+  it('a write that the local disk refuses leaves the queued one, and is never sent', async () => {
+    await leave(['d/a', 'kept'])
+    files = await connect(PATIENT)
+    const full = vi
+      .spyOn(ChangeFiles.prototype, 'put')
+      .mockRejectedValue(new StackError('ERR_DISK_FULL', 'full'))
+    onTestFinished(() => full.mockRestore())
+    const writes = await Promise.allSettled(['two', 'three'].map(each => files.write('d/a', each)))
+    expect(writes).toMatchObject(Array(2).fill({ reason: { code: 'ERR_DISK_FULL', mayHaveRun: false } }))
+    await other.mkdir('d')
+    await files.synced()
+    expect(await text('d/a', other)).toBe('kept')
+  })
+
+  it('a queued change whose draft is deleted during a lost call is sent again', async () => {
+    await leave(['a', 'mine'])
+    const draft = (): string =>
+      readdirSync(served.directory).find(name => /^\.putnext-[0-9a-f]{16}$/.test(name))!
+    lose('rename', 'call', () => rmSync(served.path(draft())))
+    files = await connect(PATIENT)
+    await files.synced()
+    expect([await text('a', other), conflicts]).toEqual(['mine', []])
+  })
+
+  it('keeps the mode of a file, and gives it to a conflicting version', async () => {
+    await leave(['a', 'mine'])
+    await other.write('a', 'one', 0o600)
+    files = await connect(PATIENT)
+    await files.synced()
+    await files.write('a', 'two')
+    for (const path of ['a', conflicts[0]!.copy!]) expect((await other.stat(path)).mode).toBe(0o600)
   })
 
   it('a damaged change stays where it is', async () => {

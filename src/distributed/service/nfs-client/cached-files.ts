@@ -4,12 +4,12 @@
  * (close-to-open consistency).
  */
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
-import { delay } from '../../../stack/base/delay.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
-import { RpcError } from '../../rpc/outcome.ts'
-import { isStatus } from './failure.ts'
+import type { Fattr3 } from '../nfs/protocol/nfs3-types.ts'
+import { ChangeSender } from './change-sender.ts'
+import { isAway, isStatus, withChange } from './failure.ts'
 import { fileVersion } from './file-stat.ts'
 import { Files } from './files.ts'
 import { type Held, HeldFiles } from './held-files.ts'
@@ -22,7 +22,6 @@ const CACHED_FILES = 4_096
 /** Most files whose version is remembered, including files that are no longer cached. */
 const SEEN_FILES = 65_536
 const PATIENCE_MS = 5_000
-const RETRY_MS = 1_000
 /** Interval at which a leased file is revalidated anyway, in ms. Leases do not cover changes that bypass the server. */
 const CHECKED_MS = 30_000
 
@@ -33,7 +32,7 @@ export interface Conflict {
   readonly path: string
   /**
    * Path at which this client's version was saved; the other version stays at `path`. Null if the server refused; see
-   * `error`.
+   * `error`. A refused change stays queued, and is sent again until the server accepts it.
    */
   readonly copy: string | null
   readonly bytes: Uint8Array
@@ -50,6 +49,7 @@ export interface CachedFilesOptions extends FilesOptions {
   readonly cacheBytes?: number
   /** Maximum size of unsent changes, in bytes. They are also held in memory. Default: 64 MiB. */
   readonly changesBytes?: number
+  /** If it throws, the error becomes a warning of the process, and no change is lost. */
   readonly onConflict: (conflict: Conflict) => void
 }
 
@@ -80,7 +80,9 @@ export class CachedFiles {
   private readonly seen = new BoundedMap<string, string>(SEEN_FILES)
   private readonly changes: KeptChanges
   private bytes = 0
-  private sending: Promise<void> | null = null
+  private readonly sender: ChangeSender
+  /** Number of writes that are being added to the queue. */
+  private queuing = 0
   private isClosed = false
 
   private constructor(files: Files, leases: HeldFiles, changes: KeptChanges, options: CachedFilesOptions) {
@@ -88,7 +90,11 @@ export class CachedFiles {
     this.leases = leases
     this.options = options
     this.changes = changes
-    if (changes.first() !== null) this.sending = this.send()
+    this.sender = new ChangeSender(changes, files.runtime, {
+      send: (path, change) => this.reconcile(path, change),
+      onRefused: (path, { bytes }, error) => void this.report({ path, copy: null, bytes, error }),
+    })
+    this.sender.wake()
   }
 
   /**
@@ -166,16 +172,25 @@ export class CachedFiles {
    */
   async write(path: string, data: string | Uint8Array): Promise<boolean> {
     const bytes = typeof data === 'string' ? Buffer.from(data) : data
-    const isTried = this.sending === null
+    const isTried = this.queuing === 0 && !this.sender.holdsUp(path)
+    let mayHaveRun = false
     if (isTried)
       try {
         await this.put(path, bytes)
         return true
       } catch (error) {
         if (!isAway(error) || this.isClosed) throw error
+        mayHaveRun = (error as StackError).mayHaveRun
       }
-    await this.changes.keep(path, bytes, this.seen.get(path) ?? null, isTried)
-    this.sending ??= this.send()
+    this.queuing++
+    try {
+      await this.changes.keep(path, bytes, this.seen.get(path) ?? null, isTried)
+    } catch (error) {
+      throw withChange(error, mayHaveRun)
+    } finally {
+      this.queuing--
+    }
+    this.sender.wake()
     return false
   }
 
@@ -190,25 +205,12 @@ export class CachedFiles {
     return version
   }
 
-  /** Resolves once all changes have been sent to the server, or `close` was called. */
-  async synced(): Promise<void> {
-    while (this.sending !== null) await this.sending
-  }
-
-  private async send(): Promise<void> {
-    for (let next = this.changes.first(); next !== null && !this.isClosed; next = this.changes.first()) {
-      const [path, change] = next
-      try {
-        await this.changes.done(path, change, await this.reconcile(path, change))
-      } catch (error) {
-        if (isAway(error)) await delay(this.files.runtime, RETRY_MS)
-        else {
-          await this.changes.done(path, change, change.base)
-          this.report({ path, copy: null, bytes: change.bytes, error: error as StackError })
-        }
-      }
-    }
-    this.sending = null
+  /**
+   * Resolves once all changes have been sent to the server, or `close` was called.
+   * @throws FilesError if the server refuses a change, which stays {@link waiting}; all others have been sent then
+   */
+  synced(): Promise<void> {
+    return this.sender.synced()
   }
 
   /**
@@ -218,14 +220,15 @@ export class CachedFiles {
   private async reconcile(path: string, change: KeptChange): Promise<string | null> {
     const { bytes, base, sent } = change
     const checkedAt = this.files.runtime.clock.now()
-    const there = await this.versionAt(path)
-    let isOurs = there === base
-    if (!isOurs && there !== null) {
+    const there = await this.attributesAt(path)
+    const version = there && fileVersion(there)
+    let isOurs = version === base
+    if (!isOurs && version !== null) {
       // An earlier attempt may have succeeded without an answer.
       const found = await this.files.read(path)
       if (Buffer.compare(found, bytes) === 0) {
-        this.keep(path, { bytes, version: there, held: null, checkedAt })
-        return there
+        this.keep(path, { bytes, version, held: null, checkedAt })
+        return version
       }
       isOurs = sent.length > 0 && sent.includes(sumOf(found))
     }
@@ -237,23 +240,31 @@ export class CachedFiles {
     }
     this.forget(path)
     const copy = `${path}.conflict-${(this.files.runtime.identity.int32() >>> 0).toString(16).padStart(8, '0')}`
-    await this.files.write(copy, bytes)
-    this.report({ path, copy, bytes, error: null })
+    // The copy must not be readable by more users than the file.
+    await this.files.write(copy, bytes, (there?.mode ?? 0o644) & 0o777)
+    void this.report({ path, copy, bytes, error: null })
     // A change written meanwhile is based on the same version, so it conflicts, too.
     return base
   }
 
-  private async versionAt(path: string): Promise<string | null> {
+  private async attributesAt(path: string): Promise<Fattr3 | null> {
     try {
-      return fileVersion((await this.files.find(path)).attributes)
+      return (await this.files.find(path)).attributes
     } catch (error) {
       if (isStatus(error, 'NFS3ERR_NOENT')) return null
       throw error
     }
   }
 
-  private report(conflict: Conflict): void {
-    this.options.onConflict(conflict)
+  private async report(conflict: Conflict): Promise<void> {
+    try {
+      await this.options.onConflict(conflict)
+    } catch (error) {
+      const place = conflict.copy === null ? 'still queued' : `in ${conflict.copy}`
+      process.emitWarning(
+        `onConflict failed for ${conflict.path}, whose change is ${place}: ${String(error)}`,
+      )
+    }
   }
 
   private keep(path: string, cached: Cached): void {
@@ -281,6 +292,7 @@ export class CachedFiles {
   /** Changes that are still {@link waiting} stay in the folder, for the next program. */
   async close(): Promise<void> {
     this.isClosed = true
+    this.sender.close()
     await this.leases.close()
     this.files.close()
     await this.changes.close()
@@ -290,10 +302,4 @@ export class CachedFiles {
 function sameWay(a: FileLocation, b: FileLocation): boolean {
   if (b.way === null || a.way?.length !== b.way.length) return false
   return b.way.every(({ data }, at) => Buffer.compare(data, a.way![at]!.data) === 0)
-}
-
-/** The server did not answer, so its state is unknown. */
-function isAway(error: unknown): boolean {
-  const reason = error instanceof RpcError ? error : (error as Error).cause
-  return reason instanceof RpcError && reason.outcome !== 'answered'
 }

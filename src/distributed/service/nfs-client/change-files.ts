@@ -5,10 +5,11 @@
  */
 
 import { createHash } from 'node:crypto'
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { nullIf } from '../../../stack/host/file/calls.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import { replaceWhole } from '../../../stack/machine/whole-file.ts'
 import { OwnerMark } from './owner-mark.ts'
@@ -32,6 +33,10 @@ export class ChangeFiles {
   private readonly folder: string
   private readonly server: string
   private readonly mark: OwnerMark
+  /** Paths for which this program has a change file. */
+  private readonly owned = new Set<string>()
+  /** Paths for which the folder has a further change, from another program that has ended. */
+  private readonly passedOver = new Set<string>()
 
   private constructor(folder: string, server: string, mark: OwnerMark) {
     this.folder = folder
@@ -46,29 +51,45 @@ export class ChangeFiles {
   }
 
   /**
-   * The changes left by programs that ended before the server was back.
+   * Takes over the changes left by programs that ended before the server was back, the oldest first. Of several changes
+   * to one path it takes one, and leaves the others to {@link next}.
+   * @param only - the path whose changes are wanted; all by default
    * @throws StackError `ERR_DAMAGED`, `ERR_NOT_SUPPORTED`
    */
-  async left(): Promise<StoredChange[]> {
+  async left(only?: string): Promise<StoredChange[]> {
     const changes: StoredChange[] = []
+    for (const file of await this.orphans()) {
+      const content = await explained(file, readFile(file).catch(nullIf('ENOENT')))
+      const change = content && read(file, content)
+      if (change?.server !== this.server || (only ?? change.path) !== change.path) continue
+      const { path } = change
+      if (this.owned.has(path)) this.passedOver.add(path)
+      // If two programs start at the same time, only one rename succeeds.
+      else if ((await explained(file, rename(file, this.placeOf(path)).catch(nullIf('ENOENT')))) !== null) {
+        this.owned.add(path)
+        changes.push(change)
+      }
+    }
+    return changes
+  }
+
+  /** Takes over a further change to a path, once the former one is removed. */
+  async next(path: string): Promise<StoredChange | undefined> {
+    return this.passedOver.delete(path) ? (await this.left(path))[0] : undefined
+  }
+
+  /** @returns the change files of programs that have ended, the oldest first */
+  private async orphans(): Promise<string[]> {
+    const found: { readonly file: string; readonly mtimeMs: number }[] = []
     for (const name of (await explained(this.folder, readdir(this.folder))).sort()) {
       const [, owner = '', draft] = NAME.exec(name) ?? []
       if (owner === '' || (await this.mark.runs(owner))) continue
-      const path = join(this.folder, name)
-      if (draft !== undefined) {
-        await rm(path, { force: true })
-        continue
-      }
-      const change = read(path, await explained(path, readFile(path)))
-      if (change.server !== this.server) continue
-      // If two programs start at the same time, only one rename succeeds.
-      const isOurs = await rename(path, this.placeOf(change.path)).then(
-        () => true,
-        () => false,
-      )
-      if (isOurs) changes.push(change)
+      const file = join(this.folder, name)
+      if (draft !== undefined) await rm(file, { force: true })
+      const stats = await explained(file, stat(file).catch(nullIf('ENOENT')))
+      if (stats !== null) found.push({ file, mtimeMs: stats.mtimeMs })
     }
-    return changes
+    return found.sort((a, b) => a.mtimeMs - b.mtimeMs).map(({ file }) => file)
   }
 
   /** Stores a change durably, replacing any earlier change to the same path. */
@@ -78,10 +99,12 @@ export class ChangeFiles {
     const title = `${TITLE} ${VERSION} ${sumOf(about)} ${sumOf(bytes)}\n`
     const content = Buffer.concat([Buffer.from(title), about, bytes])
     await explained(this.folder, replaceWhole(new HostDisk(null), this.placeOf(path), content))
+    this.owned.add(path)
   }
 
   async remove(path: string): Promise<void> {
     await explained(this.folder, rm(this.placeOf(path), { force: true }))
+    this.owned.delete(path)
   }
 
   /** Pending changes stay for the next program. */

@@ -1,7 +1,7 @@
 /** Copies between this host and servers, by the rules of cp(1). */
 import { StackError } from '../../../stack/base/errors.ts'
 import { isVague, toWireName } from '../nfs/protocol/names.ts'
-import { type Copied, Copy, type CopyProgress, isOfOneFile } from './copy.ts'
+import { afterCopying, type Copied, Copy, type CopyProgress, isOfOneFile } from './copy.ts'
 import { noFile } from './failure.ts'
 import type { Files } from './files.ts'
 import { LocalTree } from './local-tree.ts'
@@ -31,14 +31,13 @@ interface Seat {
 interface End extends SourceTree<unknown>, TargetTree<unknown> {
   /** Looks up a path, following symbolic links. */
   find(path: string): Promise<Item<unknown> | null>
-  /** Returns the directory and name of a found file, which may be a link's target. */
-  seat(file: Item<unknown>): Promise<Seat>
 }
 
 /**
  * Copies a file or directory. If the target is a directory, the copy goes into it under its original name. Files are
- * replaced atomically; other files in a target directory are kept. Permissions are kept, symbolic links stay links, and
- * devices, sockets and pipes are skipped.
+ * replaced atomically; other files in a target directory are kept. A new file gets its original's permissions. An
+ * existing file keeps its own, and its owner where that is permitted. Symbolic links stay links, and devices, sockets and
+ * pipes are skipped.
  * @returns what was copied, and which files of a directory failed
  * @throws StackError if nothing could be copied, or if continuing is pointless, as with a full disk
  */
@@ -81,18 +80,31 @@ export async function copyAllFiles(
   const all: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
   const onProgress = ({ files, bytes, path }: CopyProgress): void =>
     options.onProgress?.({ files: all.files + files, bytes: all.bytes + bytes, path })
-  for (const from of sources)
+  /** The source of each file that was copied, by its name. */
+  const copied = new Map<string, string>()
+  for (const from of sources) {
+    const source = typeof from === 'string' ? from : from.path
     try {
+      const earlier = copied.get(lastName(source))
+      if (earlier !== undefined && (earlier !== source || typeof from !== 'string'))
+        throw sameName(source, earlier)
       const done = await copyFiles(from, to, { ...options, onProgress })
+      if (done.directories === 0 && lastName(source) !== '.') copied.set(lastName(source), source)
       for (const count of ['files', 'directories', 'bytes'] as const) all[count] += done[count]
       for (const path of done.skipped) all.skipped.push(path)
       for (const failure of done.failed) all.failed.push(failure)
     } catch (error) {
-      if (!isOfOneFile(error)) throw error
-      all.failed.push({ path: typeof from === 'string' ? from : from.path, error })
+      if (!isOfOneFile(error)) throw afterCopying(error, all)
+      all.failed.push({ path: source, error })
     }
+  }
   return all
 }
+
+const sameName = (source: string, earlier: string): StackError =>
+  new StackError('ERR_ALREADY', `${source} would overwrite the copy of ${earlier}`, {
+    hint: 'copy it to another name',
+  })
 
 function endOf(place: CopyPlace, other: CopyPlace): { readonly tree: End; readonly path: string } {
   if (typeof place === 'string') {
@@ -118,15 +130,13 @@ async function seatOf(
     throw new StackError('ERR_BAD_ARGUMENT', `${path} is there already, and is not a directory`)
   if (path.endsWith('/') && item.type !== 'directory')
     throw new StackError('ERR_NOT_FOUND', `${path}: there is no such directory`)
-  if (there !== null) {
-    if (there.type !== 'file') throw noFile(path, there.type)
-    return tree.seat(there)
-  }
+  if (there !== null && there.type !== 'file') throw noFile(path, there.type)
   const above = path.replace(/\/+$/, '').replace(/[^/]+$/s, '')
   const parent = await tree.find(above === '' ? '.' : above)
   if (parent === null) throw new StackError('ERR_NOT_FOUND', `${above}: there is no such directory`)
   if (parent.type !== 'directory') throw new StackError('ERR_BAD_ARGUMENT', `${above} is not a directory`)
-  return { parent, name: toWireName(lastName(path)) }
+  const name = toWireName(lastName(path))
+  return { parent, name: there !== null && isVague(name) ? there.name : name }
 }
 
 /** Returns the copy's name. A followed link keeps its own name, not its target's. */

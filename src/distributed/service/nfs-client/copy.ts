@@ -1,5 +1,6 @@
 /** Copies files and whole directories, several files at a time. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { UnknownChange, withChange } from './failure.ts'
 import { isDraft } from './replacing.ts'
 import type { FileChunk, Item, SourceTree, TargetTree } from './tree.ts'
 
@@ -37,7 +38,11 @@ const OF_ONE_FILE = new Set<ErrorCode>([
 ])
 
 export const isOfOneFile = (error: unknown): error is StackError =>
-  error instanceof StackError && OF_ONE_FILE.has(error.code)
+  error instanceof UnknownChange || (error instanceof StackError && OF_ONE_FILE.has(error.code))
+
+/** Gives the error that ends a copy the outcome of the whole copy. */
+export const afterCopying = (error: unknown, { files, directories, failed }: Copied): unknown =>
+  files + directories > 0 || failed.some(each => each.error.mayHaveRun) ? withChange(error, true) : error
 
 export class Copy<S, T> {
   readonly done: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
@@ -52,6 +57,8 @@ export class Copy<S, T> {
   private failure: unknown = null
   /** Where the copy goes. */
   private into = ''
+  /** The copy of the directory that the user named; null while a single file is copied. */
+  private top: Item<T> | null = null
 
   constructor(
     source: SourceTree<S>,
@@ -82,7 +89,7 @@ export class Copy<S, T> {
       this.failure ??= error
     }
     await Promise.all(this.running)
-    if (this.failure !== null) throw this.failure
+    if (this.failure !== null) throw afterCopying(this.failure, this.done)
     // Inner directories first: an outer one's mode may block access to them.
     for (const { original, copy } of this.directories.reverse())
       await this.orNot(original, () => this.preserve(original, copy, null))
@@ -115,6 +122,7 @@ export class Copy<S, T> {
   private async inside(item: Item<S>, directory: Item<T>): Promise<void> {
     checkApart(item, directory)
     if (item.id === this.into) throw intoItself(item)
+    this.top ??= directory
     for (const each of await this.source.list(item))
       if (!isDraft(each.name)) await this.one(each, directory, each.name)
   }
@@ -131,7 +139,9 @@ export class Copy<S, T> {
 
   private start(work: Promise<void>): void {
     const running = work.catch(error => {
-      this.failure ??= error
+      // A file whose outcome is unknown must not be hidden by an earlier failure.
+      const mayHaveRun = error instanceof StackError && error.mayHaveRun
+      this.failure = mayHaveRun ? withChange(this.failure ?? error, true) : (this.failure ?? error)
     })
     this.running.add(running)
     void running.then(() => this.running.delete(running))
@@ -140,9 +150,10 @@ export class Copy<S, T> {
   private async file(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
     const own = { bytes: 0 }
     try {
-      const like = { mode: item.mode & PERMISSIONS, hasHoles: item.hasHoles }
-      await this.target.file(parent, name, like, this.counted(item, own))
-      await this.preserve(item, parent, name)
+      const slot = await this.target.slot(parent, name, this.top)
+      const like = { mode: item.mode & PERMISSIONS, setsMode: this.preserves, hasHoles: item.hasHoles }
+      await this.target.file(slot, like, this.counted(item, own))
+      await this.preserve(item, slot.parent, slot.name)
     } catch (error) {
       this.done.bytes -= own.bytes
       throw error
@@ -162,7 +173,10 @@ export class Copy<S, T> {
     parent: Item<T>,
     name: string | null,
   ): Promise<void> {
-    if (this.preserves) await this.target.preserve(parent, name, { type, mode: mode & PERMISSIONS, times })
+    if (!this.preserves) return
+    await this.target.preserve(parent, name, { type, mode: mode & PERMISSIONS, times }).catch(error => {
+      throw withChange(error, true)
+    })
   }
 
   private async *counted(item: Item<S>, own: { bytes: number }): AsyncGenerator<FileChunk> {

@@ -1,5 +1,6 @@
 /** A server's refusals and lost answers, as errors for the caller. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { RpcError } from '../../rpc/outcome.ts'
 import type { Mountstat3 } from '../nfs/protocol/mount3-types.ts'
 import { Nfsstat3 } from '../nfs/protocol/nfs3-types.ts'
 import type { FileType } from './file-stat.ts'
@@ -151,6 +152,12 @@ export function noFile(path: string, type: FileType): StackError {
 function nameOf(status: number): StatusName | null {
   const found = Object.entries(Nfsstat3).find(([, number]) => number === status)
   return (found?.[0] ?? null) as StatusName | null
+}
+
+/** Whether the server did not answer, so that its state is unknown. */
+export function isAway(error: unknown): boolean {
+  const reason = error instanceof RpcError ? error : (error as Error).cause
+  return reason instanceof RpcError && reason.outcome !== 'answered'
 }
 
 export function isStatus(error: unknown, ...names: readonly StatusName[]): boolean {

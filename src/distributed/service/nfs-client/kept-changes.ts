@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { StackError } from '../../../stack/base/errors.ts'
-import { ChangeFiles } from './change-files.ts'
+import { ChangeFiles, type StoredChange } from './change-files.ts'
 
 export interface KeptChange {
   readonly bytes: Uint8Array
@@ -21,7 +21,7 @@ export class KeptChanges {
   private readonly maxBytes: number
   private readonly changes = new Map<string, KeptChange>()
   private bytes = 0
-  /** Serializes the writing and removal of change files. */
+  /** Serializes all updates, so that no change is sent or replaced before its successor is on disk. */
   private storing: Promise<unknown> = Promise.resolve()
 
   private constructor(files: ChangeFiles, maxBytes: number) {
@@ -34,15 +34,16 @@ export class KeptChanges {
     const files = await ChangeFiles.open(folder, server)
     const kept = new KeptChanges(files, maxBytes)
     try {
-      for (const { path, bytes, base, sent = [] } of await files.left()) {
-        kept.changes.set(path, { bytes, base, sent, isSent: true })
-        kept.bytes += bytes.length
-      }
+      for (const change of await files.left()) kept.adopt(change)
     } catch (error) {
       await files.close()
       throw error
     }
     return kept
+  }
+
+  private adopt({ path, bytes, base, sent = [] }: StoredChange): void {
+    this.set(path, { bytes, base, sent, isSent: true })
   }
 
   get paths(): readonly string[] {
@@ -58,7 +59,11 @@ export class KeptChanges {
    * @param isSent - whether the server may have it already
    * @throws StackError `ERR_NO_BUFFERS`, `ERR_DISK_FULL`, `ERR_ACCESS`; earlier changes are kept then
    */
-  async keep(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
+  keep(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
+    return this.inTurn(() => this.add(path, bytes, base, isSent))
+  }
+
+  private async add(path: string, bytes: Uint8Array, base: string | null, isSent: boolean): Promise<void> {
     const old = this.changes.get(path)
     const total = this.bytes - (old?.bytes.length ?? 0) + bytes.length
     if (total > this.maxBytes)
@@ -70,17 +75,13 @@ export class KeptChanges {
         },
       )
     // Keep the latest content, but the base version of the first unsent change.
-    const change =
+    const change = (): KeptChange =>
       old === undefined
         ? { bytes, base, sent: [], isSent }
         : { bytes, base: old.base, sent: old.isSent ? [...old.sent, sumOf(old.bytes)] : old.sent, isSent }
-    this.set(path, change)
-    try {
-      await this.store(path)
-    } catch (error) {
-      if (this.changes.get(path) === change) this.set(path, old)
-      throw error
-    }
+    await this.files.put({ path, ...change() })
+    // The old version may have been sent meanwhile.
+    this.set(path, change())
   }
 
   private set(path: string, change: KeptChange | undefined): void {
@@ -89,35 +90,33 @@ export class KeptChanges {
     else this.changes.set(path, change)
   }
 
-  /** Queues an update of the change file to the state then in memory. */
-  private store(path: string): Promise<void> {
-    const stored = this.storing.then(() => {
-      const change = this.changes.get(path)
-      if (change === undefined) return this.files.remove(path)
-      const { bytes, base, sent } = change
-      return this.files.put({ path, bytes, base, sent })
-    })
-    this.storing = stored.catch(() => {})
-    return stored
-  }
-
-  first(): readonly [path: string, change: KeptChange] | null {
-    for (const entry of this.changes) return entry
-    return null
+  private inTurn(update: () => Promise<void>): Promise<void> {
+    const updated = this.storing.then(update)
+    this.storing = updated.catch(() => {})
+    return updated
   }
 
   /**
    * Records that the server has a change, and drops it unless a newer one exists.
    * @param version - the server's version, which becomes the base of any newer change
    */
-  async done(path: string, change: KeptChange, version: string | null): Promise<void> {
+  done(path: string, change: KeptChange, version: string | null): Promise<void> {
+    // If the folder cannot be updated, nothing is lost: the next program compares its files with the server's.
+    return this.inTurn(() => this.settle(path, change, version)).catch(() => {})
+  }
+
+  private async settle(path: string, change: KeptChange, version: string | null): Promise<void> {
     const now = this.changes.get(path)
-    if (now === undefined) return
-    // If the server refused this change, it may still hold an earlier version that we sent, so keep those checksums.
-    const sent = version === change.base ? now.sent : []
-    this.set(path, now === change ? undefined : { ...now, base: version, sent })
-    // A leftover file is harmless: the next program finds that the server already has the change.
-    await this.store(path).catch(() => {})
+    if (now !== undefined && now !== change) {
+      // After a conflict, the server may still hold an earlier version that we sent, so keep those checksums.
+      const newer = { ...now, base: version, sent: version === change.base ? now.sent : [] }
+      this.set(path, newer)
+      return this.files.put({ path, ...newer })
+    }
+    this.set(path, undefined)
+    await this.files.remove(path)
+    const next = await this.files.next(path)
+    if (next !== undefined) this.adopt(next)
   }
 
   /** Waits for pending writes to the change files, then closes. */

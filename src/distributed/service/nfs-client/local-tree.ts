@@ -2,6 +2,7 @@
 import type { BigIntStats } from 'node:fs'
 import {
   chmod,
+  type FileHandle,
   lstat,
   lutimes,
   mkdir,
@@ -23,8 +24,18 @@ import { alike, fromWireName, isVague, toWireName } from '../nfs/protocol/names.
 import type { Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 import { noFile } from './failure.ts'
 import type { FileType } from './file-stat.ts'
+import { inheritOwner } from './ownership.ts'
 import { draftName } from './replacing.ts'
-import type { FileChunk, FileLike, Item, SourceTree, TargetTree } from './tree.ts'
+import { steadyBytes } from './steady-bytes.ts'
+import {
+  type CopySlot,
+  danglingLink,
+  type FileChunk,
+  type FileLike,
+  type Item,
+  type SourceTree,
+  type TargetTree,
+} from './tree.ts'
 
 const CHUNK_BYTES = 1024 * 1024
 /** The smallest hole that file systems keep. */
@@ -51,10 +62,24 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     return found === null ? null : itemOf(place, nameOf(place), found)
   }
 
-  async seat({ place }: Item<string>): Promise<{ parent: Item<string>; name: string }> {
-    const real = (await explained(place, realpath(raw(place), { encoding: 'buffer' }))).toString('latin1')
+  async slot(parent: Item<string>, name: string, top: Item<string> | null): Promise<CopySlot<string>> {
+    const place = below(parent.place, name)
+    const found = await statsAt(place, lstat)
+    if (found?.isSymbolicLink() !== true) return { parent, name, old: found && itemOf(place, name, found) }
+    const target = await statsAt(place)
+    if (target === null) throw danglingLink(fromWireName(place))
+    const real = await realPlace(place)
+    if (top !== null && !real.startsWith(below(await realPlace(top.place), '')))
+      throw new StackError(
+        'ERR_ALREADY',
+        `${fromWireName(place)} is a symbolic link that leads out of ${top.path}`,
+        {
+          hint: 'remove the link, or copy this file by its name',
+        },
+      )
     const above = real.replace(/[^/]+$/, '')
-    return { parent: itemOf(above, '', await explained(above, stat(raw(above), BIG))), name: nameOf(real) }
+    const directory = itemOf(above, '', await explained(above, stat(raw(above), BIG)))
+    return { parent: directory, name: nameOf(real), old: itemOf(real, nameOf(real), target) }
   }
 
   /** Finds a name that is not valid UTF-8 by its lossy form, since a command line cannot carry the invalid bytes. */
@@ -68,13 +93,17 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     return found.length === 1 ? above + found[0]!.name : place
   }
 
-  async list({ place }: Item<string>): Promise<readonly Item<string>[]> {
+  async list(directory: Item<string>): Promise<readonly Item<string>[]> {
+    const { place } = directory
     const names = await explained(place, readdir(raw(place), { encoding: 'buffer' }))
     const items: Item<string>[] = []
     for (const bytes of names) {
       const name = bytes.toString('latin1')
       const path = below(place, name)
-      items.push(itemOf(path, name, await explained(path, lstat(raw(path), BIG))))
+      const found = await statsAt(path, lstat)
+      // A file that has vanished fails when it is read, and keeps no other file back.
+      const vanished = { ...directory, type: 'file', name, place: path, path: fromWireName(path) } as const
+      items.push(found === null ? vanished : itemOf(path, name, found))
     }
     return items
   }
@@ -83,23 +112,13 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
     return (await explained(place, readlink(raw(place), { encoding: 'buffer' }))).toString('latin1')
   }
 
-  async *bytes({ place, size, hasHoles }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
+  async *bytes({ place, name, path }: Item<string>, keeps: boolean): AsyncGenerator<FileChunk> {
     const file = await explained(place, open(raw(place), 'r'))
-    const chunkBytes = Math.max(4_096, Math.min(CHUNK_BYTES, size + 1))
+    const look = async (): Promise<Item<string>> =>
+      itemOf(place, name, await explained(place, file.stat(BIG)))
     try {
-      let chunk = Buffer.allocUnsafeSlow(chunkBytes)
-      for (let offset = 0; ; ) {
-        const start = hasHoles ? await dataAfter(file, offset) : offset
-        if (start > offset) yield start - offset
-        const { bytesRead } = await explained(
-          place,
-          file.read(chunk, 0, chunk.length, hasHoles ? start : null),
-        )
-        if (bytesRead === 0) return
-        offset = start + bytesRead
-        yield chunk.subarray(0, bytesRead)
-        if (keeps) chunk = Buffer.allocUnsafeSlow(chunkBytes)
-      }
+      const opened = await look()
+      yield* steadyBytes(path, opened, () => chunksOf(file, opened, keeps), look)
     } finally {
       await file.close()
     }
@@ -120,15 +139,18 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 
   async file(
-    parent: Item<string>,
-    name: string,
-    { mode, hasHoles }: FileLike,
+    { parent, name, old }: CopySlot<string>,
+    { mode, setsMode, hasHoles }: FileLike,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
     const place = below(parent.place, name)
     await this.replace(parent, place, async draft => {
-      const file = await open(raw(draft), 'wx', mode)
+      // No other user may open the draft before it has its owner and mode.
+      const file = await open(raw(draft), 'wx', old === null ? mode : 0o600)
       try {
+        const chown = (uid: number | null, gid: number): Promise<boolean> =>
+          file.chown(uid ?? -1, gid).then(() => true, unlessForbidden)
+        const kept = old && (await inheritOwner(setsMode ? { ...old, mode } : old, await file.stat(), chown))
         let size = 0
         for await (const bytes of source) {
           if (typeof bytes === 'number') {
@@ -142,6 +164,8 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
           size += bytes.length
         }
         if (hasHoles) await file.truncate(size)
+        // Some file systems, such as FAT, have one mode for all files.
+        if (kept !== null) await file.chmod(kept).catch(unlessForbidden)
         await file.datasync()
       } finally {
         await file.close()
@@ -183,10 +207,36 @@ export class LocalTree implements SourceTree<string>, TargetTree<string> {
   }
 }
 
+async function* chunksOf(
+  file: FileHandle,
+  { place, size, hasHoles }: Item<string>,
+  keeps: boolean,
+): AsyncGenerator<FileChunk> {
+  const chunkBytes = Math.max(4_096, Math.min(CHUNK_BYTES, size + 1))
+  let chunk = Buffer.allocUnsafeSlow(chunkBytes)
+  for (let offset = 0; ; ) {
+    const start = hasHoles ? await dataAfter(file, offset) : offset
+    if (start > offset) yield start - offset
+    const { bytesRead } = await explained(place, file.read(chunk, 0, chunk.length, start))
+    if (bytesRead === 0) return
+    offset = start + bytesRead
+    yield chunk.subarray(0, bytesRead)
+    if (keeps) chunk = Buffer.allocUnsafeSlow(chunkBytes)
+  }
+}
+
+function unlessForbidden(error: NodeJS.ErrnoException): false {
+  if (['EPERM', 'EACCES', 'EINVAL', 'ENOTSUP', 'ENOSYS'].includes(error.code ?? '')) return false
+  throw error
+}
+
+const realPlace = async (place: string): Promise<string> =>
+  (await explained(place, realpath(raw(place), { encoding: 'buffer' }))).toString('latin1')
+
 const secondsOf = ({ seconds, nseconds }: Nfstime3): number => utimesSeconds(seconds, nseconds)
 
-const statsAt = (place: string): Promise<BigIntStats | null> =>
-  explained(place, stat(raw(place), BIG)).catch(error => {
+const statsAt = (place: string, look = stat): Promise<BigIntStats | null> =>
+  explained(place, look(raw(place), BIG)).catch(error => {
     if (error.code === 'ERR_NOT_FOUND') return null
     throw error
   })
@@ -203,6 +253,8 @@ function itemOf(place: string, name: string, stats: BigIntStats): Item<string> {
     size: Number(size),
     hasHoles: blocks * 512n < size,
     mode: Number(mode) & 0o7777,
+    uid: Number(stats.uid),
+    gid: Number(stats.gid),
     times: { atime: nfsTimeOf(stats.atimeNs), mtime: nfsTimeOf(stats.mtimeNs) },
     id: `here ${dev} ${ino}`,
     place,

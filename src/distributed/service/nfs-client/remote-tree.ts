@@ -2,19 +2,26 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { fromWireName } from '../nfs/protocol/names.ts'
-import { Ftype3, type NfsFh3 } from '../nfs/protocol/nfs3-types.ts'
+import { Ftype3 } from '../nfs/protocol/nfs3-types.ts'
 import { endsWith, isStatus } from './failure.ts'
 import { statOf } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
 import { replaceByDraft, replaceFile } from './replacing.ts'
-import type { FileChunk, FileLike, Item, SourceTree, TargetTree } from './tree.ts'
+import { type SourceState, steadyBytes } from './steady-bytes.ts'
+import {
+  type CopySlot,
+  danglingLink,
+  type FileChunk,
+  type FileLike,
+  type Item,
+  type SourceTree,
+  type TargetTree,
+} from './tree.ts'
 import type { FoundFile, Volume } from './volume.ts'
 
 interface RemotePlace extends FoundFile {
   readonly volume: Volume
-  /** The parent directory, if the file was found by its path. */
-  readonly dir?: NfsFh3 | null
 }
 
 export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePlace> {
@@ -30,20 +37,30 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   /** @returns null if the path does not exist */
   async find(path: string): Promise<Item<RemotePlace> | null> {
     try {
-      const { volume, dir, name, handle, attributes } = await this.files.find(path)
-      const item = itemOf(volume, name, path, { handle, attributes })
-      return { ...item, place: { ...item.place, dir } }
+      const found = await this.files.find(path)
+      return itemOf(found.volume, found.name, path, found)
     } catch (error) {
       if (isStatus(error, 'NFS3ERR_NOENT')) return null
       throw error
     }
   }
 
-  async seat({ place, path, name }: Item<RemotePlace>): Promise<{ parent: Item<RemotePlace>; name: string }> {
-    const { volume, dir } = place
-    const above = path.replace(/[^/]+\/*$/, '')
-    const attributes = await volume.attributes(dir!, above)
-    return { parent: itemOf(volume, '', above, { handle: dir!, attributes }), name }
+  /** A link is followed anywhere within its export. */
+  async slot(parent: Item<RemotePlace>, name: string): Promise<CopySlot<RemotePlace>> {
+    const { volume, handle } = parent.place
+    const path = below(parent.path, name)
+    const found = await volume.lookup(handle, name, path).catch(error => {
+      if (isStatus(error, 'NFS3ERR_NOENT')) return null
+      throw error
+    })
+    if (found?.attributes.type !== Ftype3.NF3LNK)
+      return { parent, name, old: found && itemOf(volume, name, path, found) }
+    const real = await this.files.seat(path, true)
+    const { dir, attributes } = real
+    if (real.handle === undefined || attributes === null) throw danglingLink(path)
+    const above = { handle: dir, attributes: await volume.attributes(dir, path) }
+    const old = itemOf(volume, real.name, path, { handle: real.handle, attributes })
+    return { parent: itemOf(volume, '', parent.path, above), name: real.name, old }
   }
 
   async list({ place, path }: Item<RemotePlace>): Promise<readonly Item<RemotePlace>[]> {
@@ -56,7 +73,20 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     return place.volume.readlink(place.handle, path)
   }
 
-  async *bytes({ place, path, size }: Item<RemotePlace>, keeps: boolean): AsyncGenerator<Uint8Array> {
+  async *bytes(file: Item<RemotePlace>, keeps: boolean): AsyncGenerator<FileChunk> {
+    const { place, path } = file
+    const look = (): Promise<SourceState | null> =>
+      place.volume.attributes(place.handle, path).then(
+        now => ({ size: now.size, times: now }),
+        error => {
+          if (isStatus(error, 'NFS3ERR_STALE')) return null
+          throw error
+        },
+      )
+    yield* steadyBytes(path, file, () => this.read(file, keeps), look)
+  }
+
+  private async *read({ place, path, size }: Item<RemotePlace>, keeps: boolean): AsyncGenerator<Uint8Array> {
     for await (const view of readViews(place.volume, place.handle, path, size))
       try {
         if (keeps) yield view.toBytes()
@@ -85,14 +115,14 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 
   async file(
-    { place, path }: Item<RemotePlace>,
-    name: string,
-    { mode, hasHoles }: FileLike,
+    { parent, name, old }: CopySlot<RemotePlace>,
+    { mode, setsMode, hasHoles }: FileLike,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
-    const { volume, handle: dir } = place
-    const seat = { volume, dir, name, path: below(path, name), attributes: null }
-    await replaceFile(seat, source, mode, this.runtime, { hasHoles })
+    const { volume, handle: dir } = parent.place
+    const attributes = old && { ...old.place.attributes, ...(setsMode && { mode }) }
+    const path = old?.path ?? below(parent.path, name)
+    await replaceFile({ volume, dir, name, path, attributes }, source, mode, this.runtime, { hasHoles })
   }
 
   async link({ place, path }: Item<RemotePlace>, name: string, target: string): Promise<void> {
@@ -120,7 +150,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
 
 function itemOf(volume: Volume, name: string, path: string, found: FoundFile): Item<RemotePlace> {
   const { handle, attributes } = found
-  const { type, size, mode } = statOf(attributes)
+  const { type, size, mode, uid, gid } = statOf(attributes)
   const id = `${volume.name} ${attributes.fsid} ${attributes.fileid}`
   const hasHoles = attributes.used < size
   return {
@@ -129,6 +159,8 @@ function itemOf(volume: Volume, name: string, path: string, found: FoundFile): I
     size,
     hasHoles,
     mode,
+    uid,
+    gid,
     times: attributes,
     id,
     place: { volume, handle, attributes },
@@ -136,4 +168,5 @@ function itemOf(volume: Volume, name: string, path: string, found: FoundFile): I
   }
 }
 
-const below = (path: string, name: string): string => `${path.replace(/\/$/, '')}/${fromWireName(name)}`
+const below = (path: string, name: string): string =>
+  `${(path || '.').replace(/\/$/, '')}/${fromWireName(name)}`

@@ -48,6 +48,15 @@ const STATUS_OF_ERRNO: Readonly<Record<string, FailedStatus>> = {
   ETXTBSY: Nfsstat3.NFS3ERR_ACCES,
 }
 
+/**
+ * Waits for a step that follows a change which cannot be undone. Any other status than NFS3ERR_IO would make the client
+ * conclude that nothing was changed, or send the call again.
+ */
+export const afterChange = <T>(step: Promise<T>): Promise<T> =>
+  step.catch(error => {
+    throw nfsStatusOf(error) === null ? error : new NfsFailure(Nfsstat3.NFS3ERR_IO)
+  })
+
 /** @returns null if `error` is a fault of this program, which the caller gets as SYSTEM_ERR */
 export function nfsStatusOf(error: unknown): FailedStatus | null {
   if (error instanceof NfsFailure) return error.status

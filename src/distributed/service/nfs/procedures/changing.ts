@@ -5,7 +5,7 @@
 import { fileCalls, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
 import { nfsTimeOf } from '../attributes.ts'
-import { type FailedStatus, NfsFailure } from '../failure.ts'
+import { afterChange, type FailedStatus, NfsFailure } from '../failure.ts'
 import { syncPlace } from '../file/host-files.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Nfsstat3, type NfsV3Service } from '../protocol/nfs3-types.ts'
@@ -25,7 +25,7 @@ export function changingProcedures(
       directory.needName(name, onDots, true)
       directory.begin()
       await fileCalls.unlink(directory.caller, directory.fd, name, isDir).later()
-      await syncPlace(directory.fd)
+      await afterChange(syncPlace(directory.fd))
       return { dirWcc: directory.wcc }
     }
     return site.result(dir, context, act, directory => ({ dirWcc: wccOf(directory) }))
@@ -73,7 +73,7 @@ async function setattr(
   file.needChangeable()
   file.begin()
   await setAttributes(file, newAttributes)
-  await syncPlace(file.fd)
+  await afterChange(syncPlace(file.fd))
   return { objWcc: file.wcc }
 }
 
@@ -88,6 +88,6 @@ async function move(source: CallTarget, from: string, target: CallTarget, to: st
   // Look up the new name so that the tree remembers it, which saves a search. Another call may have removed it already.
   const moved = await target.lookUp(to, OWN_IDENTITY).catch(() => null)
   moved?.release()
-  await syncPlace(target.fd)
-  if (!isWithin) await syncPlace(source.fd)
+  await afterChange(syncPlace(target.fd))
+  if (!isWithin) await afterChange(syncPlace(source.fd))
 }

@@ -6,7 +6,7 @@
 import { constants } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
-import { nullIf, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
+import { hasCode, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
 import { NO_ATTRIBUTES } from '../attributes.ts'
 import { mayAccess } from '../caller.ts'
@@ -101,7 +101,10 @@ export class Listings {
       for (const one of await Promise.all(some.map(named => entryOf(target, named, isPlus))))
         if (one !== null) entries.push(one)
     }
-    return { entries, eof: end === names.length }
+    const eof = end === names.length
+    // All these files are gone. Clients take a reply without entries for the end of the directory.
+    if (entries.length === 0 && !eof) return this.part(target, BigInt(names[end - 1]!.cookie), fits, more)
+    return { entries, eof }
   }
 
   private async listing(target: CallTarget): Promise<Listing> {
@@ -131,16 +134,28 @@ export class Listings {
   }
 }
 
-/** @returns null if the file is gone by now, or cannot be reached */
+/** @returns null if the file is gone by now; its name alone if it cannot be reached */
 async function entryOf(
   directory: CallTarget,
   { name, cookie }: Named,
   isPlus: boolean,
 ): Promise<nfs.Entryplus3 | null> {
-  const found = await directory
-    .lookUp(name, OWN_IDENTITY)
-    .catch(nullIf('ENOENT', 'EACCES', 'ESTALE', 'ENOTCONN', 'EIO'))
-  if (found === null) return null
+  let found: CallTarget
+  try {
+    found = await directory.lookUp(name, OWN_IDENTITY)
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return null
+    if (!hasCode(error, 'EACCES', 'ESTALE', 'ENOTCONN', 'EIO')) throw error
+    // The file ID is unknown, and some programs skip an entry whose ID is 0.
+    const id = BigInt(cookie)
+    return {
+      fileid: id,
+      name,
+      cookie: id,
+      nameAttributes: NO_ATTRIBUTES,
+      nameHandle: { handleFollows: false },
+    }
+  }
   return found.during(({ file: { stats } }) => ({
     fileid: stats.ino,
     name,

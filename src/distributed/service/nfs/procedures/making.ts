@@ -1,11 +1,11 @@
 /**
  * Procedures that create files: CREATE, MKDIR, SYMLINK, MKNOD, LINK (RFC 1813 §3.3.8 to §3.3.11, §3.3.15). The new file
- * is on stable storage before they answer, and nothing of it is left if they fail.
+ * is on stable storage before they answer. Nothing of it is left if they fail, except after NFS3ERR_IO.
  */
 import { type BigIntStats, constants } from 'node:fs'
 import { type FileCall, fileCalls, nullIf, OWN_IDENTITY } from '../../../../stack/host/file/calls.ts'
 import type { RpcContext } from '../../../rpc/stub-types.ts'
-import { NfsFailure } from '../failure.ts'
+import { afterChange, NfsFailure } from '../failure.ts'
 import { syncPlace } from '../file/host-files.ts'
 import type * as nfs from '../protocol/nfs3-types.ts'
 import { Createmode3, Ftype3, Nfsstat3, type NfsV3Service, TimeHow } from '../protocol/nfs3-types.ts'
@@ -39,7 +39,7 @@ export function makingProcedures(
       directory.needName(name, Nfsstat3.NFS3ERR_EXIST, false)
       directory.begin()
       const made = await act(directory)
-      await syncPlace(directory.fd)
+      await afterChange(syncPlace(directory.fd))
       return { ...made, dirWcc: directory.wcc }
     }
     return site.result(dir, context, change, directory => ({ dirWcc: wccOf(directory) }))
@@ -52,7 +52,7 @@ export function makingProcedures(
   ) =>
     make(where, context, async directory => {
       await call(directory).later()
-      const made = await directory.lookUp(where.name)
+      const made = await afterChange(directory.lookUp(where.name))
       return complete(directory, where.name, made, { ...wanted, size: NOTHING_SET.size })
     })
   return {
@@ -115,7 +115,7 @@ async function create(directory: CallTarget, name: string, how: nfs.CREATE3args[
       found.needChangeable()
       found.begin()
       await setAttributes(found, { ...NOTHING_SET, size: wanted.size })
-      await syncPlace(found.fd)
+      await afterChange(syncPlace(found.fd))
     }
     return describe(found)
   })
@@ -125,7 +125,7 @@ async function link(source: CallTarget, directory: CallTarget, name: string): Pr
   if (source.exported !== directory.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
   source.needChangeable()
   await fileCalls.link(source.caller, source.fd, directory.fd, name).later()
-  return (await directory.lookUp(name)).during(describe)
+  return (await afterChange(directory.lookUp(name))).during(describe)
 }
 
 function describe(file: CallTarget): Described {

@@ -20,7 +20,7 @@ export const fsCopy: CommandRun = invocation => {
   const [from, to] = [args.list('FROM'), args.required('TO')]
   if (!from.every(isFilesPlace) && !isFilesPlace(to))
     throw new UsageError('neither FROM nor TO is on a server', 'write nfs://HOST/EXPORT/PATH for one of them')
-  return FileServers.use(invocation, async servers => {
+  return FileServers.change(invocation, async servers => {
     const placeOf = async (text: string): Promise<CopyPlace> =>
       isFilesPlace(text) ? servers.files(text) : text
     const sources: CopyPlace[] = []
@@ -30,9 +30,16 @@ export const fsCopy: CommandRun = invocation => {
     out.progressDone()
     for (const path of done.skipped)
       out.warn(`${path} was left out: it is not a file, directory or symbolic link`)
-    const failed = done.failed.map(({ path, error }) => ({ path, code: error.code, message: error.message }))
+    const failed = done.failed.map(({ path, error }) => ({
+      path,
+      code: error.code,
+      message: error.message,
+      mayHaveRun: error.mayHaveRun,
+    }))
     for (const { message } of failed) out.warn(message)
-    const missing = failed.length === 0 ? '' : `; not copied: ${failed.length}`
+    const unknown = failed.filter(({ mayHaveRun }) => mayHaveRun).length
+    const part = (words: string, count: number): string => (count === 0 ? '' : `; ${words}: ${count}`)
+    const missing = part('not copied', failed.length - unknown) + part('perhaps not copied', unknown)
     out.report(
       { from: from[0], sources: from, to, ...done, failed },
       `${counted(done.files, 'file')} copied, ${sizeText(done.bytes)}${missing}`,

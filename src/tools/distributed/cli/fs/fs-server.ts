@@ -38,6 +38,7 @@ export class FileServers {
     invocation: Invocation,
     act: (servers: FileServers) => Promise<R>,
   ): Promise<R | undefined> {
+    invocation.host.ignoreBrokenPipes?.(['stderr'])
     const node = invocation.args.string('node')
     const servers = new FileServers(
       invocation,
@@ -53,6 +54,15 @@ export class FileServers {
       for (const files of servers.open.values()) files.close()
       await servers.host.close()
     }
+  }
+
+  /** As {@link use}, for a command that changes files. It goes on if the reader of its messages quits. */
+  static change<R>(
+    invocation: Invocation,
+    act: (servers: FileServers) => Promise<R>,
+  ): Promise<R | undefined> {
+    invocation.host.ignoreBrokenPipes?.(['stdout', 'stderr'])
+    return FileServers.use(invocation, act)
   }
 
   /** @param url - `nfs://HOST/EXPORT/PATH` */
@@ -96,7 +106,7 @@ export class FileServers {
 function pointAtNode(error: unknown): never {
   if (!(error instanceof StackError) || error.hint === undefined) throw error
   const hint = `${error.hint}. In a lab, add --node LAB/NODE`
-  throw new StackError(error.code, error.message, { cause: error.cause, hint })
+  throw new StackError(error.code, error.message, { cause: error.cause, hint, mayHaveRun: false })
 }
 
 function placeOf(url: string): FilesPlace {

@@ -173,6 +173,15 @@ describe('fs', () => {
     expect(readdirSync(join(here, 'a/b'))).toEqual(['x', 'y'])
   })
 
+  it('cp does not let one source overwrite the copy of another', async () => {
+    for (const name of ['x', 'a/x']) writeFileSync(join(here, name), name)
+    expect(await fs(['cp', join(here, 'x'), join(here, 'a/x'), `${url}/data`])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('would overwrite the copy of'),
+    })
+    expect(readFileSync(join(data, 'x'), 'utf8')).toBe('x')
+  })
+
   it('mkdir makes one directory, or with -p all that are missing', async () => {
     expect(await fs(['mkdir', `${url}/data/a`, `${url}/data/b/`])).toMatchObject({
       code: 0,

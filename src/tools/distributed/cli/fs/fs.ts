@@ -1,6 +1,11 @@
 /** `putnext fs ls`, `cat`, `put`, `mkdir`, `rm` and `mount-info`. */
 
-import { endsWith, isStatus } from '../../../../distributed/service/nfs-client/failure.ts'
+import {
+  endsWith,
+  FilesError,
+  isStatus,
+  withChange,
+} from '../../../../distributed/service/nfs-client/failure.ts'
 import type {
   FileEntry,
   FileStat,
@@ -92,7 +97,7 @@ export const fsCat: CommandRun = invocation =>
   })
 
 export const fsPut: CommandRun = invocation =>
-  FileServers.use(invocation, async servers => {
+  FileServers.change(invocation, async servers => {
     const { args, out, host } = invocation
     const url = args.required('URL')
     const { files, path } = await servers.files(url)
@@ -109,15 +114,19 @@ export const fsPut: CommandRun = invocation =>
   })
 
 export const fsMakeDirectory: CommandRun = invocation =>
-  FileServers.use(invocation, async servers => {
+  FileServers.change(invocation, async servers => {
     const { args, out } = invocation
     const urls = args.list('URL')
     const made: string[] = []
-    for (const url of urls) {
-      const { files, path } = await servers.files(url)
-      const own = path.replace(/(.)\/+$/s, '$1')
-      if (args.flag('parents')) await makeWithParents(files, own, made)
-      else made.push(await files.mkdir(own).then(() => own))
+    try {
+      for (const url of urls) {
+        const { files, path } = await servers.files(url)
+        const own = path.replace(/(.)\/+$/s, '$1')
+        if (args.flag('parents')) await makeWithParents(files, own, made)
+        else made.push(await files.mkdir(own).then(() => own))
+      }
+    } catch (error) {
+      throw made.length > 0 ? withChange(error, true) : error
     }
     out.report({ urls, made }, made.map(path => `made ${path}`).join('\n'))
   })
@@ -144,7 +153,7 @@ async function makeWithParents(files: Files, path: string, made: string[]): Prom
 }
 
 export const fsRemove: CommandRun = invocation =>
-  FileServers.use(invocation, async servers => {
+  FileServers.change(invocation, async servers => {
     const { args, out } = invocation
     const url = args.required('URL')
     const { files, path } = await servers.files(url)
@@ -160,13 +169,19 @@ async function removeOne(files: Files, path: string): Promise<number> {
   return 1
 }
 
+const REFUSALS: readonly string[] = ['ERR_ACCESS', 'ERR_NOT_SUPPORTED', 'ERR_NOT_FOUND']
+
 export const fsMountInfo: CommandRun = invocation =>
   FileServers.use(invocation, async servers => {
     const { out, args } = invocation
     const { files } = await servers.files(args.required('URL'))
     const exports = await Promise.all(
       (await files.exports()).map(async ({ path, hosts }) => {
-        const found = await files.space(path).catch((error: Error) => error.message.replace(`${path}: `, ''))
+        const found = await files.space(path).catch((error: StackError) => {
+          // A server that has stopped answering has refused nothing.
+          if (!(error instanceof FilesError) && !REFUSALS.includes(error.code)) throw error
+          return error.message.replace(`${path}: `, '')
+        })
         return typeof found === 'string' ? { path, hosts, refused: found } : { path, hosts, ...found }
       }),
     )
