@@ -30,11 +30,14 @@ static bool is_trial = true;
 static const char *doing = "", *subject = "";
 /* The /run that `own-run` has covered. */
 static int covered_run = -1;
+/* The descriptor on which `reap` reports the errno of a failed start, instead of a message. */
+static int failures = -1;
 
 int guest_must(enum step step, int result) {
   if (result >= 0) return result;
   int error = errno;
   if (is_trial) dprintf(1, "%d %d\n", step, error);
+  else if (failures >= 0) dprintf(failures, "%d\n", error);
   else dprintf(2, "putnext: cannot %s%s%s: %s\n", doing, *subject == 0 ? "" : " ", subject, strerror(error));
   if (step == STEP_EXEC) _exit(error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN);
   if (!is_trial) dprintf(2, "hint: \"putnext doctor\" shows what is missing\n");
@@ -188,6 +191,13 @@ static void hold(char **args) {
   for (;;) pause();
 }
 
+static void reap(char **args) {
+  (void)args;
+  failures = 3;
+  fcntl(failures, F_SETFD, FD_CLOEXEC);
+  guest_reap_program();
+}
+
 static const struct action {
   const char *name, *doing;
   int argument_count;
@@ -213,6 +223,7 @@ static const struct action {
     {"loopback", "start the loopback", 0, loopback},
     {"tun", "make a TUN device", 0, tun},
     {"hold", "wait", 0, hold},
+    {"reap", "adopt orphans", 0, reap},
 };
 
 /* Returns the action at `words`. Ends the process if there is none, or if it lacks arguments. */

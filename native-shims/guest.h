@@ -40,4 +40,7 @@ int guest_put(int directory, const char *path, const char *format, ...);
 int guest_must(enum step step, int result);
 void guest_report(int32_t first, int32_t second);
 
+/* Forks, and returns in the child. The parent ends all descendants with it; see guest-reaper.c. */
+void guest_reap_program(void);
+
 #endif

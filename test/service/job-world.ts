@@ -47,6 +47,12 @@ export class JobWorld {
     ms: 1_000,
     exitCode: 0,
   })
+  /** Why a node cannot run programs, by its name. */
+  readonly troubles = new Map<string, string>()
+  /** Whether a node can get the files of jobs. */
+  hasFiles: (node: string) => boolean = () => true
+  /** What a program does when it is asked to stop. */
+  onStop: { readonly ms: number; readonly exitCode: number } = { ms: 0, exitCode: 143 }
   readonly events: string[] = []
   readonly marks: string[] = []
   private readonly ended = new Map<number, string>()
@@ -72,7 +78,16 @@ export class JobWorld {
       wallMs: () => this.members.world.nowMs + 1,
       watcher: { mark: ({ text }: Mark) => void this.marks.push(`${name} ${text}`) },
     }
-    const runner: TaskRunner = { run: (launch, leash) => this.begin(process, launch, leash) }
+    const runner: TaskRunner = {
+      run: async (launch, leash) => {
+        const trouble = this.troubles.get(name)
+        if (trouble !== undefined) return { exitCode: -1, trouble, setback: 'node' }
+        if (!this.hasFiles(name)) return { exitCode: -1, trouble: 'its files are missing', setback: 'files' }
+        return this.begin(process, launch, leash)
+      },
+      check: async () => this.troubles.get(name) ?? null,
+      fetch: async () => this.hasFiles(name),
+    }
     const offer = { address: `at ${name}`, addresses: [], port: 1, cpus, memory: 0, submitters: [] }
     this.nodes.set(
       name,
@@ -104,7 +119,7 @@ export class JobWorld {
     const guard = (): void => {
       if (program.end !== null) return
       if (world.nowMs >= program.untilMs) return ended({ exitCode: -1, trouble: 'its node was cut off' })
-      if (world.nowMs >= program.endMs) return ended({ exitCode, trouble: '' })
+      if (world.nowMs >= program.endMs) return ended({ exitCode, trouble: '', isUnprompted: !stop.aborted })
       world.at(world.nowMs + 10, guard)
     }
     guard()
@@ -114,7 +129,11 @@ export class JobWorld {
     })
     time.timers.arm(tell, time.clock.now())
     kill.addEventListener('abort', () => ended({ exitCode: -1, trouble: 'killed' }))
-    stop.addEventListener('abort', () => ended({ exitCode: 143, trouble: 'cancelled' }))
+    stop.addEventListener('abort', () => {
+      const end = (): void => ended({ exitCode: this.onStop.exitCode, trouble: '' })
+      if (this.onStop.ms === 0) end()
+      else world.at(world.nowMs + this.onStop.ms, end)
+    })
     while (program.end === null) await delay(time, 10)
     time.timers.cancel(tell)
     return program.end

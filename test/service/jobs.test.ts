@@ -114,6 +114,27 @@ describe('service/jobs', () => {
     expect(await w.submit('b', { command: ['false'] }, 'mine')).toBe(103)
   })
 
+  it.each(['backup/db', 'a/', '/', 'größe\n1'])(
+    'the key %j goes with its job, and takes no other along',
+    async key => {
+      const w = await running('a')
+      const { client } = w.members.site
+      const first = await w.submit('a', { cpus: 9 }, key)
+      const second = await w.submit('a', { cpus: 9 }, 'backup')
+      await w.members.world.until(client.remove(w.board.jobKey(first)))
+      await w.run(1_000)
+      expect([...w.board.requests.values()].map(({ id }) => id)).toEqual([second])
+    },
+  )
+
+  it('a key that 0.5.0 has left without its job is free', async () => {
+    const w = await running('a')
+    await w.members.world.until(w.nodes.get('a')!.close())
+    await w.members.world.until(w.members.site.client.put(w.board.requestKey('backup/db'), '77'))
+    // No scheduler runs, which would remove the key first.
+    expect([await w.submit('a', {}, 'backup/db'), await w.submit('a', {}, 'backup/db')]).toEqual([1, 1])
+  })
+
   it('a program that fails is tried again as often as the job says', async () => {
     const w = await running('a', 'b')
     w.behave = ({ id }) => ({ ms: 100, exitCode: w.programs.filter(one => one.id === id).length < 2 ? 1 : 0 })
@@ -147,8 +168,9 @@ describe('service/jobs', () => {
 
   it('one that was cancelled is no success, however its program ended', () => {
     const running = taskPlaced(newJob(order(), '', 1), 0, { name: 'a', incarnation: 1n }, 2n, 1)
-    const ended = (job: Job): string => stateOf(taskEnded(job, 0, { exitCode: 0, trouble: '' }, 3))
-    expect([ended(running), ended(cancelled(running, 'nobody wants it', 2))]).toEqual(['done', 'cancelled'])
+    const ended = (job: Job): Job => taskEnded(job, 0, { exitCode: 0, trouble: '' }, 3)
+    const jobs = [ended(running), ended(cancelled(running, 'nobody wants it', 2))]
+    expect(jobs.map(job => `${stateOf(job)} ${exitCodeOf(job)}`)).toEqual(['done 0', 'cancelled -1'])
   })
 
   it('a node that ends in order gives back what it runs, at once', async () => {

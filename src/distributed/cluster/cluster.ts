@@ -51,6 +51,8 @@ export class Cluster {
   readonly drops = new Map<string, Drops & { readonly revision: bigint }>()
   /** Incarnations that dropped out, by member name. Excludes members that left cleanly. */
   readonly gone = new BoundedMap<string, bigint>(GONE_MAX)
+  /** Reasons why members cannot do a kind of work now, by MEMBER/KIND. */
+  readonly troubles = new Map<string, { readonly incarnation: string; readonly text: string }>()
   private readonly pulses = new Set<string>()
   private readonly xdr: XdrBytes
   private readonly onUnreadable: (key: string) => void
@@ -80,7 +82,7 @@ export class Cluster {
     if (revision < this.revision) return
     const found = new Set(values.map(({ key }) => key))
     for (const { name } of [...this.present.values()]) if (!found.has(this.keys.here(name))) this.leave(name)
-    for (const known of [this.pulses, this.pieces, this.drops]) known.clear()
+    for (const known of [this.pulses, this.pieces, this.drops, this.troubles]) known.clear()
     for (const value of values) this.set(value)
     if (!found.has(this.keys.view)) this.setView(null, 0n)
     this.revision = revision
@@ -98,7 +100,10 @@ export class Cluster {
     const [folder, name] = this.place(key)
     if (folder === 'view') this.setView(this.read(viewXdr, value), revision)
     else if (folder === 'pulse') this.pulses.add(name)
-    else if (folder === 'here') {
+    else if (folder === 'trouble') {
+      const [writer = '', text = ''] = Buffer.from(value.value).toString().split(/ (.*)/s)
+      this.troubles.set(name, { incarnation: writer, text })
+    } else if (folder === 'here') {
       const presence = this.read(presenceXdr, value)
       if (presence === null || value.lease === 0n) this.leave(name)
       else this.present.set(name, { ...presence, name, incarnation })
@@ -138,6 +143,7 @@ export class Cluster {
     const [folder, name] = this.place(key)
     if (folder === 'view') this.setView(null, 0n)
     else if (folder === 'pulse') this.pulses.delete(name)
+    else if (folder === 'trouble') this.troubles.delete(name)
     else if (folder === 'here') this.leave(name)
     else if (folder === 'drops') this.drops.delete(name)
     else if (folder === 'work') this.pieces.delete(name)

@@ -6,8 +6,10 @@ export interface MemberReport {
   readonly name: string
   readonly address: string
   readonly incarnation: string
-  /** The flags that apply to the member: `master`, `silent`, `slow`, `leaving`, `outside`. */
+  /** The flags that apply to the member: `master`, `silent`, `slow`, `leaving`, `outside`, `unhealthy`. */
   readonly is: readonly string[]
+  /** The reasons why it is unhealthy. Absent if it is healthy. */
+  readonly troubles?: readonly string[]
   /** Latency of its heartbeats, as last reported; null before the first report. */
   readonly latencyMs: number | null
   readonly heartbeatMs: number
@@ -38,18 +40,22 @@ export function describeCluster(cluster: Cluster): ClusterReport {
   for (const [name, { owner }] of [...pieces].sort(([a], [b]) => (a < b ? -1 : 1)))
     if (!names.has(owner)) waiting.push(name)
     else if (!work.get(owner)?.push(name)) work.set(owner, [name])
+  const troublesOf = ({ incarnation }: Present): string[] =>
+    [...cluster.troubles.values()].filter(one => one.incarnation === `${incarnation}`).map(({ text }) => text)
   const marksOf = (member: Present): string[] => [
     ...(member.incarnation === view?.master ? ['master'] : []),
     ...(inside.has(member.incarnation) ? [] : ['outside']),
     ...(cluster.isSuspect(member) ? ['silent'] : []),
     ...(slow.has(member.incarnation) ? ['slow'] : []),
     ...(member.isLeaving ? ['leaving'] : []),
+    ...(troublesOf(member).length > 0 ? ['unhealthy'] : []),
   ]
   const members = Array.from(present.values(), member => ({
     name: member.name,
     address: member.address,
     incarnation: `${member.incarnation}`,
     is: marksOf(member),
+    ...(troublesOf(member).length > 0 && { troubles: troublesOf(member) }),
     latencyMs: member.latencyUs === 0 ? null : member.latencyUs / 1_000,
     heartbeatMs: member.heartbeatMs,
     drops: drops.get(member.name)?.count ?? 0,

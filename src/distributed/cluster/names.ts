@@ -12,6 +12,8 @@ export interface ClusterKeys {
   readonly here: (member: string) => string
   readonly pulse: (member: string) => string
   readonly drops: (member: string) => string
+  /** Has the member's incarnation, a space and a sentence, while a service cannot work. @param service - MEMBER/KIND */
+  readonly trouble: (service: string) => string
   /** @param piece - GROUP/NAME */
   readonly work: (piece: string) => string
 }
@@ -31,6 +33,7 @@ export function clusterKeys(cluster: string): ClusterKeys {
     here: under('here/'),
     pulse: under('pulse/'),
     drops: under('drops/'),
+    trouble: under('trouble/'),
     work: under('work/'),
   }
 }

@@ -37,6 +37,11 @@ export type EnterAction =
   | readonly ['loopback' | 'tun']
   /** Waits for a signal, and so keeps its namespaces open. */
   | readonly ['hold']
+  /**
+   * Stays as the program's parent, and ends all its descendants with it; see native-shims/guest-reaper.c. If the program
+   * cannot start, the errno is written to descriptor 3.
+   */
+  | readonly ['reap']
 
 /** Longest time of a trial, in ms. */
 const TRIAL_MS = 60_000

@@ -138,7 +138,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     await untilBegun(polite)
     await job('cancel', 'jobfaults/n3', polite)
     expect(await job('wait', 'jobfaults/n1', polite)).toMatchObject({
-      status: 0,
+      status: 1,
       stderr: `warning: job ${polite}: it was cancelled\n`,
     })
     expect((await job('cancel', 'jobfaults/n1', polite)).stderr).toBe(`job ${polite} had ended: cancelled\n`)
@@ -168,6 +168,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     const { stdout, stderr } = run('job', 'list', 'jobfaults/n1')
     run('lab', 'fault', 'continue', 'jobfaults/keeper')
     expect(stdout).toMatch(/^1 +failed +sh /m)
+    expect(stderr).toContain('jobfaults/n1 is cut off from its store, so its answer may be old')
     expect(stderr).toContain("MapReduce jobs are not shown: the cluster's store does not answer")
   })
 
@@ -208,7 +209,7 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     const logs = run('job', 'logs', 'jobfaults/n3', id)
     expect(logs.stdout.endsWith('\n1999999\n2000000\n')).toBe(true)
     expect(logs.stdout.length).toBeLessThanOrEqual(8 * 2 ** 20)
-    expect(logs.stderr).toContain('are not kept')
+    expect([logs.status, logs.stderr]).toEqual([1, expect.stringContaining('are not kept')])
   })
 
   it('a program does not wait for a reader that stands still, and that one hears what it has lost', async () => {
@@ -233,10 +234,27 @@ describe.skipIf(reason !== '')(titled('jobs on real nodes', reason), () => {
     }
   })
 
+  it('a node that stops sends SIGTERM, and a task that then exits with 0 runs again', async () => {
+    const file = join(directory, 'drained')
+    const program = `[ -e ${file} ] && exit; trap 'echo tidy >${file}; exit 0' TERM; echo begun; while :; do sleep 0.1; done`
+    const id = (await job('submit', 'jobfaults/n1', '--', 'sh', '-c', program)).stdout.trim()
+    await until(async () => (await job('logs', 'jobfaults/n1', id)).stdout.includes('begun'), 'the program')
+    const node = await nodeOf('n1', id)
+    const other = `jobfaults/${NODES.find(name => name !== node)}`
+    expect(run('lab', 'fault', 'stop', `jobfaults/${node}`)).toMatchObject({ status: 0 })
+    expect(await job('wait', other, id)).toMatchObject({ status: 0 })
+    expect((await job('show', other, id)).stdout).toContain(
+      `task 0 was restarted once: the job service of ${node} was stopped or restarted`,
+    )
+    expect(run('lab', 'fault', 'start', `jobfaults/${node}`)).toMatchObject({ status: 0 })
+  })
+
   it('a node is killed, another stands still, and a third is cut off while they run a program: it is never there twice', async () => {
     const file = join(directory, 'seen')
     // Each line is written as a whole, behind all others.
-    const program = `while [ ! -e ${file}.stop ]; do echo $PUTNEXT_NUMBER >>${file}; sleep 0.02; done`
+    const loop = `while [ ! -e ${file}.stop ]; do echo $PUTNEXT_NUMBER >>${file}; sleep 0.02; done`
+    // The loop is neither in the program's process group nor in its session.
+    const program = `setsid -w timeout 300 sh -c '${loop}'; true`
     const id = (await job('submit', 'jobfaults/n1', '--', 'sh', '-c', program)).stdout.trim()
     const numbers = (): number[] => readFileSync(file, 'utf8').trim().split('\n').map(Number)
     const starts = (): number => (existsSync(file) ? new Set(numbers()).size : 0)

@@ -2,7 +2,7 @@
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import { hasJobEnded } from './job.ts'
-import { type Job, jobXdr, type Offer, offerXdr } from './jobs-types.ts'
+import { type Job, jobXdr, type Offer, offerXdr, type TaskPast, taskPastsXdr } from './jobs-types.ts'
 
 /** Job IDs are padded to this many digits, so that they sort correctly as text. */
 const ID_DIGITS = 12
@@ -18,8 +18,12 @@ export class JobBoard {
   /** Size of each job in the store, in bytes. */
   readonly bytes = new Map<number, number>()
   readonly offers = new Map<string, Offer>()
-  /** The submitter's key, for each job that was submitted with one. */
-  readonly requests = new Map<number, string>()
+  /** Revision of each offer's last change. */
+  readonly offerRevisions = new Map<string, bigint>()
+  /** The pasts of tasks, for each job that had a restart. */
+  readonly pasts = new Map<number, readonly TaskPast[]>()
+  /** The job of each submitter's key, with the revision of that entry. */
+  readonly requests = new Map<string, { readonly id: number; readonly revision: bigint }>()
   private readonly xdr: XdrBytes
 
   constructor(cluster: string, xdr: XdrBytes) {
@@ -32,6 +36,10 @@ export class JobBoard {
     return `${this.keys.prefix}job/${`${id}`.padStart(ID_DIGITS, '0')}`
   }
 
+  pastsKey(id: number): string {
+    return `${this.keys.prefix}pasts/${id}`
+  }
+
   offerKey(member: string): string {
     return `${this.keys.prefix}offer/${member}`
   }
@@ -39,6 +47,12 @@ export class JobBoard {
   /** @param request - the request key chosen by the submitter */
   requestKey(request: string): string {
     return `${this.keys.prefix}request/${request}`
+  }
+
+  /** The offers of those members that are in the cluster, by name. */
+  offersOf(members: readonly { readonly name: string; readonly incarnation: bigint }[]): Map<string, Offer> {
+    const live = members.filter(({ name, incarnation }) => this.offers.get(name)?.incarnation === incarnation)
+    return new Map(live.map(({ name }) => [name, this.offers.get(name)!]))
   }
 
   /** Number of jobs that are waiting or running. */
@@ -50,7 +64,8 @@ export class JobBoard {
 
   load(values: readonly KeyValue[], revision: bigint): void {
     if (revision < this.revision) return
-    for (const known of [this.jobs, this.revisions, this.bytes, this.offers, this.requests]) known.clear()
+    const { jobs, revisions, bytes, offers, offerRevisions, pasts, requests } = this
+    for (const known of [jobs, revisions, bytes, offers, offerRevisions, pasts, requests]) known.clear()
     for (const { key, value, modRevision } of values) this.set(key, value, modRevision)
     this.revision = revision
   }
@@ -61,14 +76,22 @@ export class JobBoard {
   }
 
   private set(key: string, value: Uint8Array | null, revision: bigint): void {
-    const [kind, name = ''] = key.slice(this.keys.prefix.length).split('/')
+    // A submitter's key may have slashes.
+    const [kind, name = ''] = key.slice(this.keys.prefix.length).split(/\/(.*)/s)
     try {
       if (kind === 'job') this.setJob(Number(name), value, revision)
       else if (kind === 'request') {
-        if (value !== null) this.requests.set(Number(Buffer.from(value).toString()), name)
+        if (value === null) this.requests.delete(name)
+        else this.requests.set(name, { id: Number(Buffer.from(value).toString()), revision })
+      } else if (kind === 'pasts') {
+        if (value === null) this.pasts.delete(Number(name))
+        else this.pasts.set(Number(name), this.xdr.decode(taskPastsXdr, value))
       } else if (kind === 'offer') {
-        if (value === null) this.offers.delete(name)
-        else this.offers.set(name, this.xdr.decode(offerXdr, value))
+        this.offers.delete(name)
+        this.offerRevisions.delete(name)
+        if (value === null) return
+        this.offers.set(name, this.xdr.decode(offerXdr, value))
+        this.offerRevisions.set(name, revision)
       }
     } catch {
       // Ignore a value that no node could have written.
@@ -79,7 +102,6 @@ export class JobBoard {
     this.jobs.delete(id)
     this.revisions.delete(id)
     this.bytes.delete(id)
-    if (value === null) this.requests.delete(id)
     if (value === null || !Number.isSafeInteger(id)) return
     this.jobs.set(id, this.xdr.decode(jobXdr, value))
     this.highestId = Math.max(this.highestId, id)

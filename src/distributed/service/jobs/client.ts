@@ -4,27 +4,27 @@ import { basename } from 'node:path'
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { checkedClient } from '../../rpc/client/checked-client.ts'
 import type { SocketHost } from '../../rpc/index.ts'
+import { RpcError } from '../../rpc/outcome.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import { isOwnHost } from './access.ts'
-import { hasJobEnded } from './job.ts'
+import { hasJobEnded, OUTPUT_LOST } from './job.ts'
 import {
   FILES,
   type File,
   JobsV1Client,
   jobsV1Procedures,
-  type KnownJob,
   type OutputPiece,
   type OutputQuestion,
   type Request,
   type Start,
   Stream,
-  type Submitted,
 } from './jobs-types.ts'
 import { JOBS_PORT, SLOW_READER_MS, WAIT_MS_MAX } from './limits.ts'
 import { firstCluster } from './own-cluster.ts'
 import { accepted } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
+import { type JobReport, JobSurveys, type JobsOverview, waiting } from './surveys.ts'
 
 export interface JobOptions {
   /** Display name. Default: the program's name. */
@@ -107,9 +107,10 @@ const SENT_NOTHING: ReadonlySet<ErrorCode> = new Set([
   'ERR_BAD_ARGUMENT',
   'ERR_NOT_FOUND',
 ])
+/** Refusals that every copy of a call gets. */
+const NEVER_ACCEPTED: ReadonlySet<ErrorCode> = new Set(['ERR_BAD_ARGUMENT', 'ERR_MSG_TOO_LONG'])
 /** Timeout for submitting, in ms. Long, because files are copied to a second node before a job is accepted. */
 const SUBMIT_MS = 600_000
-const ANSWER_MS = 10_000
 
 /**
  * Connects to the job service of a cluster.
@@ -121,9 +122,19 @@ export async function connectJobs(host: SocketHost, options: JobsConnectOptions)
   need(typeof address === 'string', 'connectJobs() needs an address', 'as in { address: "10.77.1.2" }')
   const { program, version } = jobsV1Procedures.submit
   const way = { address, port, program, version, atMostOnce: true, serverRule: 'jobs' } as const
-  const client = checkedClient(host, way, firstCluster())
+  const check = firstCluster()
+  let connections = 0
+  const client = checkedClient(host, way, async node => {
+    await check(node)
+    connections++
+  })
   await client.ready()
-  return new Jobs(client, () => client.close(), isOwnHost(address))
+  return new Jobs(
+    client,
+    () => client.close(),
+    isOwnHost(address),
+    () => connections,
+  )
 }
 
 /**
@@ -134,13 +145,18 @@ export class Jobs {
   private readonly api: JobsV1Client
   private readonly end: () => void
   private readonly isHere: boolean
+  private readonly connections: () => number
+  private readonly surveys: JobSurveys
 
   /**
    * @param caller - connection to a node that accepts jobs; see {@link connectJobs}
    * @param isHere - the node is on this machine, so it can read files directly, which is faster
+   * @param connections - counts the connections of `caller`, which sends a call again on each new one
    */
-  constructor(caller: RpcCaller, end: () => void = () => {}, isHere = false) {
+  constructor(caller: RpcCaller, end: () => void = () => {}, isHere = false, connections = (): number => 0) {
     this.api = new JobsV1Client(caller)
+    this.surveys = new JobSurveys(this.api)
+    this.connections = connections
     this.end = end
     this.isHere = isHere
   }
@@ -152,7 +168,8 @@ export class Jobs {
   /**
    * Submits a program, to run as soon as there is capacity.
    * @returns the job's number
-   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` if a file is missing, `ERR_PERMISSION`, `ERR_BUSY`
+   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_NOT_FOUND` if a file is missing, `ERR_PERMISSION`, `ERR_BUSY`. If its
+   * `mayHaveRun` is true, the job may have been accepted, and the hint names the key with which to submit it again
    */
   async submit(command: readonly string[], options: JobOptions = {}): Promise<number> {
     checkOptions('submit()', options, OPTIONS)
@@ -167,7 +184,13 @@ export class Jobs {
         `${what} is a whole number, not ${value}`,
         'leave it out',
       )
-    const { key = randomBytes(16).toString('hex'), isFollowed = false } = options
+    const { isFollowed = false } = options
+    const key = options.key || randomBytes(16).toString('hex')
+    need(
+      !/\p{Surrogate}/u.test(key),
+      'a key has half of a character',
+      'do not cut text within a surrogate pair',
+    )
     for (const [what, text] of Object.entries({ name, key }))
       need(
         Buffer.byteLength(text) <= NAME_BYTES,
@@ -183,7 +206,8 @@ export class Jobs {
     )
     const files: File[] = []
     const { onSending = () => {} } = options
-    for (const path of paths) files.push(await sendFile(path, this.api, this.isHere, onSending))
+    for (const path of paths)
+      files.push(await sendFile(path, this.api, this.isHere, onSending).catch(notDone))
     const order = {
       name,
       command,
@@ -196,48 +220,65 @@ export class Jobs {
       onStack,
       environment: Object.entries(environment).map(([variable, value]) => ({ name: variable, value })),
     }
-    return Number(accepted(await this.request({ key, order, isFollowed })).id)
+    const request: Request = { key, order, isFollowed }
+    const { id } = await this.change(
+      () => this.api.request(request, { timeoutMs: SUBMIT_MS }),
+      `the job may have been accepted anyway: submit it again with the key ${key}, and it runs once`,
+    )
+    return Number(id)
   }
 
-  private async request(request: Request): Promise<Submitted> {
+  /** Makes a call that changes jobs. @param hint - the remedy if its outcome is unknown */
+  private async change<T extends { readonly isDone: boolean }>(call: () => Promise<T>, hint: string) {
+    const before = this.connections()
+    let isAnswered = false
     try {
-      return await this.api.request(request, { timeoutMs: SUBMIT_MS })
+      const answer = await call()
+      isAnswered = true
+      return accepted(answer)
     } catch (error) {
-      if (!(error instanceof StackError) || SENT_NOTHING.has(error.code)) throw error
-      throw new StackError(error.code, error.message, {
-        cause: error,
-        hint: `the job may have been accepted anyway: submit it again with the key ${request.key}, and it runs once`,
-      })
-    }
-  }
-
-  /** Lists all waiting and running jobs, and the most recently finished ones. */
-  async list(): Promise<KnownJob[]> {
-    const found: KnownJob[] = []
-    for (;;) {
-      const { jobs } = accepted(await this.api.list(BigInt(found.at(-1)?.id ?? 0)))
-      if (jobs.length === 0) return found
-      found.push(...jobs)
+      if (!(error instanceof StackError)) throw error
+      // A refusal says nothing about a copy of the call that an earlier connection carried.
+      const isRepeated = this.connections() !== before && !NEVER_ACCEPTED.has(error.code)
+      if (!(isAnswered ? error.mayHaveRun || isRepeated : isUnsure(error))) throw error
+      throw new StackError(error.code, error.message, { cause: error, mayHaveRun: true, hint })
     }
   }
 
   /**
-   * Returns the current state of a job.
-   * @throws StackError `ERR_NOT_FOUND`
+   * Lists all waiting and running jobs, and the most recently finished ones.
+   * @throws StackError `ERR_NOT_CONNECTED` if the node is cut off from its store, and knows no job
    */
-  async show(id: number): Promise<KnownJob> {
-    return accepted(await this.api.show({ id, waitMs: 0 })).job
+  async list(): Promise<JobReport[]> {
+    const { jobs, mayBeOld } = await this.overview()
+    if (jobs.length > 0 || !mayBeOld) return [...jobs]
+    throw new StackError('ERR_NOT_CONNECTED', 'the node knows no job, but its store does not answer', {
+      hint: 'ask another node',
+    })
+  }
+
+  /** Lists the jobs as {@link list} does, with the nodes that cannot run tasks at present. */
+  overview(): Promise<JobsOverview> {
+    return this.surveys.all()
+  }
+
+  /**
+   * Returns the current state of a job.
+   * @throws StackError `ERR_NOT_FOUND`; `ERR_NOT_CONNECTED` if the node is cut off, and does not know the job
+   */
+  show(id: number): Promise<JobReport> {
+    return this.surveys.one(id, 0)
   }
 
   /**
    * Waits until a job has ended.
    * @returns the job when it has ended
-   * @throws StackError `ERR_NOT_FOUND`, and the signal's reason
+   * @throws StackError as {@link show}, and the signal's reason
    */
-  async wait(id: number, signal?: AbortSignal): Promise<KnownJob> {
+  async wait(id: number, signal?: AbortSignal): Promise<JobReport> {
     for (;;) {
       signal?.throwIfAborted()
-      const known = accepted(await this.api.show({ id, waitMs: WAIT_MS_MAX }, waiting(signal))).job
+      const known = await this.surveys.one(id, WAIT_MS_MAX, signal)
       if (hasJobEnded(known.job)) return known
     }
   }
@@ -245,17 +286,21 @@ export class Jobs {
   /**
    * Cancels a job. Its programs are asked to stop, and killed five seconds later.
    * @returns the job as it was before; a finished job is unchanged
-   * @throws StackError `ERR_NOT_FOUND`
+   * @throws StackError as {@link show}. If its `mayHaveRun` is true, the job may have been cancelled
    */
-  async cancel(id: number): Promise<KnownJob> {
-    const known = await this.show(id)
-    if (!hasJobEnded(known.job)) accepted(await this.api.cancel(BigInt(id)))
-    return known
+  async cancel(id: number): Promise<JobReport> {
+    const known = await this.show(id).catch(notDone)
+    if (hasJobEnded(known.job)) return known
+    await this.change(() => this.api.cancel(BigInt(id)), `job ${id} may have been cancelled: cancel it again`)
+    // The job may have finished between the two calls.
+    const now = await this.show(id).catch(() => known)
+    return hasJobEnded(now.job) && now.job.cancelled === '' ? now : known
   }
 
   /**
    * Reads the output of a job's programs.
    * @param onOutput - called with each part, in the order of its stream; the next part waits until it has returned
+   * @throws StackError `ERR_DAMAGED` after the last part, if a node could not store all of the output
    */
   async output(
     id: number,
@@ -267,6 +312,14 @@ export class Jobs {
     const tasks = options.task === undefined ? [...job.tasks.keys()] : [options.task]
     const streams = tasks.flatMap(task => [Stream.STDOUT, Stream.STDERR].map(stream => ({ task, stream })))
     await Promise.all(streams.map(each => this.follow(id, each, onOutput, options)))
+    if (options.signal?.aborted) return
+    const ended = hasJobEnded(job) ? job : (await this.show(id)).job
+    const cut = tasks.find(task => ended.tasks[task]!.trouble.includes(OUTPUT_LOST))
+    if (cut === undefined) return
+    const { node, trouble } = ended.tasks[cut]!
+    throw new StackError('ERR_DAMAGED', `task ${cut} of job ${id} on ${node}: ${trouble}`, {
+      hint: `make room on the disk of ${node}, and submit the job again if you need its output`,
+    })
   }
 
   /** Lists earlier starts of the job's tasks whose output is still kept: programs that failed, or whose node died. */
@@ -352,8 +405,17 @@ export class Jobs {
   }
 }
 
-const waiting = (signal?: AbortSignal) => ({
-  timeoutMs: WAIT_MS_MAX + ANSWER_MS,
-  stepsAside: true,
-  ...(signal === undefined ? {} : { signal }),
-})
+/** Sets the outcome of an error from a step that comes before the change. */
+function notDone(error: unknown): never {
+  if (!(error instanceof StackError && error.mayHaveRun)) throw error
+  throw new StackError(error.code, error.message, {
+    cause: error,
+    mayHaveRun: false,
+    hint: 'nothing was done: try again',
+  })
+}
+
+/** Whether a call may have reached the node. An error on the way to it, as of a control socket, may not say. */
+const isUnsure = (error: StackError): boolean =>
+  error.mayHaveRun ||
+  !(error instanceof RpcError || Object.hasOwn(error, 'mayHaveRun') || SENT_NOTHING.has(error.code))

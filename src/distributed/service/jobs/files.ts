@@ -98,9 +98,17 @@ export class JobFiles {
     const digest = known?.digest ?? (await digestOf(have === 0 ? null : part))
     // Drop the cached digest first: on a full disk, the write may be partial.
     this.digests.delete(name)
-    await withFile(part, 'a', async file => {
-      for (let done = 0; done < bytes.length; ) done += (await file.write(bytes, done)).bytesWritten
-    })
+    try {
+      if (have === 0) await mkdir(this.directory, { recursive: true, mode: 0o700 }).catch(refused)
+      await withFile(part, 'a', async file => {
+        for (let done = 0; done < bytes.length; ) done += (await file.write(bytes, done)).bytesWritten
+      })
+    } catch (error) {
+      // The part would keep the disk full, and the node unhealthy.
+      await rm(part, { force: true }).catch(() => {})
+      this.bytes -= have
+      throw error
+    }
     digest.update(bytes)
     this.bytes += bytes.length
     const now = have + bytes.length

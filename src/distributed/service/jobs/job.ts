@@ -4,7 +4,6 @@
  */
 
 import { type Job, type Order, type Task, TaskState } from './jobs-types.ts'
-import { STARTS_LOST_MAX } from './limits.ts'
 
 const NOBODY = { node: '', incarnation: 0n, number: 0n }
 
@@ -39,6 +38,10 @@ export interface TaskEnd {
   readonly trouble: string
   /** Whether a retry is pointless, because the job is at fault rather than this run. */
   readonly isFinal?: boolean
+  /** The reason why the program is not to blame: its node is unhealthy, or no reachable node has its files. */
+  readonly setback?: 'node' | 'files'
+  /** Whether the run was over before the program was asked to stop. */
+  readonly isUnprompted?: boolean
 }
 
 /** Whether the task is running under this start number, on any node. */
@@ -58,32 +61,21 @@ export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number):
   return withTask(job, index, { ...task, state, failures, exitCode, trouble }, nowMs)
 }
 
-/** Requeues a task whose node is shutting down gracefully. */
-export function taskReturned(job: Job, index: number, nowMs: number): Job {
-  const task = job.tasks[index]!
-  if (job.cancelled !== '') return taskLost(job, index, nowMs)
-  return withTask(job, index, { ...task, state: TaskState.WAITING, starts: task.starts - 1 }, nowMs)
+/** Requeues a task without counting a failure. @param trouble - the reason, which is shown while the task waits */
+export function taskRequeued(job: Job, index: number, trouble: string, nowMs: number): Job {
+  if (job.cancelled !== '') return taskAbandoned(job, index, job.cancelled, nowMs)
+  return withTask(job, index, { ...job.tasks[index]!, state: TaskState.WAITING, trouble }, nowMs)
 }
 
-/** Handles a task whose node is gone. That counts as the program's failure only if it happens repeatedly. */
-export function taskLost(job: Job, index: number, nowMs: number): Job {
-  const task = job.tasks[index]!
-  const isDangerous = task.starts >= STARTS_LOST_MAX + task.failures
-  const isAgain = job.cancelled === '' && !isDangerous
-  if (isAgain) return withTask(job, index, { ...task, state: TaskState.WAITING }, nowMs)
-  const trouble =
-    job.cancelled === ''
-      ? `${STARTS_LOST_MAX} nodes died while they ran it, ${task.node} the last`
-      : job.cancelled
-  return withTask(job, index, { ...task, state: TaskState.ENDED, exitCode: -1, trouble }, nowMs)
-}
+/** Ends a task that has no result. */
+export const taskAbandoned = (job: Job, index: number, trouble: string, nowMs: number): Job =>
+  withTask(job, index, { ...job.tasks[index]!, state: TaskState.ENDED, exitCode: -1, trouble }, nowMs)
 
 /** Cancels a job: waiting tasks end now, running ones when their node has ended them. */
 export function cancelled(job: Job, why: string, nowMs: number): Job {
   let now: Job = { ...job, cancelled: job.cancelled || why }
   for (const [index, task] of job.tasks.entries())
-    if (task.state === TaskState.WAITING)
-      now = withTask(now, index, { ...task, state: TaskState.ENDED, exitCode: -1, trouble: why }, nowMs)
+    if (task.state === TaskState.WAITING) now = taskAbandoned(now, index, why, nowMs)
   return now
 }
 
@@ -117,10 +109,10 @@ function withTask(job: Job, index: number, task: Task, nowMs: number): Job {
 
 /**
  * The exit code of the whole job, as a shell would give it: that of the first task that failed. -1 if that task did not
- * end by itself.
+ * end by itself. A cancelled job never has 0.
  */
-export function exitCodeOf({ tasks }: Job): number {
-  return tasks.find(({ exitCode }) => exitCode !== 0)?.exitCode ?? 0
+export function exitCodeOf(job: Job): number {
+  return job.tasks.find(({ exitCode }) => exitCode !== 0)?.exitCode ?? (job.cancelled === '' ? 0 : -1)
 }
 
 /** Returns a job's state, for display. */
@@ -133,3 +125,10 @@ export function stateOf(job: Job): 'waiting' | 'running' | 'ending' | 'done' | '
   if (job.cancelled !== '') return 'ending'
   return job.tasks.some(({ state }) => state === TaskState.RUNNING) ? 'running' : 'waiting'
 }
+
+/** The words in a task's `trouble` if its node could not store all of its output. */
+export const OUTPUT_LOST = 'the rest of its output is lost'
+
+const TROUBLE_BYTES = 1_000
+export const shortened = (text: string): string =>
+  Buffer.byteLength(text) <= TROUBLE_BYTES ? text : `${text.slice(0, TROUBLE_BYTES / 4)}...`

@@ -13,6 +13,8 @@ export const VARIABLES = 64
 export const PIECE_BYTES = 262144
 /** jobs: those that wait or run, and those that have ended and are kept */
 export const LISTED = 1100
+/** of a task */
+export const SETBACKS = 10
 export const SUBMITTERS = 64
 /** of a node */
 export const ADDRESSES = 64
@@ -159,6 +161,32 @@ export const jobXdr: XdrCodec<Job> = xdr.struct(() => ({
   tasks: xdr.array(taskXdr, 64),
 }))
 
+/**
+ * The earlier starts of a task. It has a key of its own, because nodes of 0.5.0 refuse a job with more fields.
+ */
+export interface TaskPast {
+  /** times that it went back to the queue */
+  readonly restarts: number
+  /** for the last of them */
+  readonly reason: Text
+  /** starts that failed through the trouble of a live node */
+  readonly setbacks: number
+  /** the node of each start that lacked room or files */
+  readonly troubled: readonly Name[]
+  /** it waits until a node has all its files */
+  readonly lacksFiles: boolean
+}
+export const taskPastXdr: XdrCodec<TaskPast> = xdr.struct(() => ({
+  restarts: xdr.uint,
+  reason: textXdr,
+  setbacks: xdr.uint,
+  troubled: xdr.array(nameXdr, 10),
+  lacksFiles: xdr.bool,
+}))
+
+export type TaskPasts = readonly TaskPast[]
+export const taskPastsXdr: XdrCodec<TaskPasts> = xdr.array(taskPastXdr, 64)
+
 /** What a node has for jobs. */
 export interface Offer {
   readonly address: Address
@@ -166,6 +194,7 @@ export interface Offer {
   readonly addresses: readonly Address[]
   readonly port: number
   readonly incarnation: bigint
+  /** 0 while it is unhealthy */
   readonly cpus: number
   readonly memory: number
   /** addresses and prefixes; none: those of the cluster */
@@ -181,6 +210,7 @@ export const offerXdr: XdrCodec<Offer> = xdr.struct(() => ({
   submitters: xdr.array(addressXdr, 64),
 }))
 
+/** The hint begins with "it may have been done" if the call may have had its effect. */
 export interface Refusal {
   readonly code: string
   readonly message: Text
@@ -241,6 +271,36 @@ export type JobTold =
   | { readonly isDone: false; readonly refusal: Refusal }
 export const jobToldXdr: XdrCodec<JobTold> = xdr.union('isDone', xdr.bool, () => ({
   true: { job: knownJobXdr },
+  false: { refusal: refusalXdr },
+}))
+
+export interface SurveyedJob {
+  readonly known: KnownJob
+  readonly pasts: TaskPasts
+}
+export const surveyedJobXdr: XdrCodec<SurveyedJob> = xdr.struct(() => ({
+  known: knownJobXdr,
+  pasts: taskPastsXdr,
+}))
+
+export interface JobSurvey {
+  readonly jobs: readonly SurveyedJob[]
+  /** the node could not compare its copy with the store */
+  readonly mayBeOld: boolean
+  /** nodes that take no tasks now */
+  readonly unhealthy: readonly Name[]
+}
+export const jobSurveyXdr: XdrCodec<JobSurvey> = xdr.struct(() => ({
+  jobs: xdr.array(surveyedJobXdr, 1100),
+  mayBeOld: xdr.bool,
+  unhealthy: xdr.array(nameXdr, 256),
+}))
+
+export type SurveyTold =
+  | { readonly isDone: true; readonly survey: JobSurvey }
+  | { readonly isDone: false; readonly refusal: Refusal }
+export const surveyToldXdr: XdrCodec<SurveyTold> = xdr.union('isDone', xdr.bool, () => ({
+  true: { survey: jobSurveyXdr },
   false: { refusal: refusalXdr },
 }))
 
@@ -425,6 +485,8 @@ export const jobsV1Procedures = rpcProcedures(544239109, 1, {
   earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startQuestionXdr, outputToldXdr, 'idempotent'],
   find: [12, 'JOBS_FIND', filePlaceXdr, fileKeptXdr, 'idempotent'],
   cluster: [13, 'JOBS_CLUSTER', xdr.void, clusterToldXdr, 'idempotent'],
+  survey: [14, 'JOBS_SURVEY', xdr.uhyper, surveyToldXdr, 'idempotent'],
+  surveyOne: [15, 'JOBS_SURVEY_ONE', waitQuestionXdr, surveyToldXdr, 'idempotent'],
 })
 
 /** Calls version 1 of JOBS: each method is a procedure on the other side. */
@@ -446,6 +508,10 @@ export interface JobsV1Client {
   /** it takes what comes next of it; asked again until all is there */
   find(argument: FilePlace, options?: RpcCallOptions): Promise<FileKept>
   cluster(options?: RpcCallOptions): Promise<ClusterTold>
+  /** as JOBS_LIST */
+  survey(argument: bigint, options?: RpcCallOptions): Promise<SurveyTold>
+  /** as JOBS_SHOW */
+  surveyOne(argument: WaitQuestion, options?: RpcCallOptions): Promise<SurveyTold>
 }
 export const JobsV1Client = rpcClientClass<JobsV1Client>('JobsV1Client', jobsV1Procedures)
 
@@ -468,6 +534,10 @@ export interface JobsV1Service {
   /** it takes what comes next of it; asked again until all is there */
   find(argument: FilePlace, context: RpcContext): Awaitable<FileKept>
   cluster(context: RpcContext): Awaitable<ClusterTold>
+  /** as JOBS_LIST */
+  survey(argument: bigint, context: RpcContext): Awaitable<SurveyTold>
+  /** as JOBS_SHOW */
+  surveyOne(argument: WaitQuestion, context: RpcContext): Awaitable<SurveyTold>
 }
 /** The dispatch table of version 1 of JOBS, to be registered with a server. */
 export function jobsV1Service(service: JobsV1Service): RpcService {

@@ -10,6 +10,7 @@ const WORDS = 1024;
 const VARIABLES = 64;
 const PIECE_BYTES = 262144;                   /* of a file or an output, in one call */
 const LISTED = 1100;                          /* jobs: those that wait or run, and those that have ended and are kept */
+const SETBACKS = 10;                          /* of a task */
 const SUBMITTERS = 64;
 const ADDRESSES = 64;                         /* of a node */
 
@@ -64,17 +65,28 @@ struct job {
   task tasks<TASKS>;
 };
 
+/** The earlier starts of a task. It has a key of its own, because nodes of 0.5.0 refuse a job with more fields. */
+struct task_past {
+  unsigned restarts;                          /* times that it went back to the queue */
+  text reason;                                /* for the last of them */
+  unsigned setbacks;                          /* starts that failed through the trouble of a live node */
+  name troubled<SETBACKS>;                    /* the node of each start that lacked room or files */
+  bool lacks_files;                           /* it waits until a node has all its files */
+};
+typedef task_past task_pasts<TASKS>;
+
 /** What a node has for jobs. */
 struct offer {
   address address;
   address addresses<ADDRESSES>;               /* all that it has: its calls come from one of them */
   unsigned port;
   hyper incarnation;
-  unsigned cpus;
+  unsigned cpus;                              /* 0 while it is unhealthy */
   unsigned hyper memory;                      /* @number */
   address submitters<SUBMITTERS>;             /* addresses and prefixes; none: those of the cluster */
 };
 
+/** The hint begins with "it may have been done" if the call may have had its effect. */
 struct refusal { string code<32>; text message; text hint; };
 struct known_job {
   unsigned hyper id;                          /* @number */
@@ -94,6 +106,14 @@ struct wait_question {
   unsigned wait_ms;                           /* until it has ended; then the answer is what it is */
 };
 union job_told switch (bool is_done) { case TRUE: known_job job; case FALSE: refusal refusal; };
+
+struct surveyed_job { known_job known; task_pasts pasts; };
+struct job_survey {
+  surveyed_job jobs<LISTED>;
+  bool may_be_old;                            /* the node could not compare its copy with the store */
+  name unhealthy<256>;                        /* nodes that take no tasks now */
+};
+union survey_told switch (bool is_done) { case TRUE: job_survey survey; case FALSE: refusal refusal; };
 
 enum stream { STDOUT = 0, STDERR = 1 };
 struct output_question {
@@ -153,5 +173,7 @@ program JOBS {
     output_told JOBS_EARLIER_OUTPUT(start_question) = 11; /* @idempotent */
     file_kept JOBS_FIND(file_place) = 12;     /* @idempotent it takes what comes next of it; asked again until all is there */
     cluster_told JOBS_CLUSTER(void) = 13;     /* @idempotent */
+    survey_told JOBS_SURVEY(unsigned hyper) = 14; /* @idempotent as JOBS_LIST */
+    survey_told JOBS_SURVEY_ONE(wait_question) = 15; /* @idempotent as JOBS_SHOW */
   } = 1;
 } = 0x20706e05;

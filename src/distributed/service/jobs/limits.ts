@@ -12,6 +12,13 @@ export const ENDED_JOBS_MAX = 100
 export const ORDER_BYTES_MAX = 65_536
 /** A task whose node has died this many times is not restarted: the task may be the cause. */
 export const STARTS_LOST_MAX = 5
+/** Interval at which a healthy node checks that it can store a task's data, in ms. */
+export const CHECK_MS = 5_000
+/** Time for which a node takes no tasks after it has failed one, in ms. It doubles until a task runs. */
+export const REST_MS = 1_000
+export const REST_MS_MAX = 30_000
+/** Interval at which a node looks for the files that waiting jobs lack, in ms. */
+export const SEEK_MS = 2_000
 
 /** Most retries of a job. */
 export const RETRIES_MAX = 1_000

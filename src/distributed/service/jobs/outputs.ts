@@ -1,5 +1,6 @@
 /** The output of jobs' programs on this node, and their working directories. */
-import { mkdir, open, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { randomBytes } from 'node:crypto'
+import { chmod, lstat, mkdir, open, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PIECE_BYTES, Stream } from './jobs-types.ts'
@@ -16,18 +17,20 @@ export interface OutputChunk {
   /** Offset of the data. Larger than the requested offset if that output is no longer kept. */
   readonly offset: number
   readonly bytes: Uint8Array
-  /** Whether the program has ended and this is its last output. */
+  /** Whether no more output is stored at present. */
   readonly isEnd: boolean
 }
 
 const NAMES = { [Stream.STDOUT]: 'stdout', [Stream.STDERR]: 'stderr' } as const
-/** Name of the marker file written when the output is complete. */
-const ENDED = 'ended'
+/** Space that a healthy node has at least, in bytes. */
+const TRIAL_BYTES = 64 * 1024
 
 export class Outputs {
   /** Called with the position of a reader that follows an output. */
   onFollowed: (path: string, reader: number, from: number) => void = () => {}
-  private readonly directory: string
+  readonly directory: string
+  /** Names of the folders that {@link tryWriting} is using. */
+  private readonly trials = new Set<string>()
 
   constructor(directory: string) {
     this.directory = directory
@@ -48,17 +51,31 @@ export class Outputs {
     for (const [index, one] of earlier.entries()) {
       const isOld = index < earlier.length - EARLIER_MAX
       // Remove old starts entirely. Newer ones only lose the working directory that a dead node left behind.
-      await rm(isOld ? this.place(one) : join(this.place(one), 'work'), { recursive: true, force: true })
+      await removeTree(isOld ? this.place(one) : join(this.place(one), 'work'))
     }
     const work = join(output, 'work')
     await mkdir(work, { recursive: true, mode: 0o700 })
     return { output, work }
   }
 
-  async end(start: Start): Promise<void> {
-    const place = this.place(start)
-    await rm(join(place, 'work'), { recursive: true, force: true })
-    await writeFile(join(place, ENDED), '')
+  end(start: Start): Promise<void> {
+    return removeTree(join(this.place(start), 'work'))
+  }
+
+  /** @throws the error that a task would get for its folder or its output */
+  async tryWriting(): Promise<void> {
+    const name = `trial.${randomBytes(8).toString('hex')}`
+    const folder = join(this.directory, name)
+    this.trials.add(name)
+    try {
+      await mkdir(this.directory, { recursive: true, mode: 0o700 })
+      await mkdir(folder)
+      // Random bytes need their space on a file system that compresses, too.
+      await writeFile(join(folder, 'data'), randomBytes(TRIAL_BYTES))
+    } finally {
+      await removeTree(folder)
+      this.trials.delete(name)
+    }
   }
 
   /** The starts of a job whose output this node has, in order. */
@@ -80,37 +97,56 @@ export class Outputs {
   /** @throws StackError `ERR_NOT_FOUND` */
   async read(start: Start, stream: Stream, from: number): Promise<OutputChunk> {
     const place = this.place(start)
-    // Check for the end marker first: if it exists, all output is already written.
-    const isEnded = await stat(join(place, ENDED)).then(
-      () => true,
-      () => false,
-    )
-    const names = await readdir(place).catch(() => {
+    const names = await readdir(place).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error
       throw new StackError('ERR_NOT_FOUND', `the output of job ${start.id} is not kept any more`)
     })
     const name = `${NAMES[stream]}.`
     const segments = names.filter(one => one.startsWith(name)).map(one => Number(one.slice(name.length)))
     const oldest = Math.min(...segments)
-    if (segments.length === 0) return { offset: from, bytes: new Uint8Array(0), isEnd: isEnded }
+    if (segments.length === 0) return { offset: from, bytes: new Uint8Array(0), isEnd: true }
     const offset = Math.max(from, oldest * SEGMENT_BYTES)
     const segment = Math.floor(offset / SEGMENT_BYTES)
     const bytes = await readAt(join(place, name + segment), offset % SEGMENT_BYTES)
     const isLast = segment >= Math.max(...segments)
-    return { offset, bytes, isEnd: isEnded && isLast && bytes.length < PIECE_BYTES }
+    if (bytes !== null) return { offset, bytes, isEnd: isLast && bytes.length < PIECE_BYTES }
+    if (isLast) return { offset, bytes: new Uint8Array(0), isEnd: true }
+    // The file was removed, to make room for later output. The caller sees the gap in the offsets.
+    return this.read(start, stream, (segment + 1) * SEGMENT_BYTES)
   }
 
   /** Removes the output of jobs that are no longer known. */
   async clean(known: (id: number) => boolean): Promise<void> {
     for (const name of await readdir(this.directory).catch(() => []))
-      if (!known(Number.parseInt(name, 10)))
-        await rm(join(this.directory, name), { recursive: true, force: true })
+      if (!this.trials.has(name) && !known(Number.parseInt(name, 10)))
+        await removeTree(join(this.directory, name))
   }
 }
 
-async function readAt(path: string, offset: number): Promise<Uint8Array> {
-  const file = await open(path, 'r').catch(() => null)
-  // The file was just deleted, or not yet created.
-  if (file === null) return new Uint8Array(0)
+/** Removes a folder as far as possible. The rest is tried again when its job is forgotten, and fails no task. */
+async function removeTree(path: string): Promise<void> {
+  const remove = (): Promise<void> => rm(path, { recursive: true, force: true })
+  // Programs leave read-only folders, as Go does in its cache.
+  await remove()
+    .catch(() => makeWritable(Buffer.from(path)).then(remove))
+    .catch(() => {})
+}
+
+/** Follows no symbolic link, because its target is not ours. @param path - bytes, since a name may not be UTF-8 */
+async function makeWritable(path: Buffer): Promise<void> {
+  if ((await lstat(path).catch(() => null))?.isDirectory() !== true) return
+  await chmod(path, 0o700).catch(() => {})
+  for (const name of await readdir(path, 'buffer').catch(() => []))
+    await makeWritable(Buffer.concat([path, Buffer.from('/'), name]))
+}
+
+/** @returns null if the file does not exist */
+async function readAt(path: string, offset: number): Promise<Uint8Array | null> {
+  const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error
+    return null
+  })
+  if (file === null) return null
   try {
     const bytes = Buffer.allocUnsafe(PIECE_BYTES)
     const { bytesRead } = await file.read(bytes, 0, bytes.length, offset)

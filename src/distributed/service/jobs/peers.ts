@@ -10,6 +10,13 @@ import { accepted } from './refusals.ts'
 
 const TIMEOUT_MS = 10_000
 
+/** No node that answers has a file of a job. */
+export class MissingFile extends StackError {
+  constructor(name: string) {
+    super('ERR_NOT_FOUND', `no reachable node has the file ${name}`)
+  }
+}
+
 export class JobPeers {
   private readonly host: SocketHost
   private readonly own: () => Promise<JobCluster>
@@ -42,7 +49,7 @@ export class JobPeers {
   /**
    * Fetches a file from the first node that has it.
    * @param put - stores each piece, and returns how many bytes are stored
-   * @throws StackError `ERR_NOT_FOUND` no node has it
+   * @throws MissingFile; the error of `put` if this node cannot store the file
    */
   async fetch(
     offers: readonly Offer[],
@@ -65,12 +72,10 @@ export class JobPeers {
           }
         })
       } catch (error) {
-        // Do not try another source if the local disk is full.
-        if (error instanceof StackError && error.code === 'ERR_DISK_FULL') throw error
+        // Another source would not help if the local disk is at fault.
+        if (!(error instanceof StackError) || error.code === 'ERR_DISK_FULL') throw error
       }
-    throw new StackError('ERR_NOT_FOUND', `no reachable node has the file ${name}`, {
-      hint: 'submit the job again',
-    })
+    throw new MissingFile(name)
   }
 
   close(): void {

@@ -4,9 +4,10 @@
  */
 import { counted } from '../../../stack/base/text/counted.ts'
 import { mayRun } from './access.ts'
-import { hasJobEnded, taskLost, taskPlaced } from './job.ts'
-import { type Job, type Offer, type Order, TaskState } from './jobs-types.ts'
+import { hasJobEnded, taskPlaced } from './job.ts'
+import { type Job, type Offer, type Order, type TaskPast, TaskState } from './jobs-types.ts'
 import { ENDED_JOBS_MAX } from './limits.ts'
+import { afterLoss, isAvoided, type JobHistory, lacksFiles } from './restarts.ts'
 
 /** A live member. */
 export interface Here {
@@ -17,6 +18,7 @@ export interface Here {
 export interface Situation {
   /** Jobs by number. */
   readonly jobs: ReadonlyMap<number, Job>
+  readonly pasts: ReadonlyMap<number, readonly TaskPast[]>
   /** Offers by member name. */
   readonly offers: ReadonlyMap<string, Offer>
   readonly members: readonly Here[]
@@ -28,6 +30,8 @@ export interface JobChange {
   readonly id: number
   /** The job's new state; null deletes the job. */
   readonly job: Job | null
+  /** The new pasts of its tasks, if they change. */
+  readonly pasts?: readonly TaskPast[]
   /** Members that must be gone for this change to apply. */
   readonly gone: readonly Here[]
 }
@@ -38,7 +42,7 @@ interface Room extends Here {
   memory: number
 }
 
-export function plan({ jobs, offers, members, revision }: Situation, nowMs: number): JobChange[] {
+export function plan({ jobs, pasts, offers, members, revision }: Situation, nowMs: number): JobChange[] {
   const changes = new Map<number, JobChange>()
   const present = new Set(members.map(({ incarnation }) => incarnation))
   const rooms = new Map<bigint, Room>()
@@ -47,20 +51,23 @@ export function plan({ jobs, offers, members, revision }: Situation, nowMs: numb
     if (offer?.incarnation !== incarnation) continue
     rooms.set(incarnation, { name, incarnation, offer, cpus: offer.cpus, memory: offer.memory })
   }
-  const open: [id: number, job: Job][] = []
+  const open: [id: number, history: JobHistory][] = []
   for (const [id, known] of [...jobs].sort(([a], [b]) => a - b)) {
     if (hasJobEnded(known)) continue
-    const { job, gone } = withoutLost(known, present, nowMs)
-    if (gone.length > 0) changes.set(id, { id, job, gone })
+    const { history, gone } = withoutLost({ job: known, pasts: pasts.get(id) ?? [] }, present, nowMs)
+    const { job } = history
+    if (gone.length > 0) changes.set(id, { id, ...history, gone })
     if (hasJobEnded(job)) continue
-    open.push([id, job])
+    open.push([id, history])
     for (const { state, incarnation } of job.tasks)
       if (state === TaskState.RUNNING) take(rooms.get(incarnation), job.order)
   }
-  for (const [id, job] of open) {
+  for (const [id, history] of open) {
+    const { job } = history
     if (job.cancelled !== '' || !job.tasks.some(({ state }) => state === TaskState.WAITING)) continue
-    const placed = place(job, [...rooms.values()], revision, nowMs)
-    if (placed !== null) changes.set(id, { id, job: placed, gone: changes.get(id)?.gone ?? [] })
+    if (lacksFiles(history.pasts)) continue
+    const placed = place(history, [...rooms.values()], revision, nowMs)
+    if (placed !== null) changes.set(id, { gone: [], ...changes.get(id), id, job: placed })
     // Stop here, so that later jobs cannot starve a large one. But skip a job that this cluster can never run.
     else if (lacking(job.order, job.submitter, rooms.values()) === null) break
   }
@@ -70,15 +77,19 @@ export function plan({ jobs, offers, members, revision }: Situation, nowMs: numb
   return [...changes.values()]
 }
 
-function withoutLost(known: Job, present: ReadonlySet<bigint>, nowMs: number): { job: Job; gone: Here[] } {
+function withoutLost(
+  known: JobHistory,
+  present: ReadonlySet<bigint>,
+  nowMs: number,
+): { history: JobHistory; gone: Here[] } {
   const gone: Here[] = []
-  let job = known
-  for (const [index, { state, node, incarnation }] of known.tasks.entries()) {
+  let history = known
+  for (const [index, { state, node, incarnation }] of known.job.tasks.entries()) {
     if (state !== TaskState.RUNNING || present.has(incarnation)) continue
     gone.push({ name: node, incarnation })
-    job = taskLost(job, index, nowMs)
+    history = afterLoss(history, index, nowMs)
   }
-  return { job, gone }
+  return { history, gone }
 }
 
 function take(room: Room | undefined, { cpus, memory }: Order): void {
@@ -91,15 +102,24 @@ const fits = ({ cpus, memory }: { readonly cpus: number; readonly memory: number
   cpus >= order.cpus && memory >= order.memory
 
 /** Assigns all of a job's waiting tasks, each to a different node; null if not all of them fit. */
-function place(job: Job, rooms: readonly Room[], number: bigint, nowMs: number): Job | null {
+function place(
+  { job, pasts }: JobHistory,
+  rooms: readonly Room[],
+  number: bigint,
+  nowMs: number,
+): Job | null {
   const { order, submitter, tasks } = job
   const busy = new Set(
     tasks.filter(({ state }) => state === TaskState.RUNNING).map(({ incarnation }) => incarnation),
   )
-  const free = rooms.filter(
-    room => !busy.has(room.incarnation) && fits(room, order) && mayRun(room.offer.submitters, submitter),
-  )
   const waiting = [...tasks.keys()].filter(index => tasks[index]!.state === TaskState.WAITING)
+  const able = rooms.filter(
+    ({ incarnation, offer }) =>
+      !busy.has(incarnation) && fits(offer, order) && mayRun(offer.submitters, submitter),
+  )
+  // A node that fails a task is always free, so wait for the others, unless they are too few.
+  const trusted = able.filter(({ name }) => !isAvoided(pasts, name))
+  const free = (trusted.length >= waiting.length ? trusted : able).filter(room => fits(room, order))
   if (free.length < waiting.length) return null
   free.sort((a, b) => b.cpus - a.cpus || (a.name < b.name ? -1 : 1))
   let placed = job
@@ -121,7 +141,7 @@ export function lacking(
   submitter: string,
   rooms: Iterable<{ readonly offer: Offer }>,
 ): string | null {
-  const all = [...rooms]
+  const all = [...rooms].filter(({ offer }) => offer.cpus > 0)
   const allowed = all.filter(({ offer }) => mayRun(offer.submitters, submitter))
   const large = allowed.filter(({ offer }) => fits(offer, order))
   if (large.length >= order.nodes) return null

@@ -3,13 +3,15 @@
 import { chmod, copyFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CodeGate } from '../../../node/base/code-source.ts'
+import { anyAborted } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { GuardedPrograms, type ProgramEnd } from '../../../stack/host/process/guarded-programs.ts'
-import type { TaskEnd } from './job.ts'
-import { type Launch, type Leash, shortened, type TaskRunner } from './job-node.ts'
-import type { File } from './jobs-types.ts'
+import { OUTPUT_LOST, shortened, type TaskEnd } from './job.ts'
+import type { File, Order } from './jobs-types.ts'
 import { GRACE_MS, READER_MS, SEGMENT_BYTES, SEGMENTS_MAX } from './limits.ts'
+import type { Launch, Leash, TaskRunner } from './node-context.ts'
 import type { Outputs } from './outputs.ts'
+import { MissingFile } from './peers.ts'
 
 export interface JobPlace {
   /** @returns the path of a file that a job has */
@@ -31,6 +33,12 @@ const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
 const TOOK_TOO_LONG = 124
 const LIMITS = { segmentBytes: SEGMENT_BYTES, segments: SEGMENTS_MAX, readerMs: READER_MS }
+/** The errors of execve(2) that the job causes. All others, such as `EAGAIN` and `EMFILE`, are the node's. */
+const OF_PROGRAM = /^E(NOENT|ACCES|PERM|NOEXEC|NOTDIR|ISDIR|LOOP|NAMETOOLONG|2BIG|INVAL)$/
+/** Time limit of the program that checks a node's health, in ms. */
+const TRIAL_MS = 30_000
+const LOOK_MS = 20
+const STOPPED: TaskEnd = { exitCode: -1, trouble: 'it was stopped before its program started' }
 
 export class JobRunner implements TaskRunner {
   private readonly place: JobPlace
@@ -44,30 +52,80 @@ export class JobRunner implements TaskRunner {
 
   async run(launch: Launch, leash: Leash): Promise<TaskEnd> {
     const { outputs } = this.place
+    const unfit = await this.check(false)
+    if (unfit !== null) return nodeTrouble(unfit)
+    const end = await this.attempt(launch, leash).catch(notStarted)
+    await outputs.end(launch)
+    if (end.exitCode <= 0 || end.isFinal === true) return end
+    // The program's own files are gone by now, so a disk that is still full is not its fault.
+    const since = await this.check(false)
+    return since === null ? end : nodeTrouble(since)
+  }
+
+  async check(isThorough: boolean): Promise<string | null> {
+    const { outputs } = this.place
+    try {
+      await outputs.tryWriting()
+    } catch (error) {
+      return `the directory for jobs cannot be written: ${(error as NodeJS.ErrnoException).code}`
+    }
+    if (!isThorough) return null
+    const never = new AbortController().signal
+    const output = { directory: outputs.directory, limits: { ...LIMITS, isFollowed: false } }
+    const end = await this.programs.run(
+      {
+        command: [process.execPath, '-e', ''],
+        env: {},
+        output,
+        timeoutMs: TRIAL_MS,
+        graceMs: 0,
+        warningMs: 0,
+      },
+      { stop: never, kill: never, remainingMs: () => TRIAL_MS + this.place.earlyMs },
+    )
+    if (end.kind === 'failed') return cannotStart(end.errno)
+    return end.exitCode === 0 ? null : cannotStart('a test program has failed')
+  }
+
+  async fetch({ files }: Order): Promise<boolean> {
+    for (const file of files) if ((await this.place.need(file).catch(() => null)) === null) return false
+    return true
+  }
+
+  private async attempt(launch: Launch, leash: Leash): Promise<TaskEnd> {
+    const { outputs, earlyMs } = this.place
     const { order } = launch
     const { output, work } = await outputs.begin(launch)
-    try {
-      await this.placeFiles(order, work)
-      const end = await this.programs.run(
-        {
-          command: order.command,
-          cwd: work,
-          env: await this.environment(launch, work),
-          output: { directory: output, limits: { ...LIMITS, isFollowed: launch.isFollowed } },
-          timeoutMs: order.timeoutMs,
-          graceMs: GRACE_MS,
-          warningMs: 0,
-        },
-        leash,
-      )
-      return taskEnd(end, launch)
-    } catch (error) {
-      if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) throw error
-      const trouble = shortened(error.hint === undefined ? error.message : `${error.message}; ${error.hint}`)
-      return { exitCode: NOT_RUNNABLE, trouble, isFinal: true }
-    } finally {
-      await outputs.end(launch)
-    }
+    // A transfer from another node may be long. It goes on, but the task does not wait for it once it must stop.
+    const over = new AbortController()
+    await Promise.race([this.fetchAll(order), anyAborted(leash.stop, leash.kill, over.signal)]).finally(() =>
+      over.abort(),
+    )
+    const isStopped = (): boolean => leash.stop.aborted || leash.kill.aborted
+    if (isStopped()) return STOPPED
+    await this.placeFiles(order, work)
+    const env = await this.environment(launch, work)
+    // After a pause of the store, the guard would end the program at once.
+    while (leash.remainingMs() <= 2 * earlyMs && !isStopped())
+      await new Promise(resolve => setTimeout(resolve, LOOK_MS))
+    if (isStopped()) return STOPPED
+    const end = await this.programs.run(
+      {
+        command: order.command,
+        cwd: work,
+        env,
+        output: { directory: output, limits: { ...LIMITS, isFollowed: launch.isFollowed } },
+        timeoutMs: order.timeoutMs,
+        graceMs: GRACE_MS,
+        warningMs: 0,
+      },
+      leash,
+    )
+    return end.kind === 'failed' ? failedStart(end.errno, order) : taskEnd(end, order)
+  }
+
+  private async fetchAll({ files }: Order): Promise<void> {
+    for (const file of files) await this.place.need(file)
   }
 
   /** Fills a task's new folder. Signed files are written from the memory in which they were verified. */
@@ -117,17 +175,40 @@ function noProgram(name: string, files: Launch['order']['files']): string {
   return `there is no program ${name}${isLine ? ': leave out the quotes, or write sh -c "..."' : ''}`
 }
 
-function taskEnd(end: ProgramEnd, { order }: Launch): TaskEnd {
-  if (end.kind === 'failed') {
-    const [program] = order.command
-    if (end.errno === 'ENOENT')
-      return { exitCode: NOT_FOUND, trouble: noProgram(program!, order.files), isFinal: true }
-    return { exitCode: NOT_RUNNABLE, trouble: `${program} cannot be run: ${end.errno}`, isFinal: true }
-  }
-  const { exitCode, by, outputTrouble } = end
-  if (by === 'timeout')
-    return { exitCode: TOOK_TOO_LONG, trouble: `it took longer than ${order.timeoutMs / 1_000} s` }
-  if (by === 'kill' || by === 'late') return { exitCode: -1, trouble: 'its node had to stop it' }
-  const trouble = outputTrouble === null ? '' : `the rest of its output is lost: ${outputTrouble}`
-  return { exitCode, trouble }
+const nodeTrouble = (trouble: string): TaskEnd => ({
+  exitCode: -1,
+  trouble: shortened(trouble),
+  setback: 'node',
+})
+const cannotStart = (why: string): string => `processes cannot be started: ${why}`
+
+/** Converts an error of a task's preparation. */
+function notStarted(error: Error): TaskEnd {
+  if (error instanceof MissingFile)
+    return { exitCode: -1, trouble: shortened(error.message), setback: 'files' }
+  if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) return nodeTrouble(error.message)
+  const trouble = shortened(error.hint === undefined ? error.message : `${error.message}; ${error.hint}`)
+  return { exitCode: NOT_RUNNABLE, trouble, isFinal: true, isUnprompted: true }
+}
+
+function failedStart(errno: string, { command: [program], files }: Order): TaskEnd {
+  if (!OF_PROGRAM.test(errno)) return nodeTrouble(cannotStart(errno))
+  const isMissing = errno === 'ENOENT'
+  const trouble = shortened(isMissing ? noProgram(program!, files) : `${program} cannot be run: ${errno}`)
+  return { exitCode: isMissing ? NOT_FOUND : NOT_RUNNABLE, trouble, isFinal: true, isUnprompted: true }
+}
+
+function taskEnd(
+  { exitCode, by, outputTrouble }: Extract<ProgramEnd, { kind: 'ended' }>,
+  order: Order,
+): TaskEnd {
+  const lost = outputTrouble === null ? [] : [`${OUTPUT_LOST}: ${outputTrouble}`]
+  if (by === 'late')
+    return { exitCode: -1, trouble: 'it was killed because the store did not answer in time' }
+  if (by === 'kill') return { exitCode: -1, trouble: 'its node had to stop it' }
+  if (by === 'lost' || (exitCode < 0 && by === 'itself'))
+    return nodeTrouble('the process that watched it has died')
+  if (by !== 'timeout') return { exitCode, trouble: lost.join(), isUnprompted: by === 'itself' }
+  const trouble = [`it took longer than ${order.timeoutMs / 1_000} s`, ...lost].join(', and ')
+  return { exitCode: TOOK_TOO_LONG, trouble, isUnprompted: true }
 }

@@ -11,30 +11,22 @@ import { isOwnHost, mayRun } from './access.ts'
 import { checkOrder } from './check-order.ts'
 import { JobFiles } from './files.ts'
 import { hasJobEnded } from './job.ts'
-import { JobNode, type TaskRunner } from './job-node.ts'
+import { JobNode } from './job-node.ts'
 import {
   type File,
-  type Job,
   type JobCluster,
-  type Start as JobStart,
   jobsV1Service,
-  type KnownJob,
   type Offer,
   type Order,
-  type OutputPiece,
-  type OutputQuestion,
   type Request,
-  STARTS,
-  type StartQuestion,
-  type StartsQuestion,
-  TaskState,
-  type WaitQuestion,
 } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
+import { JobLogs } from './logs.ts'
+import type { TaskRunner } from './node-context.ts'
 import { Outputs } from './outputs.ts'
 import { JobPeers } from './peers.ts'
-import { lacking } from './plan.ts'
 import { accepted, refusalFor } from './refusals.ts'
+import { JobView } from './view.ts'
 
 export interface JobServerOptions {
   readonly cluster: string
@@ -62,9 +54,6 @@ const STORE_MS = 1_000
 const CLEAN_MS = 60_000
 /** Time within which nodes that start together join their cluster, in ms. */
 const SETTLE_MS = 4_000
-/** Most bytes of jobs in one answer; a single job may exceed it. */
-const LIST_BYTES = 1024 * 1024
-const NOTHING = new Uint8Array(0)
 
 export class JobServer {
   private readonly host: SocketHost
@@ -74,6 +63,7 @@ export class JobServer {
   private readonly peers: JobPeers
   private readonly server: RpcServer
   private readonly jobs: JobNode
+  private readonly view: JobView
   /** Time until which other members may still be about to join, in ms. */
   private readonly settledMs: number
   /** This node's cluster at the store's last answer, and the query in progress. */
@@ -103,6 +93,7 @@ export class JobServer {
       runner: runner(file => this.need(file), this.outputs),
       onEvent: (level, name, text) => runtime.event(level, name, text),
     })
+    this.view = new JobView(runtime, cluster, member, this.jobs)
   }
 
   /** @throws StackError if the port is in use, or the directory cannot be opened */
@@ -118,7 +109,14 @@ export class JobServer {
     }
   }
 
+  /** The reason why this node takes no tasks; null while it is healthy. */
+  get trouble(): string | null {
+    return this.jobs.trouble
+  }
+
   private async listen(): Promise<void> {
+    const { view } = this
+    const logs = new JobLogs(this.host.runtime, this.options.member.name, view, this.outputs, this.peers)
     const answer = async <T>(context: RpcContext, act: (submitter: string) => Promise<T>) => {
       try {
         return { isDone: true as const, ...(await act(await this.admit(context))) }
@@ -133,16 +131,22 @@ export class JobServer {
           answer(context, async by => ({ id: BigInt(await this.submit(order, by)) })),
         request: (request, context) =>
           answer(context, async by => ({ id: BigInt(await this.submit(request.order, by, request)) })),
-        list: (last, context) => answer(context, async () => ({ jobs: await this.list(Number(last)) })),
+        list: (last, context) =>
+          answer(context, async () => ({
+            jobs: (await view.all(Number(last))).jobs.map(({ known }) => known),
+          })),
+        survey: (last, context) => answer(context, async () => ({ survey: await view.all(Number(last)) })),
         show: (question, context) =>
-          answer(context, async () => ({ job: await this.show(question, context) })),
-        cancel: (id, context) => answer(context, async () => this.cancel(Number(id))),
+          answer(context, async () => ({ job: (await view.one(question, context)).jobs[0]!.known })),
+        surveyOne: (question, context) =>
+          answer(context, async () => ({ survey: await view.one(question, context) })),
+        cancel: (id, context) => answer(context, () => this.jobs.cancel(Number(id), 'it was cancelled')),
         output: (question, context) =>
-          answer(context, async () => ({ piece: await this.output(question, context) })),
+          answer(context, async () => ({ piece: await logs.output(question, context) })),
         earlier: (question, context) =>
-          answer(context, async () => ({ starts: await this.earlier(question) })),
+          answer(context, async () => ({ starts: await logs.earlier(question) })),
         earlierOutput: (question, context) =>
-          answer(context, async () => ({ piece: await this.earlierOutput(question) })),
+          answer(context, async () => ({ piece: await logs.earlierOutput(question) })),
         put: (piece, context) => answer(context, async () => ({ next: BigInt(await this.files.put(piece)) })),
         // A client that may run programs here may also read any file that the node can read.
         find: (place, context) =>
@@ -180,25 +184,12 @@ export class JobServer {
     const { member, addresses, submitters } = this.options
     if (isOwnHost(address) || addresses.includes(address)) return ''
     if (member.view?.members.some(seat => seat.address === address)) return ''
-    if (this.others.some(offer => offer.addresses.includes(address))) return ''
+    if (this.view.others.some(offer => offer.addresses.includes(address))) return ''
     return submitters.length > 0 && mayRun(submitters, address) ? address : null
   }
 
   private get nowMs(): number {
     return Number(this.host.runtime.clock.now()) / 1_000
-  }
-
-  private async known(): Promise<void> {
-    for (let left = WAIT_MS_MAX; !this.jobs.isKnown; left -= LOOK_MS) {
-      if (left <= 0) throw this.noStore()
-      await delay(this.host.runtime, LOOK_MS)
-    }
-  }
-
-  private noStore(): StackError {
-    return new StackError('ERR_NOT_CONNECTED', `the store of ${this.options.cluster} does not answer`, {
-      hint: 'the node keeps trying: see cluster.store in its file',
-    })
   }
 
   /** Asks the store each time, since a restore changes its id. While it is down, its last answer counts. */
@@ -213,32 +204,14 @@ export class JobServer {
         this.asking = null
       })
     await within(this.host.runtime, this.lastCluster === null ? WAIT_MS_MAX : STORE_MS, this.asking)
-    if (this.lastCluster === null) throw this.noStore()
+    if (this.lastCluster === null) throw this.view.noStore()
     return this.lastCluster
-  }
-
-  private async find(id: number): Promise<Job> {
-    await this.known()
-    const job = this.jobs.board.jobs.get(id)
-    if (job !== undefined) return job
-    throw new StackError('ERR_NOT_FOUND', `there is no job ${id}`, {
-      hint: '"putnext job list" shows those that are known',
-    })
-  }
-
-  private get others(): Offer[] {
-    const { member } = this.options
-    const { offers } = this.jobs.board
-    return (member.view?.members ?? []).flatMap(({ name, incarnation }) => {
-      const offer = offers.get(name)
-      return name !== member.name && offer?.incarnation === incarnation ? [offer] : []
-    })
   }
 
   private async submit(order: Order, submitter: string, request?: Request): Promise<number> {
     checkOrder(order)
-    await this.known()
-    const { others } = this
+    await this.view.known()
+    const { others } = this.view
     for (const file of order.files) {
       if ((await this.files.find(file.hash)) === null)
         throw new StackError('ERR_NOT_FOUND', `the file ${file.name} was not sent`, { hint: 'send it first' })
@@ -258,121 +231,12 @@ export class JobServer {
     }
   }
 
-  private async list(last: number): Promise<KnownJob[]> {
-    await this.known()
-    const { jobs, bytes } = this.jobs.board
-    const known: KnownJob[] = []
-    let left = LIST_BYTES
-    for (const [id, job] of [...jobs].sort(([a], [b]) => a - b)) {
-      if (id <= last) continue
-      left -= bytes.get(id)!
-      if (left < 0 && known.length > 0) break
-      known.push(this.summary(id, job))
-    }
-    return known
-  }
-
-  private summary(id: number, job: Job): KnownJob {
-    const waits = !hasJobEnded(job) && job.tasks.some(({ state }) => state === TaskState.WAITING)
-    const rooms = [...this.others, ...this.own].map(offer => ({ offer }))
-    const waitsFor = waits ? (lacking(job.order, job.submitter, rooms) ?? 'its turn') : ''
-    return { id, job, waitsFor }
-  }
-
-  private get own(): Offer[] {
-    const offer = this.jobs.board.offers.get(this.options.member.name)
-    return offer === undefined ? [] : [offer]
-  }
-
-  private async show({ id, waitMs }: WaitQuestion, context: RpcContext): Promise<KnownJob> {
-    if (waitMs > 0) context.stepAside()
-    // Poll the local mirror, which may lag behind the other nodes.
-    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
-      const job = await this.find(id)
-      if (hasJobEnded(job) || left <= 0) return this.summary(id, job)
-      await delay(this.host.runtime, LOOK_MS)
-    }
-  }
-
-  private async cancel(id: number): Promise<void> {
-    await this.find(id)
-    await this.jobs.cancel(id, 'it was cancelled')
-  }
-
-  private async output(question: OutputQuestion, context: RpcContext): Promise<OutputPiece> {
-    const { id, task: index, waitMs, reader } = question
-    if (waitMs > 0) context.stepAside()
-    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
-      const job = await this.find(id)
-      const task = job.tasks[index]
-      if (task === undefined) throw new StackError('ERR_NOT_FOUND', `job ${id} has ${job.tasks.length} tasks`)
-      const { number, node, state } = task
-      const offset = question.number === number ? question.offset : 0
-      const isOver = state === TaskState.ENDED
-      let piece: OutputPiece = { number, offset, bytes: NOTHING, isEnd: isOver }
-      if (node === this.options.member.name) {
-        const start = { id, task: index, number }
-        if (reader !== 0 && !isOver) this.outputs.followed(start, question.stream, reader, offset)
-        const printed = await this.outputs.read(start, question.stream, offset).catch(error => {
-          if (isOver) throw error
-          return piece
-        })
-        piece = { ...printed, number, isEnd: printed.isEnd && isOver }
-      } else if (node !== '') {
-        const there = this.others.find(one => one === this.jobs.board.offers.get(node))
-        const known =
-          there === undefined
-            ? null
-            : await this.peers
-                .ask(there, peer => peer.output({ ...question, waitMs: left }))
-                .catch(() => null)
-        if (known !== null) return accepted(known).piece
-        // Fail only once the task has ended. Until then, the cluster may not have noticed yet that its node is gone.
-        if (isOver)
-          throw new StackError(
-            'ERR_NOT_FOUND',
-            `the output of job ${id} is on ${node}, which does not answer`,
-            {
-              hint: `the output is available again when ${node} is back`,
-            },
-          )
-      }
-      if (piece.bytes.length > 0 || piece.isEnd || left <= 0) return piece
-      await delay(this.host.runtime, LOOK_MS)
-    }
-  }
-
-  private async earlier({ id, isOwn }: StartsQuestion): Promise<JobStart[]> {
-    const { tasks } = await this.find(Number(id))
-    const { name: node } = this.options.member
-    const found: JobStart[] = (await this.outputs.starts(Number(id)))
-      .filter(({ task, number }) => tasks[task]?.number !== number)
-      .map(({ task, number }) => ({ task, node, number }))
-    if (isOwn) return found
-    // Ignore a node that fails: it has died, or does not support this request.
-    const ask = async (offer: Offer): Promise<readonly JobStart[]> =>
-      accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
-    const others = await Promise.all(this.others.map(offer => ask(offer).catch(() => [])))
-    return [...found, ...others.flat()]
-      .sort((a, b) => a.task - b.task || (a.number < b.number ? -1 : 1))
-      .slice(-STARTS)
-  }
-
-  private async earlierOutput({ node, output }: StartQuestion): Promise<OutputPiece> {
-    const { id, task, number, stream, offset } = output
-    if (node === this.options.member.name)
-      return { number, ...(await this.outputs.read({ id, task, number }, stream, offset)) }
-    const there = this.others.find(one => one === this.jobs.board.offers.get(node))
-    if (there === undefined) throw new StackError('ERR_NOT_FOUND', `${node} does not answer`)
-    return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).piece
-  }
-
   /** @returns the local path of a job's file, fetched from another node if necessary @throws StackError */
   private async need(file: File): Promise<string> {
     const { hash, size } = file
     const found = await this.files.find(hash)
     if (found !== null) return found
-    await this.peers.fetch(this.others, file, (offset, bytes) =>
+    await this.peers.fetch(this.view.others, file, (offset, bytes) =>
       this.files.put({ hash, size, offset, bytes }),
     )
     return (await this.files.find(hash))!
@@ -382,7 +246,8 @@ export class JobServer {
   private async clean(): Promise<void> {
     const { board } = this.jobs
     while (!this.isClosed) {
-      if (this.jobs.isKnown) {
+      // A node that is cut off does not know which jobs need its files.
+      if (this.jobs.isKnown && this.options.member.incarnation !== null) {
         const open = [...board.jobs.values()].filter(job => !hasJobEnded(job))
         const needed = open.flatMap(({ order }) =>
           order.files.map(({ hash }) => Buffer.from(hash).toString('hex')),
@@ -395,7 +260,7 @@ export class JobServer {
     }
   }
 
-  /** Stops the tasks running here, so that other nodes take them over. The member must leave afterwards. */
+  /** Stops the tasks running here, so that other nodes take them over. */
   async close(): Promise<void> {
     this.isClosed = true
     await this.jobs.close()

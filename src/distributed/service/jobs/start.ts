@@ -30,7 +30,7 @@ export async function startJobs(config: JobsConfig, context: ServiceContext): Pr
   const { interfaces } = context.network.describe() as { interfaces: { addresses: string[] }[] }
   const addresses = interfaces.flatMap(one => one.addresses.map(prefix => prefix.split('/')[0]!))
   const place = { address: context.address() ?? '127.0.0.1', addresses: addresses.slice(0, ADDRESSES) }
-  let runner!: JobRunner
+  let runner: JobRunner | undefined
   const server = await JobServer.start(context.host, {
     ...config,
     ...place,
@@ -51,6 +51,13 @@ export async function startJobs(config: JobsConfig, context: ServiceContext): Pr
       })
       return runner
     },
+  }).catch(error => {
+    runner?.close()
+    throw error
   })
-  return { close: () => server.close().then(() => runner.close()), abandon: () => runner.close() }
+  return {
+    health: () => (server.trouble === null ? null : `it takes no tasks: ${server.trouble}`),
+    close: () => server.close().finally(() => runner?.close()),
+    abandon: () => runner?.close(),
+  }
 }

@@ -1,10 +1,11 @@
 /** Programs that never outlive their permission to run. The guard process in `program-guard.ts` enforces this. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../base/errors.ts'
 import { distFile } from '../package-path.ts'
 import { sharedNowUs } from '../shared-clock.ts'
-import { descendantsOf, sendSignal, withholdDescriptors } from './processes.ts'
+import { descendantsOf, sendSignal, shellExitCode, statFields, withholdDescriptors } from './processes.ts'
 import type { EndedBy, GuardedProgram, GuardNews, GuardOrder } from './program-guard.ts'
 
 export interface ProgramLeash {
@@ -30,11 +31,16 @@ export type ProgramEnd =
 
 interface Known {
   readonly leash: ProgramLeash
-  pid: number | null
+  began: Extract<GuardNews, { kind: 'began' }> | null
+  /** The reason for which this process has killed the program. The guard may see the exit before the order. */
+  killedBy?: EndedBy
   readonly end: (end: ProgramEnd) => void
 }
 
 const GUARD = 'host/program-guard.js'
+/** Longest wait for a reaper whose guard has died, and the interval of the checks, in ms. */
+const REAPER_MS = 5_000
+const POLL_MS = 10
 
 export class GuardedPrograms {
   private readonly earlyMs: number
@@ -57,6 +63,8 @@ export class GuardedPrograms {
   /** Starts the guard early, so that its startup does not count against the first program's time. */
   async ready(): Promise<void> {
     const guard = this.start()
+    // The timer also keeps this process alive while it waits.
+    this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
     await Promise.race([once(guard, 'message'), once(guard, 'exit')])
   }
 
@@ -78,8 +86,9 @@ export class GuardedPrograms {
       } catch (error) {
         return reject(error)
       }
-      this.known.set(id, { leash, pid: null, end })
-      kill.addEventListener('abort', () => this.kill(id), { signal: over.signal })
+      this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
+      this.known.set(id, { leash, began: null, end })
+      kill.addEventListener('abort', () => this.kill(id, 'kill'), { signal: over.signal })
       stop.addEventListener('abort', () => this.order({ kind: 'stop', id }), { signal: over.signal })
       interrupt?.addEventListener('abort', () => this.order({ kind: 'interrupt', id }), {
         signal: over.signal,
@@ -105,7 +114,6 @@ export class GuardedPrograms {
   }
 
   private start(): ChildProcess {
-    this.reporting ??= setInterval(() => this.sendTimes(), this.earlyMs / 2)
     if (this.guard !== null) return this.guard
     // The guard must not inherit our Node options.
     const env = { ...process.env }
@@ -135,21 +143,24 @@ export class GuardedPrograms {
 
   private sendTimes(): void {
     for (const [id, { leash }] of this.known)
-      if (leash.remainingMs() <= this.earlyMs) this.kill(id)
+      if (leash.remainingMs() <= this.earlyMs) this.kill(id, 'late')
       else this.order({ kind: 'until', id, untilUs: this.untilUs(leash) })
   }
 
   /** Kills a program directly as well as through the guard, which may itself be stalled. */
-  private kill(id: number): void {
+  private kill(id: number, by: EndedBy): void {
+    const known = this.known.get(id)
+    if (known !== undefined) known.killedBy ??= by
     this.order({ kind: 'kill', id })
-    this.killFamily(this.known.get(id)?.pid ?? null)
+    this.killFamily(this.known.get(id)?.began ?? null)
   }
 
-  private killFamily(pid: number | null): void {
-    if (pid === null) return
-    // For a foreground program, start from the guard, which has adopted the program's orphans.
-    const root = this.streams === null ? pid : (this.guard?.pid ?? pid)
-    for (const one of [-pid, ...descendantsOf(root), ...(root === pid ? [pid] : [])])
+  private killFamily(began: Known['began']): void {
+    if (began === null) return
+    const { pid, adopter } = began
+    // A reaper kills its descendants itself. They would get away if it died first.
+    if (adopter === pid) return void sendSignal(pid, 'SIGUSR2')
+    for (const one of [-pid, ...descendantsOf(adopter ?? pid), ...(adopter === null ? [pid] : [])])
       sendSignal(one, 'SIGKILL')
   }
 
@@ -161,8 +172,12 @@ export class GuardedPrograms {
     if (news.kind === 'ready') return
     const known = this.known.get(news.id)
     if (known === undefined) return
-    if (news.kind !== 'began') return known.end(news)
-    known.pid = news.pid
+    if (news.kind === 'failed') return known.end(news)
+    if (news.kind === 'ended') {
+      const isOurs = news.by === 'kill' || news.exitCode === shellExitCode(null, 'SIGKILL')
+      return known.end(isOurs ? { ...news, by: known.killedBy ?? news.by } : news)
+    }
+    known.began = news
     known.leash.onBegan?.(news.pid)
   }
 
@@ -170,9 +185,12 @@ export class GuardedPrograms {
   private lost(guard: ChildProcess): void {
     if (this.guard !== guard) return
     this.guard = null
-    for (const { pid, end } of [...this.known.values()]) {
-      this.killFamily(pid)
-      end(KILLED)
+    for (const { began, end } of [...this.known.values()]) {
+      // A foreground program has lost its adopter with the guard.
+      const isReaped = began !== null && began.adopter === began.pid
+      this.killFamily(isReaped ? began : began && { ...began, adopter: null })
+      if (isReaped) void untilEnded(began.pid).then(() => end(LOST))
+      else end(LOST)
     }
   }
 
@@ -192,4 +210,10 @@ export class GuardedPrograms {
   }
 }
 
+async function untilEnded(pid: number): Promise<void> {
+  for (let left = REAPER_MS; left > 0 && (statFields(pid)?.[0] ?? 'Z') !== 'Z'; left -= POLL_MS)
+    await delay(POLL_MS)
+}
+
 const KILLED: ProgramEnd = { kind: 'ended', exitCode: -1, by: 'kill', outputTrouble: null }
+const LOST: ProgramEnd = { ...KILLED, by: 'lost' }

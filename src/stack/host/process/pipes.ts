@@ -20,12 +20,14 @@ export interface PipedProgram {
 export interface PipedOptions extends Omit<SpawnOptions, 'stdio'> {
   /** Give the program a stdin pipe. Otherwise it reads /dev/null. */
   readonly hasInput?: boolean
+  /** Give the program a socket as descriptor 3, which is `child.stdio[3]` here. It needs the native shim. */
+  readonly hasChannel?: boolean
 }
 
 /** Falls back to Node's sockets if the native shim is missing. @throws StackError if no descriptors are left */
 export function spawnPiped(file: string, args: readonly string[], options: PipedOptions = {}): PipedProgram {
   const shim = tryShim()
-  const { hasInput = false, ...rest } = options
+  const { hasInput = false, hasChannel = false, ...rest } = options
   if (shim === null) {
     const child = spawn(file, args, { ...rest, stdio: [hasInput ? 'pipe' : 'ignore', 'pipe', 'pipe'] })
     return { child, stdin: child.stdin, stdout: child.stdout!, stderr: child.stderr! }
@@ -38,7 +40,8 @@ export function spawnPiped(file: string, args: readonly string[], options: Piped
   try {
     const input = hasInput ? makePipe(shim, open) : null
     const [output, errors] = [makePipe(shim, open), makePipe(shim, open)]
-    const child = spawn(file, args, { ...rest, stdio: [input?.read ?? 'ignore', output.write, errors.write] })
+    const streams = [input?.read ?? ('ignore' as const), output.write, errors.write]
+    const child = spawn(file, args, { ...rest, stdio: hasChannel ? [...streams, 'pipe'] : streams })
     const stdin = input === null ? null : keep(input.write, false)
     // Destroy stdin when the program ends, as Node does, so that a writer does not wait for ever.
     for (const event of ['exit', 'error']) child.once(event, () => stdin?.destroy())

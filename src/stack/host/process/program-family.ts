@@ -2,9 +2,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync } from 'node:fs'
 import type { Readable } from 'node:stream'
+import { getSystemErrorName } from 'node:util'
+import { enterWords } from '../enter.ts'
 import { type Shim, tryShim } from '../shim.ts'
 import { spawnPiped } from './pipes.ts'
-import { descendantsOf, processGroupOf, sendSignal } from './processes.ts'
+import { descendantsOf, processGroupOf, sendSignal, shellExitCode } from './processes.ts'
 
 export interface ProgramStart {
   readonly command: readonly string[]
@@ -15,6 +17,10 @@ export interface ProgramStart {
 
 export interface ProcessFamily {
   readonly child: ChildProcess
+  /** The process that adopts the program's orphans, and must outlive them. Null if there is none. */
+  readonly adopter: number | null
+  /** The exit code as a shell reports it, or -1 if it is unknown. Rejects if the program cannot start. */
+  readonly exited: Promise<number>
   /** Sends a signal to the program and all that it started. */
   signal(signal: NodeJS.Signals): void
   /** Sends SIGINT to the program's process group, like Ctrl-C. */
@@ -26,14 +32,24 @@ export interface ProcessFamily {
 /** The guard's descriptors that become a foreground program's stdin, stdout and stderr. */
 const STREAMS = [4, 5, 6]
 
-/** Starts one of a guard's many programs, in its own process group. */
+/**
+ * Starts one of a guard's many programs, in its own session, below a reaper (native-shims/guest-reaper.c). Without the
+ * native shim, only the program's process group can be followed.
+ */
 export function startPiped({
   command,
   cwd,
   env,
 }: ProgramStart): ProcessFamily & Record<'stdout' | 'stderr', Readable> {
-  const { child, stdout, stderr } = spawnPiped(command[0]!, command.slice(1), { cwd, env, detached: true })
-  return { ...groupOf(child), stdout, stderr }
+  const hasReaper = tryShim() !== null
+  const [file, ...args] = hasReaper ? [...enterWords(['reap']), ...command] : command
+  const { child, stdout, stderr } = spawnPiped(file!, args, {
+    cwd,
+    env,
+    detached: true,
+    hasChannel: hasReaper,
+  })
+  return { ...(hasReaper ? reapedBy(child) : groupOf(child)), stdout, stderr }
 }
 
 /**
@@ -50,9 +66,53 @@ export function startInForeground({ command, cwd, env }: ProgramStart): ProcessF
   return shim === null ? groupOf(child) : treeOf(child, shim)
 }
 
+const isRunning = (child: ChildProcess): boolean => child.exitCode === null && child.signalCode === null
+
+const exitOf = (child: ChildProcess): Promise<number> =>
+  new Promise((resolve, reject) => {
+    child.on('error', reject).once('exit', (code, signal) => resolve(shellExitCode(code, signal)))
+  })
+
+function reapedBy(reaper: ChildProcess): ProcessFamily {
+  const signal = (name: NodeJS.Signals): void => {
+    if (!isRunning(reaper)) return
+    if (name === 'SIGKILL') return void reaper.kill('SIGUSR2')
+    // A shell exits at once, and the processes below it still need their time.
+    reaper.kill('SIGUSR1')
+    for (const pid of descendantsOf(reaper.pid!)) sendSignal(pid, name)
+  }
+  const exited = new Promise<number>((resolve, reject) => {
+    let errno = ''
+    reaper.stdio?.[3]
+      ?.on('error', () => {})
+      .on('data', text => {
+        errno += text
+      })
+    // The program is not to blame if the reaper is missing or may not run.
+    reaper.on('error', ({ code }: NodeJS.ErrnoException) =>
+      reject({ code: code === 'ENOENT' || code === 'EACCES' ? `${code} for putnext-enter` : code }),
+    )
+    reaper.once('close', code => {
+      if (errno === '') resolve(code ?? -1)
+      else reject({ code: getSystemErrorName(-Number(errno)) })
+    })
+  })
+  const poll = (): boolean => isRunning(reaper)
+  return {
+    child: reaper,
+    adopter: reaper.pid ?? null,
+    exited,
+    signal,
+    interrupt: () => signal('SIGINT'),
+    poll,
+  }
+}
+
 function groupOf(child: ChildProcess): ProcessFamily {
   return {
     child,
+    adopter: null,
+    exited: exitOf(child),
     signal: signal => void sendSignal(-child.pid!, signal),
     interrupt: () => void sendSignal(-child.pid!, 'SIGINT'),
     poll: () => sendSignal(-child.pid!, 0),
@@ -62,6 +122,8 @@ function groupOf(child: ChildProcess): ProcessFamily {
 function treeOf(child: ChildProcess, shim: Shim): ProcessFamily {
   return {
     child,
+    adopter: process.pid,
+    exited: exitOf(child),
     signal: signal => {
       for (const pid of descendantsOf(process.pid)) sendSignal(pid, signal)
     },
@@ -72,7 +134,7 @@ function treeOf(child: ChildProcess, shim: Shim): ProcessFamily {
     },
     poll: () => {
       // Node reaps the program itself.
-      const except = child.exitCode === null && child.signalCode === null ? child.pid! : 0
+      const except = isRunning(child) ? child.pid! : 0
       let reaped = shim.reapChild(except)
       while (reaped > 0) reaped = shim.reapChild(except)
       return reaped === 0

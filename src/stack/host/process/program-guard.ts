@@ -7,7 +7,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from '../file/output-files.ts'
 import { sharedNowUs } from '../shared-clock.ts'
-import { shellExitCode } from './processes.ts'
 import { type ProcessFamily, type ProgramStart, startInForeground, startPiped } from './program-family.ts'
 
 export interface GuardedProgram extends ProgramStart {
@@ -32,12 +31,12 @@ export type GuardOrder =
   /** A reader's position in the output in `PATH.0`, `PATH.1` and so on. */
   | { readonly kind: 'asked'; readonly path: string; readonly reader: number; readonly from: number }
 
-/** The cause of a program's end. */
-export type EndedBy = 'itself' | 'timeout' | 'stop' | 'kill' | 'late'
+/** The cause of a program's end. `late`: its deadline has passed. `lost`: its guard has died. */
+export type EndedBy = 'itself' | 'timeout' | 'stop' | 'kill' | 'late' | 'lost'
 
 export type GuardNews =
   | { readonly kind: 'ready' }
-  | { readonly kind: 'began'; readonly id: number; readonly pid: number }
+  | { readonly kind: 'began'; readonly id: number; readonly pid: number; readonly adopter: number | null }
   | { readonly kind: 'failed'; readonly id: number; readonly errno: string }
   | {
       readonly kind: 'ended'
@@ -50,8 +49,10 @@ export type GuardNews =
     }
 
 const POLL_MS = 50
-/** Timeout in ms for a job's processes to exit and for its output to end. */
+/** Timeout in ms for a job's processes to exit. */
 const GONE_MS = 2_000
+/** Timeout in ms for the rest of a job's output to be stored. */
+const STORED_MS = 10_000
 const NEVER = Number.POSITIVE_INFINITY
 
 interface Running {
@@ -113,24 +114,27 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
   // The deadline passed while the owner or this process was stopped.
   if (sharedNowUs() >= untilUs) return { kind: 'ended', id, exitCode: -1, by: 'late', outputTrouble: null }
   const { family, outputs } = start(program)
-  const { child } = family
-  const exited = new Promise<number>((resolve, reject) => {
-    child.on('error', reject).once('exit', (code, signal) => resolve(shellExitCode(code, signal)))
-  })
+  const { child, adopter, exited } = family
   if (child.pid === undefined) await exited
   const timeoutAtUs = program.timeoutMs === 0 ? NEVER : sharedNowUs() + program.timeoutMs * 1_000
   const one: Running = { program, family, untilUs, timeoutAtUs, by: 'itself', killAtUs: NEVER }
   running.set(id, one)
-  report({ kind: 'began', id, pid: child.pid! })
-  const exitCode = await exited
+  report({ kind: 'began', id, pid: child.pid!, adopter })
   const files = [...outputs.keys()].map(path => written.get(path)!)
-  for (const each of files) each.end()
-  await endRest(one)
-  running.delete(id)
-  if (outputs.size > 0) await Promise.race([Promise.all(outputs.values()), delay(GONE_MS)])
-  for (const path of outputs.keys()) written.delete(path)
-  const outputTrouble = files.map(({ trouble }) => trouble).find(trouble => trouble !== null) ?? null
-  return { kind: 'ended', id, exitCode, by: one.by, outputTrouble }
+  try {
+    const exitCode = await exited
+    for (const each of files) each.end()
+    await endRest(one)
+    // The program has ended, so a later order must not change the cause.
+    running.delete(id)
+    const stored = Promise.all(outputs.values()).then(() => null)
+    const late = await Promise.race([stored, delay(STORED_MS, 'ETIMEDOUT', { ref: false })])
+    const outputTrouble = files.map(({ trouble }) => trouble).find(trouble => trouble !== null) ?? late
+    return { kind: 'ended', id, exitCode, by: one.by, outputTrouble }
+  } finally {
+    running.delete(id)
+    for (const path of outputs.keys()) written.delete(path)
+  }
 }
 
 /**

@@ -121,6 +121,8 @@ async function onlyOne(store: StoreClient): Promise<string> {
 function textOf(name: string, { view, master, members, delegates, waiting }: ClusterReport): string {
   const lines = [`${name}: view ${view}, ${master === null ? 'no master' : `master ${master}`}`]
   if (members.length > 0) lines.push(tableText(members.map(rowOf)))
+  for (const { name: member, troubles = [] } of members)
+    for (const trouble of troubles) lines.push(`${member} is unhealthy: ${trouble}`)
   for (const [group, member] of Object.entries(delegates))
     lines.push(`${member} assigns the work of ${group}`)
   if (waiting.length > 0) lines.push(`no member does ${listOf(waiting)}`)

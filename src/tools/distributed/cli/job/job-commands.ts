@@ -67,7 +67,7 @@ const submit: CommandSpec = {
       value: 'N',
       min: 0,
       max: 1_000,
-      summary: 'number of times to retry the program if it fails',
+      summary: "number of times to retry the program if it fails; a node's trouble uses no retry",
       fallback: '0',
     },
     timeout: {
@@ -85,7 +85,7 @@ const submit: CommandSpec = {
       value: 'KEY',
       fallback: 'a new key',
       summary:
-        'idempotency key (any text); submitting a job again with the same key does not create a second job',
+        'idempotency key (any text of up to 63 bytes); submitting a job again with the same key does not create a second job',
     },
     wait: { type: 'flag', short: 'w', summary: 'wait for the job to finish, and print its output' },
     port,
@@ -126,6 +126,7 @@ const logs: CommandSpec = {
   name: 'job logs',
   summary: 'show the output of a job',
   description:
+    'The exit code is 1 if part of the output is missing, for example because the disk was full.\n\n' +
     'Only the last 8 MiB of each output stream are kept. The output is deleted when 100 newer jobs ' +
     'have finished. While you follow a job with --follow, no new output is lost, because the program ' +
     'is paused if you read too slowly.\n\n' +
@@ -170,8 +171,8 @@ const wait: CommandSpec = {
   summary: 'wait for a job to finish',
   description:
     "The command exits with the exit code of the job's program. The exit code is 1 if the program " +
-    'did not exit normally, for example because it was killed. It is also 1 if a MapReduce job ' +
-    'failed.',
+    'did not exit normally, for example because it was killed. It is also 1 if the job was cancelled ' +
+    'and its program exited with 0, and if a MapReduce job failed.',
   arguments: [NODE, ID],
   options: { port },
   examples: [{ command: 'job wait n1 17', text: 'Wait for job 17 to finish' }],

@@ -1,4 +1,6 @@
 /** Jobs, by commands. */
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { until } from '../../../../../test/support/until.ts'
@@ -33,5 +35,39 @@ it('jobs are cancelled beside one that has ended, and one that does not exist', 
   expect(both).toMatchObject({ code: EXIT_FAILED, stderr: expect.stringContaining('there is no job 9') })
   expect(both.stderr).toContain('job 1 had ended: cancelled, it was cancelled')
   await until(async () => (await node.run('job show n1 2')).stdout.includes('job 2, cancelled'))
+  await node.end()
+})
+
+it('an unhealthy node is shown, its jobs wait, and lost output is a failure', async () => {
+  const node = new StoreNode()
+  const tasks = join(node.directory, 'jobs/tasks')
+  await node.start(', member: {cluster: shop, heartbeatMs: 3000}, jobs: {directory: jobs, cpus: 1}')
+  // The node cannot create the second file of the output.
+  const script = 'ln -s missing/file ../stdout.1; head -c 1100000 /dev/zero'
+  const first = await node.run(['job', 'submit', 'n1', '--wait', '--', 'sh', '-c', script])
+  expect([first.code, first.stderr]).toEqual([
+    EXIT_FAILED,
+    expect.stringContaining('part of its output is lost'),
+  ])
+  const logs = await node.run('job logs n1 1')
+  expect([logs.code, logs.stderr]).toEqual([EXIT_FAILED, expect.stringContaining('output is lost: ENOENT')])
+
+  renameSync(tasks, `${tasks}.gone`)
+  writeFileSync(tasks, '')
+  await node.run('job submit n1 -- true')
+  await until(async () =>
+    (await node.run('job list n1')).stderr.includes('n1 is unhealthy and takes no tasks'),
+  )
+  const why = 'the directory for jobs cannot be written'
+  expect((await node.run('cluster status n1')).stdout).toContain(`n1 is unhealthy: it takes no jobs: ${why}`)
+  rmSync(tasks)
+  expect(await node.run('job wait n1 2')).toMatchObject({ code: 0 })
+  expect((await node.run('cluster status n1')).stdout).not.toContain('unhealthy')
+
+  await node.run('job submit n1 --retries 1 -- false')
+  await node.run('job wait n1 3')
+  expect((await node.run('job show n1 3')).stdout).toContain(
+    'task 0 was restarted once: it failed on n1: exit code 1',
+  )
   await node.end()
 })

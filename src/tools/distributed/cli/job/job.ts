@@ -4,10 +4,10 @@ import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type JobOptions, Jobs, type Printed } from '../../../../distributed/service/jobs/client.ts'
-import { exitCodeOf, hasJobEnded, stateOf } from '../../../../distributed/service/jobs/job.ts'
-import { type KnownJob, type Task, TaskState } from '../../../../distributed/service/jobs/jobs-types.ts'
+import { exitCodeOf, OUTPUT_LOST, stateOf } from '../../../../distributed/service/jobs/job.ts'
 import { JOBS_PORT } from '../../../../distributed/service/jobs/limits.ts'
 import type { Sending } from '../../../../distributed/service/jobs/send-file.ts'
+import type { JobReport, JobsOverview } from '../../../../distributed/service/jobs/surveys.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
@@ -17,10 +17,11 @@ import { pairOf } from '../../../cli/parse.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 import { throughNode } from '../remote/node-calls.ts'
 import { inLine } from '../remote/node-store.ts'
+import { documentOf, endOf, endText, jobText } from './job-text.ts'
 
 const HINT =
   'a node takes jobs if its file has cluster: {name: NAME, store: ADDRESS} and services: {member: true, jobs: {directory: DIRECTORY, cpus: N}}'
-const WAITS = new Set(['JOBS_SHOW', 'JOBS_OUTPUT'])
+const WAITS = new Set(['JOBS_SHOW', 'JOBS_SURVEY_ONE', 'JOBS_OUTPUT'])
 const WAIT_MS = 20_000
 const LOOK_MS = 2_000
 /** Timeout in ms for submitting a job, which includes copying its files to a second node. */
@@ -93,7 +94,8 @@ export const jobSubmit: CommandRun = async invocation => {
   out.note(`job ${id}`)
   // Ctrl-C cancels the job but not these calls, so that its final output is still shown.
   const patient = jobsOf(invocation, new AbortController().signal)
-  const cancel = (): void => void patient.cancel(id).catch(() => {})
+  const cancel = (): void =>
+    void patient.cancel(id).catch((error: Error) => out.warn(`job ${id} may still run: ${error.message}`))
   signal.addEventListener('abort', cancel, { once: true })
   if (signal.aborted) cancel()
   const begun = new AbortController()
@@ -107,7 +109,10 @@ export const jobSubmit: CommandRun = async invocation => {
     return print(printed)
   }
   try {
-    await patient.output(id, show, { follow: true })
+    await watchingNode(invocation, id, patient.output(id, show, { follow: true })).catch(error => {
+      // The job's result says that output is lost.
+      if (!(error instanceof StackError && error.code === 'ERR_DAMAGED')) throw error
+    })
     begun.abort()
     const known = await patient.wait(id)
     return reportEnd(invocation, known) || checkWhole(invocation, known, missing)
@@ -154,6 +159,7 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
     `job ${id} was accepted; its output cannot be shown here: ${cause.message}`,
     {
       cause,
+      mayHaveRun: true,
       hint: `do not submit it again: "putnext job wait ${node} ${id}" shows how it ends, "putnext job logs" at another node what it prints`,
     },
   )
@@ -162,10 +168,11 @@ export const lostSight = (cause: StackError, node: string, id: number): StackErr
 async function reportWait({ out }: Invocation, jobs: Jobs, id: number, begun: AbortSignal): Promise<void> {
   for (;;) {
     await delay(LOOK_MS, undefined, { signal: begun })
-    const { job, waitsFor } = await jobs.show(id)
+    const { job, waitsFor, unhealthy } = await jobs.show(id)
     if (begun.aborted) return
     if (stateOf(job) !== 'waiting') return out.progressDone()
-    if (waitsFor !== '') out.progress(`job ${id} waits: ${waitsFor}`)
+    const note = unhealthy.length === 0 ? '' : ` (unhealthy: ${unhealthy.join(' ')})`
+    if (waitsFor !== '') out.progress(`job ${id} waits: ${waitsFor}${note}`)
   }
 }
 
@@ -185,9 +192,8 @@ function printer({ out, host }: Invocation): (printed: Printed) => Promise<void>
 }
 
 /** Fails if output was lost: a user who saves it must know that it is incomplete. @returns the exit code */
-function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number): number {
-  // For a task that exited with 0, `trouble` can only mean lost output.
-  const isCut = job.tasks.some(({ exitCode, trouble }) => exitCode === 0 && trouble !== '')
+function checkWhole({ out }: Invocation, { id, job }: JobReport, missing: number): number {
+  const isCut = job.tasks.some(({ trouble }) => trouble.includes(OUTPUT_LOST))
   if (missing === 0 && !isCut) return 0
   const message = `job ${id} succeeded, but part of its output is lost`
   out.warn(message)
@@ -195,7 +201,7 @@ function checkWhole({ out }: Invocation, { id, job }: KnownJob, missing: number)
   return EXIT_FAILED
 }
 
-function reportEnd({ out }: Invocation, known: KnownJob): number {
+function reportEnd({ out }: Invocation, known: JobReport): number {
   const exitCode = exitCodeOf(known.job)
   const { cancelled, tasks } = known.job
   if (cancelled !== '') out.warn(`job ${known.id}: ${cancelled}`)
@@ -209,16 +215,39 @@ function reportEnd({ out }: Invocation, known: KnownJob): number {
 export const jobWait: CommandRun = async invocation => {
   const job = invocation.args.required('JOB')
   if (MAPREDUCE_ID.test(job)) return (await mapreduceJobs(invocation)).waitFor(invocation, job)
-  return reportEnd(invocation, await jobsOf(invocation).wait(numberOf(job), invocation.signal))
+  const id = numberOf(job)
+  const ended = jobsOf(invocation).wait(id, invocation.signal)
+  return reportEnd(invocation, await watchingNode(invocation, id, ended))
+}
+
+/** Warns once if the node is cut off during a wait, which then cannot end. */
+async function watchingNode<T>(invocation: Invocation, id: number, wait: Promise<T>): Promise<T> {
+  const over = new AbortController()
+  const jobs = jobsOf(invocation, over.signal)
+  const watch = async (): Promise<void> => {
+    do await delay(LOOK_MS, undefined, { signal: over.signal })
+    while (!(await jobs.show(id)).mayBeOld)
+    warnOfNodes(invocation, { mayBeOld: true, unhealthy: [] })
+  }
+  watch().catch(() => {})
+  return wait.finally(() => over.abort())
+}
+
+function warnOfNodes({ args, out }: Invocation, { mayBeOld, unhealthy }: Omit<JobsOverview, 'jobs'>): void {
+  const node = args.required('NODE')
+  if (mayBeOld) out.warn(`${node} is cut off from its store, so its answer may be old: ask another node`)
+  for (const name of unhealthy)
+    out.warn(`${name} is unhealthy and takes no tasks: "putnext cluster status ${node}" says why`)
 }
 
 export const jobList: CommandRun = async invocation => {
   const { out } = invocation
   const [own, others] = await Promise.allSettled([
-    jobsOf(invocation).list(),
+    jobsOf(invocation).overview(),
     mapreduceJobs(invocation).then(({ listed }) => listed(invocation)),
   ])
-  const jobs = own.status === 'fulfilled' ? own.value : []
+  const jobs = own.status === 'fulfilled' ? own.value.jobs : []
+  if (own.status === 'fulfilled') warnOfNodes(invocation, own.value)
   if (own.status === 'rejected') {
     // A node without the job service refuses the connection, but may still have MapReduce jobs to list.
     const isWithout = own.reason instanceof StackError && own.reason.code === 'ERR_CONN_REFUSED'
@@ -232,39 +261,18 @@ export const jobList: CommandRun = async invocation => {
     return [`${known.id}`, stateOf(known.job), inLine(name), counted(nodes, 'node'), endText(known)]
   })
   const all = [...rows, ...listed.map(({ row }) => row)]
+  if (all.length === 0 && own.status === 'fulfilled' && own.value.mayBeOld)
+    throw new StackError('ERR_NOT_CONNECTED', 'the node cannot tell whether there are jobs')
   const documents = [...jobs.map(documentOf), ...listed.map(({ document }) => document)]
   out.report(documents, all.length === 0 ? 'no jobs' : tableText(all))
 }
-
-function endText({ job, waitsFor }: KnownJob): string {
-  const state = stateOf(job)
-  if (state === 'waiting') return `waits: ${waitsFor}`
-  const nodes = job.tasks.flatMap(({ node }) => (node === '' ? [] : [node])).join(' ')
-  return state === 'failed'
-    ? `${nodes}: ${howItEnded(job.tasks.find(({ exitCode }) => exitCode !== 0)!)}`
-    : nodes
-}
-
-const howItEnded = ({ exitCode, trouble }: Task): string =>
-  [exitCode < 0 ? '' : `exit code ${exitCode}`, trouble].filter(Boolean).join(', ')
 
 export const jobShow: CommandRun = async invocation => {
   const asked = invocation.args.required('JOB')
   if (MAPREDUCE_ID.test(asked)) return (await mapreduceJobs(invocation)).show(invocation, asked)
   const known = await jobsOf(invocation).show(numberOf(asked))
-  const { id, job, waitsFor } = known
-  const rows = job.tasks.map((task, index) => {
-    const state = { [TaskState.WAITING]: 'waits', [TaskState.RUNNING]: 'runs', [TaskState.ENDED]: 'ended' }
-    const starts = task.starts > 1 ? `started ${task.starts} times` : ''
-    const end = task.state === TaskState.RUNNING ? '' : howItEnded(task)
-    return [`task ${index}`, task.node || '-', state[task.state], [end, starts].filter(Boolean).join(', ')]
-  })
-  const lines = [
-    `job ${id}, ${stateOf(job)}: ${job.order.command.map(word => inLine(word, ' ')).join(' ')}`,
-    ...(waitsFor === '' ? [] : [`waits: ${waitsFor}`]),
-    tableText(rows),
-  ]
-  invocation.out.report(documentOf(known), lines.join('\n'))
+  warnOfNodes(invocation, known)
+  invocation.out.report(documentOf(known), jobText(known))
 }
 
 export const jobLogs: CommandRun = async invocation => {
@@ -275,17 +283,33 @@ export const jobLogs: CommandRun = async invocation => {
     throw new UsageError('a MapReduce job prints nothing', '"putnext job show" shows its progress')
   const id = numberOf(asked)
   const jobs = jobsOf(invocation)
-  const print = printer(invocation)
+  const known = await jobs.show(id)
+  warnOfNodes(invocation, { mayBeOld: known.mayBeOld, unhealthy: [] })
+  let missing = 0
+  const counting = (print: (printed: Printed) => Promise<void>) => (printed: Printed) => {
+    missing += printed.missing
+    return print(printed)
+  }
   if (args.flag('all')) {
     const earlier = (await jobs.earlier(id)).filter(start => task === undefined || start.task === task)
+    for (const [index, { starts }] of known.job.tasks.entries()) {
+      const absent = starts - 1 - earlier.filter(start => start.task === index).length
+      if (absent > 0 && (task ?? index) === index)
+        out.warn(`no reachable node has the output of ${counted(absent, 'earlier start')} of task ${index}`)
+    }
     for (const start of earlier) {
       out.note(`task ${start.task}, an earlier start on ${start.node}:`)
-      await jobs.outputOf(id, start, printer(invocation))
+      await jobs.outputOf(id, start, counting(printer(invocation)))
     }
     if (earlier.length > 0) out.note('the last start:')
   }
   const options = { follow: args.flag('follow'), signal, ...(task === undefined ? {} : { task }) }
-  await jobs.output(id, print, options)
+  const printed = jobs.output(id, counting(printer(invocation)), options)
+  await (known.mayBeOld ? printed : watchingNode(invocation, id, printed))
+  if (missing > 0)
+    throw new StackError('ERR_DAMAGED', `${missing} bytes of the output of job ${id} are missing`, {
+      hint: 'follow a job from its start with "job submit --wait", or let it write to a file',
+    })
 }
 
 export const jobCancel: CommandRun = async invocation => {
@@ -315,46 +339,4 @@ export const jobCancel: CommandRun = async invocation => {
   for (const failure of failures.slice(1)) out.warn((failure as Error).message)
   if (failures.length > 0) throw failures[0]
   out.report({ cancelled, ended })
-}
-
-/** @returns null if the job has not ended */
-function endOf({ job }: KnownJob): { readonly state: string; readonly why: string } | null {
-  if (!hasJobEnded(job)) return null
-  const failed = job.tasks.find(({ exitCode }) => exitCode !== 0)
-  return { state: stateOf(job), why: failed === undefined ? '' : howItEnded(failed) }
-}
-
-/** Describes a job for `--json` output. */
-function documentOf({ id, job, waitsFor }: KnownJob): object {
-  const { order, submitter, submittedMs, beganMs, endedMs, tasks } = job
-  const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString())
-  const { name, command, nodes, cpus, memory, retries, timeoutMs, onStack } = order
-  return {
-    id,
-    name,
-    state: stateOf(job),
-    exitCode: endedMs === 0 ? null : exitCodeOf(job),
-    command,
-    nodes,
-    cpus,
-    memory,
-    retries,
-    timeoutMs,
-    onStack,
-    submitter: submitter || null,
-    files: order.files.map(file => ({ name: file.name, size: file.size })),
-    submitted: time(submittedMs),
-    began: time(beganMs),
-    ended: time(endedMs),
-    waitsFor: waitsFor || null,
-    tasks: tasks.map(({ state, node, number, starts, failures, exitCode, trouble }) => ({
-      state: ['waiting', 'running', 'ended'][state],
-      node: node || null,
-      number: `${number}`,
-      starts,
-      failures,
-      exitCode: exitCode < 0 ? null : exitCode,
-      trouble: trouble || null,
-    })),
-  }
 }

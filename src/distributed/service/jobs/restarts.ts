@@ -1,0 +1,85 @@
+/** Decides whether a task starts again after a run, who is to blame, and which reason its users see. */
+import { shortened, type TaskEnd, taskAbandoned, taskEnded, taskRequeued } from './job.ts'
+import { type Job, SETBACKS, type TaskPast, TaskState } from './jobs-types.ts'
+import { STARTS_LOST_MAX } from './limits.ts'
+
+/** A job with the pasts of its tasks. The store changes both together. */
+export interface JobHistory {
+  readonly job: Job
+  /** Empty until a task is restarted. */
+  readonly pasts: readonly TaskPast[]
+}
+
+const NO_PAST: TaskPast = { restarts: 0, reason: '', setbacks: 0, troubled: [], lacksFiles: false }
+
+export const pastOf = (pasts: readonly TaskPast[], index: number): TaskPast => pasts[index] ?? NO_PAST
+
+/** Records the end of a run. A run without an exit code was ended by its node, and uses no retry. */
+export function afterRun(before: JobHistory, index: number, end: TaskEnd, nowMs: number): JobHistory {
+  const { job, pasts } = before
+  const { node } = job.tasks[index]!
+  const { exitCode, trouble, setback, isFinal = false } = end
+  if (isFinal || (exitCode >= 0 && setback === undefined)) {
+    const reason = `it failed on ${node}: ${trouble || `exit code ${exitCode}`}`
+    return noted(taskEnded(job, index, end, nowMs), pasts, index, { reason })
+  }
+  const past = pastOf(pasts, index)
+  const reason = shortened(`on ${node}, ${trouble}`)
+  const setbacks = past.setbacks + 1
+  if (setbacks >= SETBACKS && job.cancelled === '') {
+    const text = shortened(`nodes failed ${SETBACKS} times to run it; the last time ${reason}`)
+    return { job: taskAbandoned(job, index, text, nowMs), pasts }
+  }
+  const troubled = setback === undefined ? past.troubled : [...past.troubled, node]
+  const more = { reason, setbacks, troubled, lacksFiles: setback === 'files' }
+  return noted(taskRequeued(job, index, reason, nowMs), pasts, index, more)
+}
+
+/** Requeues a task that its node has stopped on purpose. It is not complete, whatever its exit code. */
+export function afterDrain({ job, pasts }: JobHistory, index: number, nowMs: number): JobHistory {
+  const task = job.tasks[index]!
+  const reason = `the job service of ${task.node} was stopped or restarted`
+  // Planned stops may repeat without a limit, so this start does not count.
+  const uncounted = { ...job, tasks: job.tasks.with(index, { ...task, starts: task.starts - 1 }) }
+  return noted(taskRequeued(uncounted, index, reason, nowMs), pasts, index, { reason })
+}
+
+/** Handles a task whose node is gone. That counts as the program's failure only if it happens repeatedly. */
+export function afterLoss({ job, pasts }: JobHistory, index: number, nowMs: number): JobHistory {
+  const { node, starts, failures } = job.tasks[index]!
+  if (starts - failures - pastOf(pasts, index).setbacks >= STARTS_LOST_MAX && job.cancelled === '') {
+    const text = `${STARTS_LOST_MAX} nodes died while they ran it, ${node} the last`
+    return { job: taskAbandoned(job, index, text, nowMs), pasts }
+  }
+  const reason = `${node} dropped out of the cluster`
+  return noted(taskRequeued(job, index, reason, nowMs), pasts, index, { reason })
+}
+
+/** Lets the tasks start that waited for their files, which `node` has now. */
+export const withFiles = ({ job, pasts }: JobHistory, node: string): JobHistory => ({
+  job,
+  pasts: pasts.map(past =>
+    past.lacksFiles
+      ? { ...past, lacksFiles: false, troubled: past.troubled.filter(one => one !== node) }
+      : past,
+  ),
+})
+
+export const lacksFiles = (pasts: readonly TaskPast[]): boolean => pasts.some(past => past.lacksFiles)
+
+/** Whether a node has failed a task repeatedly. Once proves little: the node may have recovered since. */
+export const isAvoided = (pasts: readonly TaskPast[], node: string): boolean =>
+  pasts.some(({ troubled }) => troubled.indexOf(node) !== troubled.lastIndexOf(node))
+
+/** Notes a restart, if the task waits for one. */
+function noted(
+  job: Job,
+  pasts: readonly TaskPast[],
+  index: number,
+  more: Partial<TaskPast> & { readonly reason: string },
+): JobHistory {
+  if (job.tasks[index]!.state !== TaskState.WAITING) return { job, pasts }
+  const past = pastOf(pasts, index)
+  const now = { ...past, ...more, reason: shortened(more.reason), restarts: past.restarts + 1 }
+  return { job, pasts: job.tasks.map((_, at) => (at === index ? now : pastOf(pasts, at))) }
+}
