@@ -32,6 +32,8 @@ export interface LabHooks {
   placeInLab?(nodes: readonly LabNode[], file: LabReading): readonly LabNode[]
   /** Turns those fields into keys of the node's file. */
   inNodeFile?(node: LabNode): NodeKeys | undefined
+  /** Returns true if a node's dry run may find a mistake that its start only logs. `lab up` then makes that dry run. */
+  needsTrial?(node: LabNode): boolean
   /** Removes from a node's dry run the settings that cannot start before the lab is up. */
   inLabTrial?(config: NodeConfig): NodeConfig
 

@@ -630,6 +630,21 @@ describe('the balancer', () => {
     await star.world.end()
   })
 
+  it('of HTTP resets an answer that its stop cuts, and sends no close_notify', async () => {
+    const star = await Star.open()
+    const backend = await star.start(2, {}, { trust: { allow: { 'web.site': ['balancer:n1'] } } })
+    const listener = TcpListener.open(backend.runtime, { port: 80, service: 'web.site' })
+    listener.onConnection = () => void listener.accept()?.write(Buffer.from('HTTP/1.0 200 OK\r\n\r\nhalf'))
+    const balancer = { address: FRONT, port: 80, protocol: 'http', backends: [addressOf(2)], check: 'none' }
+    await star.start(1, { balancer }, { names: [FRONT] })
+    const tcp = connectTrusted((await star.start(3)).runtime, { address: FRONT, port: 80 })
+    expect(await star.talk(tcp, 'GET / HTTP/1.1\r\nhost: a\r\n\r\n')).toMatch(/half$/)
+    await star.world.stop('n1')
+    await star.world.run(100)
+    expect([tcp.ended, tcp.closeReason]).toEqual([false, 'reset'])
+    await star.world.end()
+  })
+
   it("gives its callers none of its node's rights in a store", async () => {
     const star = await Star.open()
     const { world } = star

@@ -1,5 +1,6 @@
 /** The interface that a service needs from the packet side of a stack; `stack/inet/balancer/balancer.ts` implements it. */
 import type { SharedFlow } from '../../stack/inet/balancer/sharing.ts'
+import type { Stream } from '../../stack/streams/stream.ts'
 
 /** A backend, as the packet side sees it. */
 export interface PacketMember {
@@ -52,12 +53,23 @@ export interface PacketServiceOptions {
   readonly idleMs?: number
 }
 
+export interface PacketLink {
+  readonly name: string
+  /** Whether IP uses the link's routes. */
+  readonly isUp: boolean
+  readonly stream: Stream
+}
+
 export interface PacketBalancer {
   readonly counters: Readonly<Record<string, number>>
   add(options: PacketServiceOptions): PacketService
   /** Takes over a virtual address. */
   hold(address: string): void
   release(address: string): void
+  /** Returns the link that leads to an address, even if that link is down; null for an address of this node's own. */
+  linkTo?(address: string): PacketLink | null
+  /** Resets the connections of removed backends in quick succession. Resolves when the last reset has been sent. */
+  finishResets?(): Promise<void>
   /** Does periodic housekeeping; call it regularly. */
   tend(): void
   /** Returns the pages of connections that changed since the last call. */

@@ -8,6 +8,7 @@ import { splitHostPort } from '../../../stack/base/address/hosts.ts'
 /** A farm as a lab file writes it. */
 interface WrittenFarm {
   readonly address: string
+  readonly store?: unknown
   readonly backends?: readonly (string | { readonly address: string })[]
 }
 
@@ -17,7 +18,10 @@ const farmsOf = ({ services }: LabNode): WrittenFarm[] =>
     .flat()
     .filter(farm => typeof farm?.address === 'string')
 
-export const balancerInLab: LabHooks = { announcedBy: node => farmsOf(node).map(({ address }) => address) }
+export const balancerInLab: LabHooks = {
+  announcedBy: node => farmsOf(node).map(({ address }) => address),
+  needsTrial: node => farmsOf(node).some(({ store }) => store !== undefined),
+}
 
 /** The addresses of the farms in which a node is a backend. Its certificate must contain them. */
 export function servedAddresses({ nodes }: Topology, node: LabNode): string[] {

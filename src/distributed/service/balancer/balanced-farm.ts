@@ -163,12 +163,14 @@ export class BalancedFarm {
     } catch (error) {
       this.host.runtime.event('warn', 'farm.names', `${this.text}: ${(error as Error).message}`)
     }
+    if (this.gone.size > 0 && !this.nextCheck.armed) this.checkAll()
   }
 
-  /** Whether a backend has connections. Always false without health checks, since a dead backend would seem busy. */
+  /** Whether a backend has connections. Unchecked datagram flows do not count: they would stay with a dead backend. */
   private isBusy(backend: Backend): boolean {
     const view = this.packets.describe().find(each => sameBackend(each, backend))
-    return this.config.check.kind !== 'none' && (view?.connections ?? 0) > 0
+    const { check, protocol } = this.config
+    return (check.kind !== 'none' || protocol !== 'udp') && (view?.connections ?? 0) > 0
   }
 
   private forgetGone(): void {
@@ -180,6 +182,10 @@ export class BalancedFarm {
 
   get text(): string {
     return `${this.config.address} port ${this.config.ports.join(', ')}`
+  }
+
+  get backendAddresses(): string[] {
+    return this.backends.map(({ address }) => address)
   }
 
   private setBackends(configs: readonly BackendConfig[]): void {
@@ -213,19 +219,26 @@ export class BalancedFarm {
 
   private checkAll(): void {
     const { check, checkMs } = this.config
-    if (this.isClosed || check.kind === 'none') return
+    if (this.isClosed) return
+    if (this.gone.size > 0) this.forgetGone()
+    // A registration also ends when its instance dies. Only a check tells that from a drain, even with `check: none`.
+    const due = this.backends.filter(
+      each => check.kind !== 'none' || this.gone.has(keyOf(each)) || each.condition === 'ill',
+    )
+    if (check.kind === 'none' && due.length === 0) return
     const { clock, timers } = this.host.runtime
     timers.arm(this.nextCheck, after(clock.now(), milliseconds(checkMs)))
-    if (this.gone.size > 0) this.forgetGone()
     const keys = new Set(this.backends.map(keyOf))
     for (const table of [this.refused, this.checkedMs])
       for (const key of table.keys()) if (!keys.has(key)) table.delete(key)
-    for (const backend of this.backends) if (!this.asked.has(keyOf(backend))) void this.ask(backend)
+    for (const backend of due) if (!this.asked.has(keyOf(backend))) void this.ask(backend)
   }
 
   private async ask(backend: Backend): Promise<void> {
-    const { check, checkMs, ports } = this.config
+    const { checkMs, ports } = this.config
     const key = keyOf(backend)
+    const isProbed = this.config.check.kind === 'none' && this.gone.has(key)
+    const check: Check = isProbed ? { kind: 'tcp' } : this.config.check
     const place = { address: backend.address, port: backend.port || ports[0]! }
     this.asked.add(key)
     const chosen: Check = this.refused.has(key) ? { kind: 'tcp', isSealed: true } : check
@@ -398,7 +411,14 @@ export class BalancedFarm {
     return { address, ports, protocol, mode, service, backends }
   }
 
+  /** Closes the farm, and removes its backends, which resets their connections. */
+  cut(): void {
+    this.close()
+    this.packets.set([])
+  }
+
   close(): void {
+    if (this.isClosed) return
     this.isClosed = true
     this.endWatch()
     for (const timer of [this.nextCheck, this.nextStep]) this.host.runtime.timers.cancel(timer)

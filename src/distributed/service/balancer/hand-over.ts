@@ -5,14 +5,15 @@
  */
 
 import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
-import { delay } from '../../../stack/base/delay.ts'
+import { within } from '../../../stack/base/again.ts'
+import { pause } from '../../../stack/base/delay.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
-import { Leases } from '../../store/lease/leases.ts'
 import { leaseMarkName } from '../../store/lease/marks.ts'
 import { takeTurns } from '../../store/lease/turns.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
+import { FarmLeases, Rivals } from './rivals.ts'
 
 /** Format version of a stored page of connections, in its first four bytes. */
 const FORMAT = 2
@@ -29,6 +30,17 @@ const BATCH_PAUSE_MS = 5
 const PLACED_PAGES_AT_ONCE = 2
 /** Delay between attempts to queue for the lease, in ms. */
 const RETRY_MS = 500
+/** Longest wait for the last pages of a balancer that gives up its addresses, in ms. */
+const LAST_PAGES_MS = 1_000
+/** Number of calls of `tend` in a row for which a link must be down before its balancer gives way. */
+const DOWN_ROUNDS = 3
+
+const flowsPrefix = (list: string): string => `farm/${list}/flows/`
+
+interface StoredPage {
+  readonly key: string
+  readonly value: Uint8Array
+}
 
 export interface HandOverOptions {
   /** The virtual addresses. One balancer holds all of them. */
@@ -36,6 +48,8 @@ export interface HandOverOptions {
   /** Takes over a virtual address. */
   readonly hold: (address: string) => void
   readonly release: (address: string) => void
+  /** Returns a sentence while the link of a virtual address is down; otherwise null. */
+  readonly downLink: () => string | null
   /** Lease duration in ms. Another balancer takes over if the lease is not renewed within it. */
   readonly ttlMs: number
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
@@ -50,7 +64,10 @@ export class HandOver {
   private readonly xdr: XdrBytes
   private readonly options: HandOverOptions
   private readonly closing = new AbortController()
-  private readonly prefix: string
+  /** Ends the current turn, or the wait for it. Its reason is a sentence for the log. */
+  private turn = new AbortController()
+  private rivals: Rivals | null = null
+  private downRounds = 0
   private readonly ended: Promise<void>
 
   constructor(
@@ -65,19 +82,43 @@ export class HandOver {
     this.time = time
     this.xdr = xdr
     this.options = options
-    this.prefix = `farm/${options.addresses.join(',')}/flows/`
     this.ended = this.run()
+  }
+
+  /** The addresses that this balancer holds, and for which no other balancer waits. */
+  get orphans(): string[] {
+    const awaited = this.rivals?.lists.flatMap(list => list.split(',')) ?? []
+    return this.holds ? this.options.addresses.filter(address => !awaited.includes(address)) : []
+  }
+
+  /**
+   * Follows the links; call it regularly. A balancer whose link is down leaves the queue at once, so any rival is fit to
+   * serve. The active balancer gives way only to a rival, so nothing moves if the links of both fail.
+   */
+  tend(): void {
+    const down = this.options.downLink()
+    this.downRounds = down === null ? 0 : this.downRounds + 1
+    if (down === null) return
+    if (this.downRounds === 1) this.options.onEvent('warn', 'farm.link', down)
+    if (!this.holds || (this.downRounds >= DOWN_ROUNDS && this.rivals!.lists.length > 0))
+      this.turn.abort(down)
   }
 
   private run(): Promise<void> {
     const { signal } = this.closing
-    const { addresses, onEvent, ttlMs } = this.options
-    const leases = new Leases(this.store, this.time)
+    const { addresses, downLink, onEvent, ttlMs } = this.options
+    const leases = new FarmLeases(this.store, this.time)
     return takeTurns(this.time, {
       isOver: () => signal.aborted,
-      acquire: () => leases.acquire(`farm/${addresses.join(',')}`, { ttlMs, signal }),
-      serve: lease => this.serve(lease),
-      onTrouble(error) {
+      acquire: async () => {
+        while (!signal.aborted && downLink() !== null) await pause(this.time, SHARE_MS, signal)
+        signal.throwIfAborted()
+        this.turn = new AbortController()
+        return leases.acquire(`farm/${addresses.join(',')}`, { ttlMs, signal: this.turn.signal })
+      },
+      serve: lease => this.serve(lease, this.turn),
+      onTrouble: error => {
+        if (error === this.turn.signal.reason) return 0
         onEvent(
           'warn',
           'farm.no-store',
@@ -88,59 +129,100 @@ export class HandOver {
     })
   }
 
-  private async serve(lease: Lease): Promise<void> {
-    const { closing, options } = this
-    const { addresses, onEvent } = options
-    const own = `${this.prefix}${lease.number.toString(16)}/`
-    const { values } = await lease.store.list(this.prefix)
-    let count = 0
-    for (const { value } of values) count += this.adopt(value)
-    lease.check()
-    const end = (): void => this.stop(addresses)
-    lease.signal.addEventListener('abort', end, { once: true })
-    closing.signal.addEventListener('abort', end, { once: true })
+  private async serve(lease: Lease, turn: AbortController): Promise<void> {
+    const { signal } = turn
+    if (signal.aborted) return
+    const rivals = new Rivals(lease, this.options.addresses)
+    this.rivals = rivals
+    const lost = (): void => {
+      turn.abort('its lease has ended')
+      this.packets.forgetFlows()
+    }
+    lease.signal.addEventListener('abort', lost)
+    const over = new Promise<null>(resolve => signal.addEventListener('abort', () => resolve(null)))
     try {
-      for (const address of addresses) this.options.hold(address)
-      this.holds = true
-      this.time.markRole?.({
-        kind: 'service',
-        text: `answers for ${addresses.join(', ')}, with ${count} connections from another balancer`,
-        because: [leaseMarkName(lease.holder.lease, 'held')],
-        role: ['balancer', 'active'],
-      })
-      onEvent(
-        'info',
-        'farm.serves',
-        `answers for ${addresses.join(', ')}; ${count} connections from another balancer`,
-      )
-      await this.share(
-        lease,
-        own,
-        values.map(({ key }) => key).filter(key => !key.startsWith(own)),
-      )
+      lease.check()
+      const pages = await Promise.race([this.awaitTurn(lease, rivals, signal), over])
+      if (pages === null || signal.aborted || this.options.downLink() !== null) return
+      lease.check()
+      this.begin(lease, pages, signal)
+      void this.watch(rivals, turn)
+      const sharing = this.share(lease, pages, signal)
+      await over
+      if (!lease.signal.aborted) await within(this.time, LAST_PAGES_MS, sharing)
     } finally {
-      end()
-      lease.signal.removeEventListener('abort', end)
-      closing.signal.removeEventListener('abort', end)
+      lease.signal.removeEventListener('abort', lost)
+      lost()
     }
   }
 
-  private stop(addresses: readonly string[]): void {
+  /** Waits for the rivals that came first. @returns their pages, the oldest first; null to queue again */
+  private async awaitTurn(lease: Lease, rivals: Rivals, signal: AbortSignal): Promise<StoredPage[] | null> {
+    const { addresses, onEvent } = this.options
+    for (let hasWaited = false; !signal.aborted; ) {
+      const standing = await rivals.read()
+      if (standing === 'overtaken') break
+      const lists = await rivals.recall()
+      if (await rivals.guard()) continue
+      if (standing === 'clear') {
+        const found = await Promise.all(lists.map(list => lease.store.list(flowsPrefix(list))))
+        return found.flatMap(({ values }) => values).sort((a, b) => Number(a.modRevision - b.modRevision))
+      }
+      if (!hasWaited)
+        onEvent('info', 'farm.waits', `a balancer with other addresses has some of ${addresses.join(', ')}`)
+      hasWaited = true
+      await rivals.changed()
+    }
+    return null
+  }
+
+  /** Keeps the rivals known and guarded while this balancer serves. */
+  private async watch(rivals: Rivals, turn: AbortController): Promise<void> {
+    for (let isStale = false; !turn.signal.aborted; )
+      try {
+        if (!isStale) await rivals.changed()
+        if (turn.signal.aborted) return
+        if ((await rivals.read()) !== 'clear') return turn.abort('a balancer of an older version takes over')
+        isStale = await rivals.guard()
+      } catch {
+        isStale = true
+        await pause(this.time, SHARE_MS, turn.signal)
+      }
+  }
+
+  /** Answers for the addresses until the signal aborts. */
+  private begin(lease: Lease, pages: readonly StoredPage[], signal: AbortSignal): void {
+    const { addresses, hold, onEvent } = this.options
+    const count = pages.reduce((sum, { value }) => sum + this.adopt(value), 0)
+    // Before the first address is held, since holding a later one may fail.
+    signal.addEventListener('abort', () => this.stop(signal.reason))
+    for (const address of addresses) hold(address)
+    this.holds = true
+    this.time.markRole?.({
+      kind: 'service',
+      text: `answers for ${addresses.join(', ')}, with ${count} connections from another balancer`,
+      because: [leaseMarkName(lease.holder.lease, 'held')],
+      role: ['balancer', 'active'],
+    })
+    onEvent(
+      'info',
+      'farm.serves',
+      `answers for ${addresses.join(', ')}; ${count} connections from another balancer`,
+    )
+  }
+
+  private stop(why: string): void {
+    const { addresses, onEvent, release } = this.options
+    for (const address of addresses) release(address)
     if (!this.holds) return
     this.holds = false
-    for (const address of addresses) this.options.release(address)
-    this.packets.forgetFlows()
     this.time.markRole?.({
       kind: 'service',
       text: `no longer answers for ${addresses.join(', ')}`,
       role: ['balancer', null],
     })
     if (!this.closing.signal.aborted)
-      this.options.onEvent(
-        'warn',
-        'farm.lost',
-        `answers no longer for ${addresses.join(', ')}: its lease has ended`,
-      )
+      onEvent('warn', 'farm.lost', `answers no longer for ${addresses.join(', ')}: ${why}`)
   }
 
   private adopt(value: Uint8Array): number {
@@ -149,16 +231,18 @@ export class HandOver {
   }
 
   /**
-   * Writes connection state to the store until the lease ends.
-   * @param old - keys of earlier holders, obsolete once all pages are written
+   * Writes connection state to the store until the turn is over, and then the changes that are left.
+   * @param old - pages of earlier holders, obsolete once all pages are written
    */
-  private async share(lease: Lease, own: string, old: readonly string[]): Promise<void> {
+  private async share(lease: Lease, old: readonly StoredPage[], signal: AbortSignal): Promise<void> {
     const { packets, xdr } = this
     const { store } = lease
+    const own = `${flowsPrefix(this.options.addresses.join(','))}${lease.number.toString(16)}/`
     const shared = new Pages(store, xdr, own, page => packets.sharedFlows(page))
     const placed = new Pages(store, xdr, `${own}+`, page => packets.placedFlows(page))
-    let left = old
-    while (!lease.signal.aborted && !this.closing.signal.aborted) {
+    let left = old.map(({ key }) => key)
+    while (!lease.signal.aborted) {
+      const isLast = signal.aborted
       for (const page of packets.takeChangedPages()) {
         shared.changed.add(page)
         placed.changed.add(page)
@@ -166,7 +250,7 @@ export class HandOver {
       try {
         await shared.write(PAGES_AT_ONCE)
         if (shared.changed.size > 0) {
-          await delay(this.time, BATCH_PAUSE_MS)
+          await pause(this.time, BATCH_PAUSE_MS, signal)
           continue
         }
         await placed.write(PLACED_PAGES_AT_ONCE)
@@ -175,13 +259,15 @@ export class HandOver {
       } catch {
         // Retry the unwritten pages later. If the store stays unavailable for too long, the lease ends.
       }
-      await delay(this.time, SHARE_MS)
+      if (isLast) return
+      await pause(this.time, SHARE_MS, signal)
     }
   }
 
   /** Releases the addresses, so that the next balancer can take over immediately. */
   async close(): Promise<void> {
     this.closing.abort()
+    this.turn.abort('it stops')
     await this.ended
   }
 }

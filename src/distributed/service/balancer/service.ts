@@ -10,6 +10,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import { lateStore, noStore, storeAt } from '../../store/client/late-store.ts'
 import { BalancedFarm, type FarmConfig, type FarmView } from './balanced-farm.ts'
 import { HandOver } from './hand-over.ts'
+import { downLink, fixedRoutes } from './links.ts'
 import type { NameWatcher } from './named.ts'
 import { httpFront } from './requests/http-front.ts'
 import type { RequestFront } from './requests/request-front.ts'
@@ -31,9 +32,13 @@ export interface BalancerStatus {
   readonly serves: boolean
   readonly farms: readonly FarmView[]
   readonly counters: Readonly<Record<string, number>>
+  /** Faults of the links or routes that keep a pair from serving; absent if there are none. */
+  readonly warnings?: readonly string[]
 }
 
 const TEND_MS = 250
+/** Routes are examined once in this many rounds, since backends and links may come later. */
+const ROUTE_ROUNDS = 20
 
 /**
  * The load balancer of one node. It serves the configured backend pools (farms). If several balancers share a store, a
@@ -45,9 +50,15 @@ export class BalancerService {
   private readonly farms: BalancedFarm[] = []
   /** The fronts of the farms whose requests are balanced, by their virtual addresses. */
   private readonly fronts: { readonly address: string; readonly front: RequestFront }[] = []
-  private readonly store: StoreClient | null = null
+  private readonly addresses: readonly string[]
+  /** The client of the store, if this service made it. */
+  private readonly ownStore: StoreClient | null = null
   private readonly turn: HandOver | null = null
   private readonly tending = new Timer(() => this.tend())
+  private rounds = 0
+  /** The warnings about routes that have been logged, and still apply. */
+  private warned: readonly string[] = []
+  private closing: Promise<void> | null = null
 
   /**
    * @param store - a client of the store in `config`; if omitted, the balancer creates its own
@@ -62,30 +73,36 @@ export class BalancerService {
   ) {
     this.host = host
     this.packets = packets
+    const addresses = [...new Set(config.farms.map(({ address }) => address))].toSorted()
+    this.addresses = addresses
     try {
       for (const farm of config.farms) {
         this.farms.push(new BalancedFarm(host, this.serviceOf(farm), farm, names))
       }
-      const addresses = [...new Set(config.farms.map(({ address }) => address))].toSorted()
       if (config.store === null) for (const address of addresses) this.hold(address)
       else {
         const { port, ttlMs } = config.store
         const { runtime } = host
-        this.store =
-          store ?? lateStore(host, storeAt(config.store.addresses, port), noStore(runtime, 'farm.no-store'))
+        if (store === null)
+          this.ownStore = lateStore(
+            host,
+            storeAt(config.store.addresses, port),
+            noStore(runtime, 'farm.no-store'),
+          )
         const onEvent: ConstructorParameters<typeof HandOver>[4]['onEvent'] = (level, event, text) =>
           runtime.event(level, event, text)
-        this.turn = new HandOver(packets, this.store, runtime, new XdrBytes(), {
+        this.turn = new HandOver(packets, store ?? this.ownStore!, runtime, new XdrBytes(), {
           addresses,
           ttlMs,
           onEvent,
           hold: each => this.hold(each),
           release: each => this.release(each),
+          downLink: () => downLink(packets, addresses),
         })
       }
     } catch (error) {
       for (const farm of this.farms) farm.close()
-      for (const { front } of this.fronts) front.stop()
+      for (const address of addresses) this.release(address)
       throw error
     }
     this.tend()
@@ -113,14 +130,27 @@ export class BalancerService {
   }
 
   private release(address: string): void {
-    for (const each of this.fronts) if (each.address === address) each.front.stop()
+    for (const each of this.fronts) if (each.address === address) each.front.stop(false)
     this.packets.release(address)
   }
 
   private tend(): void {
     const { clock, timers } = this.host.runtime
     this.packets.tend()
+    this.turn?.tend()
+    if (this.rounds++ % ROUTE_ROUNDS === 0) this.warnOfRoutes()
     timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
+  }
+
+  private get routeWarnings(): string[] {
+    return this.turn === null ? [] : fixedRoutes(this.packets, this.farms, this.addresses)
+  }
+
+  private warnOfRoutes(): void {
+    const { routeWarnings, warned } = this
+    for (const text of routeWarnings)
+      if (!warned.includes(text)) this.host.runtime.event('warn', 'farm.misconfigured', text)
+    this.warned = routeWarnings
   }
 
   /** The counters of connections that are balanced by packets, and those of requests. */
@@ -135,10 +165,13 @@ export class BalancerService {
   }
 
   status(): BalancerStatus {
+    const down = this.turn === null ? null : downLink(this.packets, this.addresses)
+    const warnings = [...(down === null ? [] : [down]), ...this.routeWarnings]
     return {
       serves: this.turn?.holds ?? true,
       farms: this.farms.map(farm => farm.describe()),
       counters: this.counters,
+      ...(warnings.length > 0 && { warnings }),
     }
   }
 
@@ -155,17 +188,37 @@ export class BalancerService {
     const hint = `farms: ${this.farms.map(({ text }) => text).join('; ')}`
     if (found.length === 0)
       throw new StackError('ERR_NOT_FOUND', 'this node balances no such address', { hint })
-    if (found.length > 1)
-      throw new StackError('ERR_BAD_ARGUMENT', 'which farm is meant? Say --of with its address', { hint })
+    if (found.length > 1) {
+      const why =
+        port === null
+          ? `which farm is meant? Say --of with its address${address === null ? '' : ' and port'}`
+          : 'a farm for TCP and one for UDP share this address and port: change their backends in the node file'
+      throw new StackError('ERR_BAD_ARGUMENT', why, { hint })
+    }
     return found[0]!
   }
 
-  /** Releases the addresses first, so that another balancer can take over immediately. */
-  async close(): Promise<void> {
-    await this.turn?.close()
-    for (const farm of this.farms) farm.close()
-    for (const { front } of this.fronts) front.stop()
+  /**
+   * Resets the connections that no other balancer can continue. Then it releases the addresses, so that another
+   * balancer can take over immediately.
+   */
+  close(): Promise<void> {
+    this.closing ??= this.end()
+    return this.closing
+  }
+
+  private async end(): Promise<void> {
+    const { turn } = this
     this.host.runtime.timers.cancel(this.tending)
-    await this.store?.close()
+    const orphans = turn?.orphans ?? this.addresses
+    if (turn === null) for (const { front } of this.fronts) front.stop(true)
+    const cut = this.farms.filter(
+      ({ config }) => config.mode !== 'requests' && orphans.includes(config.address),
+    )
+    for (const farm of cut) farm.cut()
+    if (cut.length > 0) await this.packets.finishResets?.()
+    await turn?.close()
+    for (const farm of this.farms) farm.close()
+    await this.ownStore?.close()
   }
 }

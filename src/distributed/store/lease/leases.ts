@@ -61,6 +61,8 @@ export class Leases {
   private readonly time: LeaseTime
   /** Key prefix of all queues. */
   protected readonly root: string = 'lease/'
+  /** Value of this client's entries, for others that read the queue. */
+  protected readonly entryValue: string = ''
 
   /** @param time - a node's `runtime` */
   constructor(store: StoreClient, time: LeaseTime) {
@@ -154,7 +156,7 @@ export class Leases {
     const { lease } = kept.grant
     const key = entryKey(queue, lease)
     kept.check()
-    const number = await limits.answer(this.store.put(key, '', { lease }), kept.signal)
+    const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), kept.signal)
     const entry = { key: keyOf(key), number }
     for (let awaited: string | null = null; ; )
       try {

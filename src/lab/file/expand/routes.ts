@@ -1,5 +1,6 @@
 /** Reads `routing`, and resolves the `routes` of nodes to interfaces and addresses of neighbours. */
 import { isIP } from 'node:net'
+import { parseAddress, parsePrefix, prefixContains } from '../../../stack/base/address/address.ts'
 import { asHostRoute, familyOf, subnetOf, usualHost } from '../../topology/addressing.ts'
 import { attempt, type Complain } from '../../topology/complaints.ts'
 import type { LabRouteInput } from '../../topology/routing-schema.ts'
@@ -15,6 +16,7 @@ import {
   TUNNEL_LINK,
 } from '../../topology/topology.ts'
 import { readTimeMs } from '../events/events.ts'
+import { announcedAddresses } from '../plugin-settings.ts'
 import { asRouted } from './switched.ts'
 
 const DELAY_MS = 200
@@ -116,8 +118,9 @@ export function resolveRoute(
   if (isTunnel && via === undefined) return prefixes.map(to => ({ to, device: link, ...rank }))
   const all = nextHops(lab, node).filter(hop => device === undefined || hop.device === device)
   const wanted = via !== undefined && isIP(via) !== 0 ? usualHost(asHostRoute(via)) : via
+  const candidates = [...all, ...virtualHop(lab, node, all, wanted)]
   const routes = prefixes.flatMap(to => {
-    const hops = all.filter(
+    const hops = candidates.filter(
       hop => familyOf(hop.via) === familyOf(to) && [undefined, hop.node, hop.via].includes(wanted),
     )
     if (hops.length > 1)
@@ -136,6 +139,25 @@ interface NeighbourAddress {
   readonly via: string
   /** The interface that leads to the neighbour. */
   readonly device: string
+}
+
+/** A virtual address that neighbours share is a next hop too, on the link whose subnet contains it. */
+function virtualHop(
+  lab: Topology,
+  start: string,
+  hops: readonly NeighbourAddress[],
+  via = '',
+): NeighbourAddress[] {
+  const address = parseAddress(via)
+  if (address === null || hops.some(hop => hop.via === via)) return []
+  const link = linksOf(asRouted(lab), start).find(({ subnets }) =>
+    subnets.some(subnet => prefixContains(parsePrefix(subnet)!, address)),
+  )
+  const device = link?.ends.find(end => end.node === start)?.interface
+  const hop = hops.find(
+    each => each.device === device && announcedAddresses(nodeOf(lab, each.node)).includes(via),
+  )
+  return hop === undefined ? [] : [{ ...hop, via }]
 }
 
 const NAMED_MAX = 8

@@ -224,6 +224,10 @@ describe.each(FAMILIES)('inet/balancer: packets to $virtual', ({ backends, clien
       fixture.test.advance(milliseconds(2_000))
       const later = fixture.link.take().map(bytes => bytes[header + 13])
       expect(later).toEqual([...Array(lost).fill(RST), ...Array(lost).fill(SYN | ACK)])
+      // A backend that was removed still has its ends of translated connections.
+      const toBackend = inside.take().map(bytes => [read(bytes).destination, bytes[header + 13]])
+      const count = translates && how === 'is removed' ? 3 * lost : 0
+      expect(toBackend).toEqual(Array(count).fill([backends[0], RST]))
       const upper = fixture.upper(6)
       for (const port of ports) fixture.link.bring(segment(client, virtual, [port, 80], ACK))
       expect(fixture.receive(upper)).toHaveLength(lost)
@@ -434,7 +438,11 @@ describe('inet/balancer: idle connections', () => {
     const [port] = read(inside.take()[0]!).ports
     for (const control of ofBackend) inside.bring(segment('192.168.7.11', VIRTUAL4, [80, port], control))
     expect(flowsAfter(ms - 1_000)).toBe(translates ? 2 : 1)
+    for (const link of [fixture.link, inside]) link.take()
     expect(flowsAfter(2_000)).toBe(0)
+    // With direct return, the connection goes on without its flow.
+    const resets = translates && ms > 60_000 ? [RST] : []
+    for (const link of [fixture.link, inside]) expect(link.take().map(bytes => bytes[33])).toEqual(resets)
   })
 })
 

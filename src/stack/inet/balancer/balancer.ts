@@ -5,6 +5,7 @@
  * happens to a new connection while no backend is healthy, for example.
  */
 
+import { prefixContains, sameAddress } from '../../base/address/address.ts'
 import { i32 } from '../../base/bytes.ts'
 import { StackError } from '../../base/errors.ts'
 import {
@@ -20,6 +21,7 @@ import {
 } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
+import type { Stream } from '../../streams/stream.ts'
 import type { Quote } from '../icmp/quote.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { holdAddress, releaseAddress } from '../ip/addresses/virtual-address.ts'
@@ -38,7 +40,7 @@ import { HOP_LIMIT, Openings, TTL } from './openings.ts'
 import { Passage } from './passage.ts'
 import { Resets } from './resets.ts'
 import { adoptFlows, type SharedFlow, sharedFlows, takeChangedPages } from './sharing.ts'
-import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
+import { readServiceAddress, VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
 
 /** Default capacity of the flow table. A translated connection uses two flows. */
 export const FLOWS_DEFAULT = 131_072
@@ -98,7 +100,12 @@ export class Balancer implements FrontEnd {
 
   /** Expires a batch of finished connections. Call it periodically. */
   tend(): void {
-    this.flows.expire(this.now, TEND_FLOWS)
+    this.flows.expire(this.now, TEND_FLOWS, this.resets.expired)
+  }
+
+  /** Resets the connections of removed backends in quick succession. Resolves when the last reset has been sent. */
+  finishResets(): Promise<void> {
+    return this.resets.finish()
   }
 
   /** Stops the balancer's own retransmissions and resets. */
@@ -168,6 +175,21 @@ export class Balancer implements FrontEnd {
   /** Stops answering for a virtual address. Harmless if this stack does not hold it. */
   release(text: string): void {
     releaseAddress(this.ip, text)
+  }
+
+  /** Returns the link that leads to an address, even if that link is down; null for an address of this stack's own. */
+  linkTo(text: string): { readonly name: string; readonly isUp: boolean; readonly stream: Stream } | null {
+    const { addresses, interfaces, routes } = this.ip
+    const address = readServiceAddress(text)
+    if (addresses.all.some(({ prefix, role }) => role === 'own' && sameAddress(prefix.address, address)))
+      return null
+    const covering = routes.all.filter(({ prefix }) => prefixContains(prefix, address))
+    // A shorter prefix, such as a default route on another link, is no substitute.
+    const best = covering.filter(({ prefix }) => prefix.length === covering[0]!.prefix.length)
+    const link =
+      (best.find(route => route.interface.up) ?? best[0])?.interface ??
+      interfaces.find(each => each !== null && !each.loopback)
+    return link ? { name: link.name, isUp: link.up, stream: link.out.stream } : null
   }
 
   private noteHeld(): void {

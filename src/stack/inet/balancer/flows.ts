@@ -324,12 +324,18 @@ export class Flows {
     perBackend[backend] = 0
   }
 
-  /** Removes expired flows from the next part of the table. @param flows - number of flows to scan */
-  expire(now: number, flows: number): void {
+  /**
+   * Removes expired flows from the next part of the table.
+   * @param flows - number of flows to scan
+   * @param onCut - called before the removal of a translated connection that has not ended
+   */
+  expire(now: number, flows: number, onCut?: (at: number) => void): void {
     for (let i = 0; i < flows; i++) {
       const at = this.sweep << FLOW_SHIFT
       this.sweep = (this.sweep + 1) & (this.capacity - 1)
-      if (this.words[at + STATE] !== 0 && this.isExpired(at, now)) this.remove(at)
+      if (this.words[at + STATE] === 0 || !this.isExpired(at, now)) continue
+      if (this.words[at + PARTNER]! >= 0 && this.isAlive(at)) onCut?.(at)
+      this.remove(at)
     }
   }
 }

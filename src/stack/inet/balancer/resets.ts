@@ -32,7 +32,7 @@ import { DEST_INTERFACE, DEST_MTU, nextHopOf } from '../ip/routing/destinations.
 import { addressSum4, emitIpv4 } from '../wire/ipv4.ts'
 import { addressSum6, emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import { emitTcp } from '../wire/tcp.ts'
-import type { Backends } from './backends.ts'
+import { type Backends, GONE } from './backends.ts'
 import type { BalancerCounters } from './counters.ts'
 import {
   ACKED,
@@ -51,6 +51,8 @@ import {
 /** Number of times each reset is sent, in case of packet loss. */
 const ROUNDS = 3
 const ROUND_MS = 500
+/** Pause after each round while the balancer stops, in ms. */
+const LAST_ROUND_MS = 100
 /** Batch size and pause between batches, chosen so that resets fill neither the link nor the stack's memory. */
 const FLOWS_AT_ONCE = 16_384
 const RESETS_AT_ONCE = 64
@@ -66,6 +68,10 @@ export class Resets {
   private asksAll = false
   /** The next flow to scan. */
   private next = 0
+  /** Connections of lost backends that the current scan has found. */
+  private lost = 0
+  /** Resolves {@link finish}; null unless the balancer is stopping. */
+  private onFinished: (() => void) | null = null
   private readonly timer = new Timer(() => this.go())
 
   constructor(ip: Ip, flows: Flows, backends: Backends, counters: BalancerCounters) {
@@ -82,7 +88,23 @@ export class Resets {
     if (asksAll) this.asksAll = true
     this.round = 0
     this.next = 0
+    this.lost = 0
     this.arm(0)
+  }
+
+  /** Scans again, with short pauses. Resolves when the clients have had time to answer the last probe. */
+  finish(): Promise<void> {
+    if (this.flows.count === 0) return Promise.resolve()
+    this.begin(false)
+    return new Promise(resolve => {
+      this.onFinished = resolve
+    })
+  }
+
+  /** Resets both ends of a translated connection, which cannot go on without its flows. */
+  readonly expired = (flow: number): void => {
+    this.sendReset(flow, RST)
+    this.sendReset(this.flows.words[flow + PARTNER]!, RST)
   }
 
   private arm(ms: number): void {
@@ -91,6 +113,7 @@ export class Resets {
   }
 
   private go(): void {
+    if (this.round === ROUNDS) return this.close()
     const { backends, flows } = this
     const { words } = flows
     const end = Math.min(words.length, this.next + FLOWS_AT_ONCE * FLOW_WORDS)
@@ -109,16 +132,23 @@ export class Resets {
       if (!isLost && (!this.asksAll || isKnown || state === CLOSING)) continue
       left--
       if (isLost && state === OPEN) this.own.broken++
-      if (isLost) flows.close(at)
+      if (isLost) {
+        this.lost++
+        flows.close(at)
+      }
       this.sendReset(at, !isKnown || this.round === ROUNDS - 1 ? SYN | ACK : RST)
+      // A removed backend is still alive, and would keep its end for ever.
+      if (backend === GONE && words[at + PARTNER]! >= 0) this.sendReset(words[at + PARTNER]!, RST)
     }
     if (this.next < words.length) return this.arm(PAUSE_MS)
     this.next = 0
-    if (++this.round < ROUNDS) this.arm(ROUND_MS)
+    this.round++
+    if (this.onFinished !== null) return this.lost === 0 ? this.close() : this.arm(LAST_ROUND_MS)
+    if (this.round < ROUNDS) this.arm(ROUND_MS)
     else this.asksAll = false
   }
 
-  /** Sends an empty segment to a flow's client, as if from its backend. */
+  /** Sends an empty segment to a flow's sender, as if from the other end. */
   private sendReset(flow: number, control: number): void {
     const { ip } = this
     const { words } = this.flows
@@ -159,5 +189,7 @@ export class Resets {
 
   close(): void {
     this.ip.runtime.timers.cancel(this.timer)
+    this.onFinished?.()
+    this.onFinished = null
   }
 }

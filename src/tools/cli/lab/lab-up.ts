@@ -10,6 +10,7 @@ import { previewChange, reconfigure } from '../../../lab/netns/reconfigure.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
+import { labPlugins } from '../../../lab/plugin.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
@@ -104,8 +105,21 @@ export const labUp: CommandRun = async invocation => {
 const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation): boolean =>
   showVerdict(invocation.out, verdict, verdictRules(invocation, expect))
 
+/** Prints the warnings that would otherwise be only in the log of a node. */
+async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<void> {
+  const tried = topology.nodes.filter(node => labPlugins().some(plugin => plugin.needsTrial?.(node)))
+  if (tried.length === 0) return
+  const { tryStart } = await import('../node/try-start.ts')
+  for (const config of trialConfigs(topology)) {
+    if (!tried.some(({ name }) => name === config.name)) continue
+    // The real start reports an error, with its context.
+    for (const text of await tryStart(config, '/').catch(() => [])) out.warn(`node ${config.name}: ${text}`)
+  }
+}
+
 async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
   const { args, out, signal } = invocation
+  if (!isInside()) await warnOfTrials(topology, invocation)
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
   await checkOwnOptions(args.required('FILE'), topology)

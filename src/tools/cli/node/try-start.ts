@@ -85,6 +85,8 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
     registry.register(dryCapture)
   }
   const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
+  // Some mistakes show only in a service that has the node's links and routes.
+  for (const { name, text } of node.events.since()) if (name.endsWith('.misconfigured')) warnings.push(text)
   await world.still(node.kill())
   return warnings
 }

@@ -19,7 +19,10 @@ const TEND_MS = 50
 export interface FrontSession {
   /** Does periodic housekeeping; call it regularly. @param now - milliseconds */
   tend(now: number): void
+  /** Ends the session. It resets the connection, unless the client has been sent all that it waits for. */
   close(): void
+  /** Ends the session with a reset. */
+  cut(): void
 }
 
 export interface FrontOptions {
@@ -106,11 +109,16 @@ export class Front<S extends FrontSession> {
     if (this.sessions.size > 0) this.armTending()
   }
 
-  /** Stops listening and ends all connections, because this node no longer answers for the address. */
-  stop(): void {
+  /**
+   * Stops listening and ends all connections.
+   * @param keepsAddress - whether TCP can still deliver complete answers; if not, only a reset reaches the client
+   */
+  stop(keepsAddress: boolean): void {
     for (const listener of this.listeners) listener.close()
     this.listeners = []
-    for (const session of [...this.sessions]) session.close()
+    for (const session of [...this.sessions])
+      if (keepsAddress) session.close()
+      else session.cut()
     this.host.runtime.timers.cancel(this.tending)
   }
 }

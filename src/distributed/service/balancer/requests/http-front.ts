@@ -30,8 +30,8 @@ export function httpFront(
   return {
     places,
     listen: () => front.listen(),
-    stop: () => {
-      front.stop()
+    stop: keepsAddress => {
+      front.stop(keepsAddress)
       upstreams.close()
     },
   }

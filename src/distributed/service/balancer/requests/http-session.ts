@@ -225,8 +225,6 @@ export class HttpSession implements UpstreamUser {
       this.movedAt = this.farm.now
       this.outlet.put(mp)
     }
-    // Reset: without chunked coding, a graceful close would look like the end of the body.
-    if (answer.isBroken && answer.kind === 'decoded') this.client.abort()
     if (answer.isBroken) this.close()
     return answer.isOver && this.finish()
   }
@@ -268,11 +266,7 @@ export class HttpSession implements UpstreamUser {
     const { request, upstream } = this
     if (request === null || upstream === null) return
     const { isConnected, isUsed, place, seal } = upstream
-    if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) {
-      // The client has a partial response. Reset, so that it is not mistaken for a complete one.
-      this.client.abort()
-      return this.close()
-    }
+    if (this.answer !== null || (this.phase === 'tunnel' && isConnected)) return this.cut()
     this.leaveUpstream(false, false)
     place.unanswered++
     // Blame the backend only if the connection was new: a reused idle connection may close at any time.
@@ -336,6 +330,8 @@ export class HttpSession implements UpstreamUser {
   }
 
   private refuse({ status, why }: HttpRefusal): void {
+    // The refusal would become the end of the response that has begun.
+    if (this.answer !== null) return this.cut()
     if (/^50[234]/.test(status)) this.farm.places.requests.failed++
     this.leaveUpstream(false, false)
     const isHead = this.request?.method === 'HEAD'
@@ -366,8 +362,15 @@ export class HttpSession implements UpstreamUser {
     this.movedAt = this.farm.now
   }
 
+  cut(): void {
+    this.client.abort()
+    this.close()
+  }
+
   close(): void {
     if (this.phase === 'closed') return
+    // A graceful close would look like the end of a body without a length, or of an upgraded connection.
+    if (this.upstream !== null || !this.outlet.flush()) this.client.abort()
     this.phase = 'closed'
     this.leaveUpstream(false, false)
     this.outlet.clear()
@@ -407,7 +410,8 @@ export class HttpSession implements UpstreamUser {
   private tendDelivery(waited: number, limitMs: number): void {
     const { undelivered } = this
     if (undelivered !== this.lastUndelivered) this.movedAt = this.farm.now
-    else if (waited > (undelivered === 0 ? limitMs : this.farm.idleMs)) this.close()
+    else if (undelivered === 0 && waited > limitMs) this.close()
+    else if (undelivered > 0 && waited > this.farm.idleMs) this.cut()
     this.lastUndelivered = undelivered
   }
 
@@ -415,9 +419,8 @@ export class HttpSession implements UpstreamUser {
     const { answer, request, upstream } = this
     if (request === null || upstream === null) return
     if (answer !== null) {
-      if (waited <= this.farm.idleMs) return
-      this.client.abort()
-      return this.close()
+      if (waited > this.farm.idleMs) this.cut()
+      return
     }
     if (waited > SILENT_MS && !this.wasAsked) {
       this.wasAsked = true

@@ -5,5 +5,6 @@ export interface RequestFront {
   readonly places: BackendTargets
   /** Starts listening on the virtual address. @throws StackError */
   listen(): void
-  stop(): void
+  /** @param keepsAddress - whether TCP can still deliver complete answers */
+  stop(keepsAddress: boolean): void
 }

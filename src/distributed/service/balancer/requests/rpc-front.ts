@@ -42,5 +42,5 @@ export function rpcFront(
   places.onTrouble = place => {
     for (const session of [...front.sessions]) session.troubled(place)
   }
-  return { places, listen: () => front.listen(), stop: () => front.stop() }
+  return { places, listen: () => front.listen(), stop: keepsAddress => front.stop(keepsAddress) }
 }

@@ -322,8 +322,14 @@ export class RpcFrontSession implements FrontSession {
     }
   }
 
+  cut(): void {
+    this.client.abort()
+    this.close()
+  }
+
   close(): void {
     if (this.isClosed) return
+    if (this.callCount > 0 || this.answer !== null) this.client.abort()
     this.isClosed = true
     for (const upstream of this.upstreams.values()) upstream.close()
     this.upstreams.clear()

@@ -1,6 +1,6 @@
 /** A farm, its balancers and its clients in virtual time, on one Ethernet made of two switches. */
 
-import { World } from '../../../../lab/sim/world.ts'
+import { World, type WorldOptions } from '../../../../lab/sim/world.ts'
 import { checkNodeConfig } from '../../../../node/config/config.ts'
 import type { NodeConfigInput } from '../../../../node/config/schema.ts'
 import type { Node } from '../../../../node/node.ts'
@@ -16,8 +16,12 @@ export const serverAddress = (number: number): string => `10.0.0.${number}`
 export type FarmNode = Partial<NodeConfigInput> & { readonly link?: object }
 
 export class FarmWorld {
-  readonly world = new World()
+  readonly world: World
   private readonly plugged = [0, 0]
+
+  constructor(options: WorldOptions = {}) {
+    this.world = new World(options)
+  }
 
   private start(name: string, more: object): Promise<Node> {
     const config = { version: 1, name, arena: { size: '4MiB' }, control: false, ...more }

@@ -32,7 +32,7 @@ const farm: CommandSpec = {
       type: 'string',
       value: 'ADDRESS',
       summary:
-        'virtual address of the pool to act on, with an optional port; needed if the node has several pools',
+        'virtual address of the pool to show or change, with an optional port; a change needs it if the node has several pools',
     },
     weight: {
       type: 'integer',

@@ -83,6 +83,39 @@ it('add, drain, undrain and remove change it at once, and tell what is so now', 
   await run('farm front remove 10.0.0.2')
 })
 
+it('--of selects the farms that are shown, and the dry run warns of a gateway that does not move', async () => {
+  const file = join(directory, 'pair.yaml')
+  writeFileSync(
+    file,
+    `version: 1
+name: pair
+arena: { size: 4MiB }
+forwarding: true
+services:
+  balancer:
+    - { address: 10.0.0.100, port: 7, backends: [10.1.0.2], store: 10.0.0.9 }
+    - { address: 10.0.0.100, port: 8, backends: [], store: 10.0.0.9 }
+links:
+  - { name: w0, driver: wire, wire: front, addresses: [10.0.0.1/24] }
+  - { name: w1, driver: wire, wire: back, addresses: [10.1.0.1/24] }
+`,
+  )
+  const warning = 'connections will hang after a failover, because the backends on w1 reach 10.0.0.100'
+  expect((await run(`node run ${file} --dry-run`)).stderr).toContain(warning)
+  const ending = new AbortController()
+  const running = run(`node run ${file}`, ending.signal)
+  try {
+    await until(async () => (await run('farm pair')).stdout.includes(warning), 'the status has the warning')
+    const shown = async (line: string) => (await run(`farm pair ${line}`)).stdout.match(/(?<= tcp )\d/g)
+    expect(await shown('--of 10.0.0.100')).toEqual(['7', '8'])
+    expect(await shown('--of 10.0.0.100:8')).toEqual(['8'])
+    expect(await shown('drain 10.1.0.2 --of 10.0.0.100:7')).toEqual(['7'])
+  } finally {
+    ending.abort()
+    await running
+  }
+})
+
 it('a backend may have a name that the node knows', async () => {
   // It also has an address that no backend has.
   for (const action of ['drain', 'undrain']) expect((await run(`farm front ${action} w3`)).code).toBe(0)
@@ -113,6 +146,13 @@ it.each([
   ['farm front add 0.0.0.0', 2, 'must be an address'],
   ['farm front add 10.0.0.100', 2, '10.0.0.100 is the address of the farm, not of a server'],
   ['farm front drain 10.0.0.1 --of 10.0.0.101', 1, 'this node balances no such address'],
+  ['farm front --of 10.0.0.101', 1, 'this node balances no such address'],
+  ['farm front --watch --of 10.0.0.100:8', 1, 'this node balances no such address'],
+  ['farm front --of nothing', 2, '--of must be a virtual address'],
+  ['farm front --weight 2', 2, '--weight goes only with add'],
+  ['farm front drain 10.0.0.1 --spare', 2, '--spare goes only with add'],
+  ['farm front add 10.0.0.2 --spare --weight 2', 2, 'a spare backend has no weight'],
+  ['farm front drain 10.0.0.1 --watch', 2, '--watch goes only with status'],
   ['farm front add nobody', 2, 'must be an address'],
   ['farm front drain', 2, 'drain needs a backend'],
   ['farm front status 10.0.0.1', 2, 'status takes no backend'],

@@ -3,12 +3,15 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FarmRequest } from '../../../../distributed/plugins/balancer/control-farm.ts'
 import type { BackendView, FarmView } from '../../../../distributed/service/balancer/balanced-farm.ts'
+import { readBackend } from '../../../../distributed/service/balancer/declaration.ts'
 import type { BalancerStatus } from '../../../../distributed/service/balancer/service.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { addressesOfHost, splitHostPort } from '../../../../stack/base/address/hosts.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import { didYouMean } from '../../../../stack/base/text/did-you-mean.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
+import type { Arguments } from '../../../cli/arguments.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
@@ -25,43 +28,79 @@ export const farm: CommandRun = async invocation => {
   const client = nodeClient(invocation)
   const action = args.optional('ACTION') ?? 'status'
   const backend = args.optional('BACKEND')
-  if (action === 'status') {
+  const of = args.string('of')
+  const op = CHANGES.find(each => each === action)
+  if (op === undefined && action !== 'status')
+    throw new UsageError(`farm has no action "${action}"`, didYouMean(action, ACTIONS))
+  refuseIdleFlags(args, action)
+  const only = selection(of)
+  if (op === undefined) {
     if (backend !== undefined) throw new UsageError('status takes no backend', 'it shows all of them')
     if (!args.flag('watch')) {
-      const status = await client.farm()
+      const status = only(await client.farm())
       return out.report(status, () => statusText(status))
     }
     while (!signal.aborted) {
-      const status = await client.farm()
+      const status = only(await client.farm())
       out.record(status, `${statusText(status)}\n`)
       await delay(WATCH_MS, undefined, { signal }).catch(() => {})
     }
     return
   }
-  const op = CHANGES.find(each => each === action)
-  if (op === undefined) throw new UsageError(`farm has no action "${action}"`, didYouMean(action, ACTIONS))
   if (backend === undefined) throw new UsageError(`${op} needs a backend`, `as in: farm NODE ${op} 10.0.0.3`)
-  const of = args.string('of')
   const request: FarmRequest = {
     op,
-    backend: await placeOf(client, backend),
+    backend: await placeOf(client, backend, only),
     weight: args.flag('spare') ? 0 : (args.number('weight') ?? 1),
     ...(of === undefined ? {} : { of }),
   }
-  const status = await client.changeFarm(request)
+  const status = only(await client.changeFarm(request))
   out.report(status, () => statusText(status))
+}
+
+function refuseIdleFlags(args: Arguments, action: string): void {
+  const hasWeight = args.number('weight') !== undefined
+  if (action !== 'add' && (hasWeight || args.flag('spare')))
+    throw new UsageError(
+      `--${hasWeight ? 'weight' : 'spare'} goes only with add`,
+      'to change a backend, remove it and add it again',
+    )
+  if (hasWeight && args.flag('spare'))
+    throw new UsageError('a spare backend has no weight', 'leave out --weight or --spare')
+  if (action !== 'status' && args.flag('watch'))
+    throw new UsageError('--watch goes only with status', 'make the change, and then run: farm NODE --watch')
+}
+
+type FarmSelection = (status: BalancerStatus) => BalancerStatus
+
+/** Returns a function that keeps the farms that `--of` names. It throws `ERR_NOT_FOUND` if there is none. */
+function selection(of: string | undefined): FarmSelection {
+  if (of === undefined) return status => status
+  const wanted = readBackend(of)
+  if (wanted === null) throw new UsageError('--of must be a virtual address, as 10.0.0.9 or 10.0.0.9:80')
+  return status => {
+    const farms = status.farms.filter(
+      ({ address, ports }) =>
+        address === wanted.address && (wanted.port === 0 || ports.includes(wanted.port)),
+    )
+    if (farms.length > 0) return { ...status, farms }
+    const all = status.farms.map(({ address, ports }) => `${address} port ${ports.join(', ')}`)
+    throw new StackError('ERR_NOT_FOUND', 'this node balances no such address', {
+      hint: `farms: ${all.join('; ')}`,
+    })
+  }
 }
 
 /**
  * Resolves a backend's address. If a lab node has several addresses, prefers an address that is already serving, then
  * an address of the farm's family.
  */
-async function placeOf(client: ControlClient, backend: string): Promise<string> {
+async function placeOf(client: ControlClient, backend: string, only: FarmSelection): Promise<string> {
   const [name = '', port] = splitHostPort(backend)
   const { hosts = {} } = await client.status()
   const known = addressesOfHost(hosts, name)
   if (known.length === 0) return backend
-  const { farms } = await client.farm()
+  const { farms } = only(await client.farm())
   const serving = farms.flatMap(({ backends }) => backends.map(({ address }) => address))
   const isLike = (address: string): boolean =>
     farms.some(each => each.address.includes(':') === address.includes(':'))
@@ -71,10 +110,11 @@ async function placeOf(client: ControlClient, backend: string): Promise<string> 
 }
 
 /** Formats the balancer's status for display. */
-export function statusText({ counters, farms, serves }: BalancerStatus): string {
+export function statusText({ counters, farms, serves, warnings = [] }: BalancerStatus): string {
   const { broken = 0, evicted = 0, refused = 0 } = counters
   const trouble = [
-    ...(serves ? [] : ['another balancer serves now; this one takes over if it ends']),
+    ...(serves ? [] : ['this balancer is the standby: it takes over when it gets the lease']),
+    ...warnings,
     ...farms
       .filter(({ backends }) => backends.length > 0 && backends.every(({ share }) => share === 0))
       .map(({ address }) => `no backend serves new clients of ${address}: bring back a backend, or add one`),
