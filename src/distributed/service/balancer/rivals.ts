@@ -35,7 +35,7 @@ interface QueueEntry {
 }
 
 /** `clear`: the holder may serve. `behind`: a rival came first. `overtaken`: a later rival of 0.5.0 will not wait. */
-export type Standing = 'clear' | 'behind' | 'overtaken'
+export type RivalStanding = 'clear' | 'behind' | 'overtaken'
 
 /** The rivals of one lease's holder. */
 export class Rivals {
@@ -78,7 +78,7 @@ export class Rivals {
     return listsWith('flows')
   }
 
-  async read(): Promise<Standing> {
+  async read(): Promise<RivalStanding> {
     const { revision, range } = await this.store.look({ key: QUEUES, end: prefixEnd(QUEUES) })
     this.revision = revision
     this.entries = range.values.flatMap(({ key, value, createRevision: number }): QueueEntry[] => {
