@@ -94,6 +94,17 @@ class Pair {
 }
 
 describe('an authority in virtual time', () => {
+  it('a revocation that cannot be saved is not reported as undone', async () => {
+    const pair = new Pair()
+    await pair.world.start(pair.authorityConfig())
+    await pair.joined()
+    const { settings } = pair.world.machine('ca').disk
+    settings.sizeBytes = 0
+    const revoking = pair.world.until(pair.authority.revoke('n2', 'retired', 'test'))
+    await expect(revoking).rejects.toMatchObject({ code: 'ERR_DISK_FULL', mayHaveRun: true })
+    expect(pair.authority.list().certificates.find(({ name }) => name === 'n2')!.revoked).not.toBeNull()
+  })
+
   it('its own node and a joined one renew for days, also after both were off for a month', async () => {
     const pair = new Pair()
     const { world } = pair

@@ -214,6 +214,8 @@ export class ElectionServer {
     await this.change(state => {
       return isUnderWay(state) ? { ...state, sendAfterKept: [] } : this.onTime(this.fresh(state.election + 1))
     })
+    // The number may be that of the last election, whose winner the caller would take for a new one.
+    if (this.isClosed) throw new StackError('ERR_HANGUP', 'the member has stopped', { mayHaveRun: true })
     return this.state.election
   }
 

@@ -205,7 +205,14 @@ export class AuthorityService implements CertificateSource {
 
   /** No result leaves before the change that caused it is durable, and in the audit log. */
   private async saved<T>(result: T): Promise<T> {
-    await Promise.all([this.file.save(), ...this.entries.splice(0)])
+    await Promise.all([this.file.save(), ...this.entries.splice(0)]).catch(cause => {
+      if (!(cause instanceof StackError)) throw cause
+      throw new StackError(cause.code, cause.message, {
+        cause,
+        mayHaveRun: true,
+        hint: `the change is in effect, but a restart of the CA may undo it: ${cause.hint ?? 'repair its disk'}`,
+      })
+    })
     return result
   }
 

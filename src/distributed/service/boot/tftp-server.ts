@@ -1,6 +1,7 @@
 /** A TFTP server that only reads. */
 
 import type { WebFile } from '../../../node/services/http1/server.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { FileOpener } from './boot-files.ts'
@@ -107,6 +108,8 @@ export class TftpServer {
 
 async function asText(file: WebFile): Promise<WebFile> {
   const plain = Buffer.alloc(file.bytes)
-  const text = toNetascii(plain.subarray(0, await file.read(plain, 0)))
+  if ((await file.read(plain, 0)) < plain.length)
+    throw new StackError('ERR_DAMAGED', 'the file has become shorter')
+  const text = toNetascii(plain)
   return { ...file, bytes: text.length, read: async (into, at) => text.copy(into, 0, at) }
 }

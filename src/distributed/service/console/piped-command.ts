@@ -91,14 +91,16 @@ export class PipedCommand implements ConsoleSession {
     const outcome = await Promise.race([exited, stopped])
     if (typeof outcome === 'number') client.end(outcome)
     else client.fail(outcome)
-    for (const pipe of [program.stdin, program.stdout, program.stderr]) pipe?.destroy()
     const counts = { inputBytes: client.inputBytes, outputBytes: this.outputBytes }
     recorder.note('end', { ...endDetail(this.listed.name, outcome), ...counts })
     const { pid } = program.child
-    await Promise.all([
-      typeof outcome === 'number' || pid === undefined || hangUpSession(pid),
-      this.transcript.cut(),
-    ])
+    const hangUp = async (): Promise<void> => {
+      for (const pipe of [program.stdout, program.stderr]) pipe?.destroy()
+      if (typeof outcome !== 'number' && pid !== undefined) await hangUpSession(pid)
+      // Only now, or the program would take input that was cut off for all of it.
+      program.stdin?.destroy()
+    }
+    await Promise.all([hangUp(), this.transcript.cut()])
   }
 
   describe(): ListedConsole {

@@ -45,8 +45,7 @@ async function serve(config: NfsConfig, context: ServiceContext): Promise<Close>
   try {
     const forget = await register(config, context, server)
     return async () => {
-      await forget()
-      await server.close()
+      await forget().finally(() => server.close())
     }
   } catch (error) {
     await server.close()
@@ -97,11 +96,13 @@ async function register(
   const port = find(rpcbind)?.options.port
   if (port === undefined || kernel === true) return async () => {}
   const target = new RpcbindClient(host, { address: '127.0.0.1', port })
-  const entries = await RpcRegistration.start(host.runtime, target, rpc, places)
+  const entries = await RpcRegistration.start(host.runtime, target, rpc, places).catch(async error => {
+    await target.close()
+    throw error
+  })
   // Start lock recovery only now: clients find the lock manager only through rpcbind.
   locks.recover()
   return async () => {
-    await entries.close()
-    await target.close()
+    await entries.close().finally(() => target.close())
   }
 }

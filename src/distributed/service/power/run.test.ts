@@ -7,7 +7,7 @@ import { sendSignal, statFields } from '../../../stack/host/process/processes.ts
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import { type MachinesContext, NodeMachines } from '../centre/server/machine-commands.ts'
 import type { ConfigPart, KnownNode } from '../centre/server/parts.ts'
-import { runPower } from './run.ts'
+import { runPower, switchPower } from './run.ts'
 
 const node = { name: 'n1', labels: { rack: 'r7', 'odd-one': '$(echo x); y', flag: '--all' } }
 const on = (...words: string[]) => runPower({ on: words }, 'on', node)
@@ -30,12 +30,24 @@ it('reports a command that is absent, cannot start or fails', async () => {
   expect(await on('seq', '100000')).toHaveLength(4_096)
 })
 
+it('a cycle does not take a failure of state for off, and says if it leaves the machine off', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'putnext-power-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const state = ['sh', '-c', 'if [ -e asked ]; then echo off | tee seen; else touch asked; exit 1; fi']
+  const cycle = (...on: string[]) => switchPower({ off: ['true'], on, state }, 'cycle', node, { directory })
+  expect(await cycle('cat', 'seen')).toMatchObject({ output: 'off' })
+  await expect(cycle('/no/such/program')).rejects.toMatchObject({
+    message: expect.stringContaining('n1 was switched off, but'),
+    mayHaveRun: true,
+  })
+})
+
 it('kills a command and its children when it is given up, and not the machine that it has started', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-power-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const isAlive = (pid: number): boolean => (statFields(pid)?.[0] ?? 'Z') !== 'Z'
   const slow = runPower({ on: ['sleep', '60'], timeoutMs: 20 }, 'on', node)
-  await expect(slow).rejects.toMatchObject({ code: 'ERR_TIMED_OUT' })
+  await expect(slow).rejects.toMatchObject({ code: 'ERR_TIMED_OUT', mayHaveRun: true })
 
   const stop = new AbortController()
   const power = { on: ['sh', '-c', 'sleep 60 & echo $! > pid; wait'] }

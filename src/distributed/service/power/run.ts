@@ -15,6 +15,8 @@ const PLAIN_VALUE = /^\w[\w.:@+,=/-]{0,255}$/
 /** Times that a cycle asks whether the machine is off yet, and the pause after each, in ms. */
 const OFF_CHECKS = 60
 const OFF_PAUSE_MS = 1_000
+/** Failures of `state` in a row after which a cycle relies on `off` alone. Some commands fail while a machine is off. */
+const STATE_FAILURES_MAX = 5
 
 export interface PowerResult {
   readonly name: string
@@ -87,9 +89,20 @@ export async function switchPower(
     needed('off')
     await powerOffForCycle(power, node, options)
   }
-  const output = await last()
+  const output = await last().catch(error => {
+    throw action === 'cycle' ? leftOff(node, error) : error
+  })
   return { name: node.name, action, state: action === 'state' ? powerStateOf(output) : null, output }
 }
+
+const leftOff = ({ name }: PoweredNode, cause: unknown): unknown =>
+  cause instanceof StackError
+    ? new StackError(cause.code, `${name} was switched off, but ${cause.message}`, {
+        cause,
+        mayHaveRun: true,
+        hint: cause.hint ?? 'repair power.on, and switch the machine on',
+      })
+    : cause
 
 /** Reads the output of `state`, as ipmitool, virsh and most switched sockets write it. The last such word counts. */
 function powerStateOf(output: string): 'on' | 'off' | null {
@@ -105,14 +118,17 @@ async function untilOff(
   node: PoweredNode,
   signal?: AbortSignal,
 ): Promise<void> {
-  for (let checks = 0; checks < OFF_CHECKS; checks++) {
-    const now = powerStateOf((await state?.().catch(() => '')) ?? '')
+  for (let checks = 0, failures = 0; checks < OFF_CHECKS; checks++) {
+    const output = state === null ? '' : await state().catch(() => null)
+    failures = output === null ? failures + 1 : 0
+    const now = powerStateOf(output ?? '')
     if (now === 'off') return
     await new Promise(resolve => setTimeout(resolve, OFF_PAUSE_MS))
     signal?.throwIfAborted()
-    if (now === null) return
+    if (output === null ? failures >= STATE_FAILURES_MAX : now === null) return
   }
   throw new StackError('ERR_TIMED_OUT', `${node.name} is still on after power.off`, {
+    mayHaveRun: true,
     hint: 'make power.off cut the power, in place of asking for a shutdown',
   })
 }
@@ -128,7 +144,7 @@ function commandOf(
     throw new StackError('ERR_BAD_CONFIG', `power of ${node.name}: ${parsed.issues[0].message}`)
   const words = parsed.output[action]?.map(word => word.replace(PLACEHOLDER, (_, key) => filled(node, key)))
   if (words === undefined) return null
-  return () => run(`power.${action} of ${node.name}`, words, node, parsed.output.timeoutMs, options)
+  return () => run(action, words, node, parsed.output.timeoutMs, options)
 }
 
 function filled({ name, labels }: PoweredNode, key: string | undefined): string {
@@ -150,12 +166,15 @@ function environmentOf({ name, labels }: PoweredNode): NodeJS.ProcessEnv {
 }
 
 function run(
-  title: string,
+  action: PowerAction,
   [program, ...words]: readonly string[],
   node: PoweredNode,
   timeoutMs: number,
   { directory, signal }: PowerOptions,
 ): Promise<string> {
+  const title = `power.${action} of ${node.name}`
+  // A command that has started may have switched the machine, however it ends.
+  const mayHaveRun = action !== 'state'
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted()
     // Its own process group lets the time limit end a script's children too.
@@ -185,13 +204,13 @@ function run(
     const abort = (): void => kill(signal!.reason)
     const late = (): void => {
       const hint = 'check that its device can be reached, or raise power.timeoutMs'
-      kill(new StackError('ERR_TIMED_OUT', `${title} did not end in ${timeoutMs} ms`, { hint }))
+      kill(new StackError('ERR_TIMED_OUT', `${title} did not end in ${timeoutMs} ms`, { hint, mayHaveRun }))
     }
     const ended = (): void => {
       const how = child.signalCode ?? `exit code ${child.exitCode}`
       const reason = (texts.stderr || texts.stdout).trim()
       const message = `${title} failed with ${how}${reason === '' ? '' : `: ${reason}`}`
-      finish(child.exitCode === 0 ? null : new StackError('ERR_HOST', message))
+      finish(child.exitCode === 0 ? null : new StackError('ERR_HOST', message, { mayHaveRun }))
     }
     let timer = setTimeout(late, timeoutMs)
     signal?.addEventListener('abort', abort)

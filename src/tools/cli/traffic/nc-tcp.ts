@@ -137,6 +137,7 @@ function feed(input: Readable, socket: BridgedStream, counts: Counts, onData: ()
   const ended = (): void => void socket.end()
   input.on('data', data)
   input.on('end', ended)
+  input.on('error', error => socket.destroy(error))
   socket.on('drain', drained)
   if (input.readableEnded) ended()
   return () => {

@@ -13,10 +13,19 @@ export function jsonReply(value: unknown): CentreReply {
   })
 }
 
+/** A refusal has no field for `mayHaveRun`, so its hint carries that. Released programs can read it too. */
+const MAY_HAVE_RUN = 'it may have been done'
+
 export function refusedReply(error: unknown): CentreReply {
-  const { code, message, hint } =
-    error instanceof StackError ? error : new StackError('ERR_HOST', `the centre failed: ${error}`)
-  return { outcome: CentreOutcome.REFUSED, refusal: { code, message, hint: hint ?? '' } }
+  const {
+    code,
+    message,
+    hint = '',
+    mayHaveRun,
+  } = error instanceof StackError ? error : new StackError('ERR_HOST', `the centre failed: ${error}`)
+  const isMarked = !mayHaveRun || hint.startsWith(MAY_HAVE_RUN)
+  const marked = isMarked ? hint : `${MAY_HAVE_RUN}: ${hint || 'check that before you repeat it'}`
+  return { outcome: CentreOutcome.REFUSED, refusal: { code, message, hint: marked } }
 }
 
 /** A refusal may quote a node's file or a program's output, which must not control a terminal. */
@@ -26,7 +35,9 @@ export const errorOfRefusal = ({ code, message, hint }: CentreRefusal): StackErr
   new StackError(
     Object.hasOwn(ERROR_CODES, code) ? (code as ErrorCode) : 'ERR_HOST',
     printableLines(message),
-    hint === '' ? {} : { hint: printableLines(hint) },
+    hint === ''
+      ? {}
+      : { hint: printableLines(hint), ...(hint.startsWith(MAY_HAVE_RUN) && { mayHaveRun: true }) },
   )
 
 /** @throws StackError: the centre's refusal, or `ERR_PROTOCOL` */

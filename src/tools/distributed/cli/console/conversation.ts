@@ -52,6 +52,7 @@ export async function converse(
     })
   let isReady = false
   let isWriting = false
+  let isRefused = false
   const silence = setInterval(() => {
     if (!isWriting) socket.destroy(new StackError('ERR_TIMED_OUT', 'the console no longer answers'))
   }, SILENCE_MS)
@@ -67,6 +68,7 @@ export async function converse(
         if (kind !== FRAME_MESSAGE) continue
         const message = parseServerMessage(payload)
         if (message.type === 'end') return message.exitCode
+        isRefused = message.type === 'error' && !isReady
         if (message.type === 'error') throw remoteError(message)
         if (message.type === 'notice') handlers.onNotice(harmless(message.text))
         else if (!isReady) handlers.onReady?.()
@@ -78,10 +80,14 @@ export async function converse(
     throw new Error('closed')
   } catch (cause) {
     if (signal.aborted) return null
-    if (cause instanceof StackError) throw cause
+    // The server starts a command before it sends "ready", so only its refusal shows that nothing ran.
+    const hasCommand = request.type === 'run' || (request.type === 'join' && request.command !== undefined)
+    const outcome = hasCommand && !isRefused ? { mayHaveRun: true } : {}
+    if (cause instanceof StackError) throw Object.assign(cause, outcome)
     const reason = (cause as { reason?: string }).reason ?? (cause as Error).message
     throw new StackError('ERR_CONN_RESET', `the connection to the console broke: ${reason}`, {
       cause,
+      ...outcome,
       hint: isReady
         ? 'the node has gone, or your ticket has ended or was revoked'
         : 'a node with trust needs a valid ticket of its CA: "putnext login"; its log has the reason',

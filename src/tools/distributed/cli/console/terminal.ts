@@ -1,4 +1,5 @@
 /** Connects this process's input and output to a remote shell, command or terminal. */
+
 import type { Duplex, Readable } from 'node:stream'
 import type { ReadStream, WriteStream } from 'node:tty'
 import {
@@ -8,6 +9,7 @@ import {
   framesOf,
   messageFrame,
 } from '../../../../distributed/service/console/protocol.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
 import { tryShim } from '../../../../stack/host/shim.ts'
 import type { Invocation } from '../../../cli/command.ts'
 import { EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
@@ -48,7 +50,9 @@ function feed(input: Readable, socket: Duplex, onEnd: () => void): () => void {
     if (!socket.write(framesOf(FRAME_DATA, bytes))) input.pause()
   }
   const resume = (): void => void input.resume()
-  input.on('data', send).on('end', onEnd)
+  const fail = (cause: Error): void =>
+    void socket.destroy(new StackError('ERR_HOST', `stdin cannot be read: ${cause.message}`, { cause }))
+  input.on('data', send).on('end', onEnd).on('error', fail)
   socket.on('drain', resume)
   if (input.readableEnded) onEnd()
   return () => {
