@@ -2,6 +2,7 @@
 import { delay, type TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
+import { OUTPUT_LOST } from './job.ts'
 import {
   type Start as JobStart,
   type Offer,
@@ -88,6 +89,10 @@ export class JobLogs {
       if (isOver || !(error instanceof StackError)) throw error
       return nothing
     })
+    // Once the task has ended, its result reports the loss. A follower waits for that.
+    const cut = this.outputs.cutOf(start, stream)
+    if (cut !== null && !isOver && question.waitMs === 0 && printed.bytes.length === 0)
+      throw new StackError('ERR_DAMAGED', `task ${task} of job ${id} on ${this.node}: ${OUTPUT_LOST}: ${cut}`)
     return { ...printed, number, isEnd: printed.isEnd && isOver }
   }
 

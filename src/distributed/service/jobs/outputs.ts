@@ -1,7 +1,7 @@
 /** The output of jobs' programs on this node, and their working directories. */
 import { randomBytes } from 'node:crypto'
 import { chmod, lstat, mkdir, open, readdir, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PIECE_BYTES, Stream } from './jobs-types.ts'
 import { EARLIER_MAX, SEGMENT_BYTES } from './limits.ts'
@@ -31,6 +31,8 @@ export class Outputs {
   readonly directory: string
   /** Names of the folders that {@link tryWriting} is using. */
   private readonly trials = new Set<string>()
+  /** Errors that have cut off outputs, by path. An entry lasts until its job is forgotten. */
+  private readonly cuts = new Map<string, string>()
 
   constructor(directory: string) {
     this.directory = directory
@@ -94,6 +96,15 @@ export class Outputs {
     this.onFollowed(join(this.place(start), NAMES[stream]), reader, from)
   }
 
+  cut(path: string, trouble: string): void {
+    this.cuts.set(path, trouble)
+  }
+
+  /** @returns the error after which the rest of an output was discarded; null if there was none */
+  cutOf(start: Start, stream: Stream): string | null {
+    return this.cuts.get(join(this.place(start), NAMES[stream])) ?? null
+  }
+
   /** @throws StackError `ERR_NOT_FOUND` */
   async read(start: Start, stream: Stream, from: number): Promise<OutputChunk> {
     const place = this.place(start)
@@ -117,6 +128,8 @@ export class Outputs {
 
   /** Removes the output of jobs that are no longer known. */
   async clean(known: (id: number) => boolean): Promise<void> {
+    for (const path of this.cuts.keys())
+      if (!known(Number.parseInt(basename(dirname(path)), 10))) this.cuts.delete(path)
     for (const name of await readdir(this.directory).catch(() => []))
       if (!this.trials.has(name) && !known(Number.parseInt(name, 10)))
         await removeTree(join(this.directory, name))

@@ -48,6 +48,7 @@ export class JobRunner implements TaskRunner {
     this.place = place
     this.programs = new GuardedPrograms(place.earlyMs)
     place.outputs.onFollowed = (...asked) => this.programs.asked(...asked)
+    this.programs.onCut = (path, trouble) => place.outputs.cut(path, trouble)
   }
 
   async run(launch: Launch, leash: Leash): Promise<TaskEnd> {

@@ -36,6 +36,7 @@ export class OutputFiles {
   private isEnding = false
   /** Code of the error, such as `ENOSPC`, after which the remaining output was discarded. Null if nothing was lost. */
   trouble: string | null = null
+  onTrouble: (trouble: string) => void = () => {}
 
   constructor(path: string, limits: OutputLimits) {
     this.path = path
@@ -53,6 +54,7 @@ export class OutputFiles {
         if (this.trouble === null)
           await this.write(bytes).catch((error: NodeJS.ErrnoException) => {
             this.trouble = error.code ?? error.message
+            this.onTrouble(this.trouble)
           })
     } catch {
       // The pipe broke when its program exited.

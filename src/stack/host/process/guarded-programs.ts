@@ -43,6 +43,8 @@ const REAPER_MS = 5_000
 const POLL_MS = 10
 
 export class GuardedPrograms {
+  /** Called when the rest of an output is discarded, while its program runs. */
+  onCut: (path: string, trouble: string) => void = () => {}
   private readonly earlyMs: number
   private readonly streams: readonly number[] | null
   private readonly known = new Map<number, Known>()
@@ -170,6 +172,7 @@ export class GuardedPrograms {
 
   private onNews(news: GuardNews): void {
     if (news.kind === 'ready') return
+    if (news.kind === 'cut') return this.onCut(news.path, news.trouble)
     const known = this.known.get(news.id)
     if (known === undefined) return
     if (news.kind === 'failed') return known.end(news)

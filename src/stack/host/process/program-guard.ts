@@ -37,6 +37,8 @@ export type EndedBy = 'itself' | 'timeout' | 'stop' | 'kill' | 'late' | 'lost'
 export type GuardNews =
   | { readonly kind: 'ready' }
   | { readonly kind: 'began'; readonly id: number; readonly pid: number; readonly adopter: number | null }
+  /** The output in `PATH.0`, `PATH.1` and so on is not stored any further. */
+  | { readonly kind: 'cut'; readonly path: string; readonly trouble: string }
   | { readonly kind: 'failed'; readonly id: number; readonly errno: string }
   | {
       readonly kind: 'ended'
@@ -102,6 +104,7 @@ function start(program: GuardedProgram): { family: ProcessFamily; outputs: Map<s
     else {
       const path = `${program.output.directory}/${name}`
       const files = new OutputFiles(path, program.output.limits)
+      files.onTrouble = trouble => report({ kind: 'cut', path, trouble })
       written.set(path, files)
       outputs.set(path, files.takeAll(family[name]))
     }
@@ -153,10 +156,11 @@ async function endRest(one: Running): Promise<void> {
 function obey(order: GuardOrder): void {
   if (order.kind === 'run') {
     const { id } = order
-    const failed = ({ code = 'EIO' }: NodeJS.ErrnoException): GuardNews => ({
+    // An error of our own, as for a pipe, names its cause only in the message.
+    const failed = ({ code = 'EIO', message }: NodeJS.ErrnoException): GuardNews => ({
       kind: 'failed',
       id,
-      errno: code,
+      errno: code === 'ERR_HOST' ? message : code,
     })
     return void run(id, order.program, order.untilUs).catch(failed).then(report).then(exitIfDone)
   }

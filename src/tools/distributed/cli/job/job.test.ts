@@ -43,8 +43,12 @@ it('an unhealthy node is shown, its jobs wait, and lost output is a failure', as
   const tasks = join(node.directory, 'jobs/tasks')
   await node.start(', member: {cluster: shop, heartbeatMs: 3000}, jobs: {directory: jobs, cpus: 1}')
   // The node cannot create the second file of the output.
-  const script = 'ln -s missing/file ../stdout.1; head -c 1100000 /dev/zero'
-  const first = await node.run(['job', 'submit', 'n1', '--wait', '--', 'sh', '-c', script])
+  const go = join(node.directory, 'go')
+  const script = `ln -s missing/file ../stdout.1; head -c 1100000 /dev/zero; until [ -e ${go} ]; do sleep 0.1; done`
+  const submitted = node.run(['job', 'submit', 'n1', '--wait', '--', 'sh', '-c', script])
+  await until(async () => (await node.run('job logs n1 1')).stderr.includes('output is lost: ENOENT'))
+  writeFileSync(go, '')
+  const first = await submitted
   expect([first.code, first.stderr]).toEqual([
     EXIT_FAILED,
     expect.stringContaining('part of its output is lost'),
