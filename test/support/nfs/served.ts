@@ -19,6 +19,8 @@ export class Served {
   server: NfsServer | null = null
   /** Somebody else has locked everything. */
   isLocked = false
+  /** Called when the server is about to change a file. */
+  onChange: () => void = () => {}
   private readonly clients: Files[] = []
   private readonly leaseMs: number
   private readonly machine: HostMachine
@@ -42,6 +44,7 @@ export class Served {
   async serve(names: readonly string[] = ['data', 'other']): Promise<void> {
     const exported = { directory: this.directory, squash: 'none' as const }
     const admitChange = (): void => {
+      this.onChange()
       if (this.isLocked) throw new NfsFailure(Nfsstat3.NFS3ERR_JUKEBOX)
     }
     this.server = await NfsServer.start(

@@ -42,7 +42,7 @@ export async function withMistake<T>(mistake: Mistake, script: string): Promise<
     platform: 'node',
     treeshake: false,
     transform: { target: 'es2023' },
-    external: [/^node:/, /^@peculiar\//, 'valibot', 'yaml'],
+    external: [/^node:/, /^@peculiar\//, 'valibot', 'vitest', 'yaml'],
     plugins: [
       {
         name: 'mistake',

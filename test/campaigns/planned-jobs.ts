@@ -1,0 +1,130 @@
+/** Batch jobs that are submitted and cancelled. Their imitated programs exit with 0 when they get SIGTERM. */
+import { Mirror } from '../../src/distributed/cluster/mirror.ts'
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
+import { JobBoard } from '../../src/distributed/service/jobs/board.ts'
+import { hasJobEnded, stateOf, type TaskEnd } from '../../src/distributed/service/jobs/job.ts'
+import type { JobNode, Launch, Leash, TaskRunner } from '../../src/distributed/service/jobs/job-node.ts'
+import { pick } from '../../src/lab/sim/fault-kinds.ts'
+import { anyAborted } from '../../src/stack/base/again.ts'
+import type { Random } from '../../src/stack/base/prng.ts'
+import { order } from '../service/job-world.ts'
+import type { PlannedRecord } from './planned-judge.ts'
+import { CLUSTER, type PlannedSite } from './planned-site.ts'
+
+/** Fewer than the finished jobs that a cluster keeps. */
+const JOBS_MAX = 80
+const DISK_FULL = 'no space left on device'
+
+interface Submitted {
+  readonly ms: number
+  readonly exitCode: number
+  id: number | null
+  isRunning: boolean
+  /** Whether a run has reached the end of its work. */
+  isComplete: boolean
+  /** Set once a cancellation was requested, and true if it was confirmed while the work was not complete. */
+  isCancelled: boolean | null
+}
+
+export class PlannedJobs {
+  private readonly site: PlannedSite
+  private readonly record: PlannedRecord
+  private readonly random: Random
+  private readonly jobs = new Map<string, Submitted>()
+
+  constructor(site: PlannedSite, record: PlannedRecord, random: Random) {
+    this.site = site
+    this.record = record
+    this.random = random
+  }
+
+  runner(node: string): TaskRunner {
+    return {
+      run: (launch, leash) => this.runProgram(node, launch, leash),
+      check: async () => (this.site.full.has(node) ? DISK_FULL : null),
+    }
+  }
+
+  private async runProgram(
+    node: string,
+    { order: { name } }: Launch,
+    { stop, kill }: Leash,
+  ): Promise<TaskEnd> {
+    const { site, record } = this
+    const { world } = site
+    if (site.full.has(node)) throw new Error(DISK_FULL)
+    const job = this.jobs.get(name)!
+    record.require(!job.isRunning, `${name} runs twice at once`)
+    record.require(!job.isComplete || site.hadOutage(world.nowMs), `${name} runs again after its end`)
+    job.isRunning = true
+    await Promise.race([world.delay(job.ms), anyAborted(stop, kill)])
+    const isUnprompted = !stop.aborted && !kill.aborted
+    if (!isUnprompted) await Promise.race([world.delay(this.random.below(2_000)), anyAborted(kill)])
+    job.isRunning = false
+    job.isComplete ||= isUnprompted
+    if (!kill.aborted) return { exitCode: isUnprompted ? job.exitCode : 0, trouble: '', isUnprompted }
+    record.require(site.hadOutage(world.nowMs), `${name} was killed on ${node} without its grace period`)
+    return { exitCode: -1, trouble: 'its node had to stop it', setback: 'node' }
+  }
+
+  private get anyNode(): JobNode {
+    return pick(this.random, [...this.site.jobNodes.values()])
+  }
+
+  run(): Promise<void> {
+    return this.site.repeat(
+      () => void this.submit(),
+      () => this.random.below(3_000),
+    )
+  }
+
+  /** @returns the job's name */
+  private async submit(): Promise<string> {
+    const { random, jobs } = this
+    const name = `job ${jobs.size + 1}`
+    if (jobs.size >= JOBS_MAX) return name
+    const job: Submitted = {
+      ...{ ms: 200 + random.below(5_000), exitCode: pick(random, [0, 0, 0, 3]) },
+      ...{ id: null, isRunning: false, isComplete: false, isCancelled: null },
+    }
+    jobs.set(name, job)
+    const accepted = await this.record.call(name, () => this.anyNode.submit(order({ name }), '', `k/${name}`))
+    job.id = accepted?.result ?? null
+    return name
+  }
+
+  /** Submits a job, and cancels it a moment later through any node. */
+  async cancel(): Promise<void> {
+    const name = await this.submit()
+    const job = this.jobs.get(name)
+    if (job?.id == null) return
+    await this.site.world.delay(pick(this.random, [0, 5, 1_000]))
+    job.isCancelled = false
+    await this.anyNode.cancel(job.id, 'not needed').then(
+      () => (job.isCancelled = !job.isComplete),
+      error => this.record.require(error.code !== 'ERR_NOT_FOUND', `${name} is denied to its submitter`),
+    )
+  }
+
+  async judge(): Promise<void> {
+    const { site, record } = this
+    const board = new JobBoard(CLUSTER, new XdrBytes())
+    const mirror = new Mirror(site.store, site.desk.runtime, board)
+    void mirror.run()
+    await site.until('a job never ends', () => mirror.isKnown && [...board.jobs.values()].every(hasJobEnded))
+    mirror.end()
+    for (const [id, stored] of board.jobs) {
+      const { name } = stored.order
+      const { exitCode, isComplete, isCancelled, isRunning, id: told } = this.jobs.get(name)!
+      const state = stateOf(stored)
+      const tasks = JSON.stringify(stored.tasks.map(({ exitCode, trouble }) => [exitCode, trouble]))
+      const isOwnResult = isComplete && state === (exitCode === 0 ? 'done' : 'failed')
+      record.happened(name)
+      record.require(!isRunning && (told ?? id) === id, `${name} still runs, or has another number`)
+      record.require(
+        state === 'cancelled' ? isCancelled !== null : isOwnResult && isCancelled !== true,
+        `${name} is ${state} (${tasks}), but its program ${isComplete ? `exited with ${exitCode}` : 'was cut off'}`,
+      )
+    }
+  }
+}

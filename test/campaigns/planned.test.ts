@@ -1,0 +1,24 @@
+/** Services on ordinary days: they are moved, cancelled, drained, stopped, changed and run again, and tell the truth. */
+import { describe, expect, it } from 'vitest'
+import { seedsOf, sized } from '../support/run-size.ts'
+import { runPlanned } from './planned.ts'
+import { runClaims } from './planned-claims.ts'
+
+/** `PUTNEXT_PLANNED_SEEDS=1-500` runs these seeds. */
+const [, FIRST, LAST] = /^(\d+)-(\d+)$/.exec(process.env['PUTNEXT_PLANNED_SEEDS'] ?? '') ?? []
+const SEEDS =
+  FIRST === undefined
+    ? seedsOf(sized(32, 200))
+    : Array.from({ length: Number(LAST) - Number(FIRST) + 1 }, (_, at) => Number(FIRST) + at)
+/** The parts in real time vary less. Three seeds cover all of their changes. */
+const FEW = SEEDS.slice(0, Math.max(3, SEEDS.length / 20))
+
+describe.each([
+  ['a fleet in virtual time', runPlanned, SEEDS],
+  ['claims of files', runClaims, FEW],
+])('planned operations: %s', (_, run, seeds) => {
+  it.each(seeds)('callers are told what happened: seed %i', async seed => {
+    const { problems, drawn } = await run(seed)
+    expect(problems, drawn).toEqual([])
+  })
+})
