@@ -81,8 +81,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a commit does not look whether what was read has changed',
     file: 'src/distributed/store/client/transaction.ts',
-    right: 'compares: [...this.reads.values()]',
-    wrong: 'compares: []',
+    right: 'compares: [...conditions, ...this.reads.values()]',
+    wrong: 'compares: [...conditions]',
     faults: [],
   },
   {
