@@ -1,9 +1,14 @@
 /** Jobs on simulated nodes, whose workers and masters die, hang and are cut off: the outputs are those of a sequential run, to the byte. */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { jobKey } from '../../src/distributed/service/mapreduce/job/job-keys.ts'
+import { jobKey, sourcesKey } from '../../src/distributed/service/mapreduce/job/job-keys.ts'
 import { splitsOf } from '../../src/distributed/service/mapreduce/job/splits.ts'
-import { removeJob, submitJob, watchJob } from '../../src/distributed/service/mapreduce/job/submit.ts'
+import {
+  cancelJob,
+  removeJob,
+  submitJob,
+  watchJob,
+} from '../../src/distributed/service/mapreduce/job/submit.ts'
 import {
   JobPhase,
   type JobSpec,
@@ -49,6 +54,7 @@ const SPEC: JobSpec = {
 class JobWorld {
   readonly shared = new FaultyFolder()
   readonly places = new Map<string, FaultyPlace>()
+  readonly services = new Map<string, MapReduceService>()
   readonly random: Prng
   readonly simulation: Simulation
   /** As it was last told. */
@@ -69,7 +75,10 @@ class JobWorld {
       made!.places.set(node.name, place)
       const store = lateStore(node, { address: node.config.services.member!.store[0]! }, () => {})
       const more = { member: node.member, store, cluster: 'shop', name: node.name, place }
-      void MapReduceService.start({ host: node, ...more }).catch(() => {})
+      void MapReduceService.start({ host: node, ...more }).then(
+        service => made!.services.set(node.name, service),
+        () => {},
+      )
     }
     const simulation = await Simulation.start(topology, {
       say: () => {},
@@ -205,13 +214,17 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
   it('nothing fails', async () => {
     const world = await JobWorld.open(1, words)
     load(world)
+    const store = lateStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    // A command of 0.5.0 leaves this key when it cancels a job.
+    const leftover = sourcesKey('shop', 'gone')
+    await world.simulation.world.until(store.put(leftover, ''))
     const state = await world.run({ ...SPEC, files: FILES })
     await check(world, state)
     expect(world.simulation.world.nowMs).toBeLessThan(8_000)
     expect(state.progress).toMatchObject({ again: 0, backups: 0, problems: [] })
     for (const place of world.places.values()) expect(place.left).toEqual([])
     // What was asked for and how it ended is left, and the store forgets that, too.
-    const store = lateStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    expect(await world.simulation.world.until(store.get(leftover))).toBe(null)
     const key = jobKey('shop', 'job1')
     const { range } = await world.simulation.world.until(store.look({ key, end: endOfPrefix(key) }))
     expect(range.values.map(({ lease }) => lease === 0n)).toEqual([false, false])
@@ -233,10 +246,79 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
     const world = await JobWorld.open(4, words)
     load(world)
     world.places.get('n2')!.isFull = true
-    const state = await world.run({ ...SPEC, files: FILES, reduces: 8 })
+    const state = await world.run({ ...SPEC, files: FILES, reduces: 8, tries: 1 })
     expect(state).toMatchObject({ phase: JobPhase.DONE, problem: '' })
     expect(state.progress.again).toBe(0)
-    expect(state.progress.problems.join('\n')).toMatch(/^reduce \d fails: no space left on device$/m)
+    expect(state.progress.problems.join('\n')).toMatch(
+      /^reduce \d cannot run on n2: no space left on device$/m,
+    )
+  })
+
+  it('workers without scratch space use no tries; if all lack it, the job fails and says so', async () => {
+    for (const full of [NODES.slice(1), NODES]) {
+      const world = await JobWorld.open(4, words)
+      load(world)
+      for (const name of full) world.places.get(name)!.hasNoScratch = true
+      const state = await world.run({ ...SPEC, files: FILES, tries: 1 })
+      if (full === NODES) expect(state.problem).toMatch(/^map \d cannot run on n\d: no space left on device$/)
+      else await check(world, state)
+    }
+  })
+
+  it.each<[string, Fault]>([
+    ['a worker stops gracefully', (world, name) => void world.services.get(name)!.close()],
+    ['the store pauses', world => FAULTS['stands still']!(world, 'keeper')],
+  ])('%s, which uses no tries', async (_, fault) => {
+    const world = await JobWorld.open(2, words, 3_000)
+    load(world)
+    const state = await world.run({ ...SPEC, files: FILES, tries: 1 }, second =>
+      second === 2 ? fault(world, NODES.find(name => name !== world.master)!) : undefined,
+    )
+    await check(world, state)
+  })
+
+  it('a part that is cut off fails the job, also under the next master', async () => {
+    const world = await JobWorld.open(2, words)
+    load(world)
+    let isHeld = false
+    world.shared.beforePublish = () => {
+      world.shared.beforePublish = async () => {}
+      isHeld = true
+      return new Promise(() => {})
+    }
+    const state = await world.run({ ...SPEC, files: FILES }, async () => {
+      if (!isHeld) return
+      isHeld = false
+      for (const draft of world.shared.drafts.values())
+        for (const [name, bytes] of draft) draft.set(name, bytes.subarray(1))
+      await world.simulation.lab.killNode(world.master)
+    })
+    expect(state).toMatchObject({ phase: JobPhase.FAILED, problem: expect.stringContaining('part-00000') })
+    expect(world.shared.outputs.size).toBe(0)
+  })
+
+  it('a job whose output appears is not reported as cancelled', async () => {
+    const world = await JobWorld.open(2, words)
+    load(world)
+    const store = lateStore(world.simulation.lab.node('keeper'), { address: '127.0.0.1' }, () => {})
+    const answers: unknown[] = []
+    world.shared.beforePublish = async () => {
+      answers.push((await cancelJob(store, 'shop', 'job1'))?.phase)
+      answers.push(await removeJob(store, 'shop', 'job1').catch(({ code }) => code))
+    }
+    await check(world, await world.run({ ...SPEC, files: FILES }))
+    answers.push((await world.simulation.world.until(cancelJob(store, 'shop', 'job1')))?.phase)
+    expect(answers).toEqual([JobPhase.ENDING, 'ERR_CONFLICT', JobPhase.DONE])
+  })
+
+  it('a job whose store is lost while the output appears is not reported as failed', async () => {
+    const world = await JobWorld.open(2, words)
+    load(world)
+    world.shared.beforePublish = async () => {
+      world.shared.beforePublish = async () => {}
+      FAULTS['is cut off']!(world, world.master)
+    }
+    await check(world, await world.run({ ...SPEC, files: FILES }))
   })
 
   it('an output that cannot be made ends the job', async () => {

@@ -1,10 +1,14 @@
 /** A simulated worker that hangs, is slow, or has trouble with its disk. */
 
 import { MemoryPlace, SharedFolder } from '../../src/distributed/service/mapreduce/memory-place.ts'
+import { WorkerTrouble } from '../../src/distributed/service/mapreduce/worker-trouble.ts'
+import type { DraftPart, MapMade, MapWork } from '../../src/distributed/service/mapreduce/workplace.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 
 export class FaultyFolder extends SharedFolder {
   isReadOnly = false
+  /** Called before a master publishes the output. */
+  beforePublish: () => Promise<unknown> = async () => {}
 }
 
 export class FaultyPlace extends MemoryPlace {
@@ -14,6 +18,8 @@ export class FaultyPlace extends MemoryPlace {
   slowness = 1
   /** The outputs of other workers have no room here. */
   isFull = false
+  /** The outputs of its own map tasks have no room here. */
+  hasNoScratch = false
   declare protected readonly shared: FaultyFolder
 
   get left(): string[] {
@@ -28,6 +34,16 @@ export class FaultyPlace extends MemoryPlace {
     const { slowness } = this
     this.slowness = 1
     await super.work(signal, onProgress, slowness)
+  }
+
+  override async map(work: MapWork): Promise<MapMade> {
+    if (this.hasNoScratch) throw new WorkerTrouble('no space left on device')
+    return super.map(work)
+  }
+
+  override async publish(draft: string, output: string, parts: readonly DraftPart[]): Promise<void> {
+    await this.shared.beforePublish()
+    await super.publish(draft, output, parts)
   }
 
   override async append(name: string, bytes: Uint8Array): Promise<void> {

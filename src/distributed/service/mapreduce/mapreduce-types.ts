@@ -8,6 +8,9 @@ export const TEXT_BYTES = 4096
 export const CHUNK_BYTES = 262144
 export const PROBLEMS = 20
 export const SKIPS = 1000
+export const CODE_FILES = 1024
+/** In the size of a BROKEN report: the worker is at fault. Masters of 0.5.0 ignore it. */
+export const WORKER_TROUBLE = 1
 
 export type Text = string
 export const textXdr: XdrCodec<Text> = xdr.string(4096)
@@ -82,6 +85,80 @@ export const jobSpecXdr: XdrCodec<JobSpec> = xdr.struct(() => ({
   tries: xdr.uint,
   skips: xdr.uint,
   timeoutMs: xdr.uint,
+}))
+
+/** A file as it was when the job was submitted. */
+export interface FileVersion {
+  readonly modifiedMs: bigint
+  /** ctime; 0 if it was too recent to prove anything */
+  readonly changedNs: bigint
+  readonly blockBytes: number
+  /** CRC-32 of the first MiB of each block; none if it was unreadable */
+  readonly sums: readonly number[]
+}
+export const fileVersionXdr: XdrCodec<FileVersion> = xdr.struct(() => ({
+  modifiedMs: xdr.hyper,
+  changedNs: xdr.hyper,
+  blockBytes: xdr.uhyperNumber,
+  sums: xdr.array(xdr.uint),
+}))
+
+export interface InputVersion {
+  readonly recorded: FileVersion | null
+}
+export const inputVersionXdr: XdrCodec<InputVersion> = xdr.struct(() => ({
+  recorded: xdr.optional(fileVersionXdr),
+}))
+
+export interface CodeFile {
+  readonly path: Text
+  readonly size: number
+  readonly recorded: FileVersion
+}
+export const codeFileXdr: XdrCodec<CodeFile> = xdr.struct(() => ({
+  path: textXdr,
+  size: xdr.uhyperNumber,
+  recorded: fileVersionXdr,
+}))
+
+export interface JobCode {
+  readonly submittedMs: number
+  readonly files: readonly CodeFile[]
+}
+export const jobCodeXdr: XdrCodec<JobCode> = xdr.struct(() => ({
+  submittedMs: xdr.uhyperNumber,
+  files: xdr.array(codeFileXdr, 1024),
+}))
+
+/** sources: written with the spec. Jobs of 0.5.0 have none. */
+export interface JobSources {
+  readonly secret: Secret
+  readonly inputs: readonly InputVersion[]
+  readonly code: JobCode
+}
+export const jobSourcesXdr: XdrCodec<JobSources> = xdr.struct(() => ({
+  secret: secretXdr,
+  inputs: xdr.array(inputVersionXdr, 4096),
+  code: jobCodeXdr,
+}))
+
+export interface OutputSize {
+  readonly attempt: AttemptName
+  readonly size: number
+}
+export const outputSizeXdr: XdrCodec<OutputSize> = xdr.struct(() => ({
+  attempt: attemptNameXdr,
+  size: xdr.uhyperNumber,
+}))
+
+/**
+ * sizes: written with the state, so that the next master can tell a complete part from one that is cut off.
+ */
+export interface OutputSizes {
+  readonly parts: readonly OutputSize[]
+}
+export const outputSizesXdr: XdrCodec<OutputSizes> = xdr.struct(() => ({
+  parts: xdr.array(outputSizeXdr, 4096),
 }))
 
 export const JobPhase = {
@@ -269,6 +346,7 @@ export interface Report {
   /** of map: for each output */
   readonly parts: readonly number[]
   readonly hottest: HotKey
+  /** with OVER: a warning */
   readonly problem: Text
   readonly bad: readonly BadRecord[]
   /** map tasks whose output is lost */

@@ -7,6 +7,9 @@ const TEXT_BYTES = 4096;
 const CHUNK_BYTES = 262144;
 const PROBLEMS = 20;
 const SKIPS = 1000;
+const CODE_FILES = 1024;
+/* In the size of a BROKEN report: the worker is at fault. Masters of 0.5.0 ignore it. */
+const WORKER_TROUBLE = 1;
 
 typedef string text<TEXT_BYTES>;
 typedef string job_name<63>;
@@ -39,6 +42,26 @@ struct job_spec {
   unsigned skips;                             /* records that may be left out */
   unsigned timeout_ms;                        /* a task that makes no progress for so long is given up */
 };
+
+/** A file as it was when the job was submitted. */
+struct file_version {
+  hyper modified_ms;
+  hyper changed_ns;                           /* ctime; 0 if it was too recent to prove anything */
+  unsigned hyper block_bytes;                 /* @number */
+  unsigned sums<>;                            /* CRC-32 of the first MiB of each block; none if it was unreadable */
+};
+
+struct input_version { file_version *recorded; };
+struct code_file { text path; unsigned hyper size; /* @number */ file_version recorded; };
+struct job_code { unsigned hyper submitted_ms; /* @number */ code_file files<CODE_FILES>; };
+
+/** sources: written with the spec. Jobs of 0.5.0 have none. */
+struct job_sources { secret secret; input_version inputs<TASKS>; job_code code; };
+
+struct output_size { attempt_name attempt; unsigned hyper size; /* @number */ };
+
+/** sizes: written with the state, so that the next master can tell a complete part from one that is cut off. */
+struct output_sizes { output_size parts<TASKS>; };
 
 enum job_phase { WAITING = 0, MAPPING = 1, REDUCING = 2, ENDING = 3, DONE = 4, FAILED = 5 };
 
@@ -114,7 +137,7 @@ struct report {
   unsigned hyper size;                        /* @number of what it made */
   unsigned hyper parts<1024>;                 /* @number of map: for each output */
   hot_key hottest;
-  text problem;
+  text problem;                               /* with OVER: a warning */
   bad_record bad<1>;
   unsigned missing<TASKS>;                    /* map tasks whose output is lost */
 };

@@ -4,7 +4,7 @@ import type { Random } from '../../../stack/base/prng.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
 import { MemorySource, type Sink } from './task/bytes-source.ts'
 import { type JobSteps, runMap, runReduce } from './task/task.ts'
-import type { MapMade, MapWork, ReduceWork, Workplace } from './workplace.ts'
+import type { DraftPart, MapMade, MapWork, ReduceWork, Workplace } from './workplace.ts'
 
 /** The files that all nodes see: inputs, drafts and outputs. */
 export class SharedFolder {
@@ -102,14 +102,21 @@ export class MemoryPlace implements Workplace {
     for (const name of this.files.keys()) if (name.startsWith(prefix)) this.files.delete(name)
   }
 
+  async release(): Promise<void> {}
+
   async beginOutput(draft: string): Promise<void> {
     if (!this.shared.drafts.has(draft)) this.shared.drafts.set(draft, new Map())
   }
 
-  async publish(draft: string, output: string, parts: readonly (readonly [string, string])[]): Promise<void> {
+  async publish(draft: string, output: string, parts: readonly DraftPart[]): Promise<void> {
     const written = this.shared.drafts.get(draft)
-    if (written === undefined) return
-    const found = parts.map(([from, to]) => [to, written.get(from)!] as const)
+    if (written === undefined && this.shared.outputs.has(output)) return
+    const found = parts.map(([from, to, size]) => {
+      const bytes = written?.get(from)
+      if (bytes === undefined || bytes.length !== (size ?? bytes.length))
+        throw new Error(`${to} is missing or cut off in ${draft}`)
+      return [to, bytes] as const
+    })
     this.shared.outputs.set(output, new Map(found))
     this.shared.drafts.delete(draft)
   }

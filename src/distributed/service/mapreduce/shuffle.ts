@@ -3,6 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import { type Chunk, type Made, MapreduceV1Client, type Order } from './mapreduce-types.ts'
+import { WorkerTrouble } from './worker-trouble.ts'
 import type { Work, Workplace } from './workplace.ts'
 
 const TIMEOUT_MS = 5_000
@@ -13,9 +14,6 @@ export interface FilePart {
   readonly offset: number
   readonly size: number
 }
-
-/** The data arrived, but this worker could not store it. */
-export class NotKept extends Error {}
 
 interface ShufflePlace {
   readonly host: SocketHost
@@ -51,7 +49,7 @@ export class Shuffle {
 
   /**
    * @param name - name of the destination file
-   * @throws NotKept; other errors if the map output is lost, or its worker does not answer
+   * @throws WorkerTrouble if this worker cannot store the data; other errors if the map output is lost, or its worker does not answer
    */
   async copy(
     { job, secret, task }: Order,
@@ -76,7 +74,7 @@ export class Shuffle {
       if (offset < total) next = ask(offset)
       if (bytes.length > 0)
         await this.given.place.append(name, bytes).catch(cause => {
-          throw new NotKept('its place is full', { cause })
+          throw new WorkerTrouble(cause)
         })
       onProgress(bytes.length)
       if (offset < total) continue

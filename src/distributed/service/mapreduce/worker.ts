@@ -7,15 +7,17 @@ import type { Member } from '../../cluster/member.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { isAway } from '../../store/client/away.ts'
 import type { StoreClient } from '../../store/client/client.ts'
-import { draftOf, draftPart, specKey } from './job/job-keys.ts'
+import { draftOf, draftPart, sourcesKey, specKey } from './job/job-keys.ts'
+import { type PinnedSpec, withSources } from './job/pinned-spec.ts'
 import { splitsOf } from './job/splits.ts'
 import {
   type BadRecord,
   CHUNK_BYTES,
   type Chunk,
   type Farewell,
-  type JobSpec,
+  jobSourcesXdr,
   jobSpecXdr,
   type Made,
   type MapreduceV1Service,
@@ -23,12 +25,14 @@ import {
   OrderState,
   type Report,
   type Want,
+  WORKER_TROUBLE,
 } from './mapreduce-types.ts'
 import { attemptMark } from './marks.ts'
-import { type FilePart, NotKept, Shuffle } from './shuffle.ts'
+import { type FilePart, Shuffle } from './shuffle.ts'
 import type { StuckAt } from './steps/current-record.ts'
 import { RecordFailure } from './steps/record-failure.ts'
 import type { RunPart } from './task/records.ts'
+import { WorkerTrouble } from './worker-trouble.ts'
 import type { Workplace } from './workplace.ts'
 
 /** Maximum time that a progress poll waits for news, in ms. */
@@ -53,7 +57,9 @@ export interface MasterPlace extends TaskWorkerContext {
 }
 
 interface Job {
-  readonly spec: JobSpec
+  readonly spec: PinnedSpec
+  /** Revision at which the job was submitted. It tells apart jobs that had the same name. */
+  readonly revision: bigint
   /** Number of the job's latest master. */
   number: bigint
   readonly tries: Map<string, Try>
@@ -71,6 +77,7 @@ interface Try {
   progress: number
   /** The record or range at which the user's function seems to be stuck; null if none. */
   stuck: StuckAt | null
+  warning: string
   report: Report | null
   parts: readonly RunPart[]
 }
@@ -126,7 +133,11 @@ export class MapReduceWorker implements MapreduceV1Service {
 
   async run(order: Order, context: RpcContext): Promise<Report> {
     context.stepAside()
-    const job = await this.job(order.job, order.secret)
+    const job = await this.job(order.job, order.secret).catch(error => {
+      if (!isAway(error)) throw error
+      // The master asks again, or asks another worker.
+      return null
+    })
     if (job === null || order.number < job.number || this.isClosed)
       return reportOf(OrderState.REFUSED, { problem: 'another master leads this job' })
     job.number = order.number
@@ -162,14 +173,18 @@ export class MapReduceWorker implements MapreduceV1Service {
       askedMs: this.nowMs,
       progress: 0,
       stuck: null,
+      warning: '',
       report: null,
       parts: [],
       ended: Promise.resolve().then(async () => {
         try {
           const act = order.isMap ? this.map(job, order, attempt) : this.reduce(job, order, attempt)
-          attempt.report = await act
+          attempt.report = { ...(await act), problem: attempt.warning }
         } catch (error) {
-          attempt.report = failureOf(order, error)
+          // A task that this worker has stopped has not failed.
+          attempt.report = controller.signal.aborted
+            ? reportOf(OrderState.REFUSED, { problem: 'this worker has stopped the task' })
+            : failureOf(order, error)
         }
         const text = attempt.report.state === OrderState.OVER ? 'ends TASK' : 'ends TASK without a result'
         runtime.watcher?.mark(attemptMark(order, text, { is: 'ended', after: 'started' }))
@@ -184,6 +199,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     const skip = skipped.filter(bad => !bad.isKey && bad.task === task).map(({ position }) => position)
     const isOutput = spec.reduces === 0
     const made = await this.given.place.map({
+      job: order.job,
       spec,
       ...split,
       skip,
@@ -209,6 +225,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       const skip = order.skipped.filter(bad => bad.isKey && bad.task === task).map(({ what }) => what)
       const into = `${draftOf(spec, job)}/${draftPart(task, order.attempt)}`
       const { size } = await place.reduce({
+        job,
         spec,
         runs,
         skip,
@@ -238,12 +255,17 @@ export class MapReduceWorker implements MapreduceV1Service {
               ? await this.own(order, made)
               : await this.shuffle.copy(order, made, `${into}${index}`, workOf(attempt))
         } catch (error) {
-          if (error instanceof NotKept) throw error.cause
+          if (error instanceof WorkerTrouble) {
+            rest.length = 0
+            throw error
+          }
           missing.push(index)
         }
       }
     }
-    await Promise.all(Array.from({ length: FETCHES }, next))
+    // Wait for all copies, so that none still writes when the task's files are removed.
+    for (const fetched of await Promise.allSettled(Array.from({ length: FETCHES }, next)))
+      if (fetched.status === 'rejected') throw fetched.reason
     if (missing.length > 0) throw new Missing(missing)
     return found.flat()
   }
@@ -252,9 +274,11 @@ export class MapReduceWorker implements MapreduceV1Service {
     const made = (await this.jobs.get(job))?.tries.get(attempt)
     if (made?.report?.state !== OrderState.OVER) throw new Missing([])
     const name = fileOf(job, attempt)
-    return made.parts
-      .filter(({ partition }) => partition === task)
-      .map(({ offset, size }) => ({ name, offset, size }))
+    const parts = made.parts.filter(({ partition }) => partition === task)
+    const last = parts.at(-1)
+    // Reading the last byte fails if the file is gone or cut off. The map task then runs again.
+    if (last !== undefined) await this.given.place.read(name, last.offset + last.size - 1, 1)
+    return parts.map(({ offset, size }) => ({ name, offset, size }))
   }
 
   async fetch({ job, secret, attempt, part, offset }: Want): Promise<Chunk> {
@@ -294,7 +318,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     this.jobs.delete(name)
     for (const { controller } of job.tries.values()) controller.abort()
     await Promise.all([...job.tries.values()].map(({ ended }) => ended))
-    await this.given.place.remove(`${name}.`)
+    await Promise.all([this.given.place.release(name), this.given.place.remove(prefixOf(name))])
   }
 
   /** Returns a job; null if the store does not have it, or the secret does not match. */
@@ -314,7 +338,19 @@ export class MapReduceWorker implements MapreduceV1Service {
     const { store, cluster } = this.given
     const value = await store.get(specKey(cluster, name))
     if (value === null) return null
-    return { spec: this.xdr.decode(jobSpecXdr, value.value), number: 0n, tries: new Map() }
+    const sources = await store.get(sourcesKey(cluster, name))
+    // The job may have been removed between the two reads, and must not run without its sources.
+    if (sources === null && !(await this.isStored(name, value.createRevision))) return null
+    const spec = withSources(
+      this.xdr.decode(jobSpecXdr, value.value),
+      sources && this.xdr.decode(jobSourcesXdr, sources.value),
+    )
+    return { spec, revision: value.createRevision, number: 0n, tries: new Map() }
+  }
+
+  private async isStored(name: string, revision: bigint): Promise<boolean> {
+    const { store, cluster } = this.given
+    return (await store.get(specKey(cluster, name)))?.createRevision === revision
   }
 
   /** Stops tasks that no master polls, and removes the leftovers of finished jobs. */
@@ -324,11 +360,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       if (job === null || this.isClosed) continue
       for (const { report, askedMs, controller } of job.tries.values())
         if (report === null && this.nowMs - askedMs > ORPHAN_MS) controller.abort()
-      const isOver = await this.load(name).then(
-        found => found === null,
-        () => false,
-      )
-      if (isOver) await this.drop(name, job)
+      if (!(await this.isStored(name, job.revision).catch(() => true))) await this.drop(name, job)
     }
     this.sweeps.in(ORPHAN_MS)
   }
@@ -355,8 +387,11 @@ const underWay = ({ tries }: Job, { isMap, task, number }: Order): Try | null =>
       (one.report === null || one.report.state === OrderState.OVER),
   ) ?? null
 
+/** Returns the prefix of a job's files. Dots are escaped, so that the job "a" does not match the job "a.b". */
+const prefixOf = (job: string): string => `${job.replace(/[%./]/g, sign => `%${sign.charCodeAt(0)}`)}.`
+
 /** Returns an attempt's file name prefix. The final dot keeps attempt 1 from matching attempt 10. */
-const fileOf = (job: string, attempt: string): string => `${job}.${attempt}.`
+const fileOf = (job: string, attempt: string): string => `${prefixOf(job)}${attempt}.`
 
 const workOf = (attempt: Try) => ({
   signal: attempt.controller.signal,
@@ -366,11 +401,16 @@ const workOf = (attempt: Try) => ({
   onStuck: (at: StuckAt | null): void => {
     attempt.stuck = at
   },
+  onWarning: (text: string): void => {
+    attempt.warning = text.slice(0, TEXT_SHOWN)
+  },
 })
 
 function failureOf({ task }: Order, error: unknown): Report {
   if (error instanceof Missing) return reportOf(OrderState.MISSING, { missing: [...error.tasks] })
   const reason = (error instanceof Error ? error.message : String(error)).slice(0, TEXT_SHOWN)
+  if (error instanceof WorkerTrouble)
+    return reportOf(OrderState.BROKEN, { problem: reason, size: WORKER_TROUBLE })
   const hint = error instanceof StackError && error.hint !== undefined ? ` (${error.hint})` : ''
   return reportOf(OrderState.BROKEN, { problem: reason + hint, bad: badRecords(task, error) })
 }

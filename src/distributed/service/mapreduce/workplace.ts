@@ -1,18 +1,21 @@
 /** The resources that a worker runs its tasks with: threads and files, or memory in simulations. */
 
-import type { JobSpec } from './mapreduce-types.ts'
+import type { PinnedSpec } from './job/pinned-spec.ts'
 import type { StuckAt } from './steps/current-record.ts'
 import type { RunPart } from './task/records.ts'
 import type { Hottest } from './task/task.ts'
 
 export interface Work {
-  readonly spec: JobSpec
+  /** Name of the job. */
+  readonly job: string
+  readonly spec: PinnedSpec
   /** Aborted when the work is no longer needed. */
   readonly signal: AbortSignal
   /** Called with an increasing progress counter. */
   readonly onProgress: (progress: number) => void
   /** Called with the record or range at which a step seems stuck, and with null once it continues. */
   readonly onStuck?: (at: StuckAt | null) => void
+  readonly onWarning?: (text: string) => void
 }
 
 export interface MapWork extends Work {
@@ -44,10 +47,13 @@ export interface ReduceWork extends Work {
   readonly into: string
 }
 
+/** An output's name in the draft, its final name, and its size in bytes if that is known. */
+export type DraftPart = readonly [from: string, to: string, size?: number | undefined]
+
 export interface Workplace {
   /** Number of concurrent tasks. */
   readonly slots: number
-  /** @throws RecordFailure; StackError */
+  /** @throws RecordFailure; WorkerTrouble; StackError */
   map(work: MapWork): Promise<MapMade>
   reduce(work: ReduceWork): Promise<{ readonly size: number }>
   /** Reads from a file that a task on this worker wrote. @throws if the file is missing */
@@ -56,17 +62,12 @@ export interface Workplace {
   append(name: string, bytes: Uint8Array): Promise<void>
   /** Removes this worker's files whose names start with `prefix`. */
   remove(prefix: string): Promise<void>
+  /** Ends the threads of a job whose tasks have all ended. */
+  release(job: string): Promise<void>
 
   /** Creates the draft folder in which outputs are written, next to their final folder. */
   beginOutput(draft: string): Promise<void>
-  /**
-   * Publishes all outputs atomically. Idempotent.
-   * @param parts - each output's name in the draft, and its final name
-   */
-  publish(
-    draft: string,
-    output: string,
-    parts: readonly (readonly [from: string, to: string])[],
-  ): Promise<void>
+  /** Publishes all outputs atomically. Idempotent. @throws if a part is missing, or has another size */
+  publish(draft: string, output: string, parts: readonly DraftPart[]): Promise<void>
   discard(draft: string): Promise<void>
 }

@@ -1,8 +1,9 @@
 /** Publishes a job's outputs atomically. */
 import { constants } from 'node:fs'
-import { access, mkdir, open, readdir, rename, unlink, writeFile } from 'node:fs/promises'
+import { access, mkdir, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
+import type { DraftPart } from '../workplace.ts'
 
 /** The error for an output path that already exists. It is not overwritten, since it may hold a user's work. */
 export const existsAlready = (output: string): StackError =>
@@ -14,17 +15,17 @@ const SUCCESS = '_SUCCESS'
 /**
  * Publishes a draft folder as the output. Idempotent, and safe to run concurrently.
  * @param draft - holds the files under their temporary names, and others that are not wanted
+ * @throws StackError `ERR_DAMAGED` if a part is missing or has another size; `ERR_ALREADY`
  */
 export async function publishFolder(
   draft: string,
   output: string,
-  parts: readonly (readonly [from: string, to: string])[],
+  parts: readonly DraftPart[],
 ): Promise<void> {
   const names = new Set(await readdir(draft).catch(() => []))
-  // Another master has published it, or is doing so now.
-  if (names.size === 0 && (await exists(join(output, SUCCESS)))) return
   for (const [from, to] of parts)
     if (!names.has(to)) await rename(join(draft, from), join(draft, to)).catch(ignoreMissing)
+  for (const [, name, size] of parts) await checkPart(draft, output, name, size)
   const wanted = new Set(parts.map(([, to]) => to))
   for (const name of await readdir(draft).catch(() => []))
     if (!wanted.has(name) && name !== SUCCESS) await unlink(join(draft, name)).catch(ignoreMissing)
@@ -37,6 +38,16 @@ export async function publishFolder(
     throw error
   })
   await syncFolder(dirname(output))
+}
+
+async function checkPart(draft: string, output: string, name: string, size?: number): Promise<void> {
+  const sizeIn = async (folder: string): Promise<number | undefined> =>
+    (await stat(join(folder, name)).catch(ignoreMissing))?.size
+  // If the draft is gone, another master may have published it.
+  const found = (await sizeIn(draft)) ?? ((await exists(draft)) ? undefined : await sizeIn(output))
+  if (found === undefined) throw new StackError('ERR_DAMAGED', `${name} is missing from ${draft}`)
+  if (found !== (size ?? found))
+    throw new StackError('ERR_DAMAGED', `${name} in ${draft} has ${found} bytes, but its task wrote ${size}`)
 }
 
 /**
@@ -61,7 +72,7 @@ const exists = (path: string): Promise<boolean> =>
     () => false,
   )
 
-const ignoreMissing = (error: NodeJS.ErrnoException): void => {
+const ignoreMissing = (error: NodeJS.ErrnoException): undefined => {
   if (error.code !== 'ENOENT') throw error
 }
 

@@ -8,13 +8,13 @@ import { grantedCpus } from '../../../../stack/host/process/granted.ts'
 import type { VerifiedModule } from '../../../trust/signatures/memory-import.ts'
 import { type JobSpec, StepKind } from '../mapreduce-types.ts'
 import type { VerifiedSteps } from '../steps/load-steps.ts'
-import type { MapMade, MapWork, ReduceWork, Workplace } from '../workplace.ts'
+import type { DraftPart, MapMade, MapWork, ReduceWork, Workplace } from '../workplace.ts'
 import { makeFolder, publishFolder } from './output.ts'
 import { Threads } from './threads.ts'
 
 export class HostPlace implements Workplace {
   readonly slots: number
-  private readonly threads = new Threads()
+  private readonly threads: Threads
   private readonly directory: string
   private readonly signedCode: CodeGate | null
 
@@ -23,10 +23,11 @@ export class HostPlace implements Workplace {
     this.signedCode = signedCode
     this.directory = directory
     this.slots = slots
+    this.threads = new Threads(slots)
   }
 
   warm(): void {
-    this.threads.warm(this.slots)
+    this.threads.warm()
   }
 
   private own(name: string): string {
@@ -87,11 +88,15 @@ export class HostPlace implements Workplace {
     )
   }
 
+  release(job: string): Promise<void> {
+    return this.threads.release(job)
+  }
+
   beginOutput(draft: string): Promise<void> {
     return makeFolder(draft)
   }
 
-  publish(draft: string, output: string, parts: readonly (readonly [string, string])[]): Promise<void> {
+  publish(draft: string, output: string, parts: readonly DraftPart[]): Promise<void> {
     return publishFolder(draft, output, parts)
   }
 

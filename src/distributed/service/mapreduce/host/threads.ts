@@ -1,4 +1,7 @@
-/** A pool of task threads, kept alive so that jobs do not wait for threads to start. */
+/**
+ * The threads of tasks. A thread serves one job only, since it keeps the modules that it has loaded, with their
+ * variables. Fresh threads are started ahead of time, so that jobs do not wait for them.
+ */
 
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -6,6 +9,7 @@ import { distFile } from '../../../../stack/host/package-path.ts'
 import { CurrentRecord } from '../steps/current-record.ts'
 import { endGroup } from '../steps/program.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
+import { WorkerTrouble } from '../worker-trouble.ts'
 import type { Work } from '../workplace.ts'
 import type { ThreadAnswer, ThreadTask } from './thread.ts'
 
@@ -16,19 +20,55 @@ const END_MS = 1_000
 const LOOK_MS = 20
 /** Interval between checks that a task has moved to another record, in ms. */
 const RECORD_MS = 200
+/** Time without tasks after which fresh threads are started, in ms. Starting them earlier would slow the job's end. */
+const REFILL_MS = 250
+
+type TaskWatch = Omit<Work, 'spec'>
 
 export class Threads {
-  private readonly idle: Worker[] = []
+  private readonly slots: number
+  /** Threads that have run no user's code. */
+  private readonly fresh = new Set<Worker>()
+  /** Idle threads, each with its job. The least recently used comes first. */
+  private readonly idle = new Map<Worker, string>()
   /** Busy threads, each with the process groups of its programs. */
   private readonly busy = new Map<Worker, Set<number>>()
+  private refill: NodeJS.Timeout | undefined
+  private isClosed = false
 
-  /** Starts threads until there are `count`. */
-  warm(count: number): void {
-    while (this.idle.length + this.busy.size < count) {
+  /** @param slots - number of fresh threads to keep. Twice as many idle ones are kept for running jobs */
+  constructor(slots = 1) {
+    this.slots = slots
+  }
+
+  /** Starts the fresh threads that are missing. */
+  warm(): void {
+    while (this.fresh.size < this.slots) {
       const worker = this.start()
       worker.postMessage({ kind: 'warm' } satisfies ThreadTask)
-      this.idle.push(worker)
+      this.fresh.add(worker)
     }
+  }
+
+  /** Ends the threads of a job whose tasks have all ended. */
+  async release(job: string): Promise<void> {
+    const own = [...this.idle].filter(([, its]) => its === job)
+    clearTimeout(this.refill)
+    this.refill = setTimeout(() => this.warmIfIdle(), REFILL_MS).unref()
+    await Promise.all(own.map(([worker]) => this.retire(worker)))
+  }
+
+  private warmIfIdle(): void {
+    try {
+      if (this.busy.size === 0 && !this.isClosed) this.warm()
+    } catch {
+      // The next task starts its thread itself, and reports why that fails.
+    }
+  }
+
+  private retire(worker: Worker): Promise<unknown> {
+    this.idle.delete(worker)
+    return worker.terminate()
   }
 
   private start(): Worker {
@@ -36,23 +76,41 @@ export class Threads {
     worker.unref()
     // Just drop a thread that exits while idle.
     const gone = (): void => {
-      const at = this.idle.indexOf(worker)
-      if (at >= 0) this.idle.splice(at, 1)
+      this.fresh.delete(worker)
+      this.idle.delete(worker)
     }
     worker.on('error', gone)
     worker.on('exit', gone)
     return worker
   }
 
-  /**
-   * @param signal - ends the thread when it aborts, and the programs that run for it
-   * @throws RecordFailure; StackError `ERR_HOST`
-   */
-  async run<T>(task: ThreadTask, watch: Omit<Work, 'spec'>): Promise<T> {
-    const { signal, onProgress } = watch
-    signal.throwIfAborted()
+  private take(job: string): Worker {
     // The most recently used thread has the most compiled code.
-    const worker = this.idle.pop() ?? this.start()
+    const [worker] = [...this.idle].findLast(([, its]) => its === job) ?? this.fresh
+    try {
+      if (worker === undefined) return this.start()
+    } catch (error) {
+      throw error instanceof StackError ? error : new WorkerTrouble(error)
+    }
+    this.idle.delete(worker)
+    this.fresh.delete(worker)
+    return worker
+  }
+
+  private keep(worker: Worker, job: string): void {
+    this.idle.set(worker, job)
+    const [oldest] = this.idle.keys()
+    if (this.idle.size > 2 * this.slots) void this.retire(oldest!)
+  }
+
+  /**
+   * @param watch - its signal ends the thread when it aborts, and the programs that run for it
+   * @throws RecordFailure; WorkerTrouble; StackError `ERR_HOST`
+   */
+  async run<T>(task: ThreadTask, watch: TaskWatch): Promise<T> {
+    const { job, signal, onProgress } = watch
+    signal.throwIfAborted()
+    const worker = this.take(job)
     const programs = new Set<number>()
     this.busy.set(worker, programs)
     const done = new AbortController()
@@ -62,6 +120,7 @@ export class Threads {
           if (answer.kind === 'progress') onProgress(answer.bytes)
           else if (answer.kind === 'began') watchRecords(new CurrentRecord(answer.memory), watch, done.signal)
           else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.group)
+          else if (answer.kind === 'warning') watch.onWarning?.(answer.text)
           else if (answer.kind === 'failed') reject(failureOf(answer))
           // The answer to "warm" has no result.
           else if (answer.result !== null) resolve(answer.result)
@@ -76,12 +135,11 @@ export class Threads {
         worker.ref()
         worker.postMessage(task)
       })
-      this.idle.push(worker)
+      this.keep(worker, job)
       return result as T
     } catch (error) {
-      const isHealthy = error instanceof RecordFailure || error instanceof TaskFailure
-      if (isHealthy && error !== signal.reason) this.idle.push(worker)
-      else await end(worker, programs)
+      // The next attempt must not see the variables that this one has left.
+      await end(worker, programs)
       throw error
     } finally {
       this.busy.delete(worker)
@@ -90,17 +148,15 @@ export class Threads {
   }
 
   async close(): Promise<void> {
+    this.isClosed = true
+    clearTimeout(this.refill)
     const busy = [...this.busy].map(([worker, programs]) => end(worker, programs))
-    await Promise.all([...this.idle.splice(0).map(worker => worker.terminate()), ...busy])
+    await Promise.all([...[...this.fresh, ...this.idle.keys()].map(worker => this.retire(worker)), ...busy])
   }
 }
 
 /** Reports each new record as progress. A task without progress is thus stuck at one record. */
-function watchRecords(
-  current: CurrentRecord,
-  { onProgress, onStuck }: Omit<Work, 'spec'>,
-  until: AbortSignal,
-): void {
+function watchRecords(current: CurrentRecord, { onProgress, onStuck }: TaskWatch, until: AbortSignal): void {
   let { count } = current
   const timer = setInterval(() => {
     const hasMoved = current.count !== count
@@ -124,8 +180,7 @@ async function end(worker: Worker, programs: Set<number>): Promise<void> {
   programs.clear()
 }
 
-/** The task failed, but the thread is healthy. */
-class TaskFailure extends Error {}
-
-const failureOf = ({ message, record }: ThreadAnswer & { kind: 'failed' }): Error =>
-  record === null ? new TaskFailure(message) : new RecordFailure(record.position, record.text, message)
+function failureOf({ message, record, isTrouble }: ThreadAnswer & { kind: 'failed' }): Error {
+  if (isTrouble) return new WorkerTrouble(message)
+  return record === null ? new Error(message) : new RecordFailure(record.position, record.text, message)
+}

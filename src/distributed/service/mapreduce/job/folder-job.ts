@@ -10,18 +10,24 @@ import { XdrBytes } from '../../../rpc/xdr/bytes.ts'
 import { publishFolder } from '../host/output.ts'
 import type { ThreadTask } from '../host/thread.ts'
 import { Threads } from '../host/threads.ts'
-import { type JobSpec, jobSpecXdr, mapIndexXdr } from '../mapreduce-types.ts'
+import { type JobSpec, jobSourcesXdr, jobSpecXdr, mapIndexXdr } from '../mapreduce-types.ts'
 import type { StuckAt } from '../steps/current-record.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
-import type { MapResult } from '../task/task.ts'
+import type { MapResult, ReduceResult } from '../task/task.ts'
 import { partName } from './job-keys.ts'
+import { sourcesOf, withSources } from './pinned-spec.ts'
 import { splitsOf } from './splits.ts'
 
 const SPEC = 'spec'
+const SOURCES = 'sources'
 const OUTPUT = 'output'
+/** File that exists once this job has published its output. */
+const ENDED = 'ended'
 
 export class FolderJob {
   readonly spec: JobSpec
+  /** Warnings of the tasks that this object has run. */
+  readonly warnings = new Set<string>()
   private readonly folder: string
   private readonly xdr = new XdrBytes()
 
@@ -33,6 +39,8 @@ export class FolderJob {
   static make(folder: string, spec: JobSpec): FolderJob {
     mkdirSync(join(folder, OUTPUT), { recursive: true })
     const job = new FolderJob(folder, spec)
+    const sources = sourcesOf(spec)
+    if (sources !== null) replaceFile(join(folder, SOURCES), job.xdr.encode(jobSourcesXdr, sources))
     replaceFile(join(folder, SPEC), job.xdr.encode(jobSpecXdr, spec))
     return job
   }
@@ -41,7 +49,19 @@ export class FolderJob {
   static open(folder: string): FolderJob {
     const path = join(folder, SPEC)
     if (!existsSync(path)) throw new StackError('ERR_NOT_FOUND', `${folder} has no job`)
-    return new FolderJob(folder, new XdrBytes().decode(jobSpecXdr, readFileSync(path)))
+    const xdr = new XdrBytes()
+    const ofSources = join(folder, SOURCES)
+    const sources = existsSync(ofSources) ? xdr.decode(jobSourcesXdr, readFileSync(ofSources)) : null
+    return new FolderJob(folder, withSources(xdr.decode(jobSpecXdr, readFileSync(path)), sources))
+  }
+
+  /** Whether this job has published its output. The output's existence does not prove that. */
+  get hasEnded(): boolean {
+    return existsSync(join(this.folder, ENDED))
+  }
+
+  private sizeFile(task: number): string {
+    return join(this.folder, `${partName(task)}.size`)
   }
 
   get maps(): number {
@@ -62,13 +82,16 @@ export class FolderJob {
     const name = isOutput ? join(OUTPUT, partName(task)) : `map-${task}`
     const draft = join(this.folder, `draft-${attempt}`)
     const order = { kind: 'map', spec, ...split, skip: [], isLast, into: draft, isShared: true } as const
-    const { parts } = await this.run<MapResult>(order)
-    if (!isOutput) replaceFile(join(this.folder, `${name}.index`), this.xdr.encode(mapIndexXdr, { parts }))
+    const { parts, size } = await this.run<MapResult>(order)
+    if (isOutput) replaceFile(this.sizeFile(task), String(size))
+    else replaceFile(join(this.folder, `${name}.index`), this.xdr.encode(mapIndexXdr, { parts }))
     renameSync(draft, join(this.folder, name))
   }
 
   async reduce(task: number, attempt: string, isLast: boolean): Promise<void> {
     const { spec, folder } = this
+    if (!(Number.isInteger(task) && task >= 0 && task < spec.reduces))
+      throw new StackError('ERR_BAD_ARGUMENT', `there is no reduce task ${task}`)
     const runs = Array.from({ length: this.maps }, (_, map) => {
       const name = join(folder, `map-${map}`)
       const { parts } = this.xdr.decode(mapIndexXdr, readFileSync(join(folder, `map-${map}.index`)))
@@ -77,7 +100,15 @@ export class FolderJob {
         .map(({ offset, size }) => ({ name, offset, size }))
     })
     const draft = join(folder, `draft-${attempt}`)
-    await this.run({ kind: 'reduce', spec, runs: runs.flat(), skip: [], isLast, into: draft })
+    const { size } = await this.run<ReduceResult>({
+      kind: 'reduce',
+      spec,
+      runs: runs.flat(),
+      skip: [],
+      isLast,
+      into: draft,
+    })
+    replaceFile(this.sizeFile(task), String(size))
     renameSync(draft, join(folder, OUTPUT, partName(task)))
   }
 
@@ -100,7 +131,9 @@ export class FolderJob {
     const threads = new Threads()
     try {
       return await threads.run<T>(task, {
+        job: this.folder,
         signal: hung.signal,
+        onWarning: text => void this.warnings.add(text),
         onProgress: () => void timer.refresh(),
         onStuck,
       })
@@ -113,7 +146,13 @@ export class FolderJob {
   /** Publishes the job's output. */
   async end(): Promise<void> {
     const count = this.spec.reduces === 0 ? this.maps : this.spec.reduces
-    const parts = Array.from({ length: count }, (_, task) => [partName(task), partName(task)] as const)
+    const parts = Array.from({ length: count }, (_, task) => {
+      // Tasks of 0.5.0 have recorded no size.
+      const path = this.sizeFile(task)
+      const size = existsSync(path) ? Number(readFileSync(path, 'utf8')) : undefined
+      return [partName(task), partName(task), size] as const
+    })
     await publishFolder(join(this.folder, OUTPUT), this.spec.output, parts)
+    replaceFile(join(this.folder, ENDED), '')
   }
 }

@@ -3,11 +3,14 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
+import { blockBytesFor, versionOf } from '../host/file-version.ts'
 import { existsAlready } from '../host/output.ts'
 import { REDUCES_MAX, TRIES } from '../limits.ts'
 import { type JobSpec, type Step, StepKind } from '../mapreduce-types.ts'
 import { stepOf } from '../steps/functions.ts'
+import { codeOf } from './code-files.ts'
 import { filesOf, type InputOptions } from './inputs.ts'
+import type { PinnedSpec } from './pinned-spec.ts'
 
 const MAP_BYTES = 32 * 1_048_576
 const MAPS_LEAST = 4
@@ -53,7 +56,8 @@ export function stepWith(text: string | undefined): Step {
 }
 
 /**
- * Validates a MapReduce job, and returns the specification that `submitJob` accepts.
+ * Validates a MapReduce job, and returns the specification that `submitJob` accepts. The specification records the
+ * inputs and the code as they are now: call this again for each job.
  * @throws StackError `ERR_ALREADY` the output exists; `ERR_NOT_FOUND`, `ERR_BAD_ARGUMENT`
  */
 export function jobSpec(given: GivenJob): JobSpec {
@@ -71,12 +75,15 @@ export function jobSpec(given: GivenJob): JobSpec {
     filesOf(resolve(path), given).map(file => ({ ...file, input })),
   )
   const total = files.reduce((sum, { size }) => sum + size, 0)
-  return {
+  const [reduce, combine] = [stepWith(given.reduce), stepWith(given.combine)]
+  const blockBytes = blockBytesFor(total)
+  const spec: PinnedSpec = {
     secret: randomBytes(16),
     map,
-    reduce: stepWith(given.reduce),
-    combine: stepWith(given.combine),
-    files,
+    reduce,
+    combine,
+    code: codeOf([map, combine, reduce], process.cwd()),
+    files: files.map(file => ({ ...file, recorded: versionOf(file.path, file.size, blockBytes) })),
     output,
     folder: process.cwd(),
     reduces,
@@ -85,4 +92,5 @@ export function jobSpec(given: GivenJob): JobSpec {
     timeoutMs,
     maps: given.maps ?? Math.max(MAPS_LEAST, Math.ceil(total / MAP_BYTES)),
   }
+  return spec
 }

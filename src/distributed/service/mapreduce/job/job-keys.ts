@@ -12,6 +12,8 @@ export const jobsOf = (cluster: string): string => `mapreduce/${cluster}/`
 export const jobKey = (cluster: string, job: string): string => `${jobsOf(cluster)}${job}/`
 export const specKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}spec`
 export const stateKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}state`
+export const sourcesKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}sources`
+export const sizesKey = (cluster: string, job: string): string => `${jobKey(cluster, job)}sizes`
 
 /** Returns the draft folder's path: next to the output, so that one rename publishes it. */
 export const draftOf = ({ output }: JobSpec, job: string): string => `${output}.${job}.part`

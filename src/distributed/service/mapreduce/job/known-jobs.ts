@@ -1,4 +1,5 @@
 /** A cluster's jobs as recorded in the store: those that wait or run, and those that ended in the last ten minutes. */
+import { doIf, remove, unchanged } from '../../../cluster/steps.ts'
 import { XdrBytes } from '../../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { endOfPrefix } from '../../../store/client/text-keys.ts'
@@ -31,4 +32,15 @@ export async function knownJobs(store: StoreClient, cluster: string, job?: strin
       },
     ]
   })
+}
+
+/** Removes the keys of jobs that are gone. Masters and commands of 0.5.0 leave those that they do not know. */
+export async function removeLeftovers(store: StoreClient, cluster: string): Promise<void> {
+  const jobs = jobsOf(cluster)
+  const { range } = await store.look({ key: jobs, end: endOfPrefix(jobs), keysOnly: true })
+  const keys = new Set(range.values.map(({ key }) => key))
+  for (const key of keys) {
+    const spec = key.replace(/\/(?:sources|sizes)$/, '/spec')
+    if (!keys.has(spec)) await doIf(store, [unchanged(spec, 0n)], [remove(key)])
+  }
 }

@@ -4,7 +4,7 @@
 import { delay } from '../../../../stack/base/delay.ts'
 import type { MarkWatcher } from '../../../../stack/base/mark.ts'
 import type { Piece } from '../../../cluster/piece.ts'
-import { doIf, put, unchanged } from '../../../cluster/steps.ts'
+import { doIf, put, remove, unchanged } from '../../../cluster/steps.ts'
 import { RpcError } from '../../../rpc/outcome.ts'
 import { XdrBytes } from '../../../rpc/xdr/bytes.ts'
 import type { KeyValue } from '../../../store/protocol/store-types.ts'
@@ -16,12 +16,16 @@ import {
   jobStateXdr,
   type Order,
   OrderState,
+  type OutputSize,
+  outputSizesXdr,
   type Report,
+  WORKER_TROUBLE,
 } from '../mapreduce-types.ts'
 import { attemptMark, attemptOf } from '../marks.ts'
 import type { MasterPlace } from '../worker.ts'
-import { draftOf, draftPart, partName, specKey, stateKey } from './job-keys.ts'
-import { JobPlan, NOT_MADE, type TaskAttempt } from './plan.ts'
+import { draftOf, draftPart, partName, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
+import { removeLeftovers } from './known-jobs.ts'
+import { JobPlan, NOT_MADE, type Task, type TaskAttempt } from './plan.ts'
 import { splitsOf } from './splits.ts'
 import { Tally } from './tally.ts'
 import { Workers } from './workers.ts'
@@ -35,18 +39,21 @@ const KEPT_MS = 600_000
 export async function leadJob(piece: Piece, given: MasterPlace): Promise<void> {
   const { cluster } = given
   const xdr = new XdrBytes()
-  const [spec, state] = await Promise.all(
-    [specKey(cluster, piece.name), stateKey(cluster, piece.name)].map(key => piece.store.get(key)),
+  const [spec, state, sizes] = await Promise.all(
+    [specKey, stateKey, sizesKey].map(keyOf => piece.store.get(keyOf(cluster, piece.name))),
   )
   // The submitter has removed the job.
   if (spec == null) return piece.finish()
   const known = state == null ? null : xdr.decode(jobStateXdr, state.value)
   if (known?.phase !== JobPhase.DONE && known?.phase !== JobPhase.FAILED)
     try {
-      await new JobMaster(piece, given, spec, known).run()
+      const parts = sizes == null ? [] : xdr.decode(outputSizesXdr, sizes.value).parts
+      await new JobMaster(piece, given, spec, known, parts).run()
     } catch (error) {
       if (!(error instanceof Cancelled)) throw error
     }
+  // The end of a later job tries again.
+  await removeLeftovers(piece.store, cluster).catch(() => {})
   piece.finish()
 }
 
@@ -62,12 +69,21 @@ class JobMaster {
   private readonly stored: KeyValue
   /** The latest report of each running attempt: it names the record at which the attempt is stuck. */
   private readonly reports = new WeakMap<TaskAttempt, Report>()
+  /** Sizes of the outputs in bytes, by attempt. A master of 0.5.0 has recorded none. */
+  private readonly sizes: Map<string, number>
   private wake: () => void = () => {}
   private reportedMs = Number.NEGATIVE_INFINITY
 
-  constructor(piece: Piece, given: MasterPlace, stored: KeyValue, known: JobState | null) {
+  constructor(
+    piece: Piece,
+    given: MasterPlace,
+    stored: KeyValue,
+    known: JobState | null,
+    sizes: readonly OutputSize[],
+  ) {
     const spec = this.xdr.decode(jobSpecXdr, stored.value)
     this.stored = stored
+    this.sizes = new Map(sizes.map(({ attempt, size }) => [attempt, size]))
     this.piece = piece
     this.given = given
     this.spec = spec
@@ -90,6 +106,11 @@ class JobMaster {
     return this.given.host.runtime.watcher
   }
 
+  /** The tasks that write the job's output. */
+  private get lastTasks(): readonly Task[] {
+    return this.spec.reduces === 0 ? this.plan.maps : this.plan.reduces
+  }
+
   private get nowMs(): number {
     return Number(this.given.host.runtime.clock.now()) / 1_000
   }
@@ -104,27 +125,9 @@ class JobMaster {
         await this.schedule()
       }
       piece.check()
-      if (plan.problem !== null) {
-        await this.publishPhase(JobPhase.FAILED)
-        await place.discard(draft)
-      } else {
-        // From here on, any master publishes the same outputs.
-        await this.publishPhase(JobPhase.ENDING)
-        const tasks = spec.reduces === 0 ? plan.maps : plan.reduces
-        const parts = tasks.map(
-          ({ index, made }) => [draftPart(index, made!.attempt), partName(index)] as const,
-        )
-        try {
-          await place.publish(draft, spec.output, parts)
-          await this.publishPhase(JobPhase.DONE)
-        } catch (error) {
-          piece.check()
-          if (error instanceof Cancelled) throw error
-          plan.problem = this.unwritten(error)
-          await this.publishPhase(JobPhase.FAILED)
-          await place.discard(draft)
-        }
-      }
+      if (plan.problem === null) await this.publishOutput(draft)
+      await this.publishPhase(plan.problem === null ? JobPhase.DONE : JobPhase.FAILED)
+      if (plan.problem !== null) await place.discard(draft)
       await this.forget()
     } catch (error) {
       // Removing a job also stops this member's work on it, so the error may not be `Cancelled`. Check the store too.
@@ -134,6 +137,21 @@ class JobMaster {
       throw new Cancelled(`${piece.name} was cancelled`)
     } finally {
       await this.workers.close()
+    }
+  }
+
+  private async publishOutput(draft: string): Promise<void> {
+    // From here on, any master publishes the same outputs, and the job cannot be cancelled.
+    await this.publishPhase(JobPhase.ENDING)
+    const parts = this.lastTasks.map(
+      ({ index, made }) =>
+        [draftPart(index, made!.attempt), partName(index), this.sizes.get(made!.attempt)] as const,
+    )
+    try {
+      await this.given.place.publish(draft, this.spec.output, parts)
+    } catch (error) {
+      this.piece.check()
+      this.plan.problem = this.unwritten(error)
     }
   }
 
@@ -202,7 +220,7 @@ class JobMaster {
       } catch (error) {
         workers.rest(worker.name)
         const { message } = error as Error
-        if (error instanceof RpcError && error.outcome === 'answered') this.fail(attempt, message)
+        if (error instanceof RpcError && error.outcome === 'answered') this.trouble(attempt, message)
         else {
           this.tally.problem(`${worker.name} does not answer: ${message}`)
           this.watcher?.mark({
@@ -232,6 +250,8 @@ class JobMaster {
       const others = plan.done(attempt, report.attempt, this.nowMs)
       if (others === null) return this.stop(attempt)
       tally.done(task, report)
+      if (report.problem !== '') tally.problem(report.problem)
+      if (task.isMap === (this.spec.reduces === 0)) this.sizes.set(report.attempt, report.size)
       this.watcher?.mark(
         attemptMark(
           { ...attemptOf(this.piece.name, attempt), attempt: report.attempt },
@@ -258,7 +278,16 @@ class JobMaster {
     } else if (report.state === OrderState.REFUSED) {
       plan.lost(attempt)
       this.workers.rest(worker.name)
-    } else this.fail(attempt, report.problem, report)
+    } else if (report.size === WORKER_TROUBLE) this.trouble(attempt, report.problem)
+    else this.fail(attempt, report.problem, report)
+  }
+
+  private trouble(attempt: TaskAttempt, reason: string): void {
+    const { task, worker } = attempt
+    const problem = `${task.isMap ? 'map' : 'reduce'} ${task.index} cannot run on ${worker.name}: ${reason}`
+    this.tally.problem(problem)
+    this.workers.rest(worker.name)
+    this.plan.troubled(attempt, problem)
   }
 
   private fail(attempt: TaskAttempt, reason: string, report: Report | null = null): void {
@@ -325,7 +354,10 @@ class JobMaster {
     const lease = isOver ? (await piece.store.grant({ ttlMs: KEPT_MS, savepoint: false })).lease : 0n
     const ofSpec = specKey(given.cluster, piece.name)
     const operations = [put(stateKey(given.cluster, piece.name), this.xdr.encode(jobStateXdr, state), lease)]
-    if (isOver) operations.push(put(ofSpec, this.stored.value, lease))
+    const [ofSizes, ofSources] = [sizesKey(given.cluster, piece.name), sourcesKey(given.cluster, piece.name)]
+    const parts = [...this.sizes].map(([attempt, size]) => ({ attempt, size }))
+    if (isOver) operations.push(put(ofSpec, this.stored.value, lease), remove(ofSizes), remove(ofSources))
+    else if (parts.length > 0) operations.push(put(ofSizes, this.xdr.encode(outputSizesXdr, { parts })))
     // The store refuses this once this member has dropped out of the cluster.
     const { result } = await doIf(piece.store, [unchanged(ofSpec, this.stored.modRevision)], operations)
     if (!result.succeeded) throw new Cancelled(`${piece.name} was cancelled`)

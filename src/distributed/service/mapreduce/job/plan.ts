@@ -28,6 +28,8 @@ export interface Task {
   failures: number
   /** Workers on which the task failed. It waits for a different worker, if there is one. */
   readonly failedAt: Set<string>
+  /** Workers that could not run the task for their own trouble, and how often each. */
+  readonly troubles: Map<string, number>
   /** The worker that ran this task for a former master, and may still be running it. */
   before: string
 }
@@ -44,6 +46,8 @@ const SLOW_TIMES = 2
 const SLOW_MS = 3_000
 /** Time after which a task counts as slow while no other has finished for comparison, in ms. */
 const ALONE_MS = 20_000
+/** Number of times that one worker may fail one task for its own trouble, before the job fails. */
+const TROUBLES_MAX = 8
 
 export const NOT_MADE: Made = { attempt: '', worker: '', address: '' }
 
@@ -54,9 +58,16 @@ const tasksOf = (isMap: boolean, count: number, made: readonly Made[]): Task[] =
     running: new Set<TaskAttempt>(),
     failures: 0,
     failedAt: new Set<string>(),
+    troubles: new Map<string, number>(),
     before: '',
     made: made[index] === undefined || made[index].attempt === '' ? null : made[index],
   }))
+
+/** Returns the workers that pass a test, or all if none does. */
+const preferring = (
+  workers: readonly WorkerSeat[],
+  test: (worker: WorkerSeat) => boolean,
+): readonly WorkerSeat[] => (workers.some(test) ? workers.filter(test) : workers)
 
 export class JobPlan {
   readonly maps: readonly Task[]
@@ -115,9 +126,8 @@ export class JobPlan {
     const begun: TaskAttempt[] = []
     const give = (task: Task, isBackup: boolean): void => {
       const busy = new Set([...task.running].map(({ worker }) => worker.name))
-      // Prefer workers where the task has not failed: one with a full disk fails at once, and would use up all tries.
-      const isNew = ({ name }: WorkerSeat): boolean => !task.failedAt.has(name)
-      const [worker] = (workers.some(isNew) ? workers.filter(isNew) : workers)
+      const healthy = preferring(workers, ({ name }) => !task.troubles.has(name))
+      const [worker] = preferring(healthy, ({ name }) => !task.failedAt.has(name))
         .filter(({ name }) => free.get(name)! > 0 && !busy.has(name))
         .sort(
           (a, b) =>
@@ -185,6 +195,15 @@ export class JobPlan {
   /** Drops an attempt whose worker died or was unreachable. This does not count as a failure. */
   lost(attempt: TaskAttempt): void {
     attempt.task.running.delete(attempt)
+  }
+
+  /** Drops an attempt that failed because of its worker. The task returns there only if no other worker is left. */
+  troubled(attempt: TaskAttempt, problem: string): void {
+    const { task, worker } = attempt
+    task.running.delete(attempt)
+    const count = (task.troubles.get(worker.name) ?? 0) + 1
+    task.troubles.set(worker.name, count)
+    if (count >= TROUBLES_MAX && task.made === null && task.running.size === 0) this.problem ??= problem
   }
 
   /** @param bad - the record at which it failed, if that is known */

@@ -21,13 +21,13 @@ interface SlurmOptions {
 }
 
 /**
- * @returns the number of map tasks, and Slurm's ids of the jobs
+ * @returns the number of map tasks, Slurm's ids of the jobs, and the tasks' warnings
  * @throws StackError `ERR_NOT_FOUND` if Slurm is not installed, `ERR_HOST` if the job failed
  */
 export async function runSlurmJob(
   spec: JobSpec,
   { shared, signal, progress }: SlurmOptions,
-): Promise<{ seconds: number; maps: number; jobs: string[] }> {
+): Promise<{ seconds: number; maps: number; jobs: string[]; warnings: string }> {
   const name = `mapreduce-${randomBytes(6).toString('hex')}`
   const folder = shared === undefined ? `${spec.output}.${name}` : join(resolve(shared), name)
   const job = FolderJob.make(folder, spec)
@@ -37,6 +37,7 @@ export async function runSlurmJob(
     count: number | null,
     more: readonly string[] = [],
   ): Promise<string> => {
+    signal.throwIfAborted()
     const after =
       jobs.length === 0 ? [] : [`--dependency=afterok:${jobs.at(-1)}`, '--kill-on-invalid-dep=yes']
     const array = count === null ? [] : [`--array=0-${count - 1}`]
@@ -51,9 +52,12 @@ export async function runSlurmJob(
     jobs.push(id)
     return id
   }
-  const cancel = (): void => void run('scancel', jobs).catch(() => {})
+  // Cancel by name: the last job's id is known only when `sbatch --wait` has returned.
+  const cancel = (): Promise<unknown> =>
+    Promise.allSettled(['map', 'reduce', 'end'].map(kind => run('scancel', [`--name=${name}-${kind}`])))
   signal.addEventListener('abort', cancel, { once: true })
   const began = performance.now()
+  let failure: unknown
   try {
     progress(`map: ${job.maps} tasks at Slurm`)
     // An empty input folder yields no map tasks.
@@ -61,23 +65,38 @@ export async function runSlurmJob(
     if (spec.reduces > 0) await submit('reduce', spec.reduces)
     // The final step waits for all tasks and exits with the status of the last.
     await submit('end', null, ['--wait'])
-    // The final step also reports success if Slurm removed it after a task failed, so check the output.
-    if (!existsSync(spec.output)) throw new StackError('ERR_HOST', 'a task failed at Slurm')
+    // The final step also reports success if Slurm removed it after a task failed. The job's folder is checked below.
+    failure = new StackError('ERR_HOST', 'a task failed at Slurm')
   } catch (error) {
-    cancel()
-    const reported = logsOf(folder)
-    rmSync(folder, { recursive: true, force: true })
-    throw reported === '' ? error : new StackError('ERR_HOST', reported)
+    failure = error
   } finally {
     signal.removeEventListener('abort', cancel)
   }
+  if (!job.hasEnded) await cancel()
+  const { hasEnded } = job
+  const reported = logsOf(folder)
   rmSync(folder, { recursive: true, force: true })
-  return { seconds: Math.round(performance.now() - began) / 1_000, maps: job.maps, jobs }
+  if (hasEnded)
+    return {
+      seconds: Math.round(performance.now() - began) / 1_000,
+      maps: job.maps,
+      jobs,
+      warnings: reported,
+    }
+  // The final step may have been killed right after it published the output.
+  const isUnknown = reported === '' && existsSync(spec.output)
+  if (isUnknown)
+    throw new StackError('ERR_HOST', `Slurm did not report the end of the job, but ${spec.output} exists`, {
+      hint: 'it is complete if it has the file _SUCCESS, unless another job has written it',
+      mayHaveRun: true,
+      cause: failure,
+    })
+  throw reported === '' ? failure : new StackError('ERR_HOST', reported)
 }
 
-/** The logs of failed tasks. */
+/** The failures and warnings that tasks have logged. */
 function logsOf(folder: string): string {
-  const logs = readdirSync(folder).filter(name => name.endsWith('.log'))
+  const logs = (existsSync(folder) ? readdirSync(folder) : []).filter(name => name.endsWith('.log'))
   return logs
     .map(name => readFileSync(join(folder, name), 'utf8').trim())
     .filter(text => text !== '')

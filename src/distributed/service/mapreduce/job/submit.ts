@@ -3,18 +3,27 @@
 import { StackError } from '../../../../stack/base/errors.ts'
 import { pieceXdr } from '../../../cluster/member-types.ts'
 import { clusterKeys } from '../../../cluster/names.ts'
-import { put, unchanged } from '../../../cluster/steps.ts'
+import { put, remove, unchanged } from '../../../cluster/steps.ts'
 import { XdrBytes } from '../../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { endOfPrefix } from '../../../store/client/text-keys.ts'
 import { REDUCES_MAX } from '../limits.ts'
-import { JobPhase, type JobSpec, type JobState, jobSpecXdr, jobStateXdr } from '../mapreduce-types.ts'
-import { GROUP, jobKey, specKey, stateKey } from './job-keys.ts'
+import {
+  JobPhase,
+  type JobSpec,
+  type JobState,
+  jobSourcesXdr,
+  jobSpecXdr,
+  jobStateXdr,
+} from '../mapreduce-types.ts'
+import { GROUP, jobKey, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
+import { sourcesOf } from './pinned-spec.ts'
 import { splitsOf } from './splits.ts'
 
 /**
  * Submits a MapReduce job to a cluster through its store, under the name `job`.
- * @throws StackError `ERR_ALREADY`, `ERR_BAD_ARGUMENT`, `ERR_BUSY`
+ * @throws StackError `ERR_ALREADY`, `ERR_BAD_ARGUMENT`, `ERR_BUSY`. If the error has `mayHaveRun`, the job may have been
+ * accepted: submit it again under the same name, and take `ERR_ALREADY` for success
  */
 export async function submitJob(
   store: StoreClient,
@@ -30,10 +39,14 @@ export async function submitJob(
   splitsOf(spec.files, spec.maps)
   const xdr = new XdrBytes()
   const work = clusterKeys(cluster).work(`${GROUP}/${job}`)
+  const sources = sourcesOf(spec)
+  const ofSources = sourcesKey(cluster, job)
   const { result } = await store.txn({
     compares: [unchanged(work, 0n), unchanged(specKey(cluster, job), 0n)],
     success: [
       put(specKey(cluster, job), xdr.encode(jobSpecXdr, spec)),
+      sources === null ? remove(ofSources) : put(ofSources, xdr.encode(jobSourcesXdr, sources)),
+      remove(sizesKey(cluster, job)),
       put(work, xdr.encode(pieceXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })),
     ],
     failure: [],
@@ -56,30 +69,60 @@ export async function* watchJob(store: StoreClient, cluster: string, job: string
     yield state
     if (isOver(state)) return
   }
-  if (range.values.length === 0) throw cancelled(job)
+  const ofSpec = specKey(cluster, job)
+  if (!range.values.some(({ key }) => key === ofSpec))
+    throw new StackError(
+      'ERR_NOT_FOUND',
+      `the job ${job} was cancelled, ended over ten minutes ago, or never existed`,
+    )
   for await (const { changes } of store.watch(keys, revision + 1n)) {
     const reported = changes.find(({ now }) => now.key === ofState && now.createRevision > 0n)
     if (reported !== undefined) {
       const state = xdr.decode(jobStateXdr, reported.now.value)
       yield state
       if (isOver(state)) return
-    } else if (changes.some(({ now }) => now.createRevision === 0n)) throw cancelled(job)
+    } else if (changes.some(({ now }) => now.key === ofSpec && now.createRevision === 0n))
+      throw new StackError('ERR_NOT_FOUND', `the job ${job} was cancelled`)
   }
 }
 
-const cancelled = (job: string): StackError => new StackError('ERR_NOT_FOUND', `the job ${job} was cancelled`)
-
 export const isOver = ({ phase }: JobState): boolean => phase === JobPhase.DONE || phase === JobPhase.FAILED
 
-/** Removes a job from the store. A running job stops and produces no output. */
+/**
+ * Removes a job from the store. A running job stops and produces no output. A job that is done keeps its output.
+ * @throws StackError `ERR_CONFLICT` if the job is publishing its output, which cannot be stopped
+ */
 export async function removeJob(store: StoreClient, cluster: string, job: string): Promise<void> {
+  const state = await removeUnless(store, cluster, job, ({ phase }) => phase === JobPhase.ENDING)
+  if (state !== null)
+    throw new StackError(
+      'ERR_CONFLICT',
+      `the job ${job} is publishing its output, and cannot be removed yet`,
+      {
+        hint: 'wait for its end',
+      },
+    )
+}
+
+/** Stops a job, so that it produces no output. @returns null if it did; the job's state if it is too late for that */
+export const cancelJob = (store: StoreClient, cluster: string, job: string): Promise<JobState | null> =>
+  removeUnless(store, cluster, job, state => state.phase === JobPhase.ENDING || isOver(state))
+
+function removeUnless(
+  store: StoreClient,
+  cluster: string,
+  job: string,
+  isKept: (state: JobState) => boolean,
+): Promise<JobState | null> {
   const xdr = new XdrBytes()
   const work = clusterKeys(cluster).work(`${GROUP}/${job}`)
-  await store.transact(async txn => {
-    const piece = await txn.get(work)
+  return store.transact(async txn => {
+    const [piece, stored] = await Promise.all([txn.get(work), txn.get(stateKey(cluster, job))])
+    const state = stored === null ? null : xdr.decode(jobStateXdr, stored)
+    if (state !== null && isKept(state)) return state
     // Only mark the job's work entry as over: the master removes the entry once it has stopped.
     if (piece !== null) txn.put(work, xdr.encode(pieceXdr, { ...xdr.decode(pieceXdr, piece), isOver: true }))
-    txn.remove(specKey(cluster, job))
-    txn.remove(stateKey(cluster, job))
+    for (const keyOf of [specKey, stateKey, sourcesKey, sizesKey]) txn.remove(keyOf(cluster, job))
+    return null
   })
 }

@@ -1,5 +1,5 @@
 /** Loads a job's steps: modules, programs, or built-in reducers. */
-import { statSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -67,14 +67,9 @@ async function functionsOf({ kind, what }: Step, verified?: VerifiedSteps): Prom
     return (await prepareVerified(verified.get(what)!).run()) as Functions
   }
   const path = resolve(what)
-  let changedMs: number
-  try {
-    changedMs = statSync(path).mtimeMs
-  } catch {
+  if (!existsSync(path))
     throw new StackError('ERR_NOT_FOUND', `${path} cannot be read`, {
       hint: 'modules and inputs lie in a folder that all workers see',
     })
-  }
-  // Put the modification time in the URL: a thread may outlive a version of the module.
-  return (await import(`${pathToFileURL(path).href}?${changedMs}`)) as Functions
+  return (await import(pathToFileURL(path).href)) as Functions
 }

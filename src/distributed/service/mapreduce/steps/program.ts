@@ -21,14 +21,19 @@ export interface StepProgram {
   readonly line: (bytes: Buffer, from: number, to: number) => void
 }
 
+interface ProgramListener {
+  /** Called at each program's start and end, since programs can outlive the thread. */
+  onGroup(group: number, isRunning: boolean): void
+  onWarning(text: string): void
+}
+
 /** Process groups of the programs that run for this thread. */
 const groups = new Set<number>()
-let onGroup = (_group: number, _isRunning: boolean): void => {}
+let listener: ProgramListener | null = null
 let isEnding = false
 
-/** Sets a listener for each program's start and end, since programs can outlive the thread. */
-export function listenPrograms(listener: typeof onGroup): void {
-  onGroup = listener
+export function listenPrograms(given: ProgramListener): void {
+  listener = given
 }
 
 /** Stops all running programs, and prevents new ones. */
@@ -70,10 +75,10 @@ export async function runStepProgram(
   const group = child.pid
   if (group !== undefined) {
     groups.add(group)
-    onGroup(group, true)
+    listener?.onGroup(group, true)
     child.once('exit', () => {
       groups.delete(group)
-      onGroup(group, false)
+      listener?.onGroup(group, false)
     })
   }
   const lines = new LineReader(line)
@@ -89,18 +94,25 @@ export async function runStepProgram(
       child.kill('SIGKILL')
     }
   })
-  // Ignore write errors: a program need not read all its input.
-  stdin.on('error', () => {})
+  let hasUnread = false
+  const onWritten = (error?: Error | null): void => {
+    if (error) hasUnread = true
+  }
+  // A program such as `head` need not read all its input.
+  stdin.on('error', onWritten)
   const ended = whenClosed(program)
   ended.catch(() => {})
   try {
     for (const bytes of input) {
-      if (stdin.destroyed || child.exitCode !== null) break
-      if (!stdin.write(Buffer.from(bytes))) await Promise.race([once(stdin, 'drain').catch(() => {}), ended])
+      if (stdin.destroyed || child.exitCode !== null) hasUnread = true
+      if (hasUnread) break
+      if (!stdin.write(Buffer.from(bytes), onWritten))
+        await Promise.race([once(stdin, 'drain').catch(() => {}), ended])
     }
     stdin.end()
     const [code, signal] = await ended
     if (failure !== null) throw failure
+    if (code === 0 && hasUnread) listener?.onWarning(`${command} exited before it had read all its input`)
     if (code === 0) return lines.end()
     const how = signal === null ? `ended with exit code ${code}` : `was ended by ${signal}`
     throw new StackError('ERR_HOST', `${command} ${how}${error === '' ? '' : `: ${error.trim()}`}`)

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { splitsOf } from '../job/splits.ts'
+import { MemorySource } from './bytes-source.ts'
 import { unpacked } from './packed-input.ts'
 
 let folder: string
@@ -18,7 +19,7 @@ it('a packed file is read as what is in it, all of its parts, and leaves nothing
   const path = join(folder, 'text.gz')
   const bytes = Buffer.concat([gzipSync(TEXT), gzipSync('the last line')])
   writeFileSync(path, bytes)
-  const source = await unpacked(path, join(folder, 'room'))
+  const source = await unpacked(new MemorySource(bytes), path, join(folder, 'room'))
   const into = Buffer.alloc(2 * TEXT.length)
   expect(into.toString('latin1', 0, source.read(into, 0))).toBe(`${TEXT}the last line`)
   expect([source.size, readdirSync(folder)]).toEqual([TEXT.length + 13, ['text.gz']])
@@ -29,7 +30,9 @@ it('one that is cut off, or was never packed, is named', async () => {
   const path = join(folder, 'text.gz')
   for (const bytes of [gzipSync(TEXT).subarray(0, 100), Buffer.from(TEXT)]) {
     writeFileSync(path, bytes)
-    await expect(unpacked(path, join(folder, 'room'))).rejects.toThrow(`${path} cannot be unpacked: `)
+    await expect(unpacked(new MemorySource(bytes), path, join(folder, 'room'))).rejects.toThrow(
+      `${path} cannot be unpacked: `,
+    )
   }
   expect(readdirSync(folder)).toEqual(['text.gz'])
 })

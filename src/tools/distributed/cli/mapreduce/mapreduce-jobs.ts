@@ -1,7 +1,7 @@
 /** MapReduce jobs in a cluster's job list. They keep running after the submitting command has exited. */
 
 import { type KnownJob, knownJobs } from '../../../../distributed/service/mapreduce/job/known-jobs.ts'
-import { isOver, removeJob } from '../../../../distributed/service/mapreduce/job/submit.ts'
+import { cancelJob, isOver } from '../../../../distributed/service/mapreduce/job/submit.ts'
 import { JobPhase } from '../../../../distributed/service/mapreduce/mapreduce-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
@@ -127,7 +127,14 @@ export async function cancel(
   job: string,
 ): Promise<{ readonly state: string; readonly why: string } | null> {
   const { store, name, known } = await find(invocation, job)
-  if (known.state !== null && isOver(known.state)) return { state: stateOf(known), why: known.state.problem }
-  await removeJob(store, name, job)
-  return null
+  const state = await cancelJob(store, name, job)
+  if (state === null) return null
+  if (isOver(state)) return { state: stateOf({ ...known, state }), why: state.problem }
+  throw new StackError(
+    'ERR_CONFLICT',
+    `job ${job} is publishing its output, and cannot be cancelled any more`,
+    {
+      hint: `"putnext job wait ${invocation.args.required('NODE')} ${job}" waits for its end`,
+    },
+  )
 }

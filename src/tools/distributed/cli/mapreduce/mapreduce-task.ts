@@ -7,17 +7,21 @@ import {
 } from '../../../../distributed/service/mapreduce/steps/record-failure.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun } from '../../../cli/command.ts'
+import { UsageError } from '../../../cli/exit-codes.ts'
 
 export const mapreduceTask: CommandRun = async ({ args, out }) => {
   const job = FolderJob.open(args.required('DIR'))
   const kind = args.required('KIND')
   const task = Number(args.optional('TASK') ?? 0)
   if (kind === 'end') return job.end()
+  if (kind !== 'map' && kind !== 'reduce') throw new UsageError(`${kind} is not map, reduce or end`)
   for (let tries = 1; ; tries++)
     try {
       const attempt = randomBytes(6).toString('hex')
       const isLast = tries >= job.spec.tries
-      return await (kind === 'map' ? job.map(task, attempt, isLast) : job.reduce(task, attempt, isLast))
+      await (kind === 'map' ? job.map(task, attempt, isLast) : job.reduce(task, attempt, isLast))
+      for (const warning of job.warnings) out.warn(warning)
+      return
     } catch (error) {
       const { message } = error as Error
       const where = error instanceof RecordFailure ? recordPosition(error) : ''

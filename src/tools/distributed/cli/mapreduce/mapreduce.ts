@@ -6,8 +6,8 @@ import { jobSpec } from '../../../../distributed/service/mapreduce/job/given-job
 import type { LeftOut } from '../../../../distributed/service/mapreduce/job/inputs.ts'
 import { runSlurmJob } from '../../../../distributed/service/mapreduce/job/slurm.ts'
 import {
+  cancelJob,
   isOver,
-  removeJob,
   submitJob,
   watchJob,
 } from '../../../../distributed/service/mapreduce/job/submit.ts'
@@ -68,7 +68,12 @@ async function runOnSlurm(
 ): Promise<void> {
   if (spec.skips > 0) out.warn('Slurm leaves out no records: --skip has no effect')
   const progress = (text: string): void => out.progress(text)
-  const { seconds, maps, jobs } = await runSlurmJob(spec, { shared: args.string('shared'), signal, progress })
+  const { seconds, maps, jobs, warnings } = await runSlurmJob(spec, {
+    shared: args.string('shared'),
+    signal,
+    progress,
+  })
+  for (const line of new Set(warnings.split('\n'))) if (line !== '') out.warn(line.replace(/^warning: /, ''))
   const { output, reduces } = spec
   out.report(
     { output, seconds, maps, reduces, jobs, leftOut },
@@ -109,12 +114,16 @@ async function submit(invocation: Invocation, { store, name, job }: GivenJob, sp
     try {
       return await submitJob(store, name, job, spec)
     } catch (error) {
-      if (!(error instanceof StackError) || (unsureMs === null && !error.mayHaveRun)) throw error
-      if (error.code === 'ERR_ALREADY') return
+      const known = error instanceof StackError ? error : null
+      if (known?.code === 'ERR_ALREADY' && unsureMs !== null) return
+      // Ctrl-C ends the call without its answer.
+      if (unsureMs === null && known?.mayHaveRun !== true && !invocation.signal.aborted) throw error
       unsureMs ??= performance.now()
       await awaitStore(error, unsureMs, invocation).catch(() => {
-        throw new StackError(error.code, error.message, {
-          hint: `the job may have been accepted: "putnext job show ${invocation.args.required('NODE')} ${job}" finds it if so`,
+        const hint = `the job may have been accepted: "putnext job show ${invocation.args.required('NODE')} ${job}" finds it if so`
+        if (invocation.signal.aborted) invocation.out.warn(hint)
+        throw new StackError(known?.code ?? 'ERR_HOST', (error as Error).message, {
+          hint,
           mayHaveRun: true,
           cause: error,
         })
@@ -125,11 +134,18 @@ async function submit(invocation: Invocation, { store, name, job }: GivenJob, sp
 /** Reports a job's progress. @returns its final state, or null if the user cancelled it */
 async function follow({ args, out, signal }: Invocation, given: GivenJob): Promise<JobState | null> {
   const { store, name, job, output } = given
-  const remove = (): Promise<boolean> =>
-    removeJob(store, name, job).then(
-      () => true,
-      () => false,
-    )
+  const showing = `"putnext job show ${args.required('NODE')} ${job}" shows its state`
+  /** @returns whether the job is certainly cancelled */
+  const remove = async (): Promise<boolean> => {
+    try {
+      if ((await cancelJob(store, name, job)) === null) return true
+      out.warn(`it is too late to cancel the job: ${showing}`)
+    } catch (error) {
+      const how = error instanceof StackError && !error.mayHaveRun ? 'is not' : 'may not be'
+      out.warn(`the job ${how} cancelled, because ${(error as Error).message}: ${showing}`)
+    }
+    return false
+  }
   // Cancel by removing the job, which also ends the watch.
   const cancel = (): void => void remove()
   signal.addEventListener('abort', cancel, { once: true })
@@ -151,7 +167,8 @@ async function follow({ args, out, signal }: Invocation, given: GivenJob): Promi
     if (signal.aborted && (await remove())) return null
     if (!isAway(error) || !(error instanceof StackError)) throw error
     throw new StackError(error.code, error.message, {
-      hint: `the job continues without this command, and ${output} appears if it succeeds: "putnext job show ${args.required('NODE')} ${job}" shows its state`,
+      hint: `the job continues without this command, and ${output} appears if it succeeds: ${showing}`,
+      mayHaveRun: true,
       cause: error,
     })
   } finally {
@@ -196,6 +213,10 @@ export async function awaitStore(
  * inside the record cannot match.
  */
 const HINTS: readonly (readonly [problem: RegExp, hint: string])[] = [
+  [
+    / since the job was submitted$/,
+    'run the job again, and leave its code and inputs as they are until it ends; appending to an input is fine',
+  ],
   [/": sum adds whole numbers/, 'emit cents for an amount, or write a reduce function'],
   [/": (sum|min|max) needs numbers/, 'emit a number with each key, or write a reduce function'],
   [
