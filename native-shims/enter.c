@@ -191,11 +191,20 @@ static void hold(char **args) {
   for (;;) pause();
 }
 
-static void reap(char **args) {
-  (void)args;
+static void start_reaper(bool is_filter) {
   failures = 3;
   fcntl(failures, F_SETFD, FD_CLOEXEC);
-  guest_reap_program();
+  guest_reap_program(is_filter);
+}
+
+static void reap(char **args) {
+  (void)args;
+  start_reaper(false);
+}
+
+static void reap_filter(char **args) {
+  (void)args;
+  start_reaper(true);
 }
 
 static const struct action {
@@ -224,6 +233,7 @@ static const struct action {
     {"tun", "make a TUN device", 0, tun},
     {"hold", "wait", 0, hold},
     {"reap", "adopt orphans", 0, reap},
+    {"reap-filter", "adopt orphans", 0, reap_filter},
 };
 
 /* Returns the action at `words`. Ends the process if there is none, or if it lacks arguments. */

@@ -2,6 +2,9 @@
  * The reaper stays between a program and its starter, and adopts all orphans below it. So no process of the program
  * gets away, whatever group or session it makes. The reaper kills them all when the program ends, when the starter
  * dies, or at SIGUSR2, and then exits with the program's code. After SIGUSR1 they may outlive the program.
+ *
+ * The processes of a filter may outlive it while they can still write its output. The starter sends SIGPIPE when it has
+ * read the end of that output.
  */
 #include "guest.h"
 
@@ -60,7 +63,7 @@ static void kill_children(void) {
   closedir(all);
 }
 
-void guest_reap_program(void) {
+void guest_reap_program(bool is_filter) {
   sigset_t all, before;
   sigfillset(&all);
   sigprocmask(SIG_BLOCK, &all, &before);
@@ -75,9 +78,12 @@ void guest_reap_program(void) {
     sigprocmask(SIG_SETMASK, &before, NULL);
     return;
   }
-  for (bool may_linger = false;;) {
+  /* The streams of a filter must end when its own processes have closed them. */
+  for (int fd = 0; is_filter && fd <= STDERR_FILENO; fd++) close(fd);
+  for (bool may_linger = is_filter;;) {
     int received = sigwaitinfo(&all, NULL);
     if (received == SIGUSR1) may_linger = true;
+    if (received == SIGPIPE && is_filter) may_linger = false;
     if (!reap() || received == SIGUSR2 || (exit_code >= 0 && !may_linger)) break;
   }
   for (int round = 0; reap() && round < ROUNDS_MAX; round++) {

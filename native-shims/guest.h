@@ -8,6 +8,7 @@
 
 #include "shim.h"
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 enum { CHANNEL = 3 };
@@ -41,6 +42,6 @@ int guest_must(enum step step, int result);
 void guest_report(int32_t first, int32_t second);
 
 /* Forks, and returns in the child. The parent ends all descendants with it; see guest-reaper.c. */
-void guest_reap_program(void);
+void guest_reap_program(bool is_filter);
 
 #endif

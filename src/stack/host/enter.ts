@@ -41,7 +41,7 @@ export type EnterAction =
    * Stays as the program's parent, and ends all its descendants with it; see native-shims/guest-reaper.c. If the program
    * cannot start, the errno is written to descriptor 3.
    */
-  | readonly ['reap']
+  | readonly ['reap' | 'reap-filter']
 
 /** Longest time of a trial, in ms. */
 const TRIAL_MS = 60_000

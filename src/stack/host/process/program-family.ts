@@ -1,7 +1,7 @@
 /** How a guard starts a program, and finds all processes that the program started. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync } from 'node:fs'
-import type { Readable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { getSystemErrorName } from 'node:util'
 import { enterWords } from '../enter.ts'
 import { type Shim, tryShim } from '../shim.ts'
@@ -29,6 +29,13 @@ export interface ProcessFamily {
   poll(): boolean
 }
 
+export interface PipedFamily extends ProcessFamily {
+  /** Null except for a filter. */
+  readonly stdin: Writable | null
+  readonly stdout: Readable
+  readonly stderr: Readable
+}
+
 /** The guard's descriptors that become a foreground program's stdin, stdout and stderr. */
 const STREAMS = [4, 5, 6]
 
@@ -36,20 +43,36 @@ const STREAMS = [4, 5, 6]
  * Starts one of a guard's many programs, in its own session, below a reaper (native-shims/guest-reaper.c). Without the
  * native shim, only the program's process group can be followed.
  */
-export function startPiped({
-  command,
-  cwd,
-  env,
-}: ProgramStart): ProcessFamily & Record<'stdout' | 'stderr', Readable> {
-  const hasReaper = tryShim() !== null
-  const [file, ...args] = hasReaper ? [...enterWords(['reap']), ...command] : command
-  const { child, stdout, stderr } = spawnPiped(file!, args, {
-    cwd,
-    env,
-    detached: true,
-    hasChannel: hasReaper,
+export const startPiped = (start: ProgramStart): PipedFamily => startReaped(start, false)
+
+/**
+ * Like {@link startPiped}, for a program with an input. Its processes are ended once it has exited and its output has
+ * closed too, so that none of the output is cut off.
+ */
+export function startFilter(start: ProgramStart): PipedFamily {
+  const family = startReaped(start, true)
+  const { child, adopter, exited, stdout } = family
+  stdout.once('close', () => {
+    if (adopter !== null) child.kill('SIGPIPE')
+    else exited.then(() => family.signal('SIGKILL')).catch(() => {})
   })
-  return { ...(hasReaper ? reapedBy(child) : groupOf(child)), stdout, stderr }
+  return family
+}
+
+/** Kills the processes of a piped program from another thread. @param pid - of the family's `child` */
+export function killPiped(pid: number): void {
+  if (tryShim() === null) sendSignal(-pid, 'SIGKILL')
+  else sendSignal(pid, 'SIGUSR2')
+}
+
+function startReaped({ command, cwd, env }: ProgramStart, isFilter: boolean): PipedFamily {
+  const hasReaper = tryShim() !== null
+  const [file, ...args] = hasReaper
+    ? [...enterWords([isFilter ? 'reap-filter' : 'reap']), ...command]
+    : command
+  const options = { cwd, env, detached: true, hasChannel: hasReaper, hasInput: isFilter }
+  const { child, ...streams } = spawnPiped(file!, args, options)
+  return { ...(hasReaper ? reapedBy(child) : groupOf(child)), ...streams }
 }
 
 /**

@@ -172,6 +172,14 @@ describe.skipIf(!isBuilt)(titled('tasks on threads', isBuilt ? '' : 'dist is not
     await expect(map(specOf("sh -c 'cat; kill -9 $$'"), { isLast: false })).rejects.toThrow('SIGKILL')
   })
 
+  it('a process that outlives its program may finish the output', async () => {
+    const script = write(
+      'map',
+      '(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; sleep 0.1; echo late) &\ncat',
+    )
+    expect(await map(specOf(`sh ${script}`))).toBe('a\t\nb\t\nlate\t\n')
+  })
+
   it.each(['exits', 'is stopped'])('all processes of a program end when it %s', async how => {
     const pids = (): number[] => fs.readFileSync(at('pids'), 'utf8').split('\n').filter(Boolean).map(Number)
     write('pids', '')

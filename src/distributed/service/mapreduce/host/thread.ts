@@ -44,8 +44,8 @@ export type ThreadTask =
 
 export type ThreadAnswer =
   | { readonly kind: 'progress'; readonly bytes: number }
-  /** Reports that a program of the task, in its own process group, has started or ended. */
-  | { readonly kind: 'program'; readonly group: number; readonly isRunning: boolean }
+  /** Reports that a program of the task has started or ended. */
+  | { readonly kind: 'program'; readonly pid: number; readonly isRunning: boolean }
   | { readonly kind: 'warning'; readonly text: string }
   /** Carries the shared memory of the thread's `currentRecord`. */
   | { readonly kind: 'began'; readonly memory: SharedArrayBuffer }
@@ -105,7 +105,7 @@ async function run(task: JobTask, steps: JobSteps, files: TaskFiles): Promise<un
 }
 
 listenPrograms({
-  onGroup: (group, isRunning) => post({ kind: 'program', group, isRunning }),
+  onProgram: (pid, isRunning) => post({ kind: 'program', pid, isRunning }),
   onWarning: text => post({ kind: 'warning', text }),
 })
 

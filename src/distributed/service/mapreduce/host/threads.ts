@@ -6,8 +6,8 @@
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { distFile } from '../../../../stack/host/package-path.ts'
+import { killPiped } from '../../../../stack/host/process/program-family.ts'
 import { CurrentRecord } from '../steps/current-record.ts'
-import { endGroup } from '../steps/program.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import { WorkerTrouble } from '../worker-trouble.ts'
 import type { Work } from '../workplace.ts'
@@ -31,7 +31,7 @@ export class Threads {
   private readonly fresh = new Set<Worker>()
   /** Idle threads, each with its job. The least recently used comes first. */
   private readonly idle = new Map<Worker, string>()
-  /** Busy threads, each with the process groups of its programs. */
+  /** Busy threads, each with the process ids of its programs. */
   private readonly busy = new Map<Worker, Set<number>>()
   private refill: NodeJS.Timeout | undefined
   private isClosed = false
@@ -119,7 +119,7 @@ export class Threads {
         const onAnswer = (answer: ThreadAnswer): void => {
           if (answer.kind === 'progress') onProgress(answer.bytes)
           else if (answer.kind === 'began') watchRecords(new CurrentRecord(answer.memory), watch, done.signal)
-          else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.group)
+          else if (answer.kind === 'program') programs[answer.isRunning ? 'add' : 'delete'](answer.pid)
           else if (answer.kind === 'warning') watch.onWarning?.(answer.text)
           else if (answer.kind === 'failed') reject(failureOf(answer))
           // The answer to "warm" has no result.
@@ -176,7 +176,7 @@ async function end(worker: Worker, programs: Set<number>): Promise<void> {
       await new Promise(resolve => setTimeout(resolve, LOOK_MS))
   }
   await worker.terminate()
-  for (const group of programs) endGroup(group)
+  for (const pid of programs) killPiped(pid)
   programs.clear()
 }
 

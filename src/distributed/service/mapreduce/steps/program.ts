@@ -1,14 +1,16 @@
 /** Runs a program that reads lines and writes `KEY<TAB>VALUE`, as Hadoop Streaming does. */
 import { once } from 'node:events'
 import { accessSync, constants, statSync } from 'node:fs'
+import { constants as system } from 'node:os'
 import { resolve } from 'node:path'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { spawnPiped, whenClosed } from '../../../../stack/host/process/pipes.ts'
-import { sendSignal } from '../../../../stack/host/process/processes.ts'
+import { killPiped, startFilter } from '../../../../stack/host/process/program-family.ts'
 import { afterEnd, endOfLine } from '../task/lines.ts'
 import { argumentsOf } from './functions.ts'
 
 const CR = 13
+/** A shell reports death by signal as this value plus the signal number. */
+const SIGNAL_EXIT = 128
 /** Bytes kept from the end of a program's standard error. */
 const ERROR_BYTES = 2_000
 
@@ -23,12 +25,12 @@ export interface StepProgram {
 
 interface ProgramListener {
   /** Called at each program's start and end, since programs can outlive the thread. */
-  onGroup(group: number, isRunning: boolean): void
+  onProgram(pid: number, isRunning: boolean): void
   onWarning(text: string): void
 }
 
-/** Process groups of the programs that run for this thread. */
-const groups = new Set<number>()
+/** Process ids of the programs that run for this thread. */
+const running = new Set<number>()
 let listener: ProgramListener | null = null
 let isEnding = false
 
@@ -39,11 +41,7 @@ export function listenPrograms(given: ProgramListener): void {
 /** Stops all running programs, and prevents new ones. */
 export function endPrograms(): void {
   isEnding = true
-  for (const group of groups) endGroup(group)
-}
-
-export function endGroup(group: number): void {
-  sendSignal(-group, 'SIGKILL')
+  for (const pid of running) killPiped(pid)
 }
 
 export function isProgram(path: string): boolean {
@@ -68,17 +66,16 @@ export async function runStepProgram(
   const env = { ...process.env, ...environment }
   // As with Hadoop, the task's folder is searched before PATH.
   const here = resolve(folder, file)
-  const options = { cwd: folder, env, detached: true, hasInput: true }
-  const program = spawnPiped(isProgram(here) ? here : file, args, options)
+  const program = startFilter({ command: [isProgram(here) ? here : file, ...args], cwd: folder, env })
   const { child, stdout, stderr } = program
   const stdin = program.stdin!
-  const group = child.pid
-  if (group !== undefined) {
-    groups.add(group)
-    listener?.onGroup(group, true)
+  const { pid } = child
+  if (pid !== undefined) {
+    running.add(pid)
+    listener?.onProgram(pid, true)
     child.once('exit', () => {
-      groups.delete(group)
-      listener?.onGroup(group, false)
+      running.delete(pid)
+      listener?.onProgram(pid, false)
     })
   }
   const lines = new LineReader(line)
@@ -91,7 +88,7 @@ export async function runStepProgram(
       if (failure === null) lines.read(bytes)
     } catch (thrown) {
       failure = thrown
-      child.kill('SIGKILL')
+      program.signal('SIGKILL')
     }
   })
   let hasUnread = false
@@ -100,7 +97,7 @@ export async function runStepProgram(
   }
   // A program such as `head` need not read all its input.
   stdin.on('error', onWritten)
-  const ended = whenClosed(program)
+  const ended = Promise.all([program.exited, once(stdout, 'close'), once(stderr, 'close')])
   ended.catch(() => {})
   try {
     for (const bytes of input) {
@@ -110,19 +107,31 @@ export async function runStepProgram(
         await Promise.race([once(stdin, 'drain').catch(() => {}), ended])
     }
     stdin.end()
-    const [code, signal] = await ended
+    const [code] = await ended
     if (failure !== null) throw failure
     if (code === 0 && hasUnread) listener?.onWarning(`${command} exited before it had read all its input`)
     if (code === 0) return lines.end()
-    const how = signal === null ? `ended with exit code ${code}` : `was ended by ${signal}`
-    throw new StackError('ERR_HOST', `${command} ${how}${error === '' ? '' : `: ${error.trim()}`}`)
+    throw new StackError('ERR_HOST', `${command} ${endText(code)}${error === '' ? '' : `: ${error.trim()}`}`)
   } catch (thrown) {
-    child.kill('SIGKILL')
-    if ((thrown as NodeJS.ErrnoException).code !== 'ENOENT') throw thrown
-    throw new StackError('ERR_NOT_FOUND', `there is no program ${file}`, {
+    if (pid !== undefined) program.signal('SIGKILL')
+    throw startFailure(thrown, file, folder)
+  }
+}
+
+function endText(code: number): string {
+  if (code < 0) return 'was killed'
+  const [signal] = Object.entries(system.signals).find(([, number]) => number === code - SIGNAL_EXIT) ?? []
+  return `ended with exit code ${code}${signal === undefined ? '' : `, as after ${signal}`}`
+}
+
+/** Explains why a program could not start. Other errors stay as they are. */
+function startFailure(thrown: unknown, file: string, folder: string): unknown {
+  const { code } = thrown as NodeJS.ErrnoException
+  if (code?.startsWith('ENOENT') === true)
+    return new StackError('ERR_NOT_FOUND', `there is no program ${file}`, {
       hint: `it would run in ${folder}; there is no shell, as with Hadoop: write sh -c "..." for pipes`,
     })
-  }
+  return thrown instanceof Error ? thrown : new StackError('ERR_HOST', `${file} cannot be started: ${code}`)
 }
 
 class LineReader {
