@@ -86,7 +86,7 @@ export class Threads {
 
   private take(job: string): Worker {
     // The most recently used thread has the most compiled code.
-    const [worker] = [...this.idle].findLast(([, its]) => its === job) ?? this.fresh
+    const worker = [...this.idle].findLast(([, its]) => its === job)?.[0] ?? [...this.fresh][0]
     try {
       if (worker === undefined) return this.start()
     } catch (error) {

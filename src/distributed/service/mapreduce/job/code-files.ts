@@ -1,7 +1,6 @@
 /** Finds the files of a job's code without running it: modules, their imports, and the scripts that commands name. */
 import { readFileSync, statSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { basename, dirname, isAbsolute, resolve } from 'node:path'
+import { dirname, isAbsolute, resolve } from 'node:path'
 import { versionOf } from '../host/file-version.ts'
 import { CODE_FILES, type JobCode, type Step, StepKind } from '../mapreduce-types.ts'
 import { argumentsOf } from '../steps/functions.ts'
@@ -9,6 +8,8 @@ import { isProgram } from '../steps/program.ts'
 
 const JAVASCRIPT = /\.[cm]?[jt]s$/
 const IMPORT = /\b(?:from|import|require)\s*\(?\s*(['"`])([^'"`\n]+)\1/g
+/** Endings that `require` tries. */
+const ENDINGS = ['', '.js', '.json', '/index.js']
 const SCRIPT = /\.(?:[cm]?[jt]s|sh|bash|py|awk|sed|jq|pl|rb|php|lua|tcl|r|jl|jar)$/i
 /** The end of a command whose next word is a script, whatever its name. */
 const BEFORE_SCRIPT =
@@ -43,7 +44,7 @@ function scriptsOf(command: string, folder: string): string[] {
     const before = words.slice(0, at).join(' ')
     if (!isFile(path) || before.endsWith('>')) return []
     if (SCRIPT.test(word) || BEFORE_SCRIPT.test(before)) return [path]
-    return isProgram(path) && !SYSTEM.test(path) && basename(path) !== 'node' ? [path] : []
+    return isProgram(path) && !SYSTEM.test(path) ? [path] : []
   })
 }
 
@@ -58,13 +59,7 @@ function importsOf(path: string): string[] {
   return [...text.matchAll(IMPORT)].flatMap(([, , name = '']) => {
     if (!name.startsWith('.') && !isAbsolute(name)) return []
     const plain = resolve(dirname(path), name)
-    if (isFile(plain)) return [plain]
-    try {
-      return [createRequire(path).resolve(name)]
-    } catch {
-      // The text may be a comment. If it is an import, loading the module reports it.
-      return []
-    }
+    return ENDINGS.map(ending => plain + ending).find(isFile) ?? []
   })
 }
 
