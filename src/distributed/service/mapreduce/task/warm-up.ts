@@ -8,10 +8,13 @@ const ROUNDS = 4
 const WORDS = 20_000
 const DIFFERENT = 4_093
 const SPACE = 32
+const LAST_KEY = Uint8Array.of(97)
 
 /** A word count, which resembles most jobs. */
 const counting: Functions = {
   mapBytes: (bytes, from, to, emit) => {
+    // A key at the very end of its buffer takes another path, whose first use would discard the compiled code.
+    emit.bytes(LAST_KEY, 0, LAST_KEY.length, 1)
     for (let at = from; at < to; at++) {
       const start = at
       while (at < to && bytes[at]! > SPACE) at++
@@ -24,7 +27,7 @@ const counting: Functions = {
 /** Returns sample text with short and long words, each repeated several times. */
 function textOf(): Buffer {
   const words = Array.from({ length: WORDS }, (_, at) =>
-    ((at * at) % DIFFERENT).toString(36).repeat(1 + (at % 3)),
+    ((at * at) % DIFFERENT).toString(36).repeat(1 + (at % 5)),
   )
   return Buffer.from(`${words.join(' ').replace(/((?:\S+ ){9})/g, '$1\n')}\n`)
 }

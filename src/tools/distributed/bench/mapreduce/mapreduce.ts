@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
@@ -23,6 +24,8 @@ import type { BenchSite } from '../../../bench/harness/site.ts'
 const TEXT_BYTES = 64 * 1_048_576
 const MIB = 1_048_576
 const WORDS = 60_000
+/** Pause after a job, in ms. The nodes then start fresh threads, which must not slow the next variant. */
+const SETTLE_MS = 2_000
 const RATE = 'MiB/s'
 const JOB_RATE = 'MiB/s, without the start of the command'
 
@@ -131,14 +134,15 @@ function nodesArm(name: string, title: string, place: Place, check: (lines: stri
     name,
     title,
     parts: [part],
-    // Run one job first, so that the threads are already started.
-    begin: async () => void (await job()),
+    // Run one job first, so that the nodes have compiled their code.
+    begin: () => job().then(() => delay(SETTLE_MS)),
     run: async ({ signal }) => {
       const began = performance.now()
       const own = await job(signal)
       const seconds = (performance.now() - began) / 1_000
       const parts = readdirSync(output).filter(file => file.startsWith('part-'))
       check(parts.flatMap(file => readFileSync(join(output, file), 'utf8').trimEnd().split('\n')))
+      await delay(SETTLE_MS)
       return { [RATE]: TEXT_BYTES / MIB / seconds, [JOB_RATE]: TEXT_BYTES / MIB / own }
     },
   }
