@@ -30,8 +30,9 @@ export class PlannedCounts {
     this.random = random
   }
 
-  workplace({ host: { runtime } }: ServiceContext): Workplace {
-    return new FaultyPlace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
+  workplace({ name, host: { runtime } }: ServiceContext): Workplace {
+    const place = new FaultyPlace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
+    return Object.defineProperty(place, 'isFull', { get: () => this.site.full.has(name) })
   }
 
   run(): Promise<void> {

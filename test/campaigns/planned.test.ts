@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { seedsOf, sized } from '../support/run-size.ts'
 import { runPlanned } from './planned.ts'
 import { runClaims } from './planned-claims.ts'
+import { runOnHost } from './planned-host.ts'
 
 /** `PUTNEXT_PLANNED_SEEDS=1-500` runs these seeds. */
 const [, FIRST, LAST] = /^(\d+)-(\d+)$/.exec(process.env['PUTNEXT_PLANNED_SEEDS'] ?? '') ?? []
@@ -16,6 +17,7 @@ const FEW = SEEDS.slice(0, Math.max(3, SEEDS.length / 20))
 describe.each([
   ['a fleet in virtual time', runPlanned, SEEDS],
   ['claims of files', runClaims, FEW],
+  ['real threads and programs', runOnHost, FEW],
 ])('planned operations: %s', (_, run, seeds) => {
   it.each(seeds)('callers are told what happened: seed %i', async seed => {
     const { problems, drawn } = await run(seed)
