@@ -123,7 +123,8 @@ describe('service/jobs', () => {
       const second = await w.submit('a', { cpus: 9 }, 'backup')
       await w.members.world.until(client.remove(w.board.jobKey(first)))
       await w.run(1_000)
-      expect([...w.board.requests.values()].map(({ id }) => id)).toEqual([second])
+      const { values } = await w.members.world.until(client.list(w.board.requestKey('')))
+      expect(values.map(({ value }) => Number(Buffer.from(value).toString()))).toEqual([second])
     },
   )
 
