@@ -19,6 +19,8 @@ interface Submitted {
   readonly ms: number
   readonly exitCode: number
   id: number | null
+  /** Time at which its latest run began, in ms. */
+  startMs: number
   isRunning: boolean
   /** Whether a run has reached the end of its work. */
   isComplete: boolean
@@ -55,7 +57,8 @@ export class PlannedJobs {
     if (site.full.has(node)) throw new Error(DISK_FULL)
     const job = this.jobs.get(name)!
     record.require(!job.isRunning, `${name} runs twice at once`)
-    record.require(!job.isComplete || site.hadOutage(world.nowMs), `${name} runs again after its end`)
+    record.require(!job.isComplete || site.hadOutage(job.startMs), `${name} runs again after its end`)
+    job.startMs = world.nowMs
     job.isRunning = true
     await Promise.race([world.delay(job.ms), anyAborted(stop, kill)])
     const isUnprompted = !stop.aborted && !kill.aborted
@@ -85,7 +88,7 @@ export class PlannedJobs {
     if (jobs.size >= JOBS_MAX) return name
     const job: Submitted = {
       ...{ ms: 200 + random.below(5_000), exitCode: pick(random, [0, 0, 0, 3]) },
-      ...{ id: null, isRunning: false, isComplete: false, isCancelled: null },
+      ...{ id: null, startMs: 0, isRunning: false, isComplete: false, isCancelled: null },
     }
     jobs.set(name, job)
     const accepted = await this.record.call(name, () => this.anyNode.submit(order({ name }), '', `k/${name}`))

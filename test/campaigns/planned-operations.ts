@@ -120,7 +120,7 @@ export class PlannedOperator {
     )
   }
 
-  /** The outage is shorter than the lease of a movable service, which would lose its state. */
+  /** Leases outlast most of these outages. After the longest, TCP's next SYN comes too late for them. */
   private async withoutStore(begin: () => unknown, end: () => unknown): Promise<void> {
     const { site } = this.shop
     site.storeBackMs = Number.POSITIVE_INFINITY

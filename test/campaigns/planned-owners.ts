@@ -95,6 +95,9 @@ export class PlannedOwners {
 
   private startTickets({ host: { runtime }, state, number, signal, store }: ServiceContext) {
     let count = state === null ? 0 : Number(Buffer.from(state))
+    // An instance whose lease has ended in an outage of the store could not save its state.
+    const last = this.site.centre?.log.findLast(line => / service\.(lost|begun):/.test(line))
+    if (last?.includes('service.lost') && this.site.hadOutage(0)) this.sold.clear()
     void this.own({ of: 'tickets', runtime, number, signal, store })
     const sell = rpcHandler(SELL, call => {
       this.record.happened(`sale ${call}`)
