@@ -8,7 +8,7 @@ import type { Random } from '../../src/stack/base/prng.ts'
 import { judgeChange, type ServiceChange } from './planned-changes.ts'
 import type { PlannedCounts } from './planned-counts.ts'
 import type { PlannedJobs } from './planned-jobs.ts'
-import type { PlannedRecord } from './planned-judge.ts'
+import { type PlannedRecord, toldBy } from './planned-judge.ts'
 import { type PlannedOwners, SHARDS } from './planned-owners.ts'
 import { type PlannedSite, WORKERS } from './planned-site.ts'
 
@@ -128,11 +128,21 @@ export class PlannedOperator {
     await this.pause(4_000)
     await end()
     site.storeBackMs = site.world.nowMs
-    for (let left = 60; left > 0; left--) {
-      await site.world.run(1_000)
-      if (await site.centre.command('config.history').then(Boolean, () => false)) return
-    }
-    throw new Error('the centre does not come back')
+    await site.world.run(1_000)
+    await this.ask('config.history', {})
+  }
+
+  /** Repeats a command while it is refused as not done: after an outage, the centre may have to regain its lease. */
+  private async ask<T>(command: string, request: object): Promise<T> {
+    const { site } = this.shop
+    for (let left = 60; ; left--)
+      try {
+        return await site.centre.command<T>(command, request)
+      } catch (error) {
+        const mayRepeat = toldBy(error) === 'not done' || command === 'config.history'
+        if (left === 0 || !mayRepeat || !site.hadOutage(0)) throw error
+        await site.world.run(1_000)
+      }
   }
 
   /** Changes a service through the centre, and undoes that. */
@@ -156,7 +166,7 @@ export class PlannedOperator {
     const name = this.note(text)
     return judgeChange(record, site.world.node(node), name, async () => {
       const logged = centre.log.length
-      const { effects } = await centre.command<ChangeAnswer>(command, { target: node, ...request })
+      const { effects } = await this.ask<ChangeAnswer>(command, { target: node, ...request })
       const isApplied = (): boolean =>
         centre.log.slice(logged).some(line => line.startsWith(`${node} centre.applied`)) &&
         centre.isSettled(node)
