@@ -5,7 +5,7 @@
 import * as v from 'valibot'
 import { declareService } from '../declaration.ts'
 import { byName } from '../options.ts'
-import { checkOwn, type OwnServices, startOwn } from './start.ts'
+import type { OwnServices } from './start.ts'
 
 const OWN_MAX = 64
 
@@ -60,8 +60,8 @@ export const own = declareService({
   describe: Object.keys,
   underTrust: { hosted: Object.keys },
   split: all => Object.fromEntries(Object.entries(all).map(([name, given]) => [name, { [name]: given }])),
-  processors: (_options, running) => running.processors,
   loadsCode: true,
-  dryRun: checkOwn,
-  start: startOwn,
+  dryRun: async (given, context) => (await import('./start.ts')).checkOwn(given, context),
+  start: async (given, context) => (await import('./start.ts')).startOwn(given, context),
+  processors: (_options, running) => running.processors,
 })
