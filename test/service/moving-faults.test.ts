@@ -189,6 +189,23 @@ describe('services that move, and faults', () => {
     expect(`${Buffer.from((await until(store.get('total')))!.value)}`).toBe('1')
   })
 
+  it('a node that stops while it is cut off closes its instance before the next one starts', async () => {
+    const order: string[] = []
+    const module = (name: string): ServiceModule => ({
+      start: () => {
+        order.push(`start ${name}`)
+        return { services: [], close: () => void order.push(`close ${name}`) }
+      },
+    })
+    await host('a', module('a'))
+    await lab.world.run(1_000)
+    await host('b', module('b'))
+    lab.lab.setPartition([['a'], ['b', 'c', 'keeper', 'caller']])
+    await until(hosted.get('a')!.close())
+    await lab.world.run(5_000)
+    expect(order).toEqual(['start a', 'close a', 'start b'])
+  })
+
   it('a start that fails is told and fenced, and an instance that cannot be saved is neither', async () => {
     const given: Record<string, ServiceContext> = {}
     let canSave = false

@@ -167,7 +167,8 @@ export class HostedService {
   private lost(seat: KeptLease): void {
     const { instance, place } = this
     this.instance = null
-    if (this.isOver) return
+    // A stop that waits for the store must not keep the instance running beside the next one.
+    if (this.isOver) return void instance?.end()
     if (instance !== null) {
       const why = seat.isRefused ? 'its lease or its key was removed' : 'the store was not reached in time'
       place.onEvent('warn', 'service.lost', `${place.name} is stopped: ${why}`)
@@ -292,6 +293,7 @@ export class HostedService {
     const { name, onEvent } = this.place
     const to = this.board.home!.node
     const sessions = await instance.shut()
+    if (this.instance !== instance) return
     let state: State | null
     try {
       state = await instance.save()
@@ -376,6 +378,7 @@ export class HostedService {
     if (instance !== null)
       try {
         const sessions = await instance.shut()
+        seat!.check()
         await this.giveUp(instance, await instance.save(), sessions)
       } catch (error) {
         this.unsaved(error)

@@ -33,6 +33,8 @@ export interface InstancePlace {
 
 /** Time that running calls get to finish when the service moves, in ms. */
 const GRACE_MS = 5_000
+/** Longest wait for the store to note that an instance is leaving, in ms. */
+const LEAVING_MS = 2_000
 /** Longest wait for a service's `close()`, in ms. The next instance starts only afterwards. */
 const CLOSE_MS = 5_000
 
@@ -141,7 +143,8 @@ export class ServiceInstance {
   async shut(): Promise<readonly SavedSession[]> {
     const { server, registration } = this
     // Make clients wait for the next instance. If the store is unavailable, the update is sent once the store is back.
-    await registration?.update({ health: 'leaving' }).catch(() => {})
+    const leaving = registration?.update({ health: 'leaving' }).catch(() => {})
+    await within(this.place.host.runtime, LEAVING_MS, Promise.resolve(leaving))
     const sessions = (await server?.handOver({ graceMs: GRACE_MS })) ?? []
     void registration?.close().catch(() => {})
     return sessions

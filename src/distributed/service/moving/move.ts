@@ -66,7 +66,9 @@ export async function moveService(store: StoreClient, name: string, node: string
       hint: '"putnext service list" shows where it runs; asking for the same move again is safe',
     })
   })
-  if (failure !== null) throw new StackError('ERR_HOST', `${name} ${failure}`)
+  if (failure === null) return
+  // A service that runs nowhere has left its old node, and the new one tries again.
+  throw new StackError('ERR_HOST', `${name} ${failure}`, { mayHaveRun: board.running === null })
 }
 
 /**

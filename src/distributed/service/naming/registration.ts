@@ -49,7 +49,7 @@ const ATTEMPTS_MAX = 10
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
 /** Interval in ms at which an update looks whether its instance is registered again. */
-const LOOK_MS = 50
+const POLL_MS = 50
 
 export class KeptRegistration implements Registration {
   private readonly place: RegistrationPlace
@@ -60,6 +60,8 @@ export class KeptRegistration implements Registration {
   private described: InstanceFields
   private kept: KeptLease | null = null
   private number = 0n
+  /** Kept so that a second `close` gives the same answer. */
+  private closing: Promise<void> | undefined
   /** The store may lack the last update. */
   private isBehind = false
   /** Store revision at which this was last written. */
@@ -179,7 +181,7 @@ export class KeptRegistration implements Registration {
     try {
       while (!(await this.inTurn(() => this.rewrite()))) {
         if (time.clock.now() >= endAt) throw new StackError('ERR_TIMED_OUT', 'its lease has ended')
-        await delay(time, LOOK_MS)
+        await delay(time, POLL_MS)
       }
     } catch (cause) {
       if (this.signal.aborted || !(cause instanceof StackError)) throw cause
@@ -219,9 +221,10 @@ export class KeptRegistration implements Registration {
   }
 
   async close(): Promise<void> {
-    if (this.signal.aborted) return
+    if (this.signal.aborted) return this.closing
     const { service, name } = this.described
     this.over.abort(new StackError('ERR_STREAM_CLOSED', `the registration of ${service}/${name} was closed`))
-    await this.kept?.release()
+    this.closing = this.kept?.release()
+    await this.closing
   }
 }
