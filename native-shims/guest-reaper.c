@@ -3,6 +3,9 @@
  * gets away, whatever group or session it makes. The reaper kills them all when the program ends, when the starter
  * dies, or at SIGUSR2, and then exits with the program's code. After SIGUSR1 they may outlive the program.
  *
+ * A SIGTERM from outside, as when the machine shuts down, has probably reached the program too. Its exit code then says
+ * nothing about its work, so the reaper ends by that signal instead.
+ *
  * The processes of a filter may outlive it while they can still write its output. The starter sends SIGPIPE when it has
  * read the end of that output.
  */
@@ -80,8 +83,10 @@ void guest_reap_program(bool is_filter) {
   }
   /* The streams of a filter must end when its own processes have closed them. */
   for (int fd = 0; is_filter && fd <= STDERR_FILENO; fd++) close(fd);
+  bool is_terminated = false;
   for (bool may_linger = is_filter;;) {
     int received = sigwaitinfo(&all, NULL);
+    if (received == SIGTERM) is_terminated = true;
     if (received == SIGUSR1) may_linger = true;
     if (received == SIGPIPE && is_filter) may_linger = false;
     if (!reap() || received == SIGUSR2 || (exit_code >= 0 && !may_linger)) break;
@@ -90,5 +95,10 @@ void guest_reap_program(bool is_filter) {
     kill_children();
     nanosleep(&(struct timespec){.tv_nsec = ROUND_NS}, NULL);
   }
+  if (is_terminated) raise(SIGTERM);
+  /* This also delivers a SIGTERM that is still pending. */
+  signal(SIGTERM, SIG_DFL);
+  sigdelset(&all, SIGTERM);
+  sigprocmask(SIG_SETMASK, &all, NULL);
   _exit(exit_code < 0 ? SIGNAL_EXIT + SIGKILL : exit_code);
 }

@@ -46,7 +46,7 @@ const CHANGES: readonly object[] = [
   { nfs: { ...SERVICES.nfs, port: 7_002 }, console: { ...SERVICES.console, port: 7_003 } },
   { rpcbind: false, files: false, centre: { leaseMs: 20_000 } },
   { member: { heartbeatMs: 6_000 }, boot: false, view: false },
-  { mapreduce: false, jobs: false },
+  { mapreduce: false, jobs: false, own: { note: './note.mjs' } },
   { store: { ...SERVICES.store, snapshotBytes: 65_536 } },
 ]
 /** The second copy of a line is dropped, with a variable that must not outlive the job. */
@@ -71,6 +71,7 @@ export function runOnHost(seed: number): Promise<PlannedRun> {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-planned-'))
     mkdirSync(join(directory, 'public'))
     writeFileSync(join(directory, 'map.mjs'), MAPPER)
+    writeFileSync(join(directory, 'note.mjs'), 'export const start = () => ({ close() {} })')
     const node = await Node.start(configOf({}), { directory })
     try {
       await count(record, node, directory, 1, random)

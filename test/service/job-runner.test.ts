@@ -5,14 +5,17 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import type { Order } from '../../src/distributed/service/jobs/jobs-types.ts'
+import { SEGMENT_BYTES } from '../../src/distributed/service/jobs/limits.ts'
 import { Outputs } from '../../src/distributed/service/jobs/outputs.ts'
 import { MissingFile } from '../../src/distributed/service/jobs/peers.ts'
 import { JobRunner } from '../../src/distributed/service/jobs/runner.ts'
@@ -60,6 +63,12 @@ const TREE = `work='echo $$ >>$0; exec sleep 300'
 type Started = ReturnType<typeof start>
 const parentOf = (pid: number): number => Number(statFields(pid)![1])
 
+function reaperOf({ notes }: Started): number {
+  let pid = Number(notes()[0])
+  while (parentOf(parentOf(pid)) !== process.pid) pid = parentOf(pid)
+  return pid
+}
+
 const reason = missing('shim')
 describe.skipIf(reason !== '')(titled('the whole process tree of a task ends', reason), () => {
   it.each<[string, (task: Started) => unknown, object]>([
@@ -82,6 +91,16 @@ describe.skipIf(reason !== '')(titled('the whole process tree of a task ends', r
         while (parentOf(guard) !== process.pid) guard = parentOf(guard)
         sendSignal(guard, 'SIGKILL')
       },
+      { exitCode: -1, setback: 'node' },
+    ],
+    [
+      'its reaper is killed',
+      task => sendSignal(reaperOf(task), 'SIGKILL'),
+      { exitCode: -1, setback: 'node' },
+    ],
+    [
+      'all processes get SIGTERM, and the program exits with 0 before its node knows',
+      task => sendSignal(reaperOf(task), 'SIGTERM') && writeFileSync(`${task.file}.end`, ''),
       { exitCode: -1, setback: 'node' },
     ],
   ])('when %s', async (_, act, expected) => {
@@ -122,6 +141,26 @@ it('blames the node if its directory breaks while a program runs, and sees it re
   rmSync(path)
   expect(await runner.check(true)).toBeNull()
   runner.close()
+})
+
+it('makes room by shortening an output that has filled the disk, and no other', async () => {
+  const [outputs, task] = [new Outputs(join(folder, 'full')), { id: 1, task: 0, number: 1n }]
+  const { output } = await outputs.begin(task)
+  const sizes = {
+    'stdout.0': SEGMENT_BYTES,
+    'stdout.1': SEGMENT_BYTES,
+    'stdout.2': 1_000,
+    'stderr.0': SEGMENT_BYTES,
+  }
+  for (const [name, size] of Object.entries(sizes)) writeFileSync(join(output, name), Buffer.alloc(size))
+  outputs.cut(join(output, 'stdout'), 'ENOSPC')
+  await outputs.end(task)
+  const left = readdirSync(output).map(name => [name, statSync(join(output, name)).size])
+  expect(Object.fromEntries(left)).toEqual({
+    'stdout.0': SEGMENT_BYTES,
+    'stdout.1': 1_000,
+    'stderr.0': SEGMENT_BYTES,
+  })
 })
 
 it('removes the read-only folders of a program, as an ordinary user', async () => {

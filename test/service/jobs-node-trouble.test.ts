@@ -88,7 +88,7 @@ it('a task that no node can run fails after ten attempts', async () => {
   ])
 })
 
-it('a job waits for the node that has its files, and holds up no other job', async () => {
+it('a job waits for the node that has its files', async () => {
   const w = await running('a')
   w.hasFiles = () => false
   await w.submit('a')

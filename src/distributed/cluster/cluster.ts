@@ -101,7 +101,7 @@ export class Cluster {
     if (folder === 'view') this.setView(this.read(viewXdr, value), revision)
     else if (folder === 'pulse') this.pulses.add(name)
     else if (folder === 'trouble') {
-      const [writer = '', text = ''] = Buffer.from(value.value).toString().split(/ (.*)/s)
+      const [, writer = '', text = ''] = /^1 (\d+) (.*)/s.exec(Buffer.from(value.value).toString()) ?? []
       this.troubles.set(name, { incarnation: writer, text })
     } else if (folder === 'here') {
       const presence = this.read(presenceXdr, value)

@@ -12,7 +12,10 @@ export interface ClusterKeys {
   readonly here: (member: string) => string
   readonly pulse: (member: string) => string
   readonly drops: (member: string) => string
-  /** Has the member's incarnation, a space and a sentence, while a service cannot work. @param service - MEMBER/KIND */
+  /**
+   * Exists while a service cannot work. Its value is `1 INCARNATION SENTENCE`, where 1 is the format's version.
+   * @param service - MEMBER/KIND
+   */
   readonly trouble: (service: string) => string
   /** @param piece - GROUP/NAME */
   readonly work: (piece: string) => string

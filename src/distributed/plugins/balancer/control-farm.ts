@@ -5,7 +5,7 @@ import { text } from '../../../node/base/check-request.ts'
 import type { RouteHandler } from '../../../node/control/control-plugin.ts'
 import type { Node } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { readBackend } from '../../service/balancer/declaration.ts'
+import { readBackend } from '../../service/balancer/read-address.ts'
 import type { BalancerService, BalancerStatus } from '../../service/balancer/service.ts'
 
 /** POST /farm: changes the backends behind the virtual address of a balancer. */

@@ -5,14 +5,6 @@ import * as v from 'valibot'
 import { IDLE_MS } from '../../../node/network/packet-balancer.ts'
 import { declareService, type NodeOutline } from '../../../node/services/declaration.ts'
 import { wholeNumber } from '../../../node/services/options.ts'
-import {
-  formatAddress,
-  isMulticast,
-  isUnspecified,
-  parseAddress,
-} from '../../../stack/base/address/address.ts'
-import { splitHostPort } from '../../../stack/base/address/hosts.ts'
-import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../../stack/socket/host.ts'
 import { HOPS_MAX } from '../../../stack/transport/next-hops.ts'
@@ -21,6 +13,7 @@ import { names } from '../naming/declaration.ts'
 import type { BalancedProtocol, FarmConfig } from './balanced-farm.ts'
 import type { Check } from './checks.ts'
 import type { BackendConfig } from './farm.ts'
+import { readBackend, readHost } from './read-address.ts'
 import type { BalancerConfig } from './service.ts'
 
 const FARMS_MAX = 64
@@ -37,12 +30,6 @@ const IDEMPOTENT_MAX = 256
 
 const port = wholeNumber(1, 65_535)
 
-/** Returns an address in canonical form, so that all its spellings compare equal; null if a server cannot have it. */
-function readHost(text: string): string | null {
-  const found = parseAddress(text)
-  return found === null || isMulticast(found) || isUnspecified(found) ? null : formatAddress(found)
-}
-
 const host = (description: string) =>
   v.pipe(
     v.string('must be an address'),
@@ -50,16 +37,6 @@ const host = (description: string) =>
     v.description(description),
     v.transform(text => readHost(text)!),
   )
-
-/** Parses `10.0.0.1`, `10.0.0.1:8080` or `[fd00::1]:8080`; returns null for anything else. */
-export function readBackend(text: string): { readonly address: string; readonly port: number } | null {
-  const alone = readHost(text)
-  if (alone !== null) return { address: alone, port: 0 }
-  const [given = '', port] = splitHostPort(text)
-  const host = readHost(given)
-  const number = Number(port)
-  return host !== null && isPort(number) ? { address: host, port: number } : null
-}
 
 const PLACE = 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'
 const backend = v.pipe(

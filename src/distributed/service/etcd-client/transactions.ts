@@ -2,7 +2,7 @@
 
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { maybeDone, notDone } from '../../store/client/unanswered.ts'
+import { beforeSending, maybeDone } from '../../store/client/unanswered.ts'
 import type { LeaseEntry } from '../../store/protocol/queue.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Change, Holder, Operation, Request, Txn, TxnDone } from '../../store/protocol/store-types.ts'
@@ -130,10 +130,6 @@ class SessionOver extends StoreRefusal {
     super('session-lost' satisfies RefusalReason, isUnsure)
     this.session = session
   }
-}
-
-function beforeSending(error: unknown): never {
-  throw notDone(error)
 }
 
 /** A client takes `session-lost` to mean that this attempt had no effect, and sends the change in a new session. */

@@ -2,7 +2,7 @@
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { ChangesOfRevision, KeyValue } from '../../store/protocol/store-types.ts'
 import { hasJobEnded } from './job.ts'
-import { type Job, jobXdr, type Offer, offerXdr, type TaskPast, taskPastsXdr } from './jobs-types.ts'
+import { type Job, jobXdr, type Offer, offerXdr, storedPastsXdr, type TaskPast } from './jobs-types.ts'
 
 /** Job IDs are padded to this many digits, so that they sort correctly as text. */
 const ID_DIGITS = 12
@@ -85,7 +85,7 @@ export class JobBoard {
         else this.requests.set(name, { id: Number(Buffer.from(value).toString()), revision })
       } else if (kind === 'pasts') {
         if (value === null) this.pasts.delete(Number(name))
-        else this.pasts.set(Number(name), this.xdr.decode(taskPastsXdr, value))
+        else this.pasts.set(Number(name), this.xdr.decode(storedPastsXdr, value).pasts)
       } else if (kind === 'offer') {
         this.offers.delete(name)
         this.offerRevisions.delete(name)

@@ -7,6 +7,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { RpcError } from '../../rpc/outcome.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
+import { beforeSending } from '../../store/client/unanswered.ts'
 import { isOwnHost } from './access.ts'
 import { hasJobEnded, OUTPUT_LOST } from './job.ts'
 import {
@@ -207,7 +208,7 @@ export class Jobs {
     const files: File[] = []
     const { onSending = () => {} } = options
     for (const path of paths)
-      files.push(await sendFile(path, this.api, this.isHere, onSending).catch(notDone))
+      files.push(await sendFile(path, this.api, this.isHere, onSending).catch(beforeSending))
     const order = {
       name,
       command,
@@ -289,7 +290,7 @@ export class Jobs {
    * @throws StackError as {@link show}. If its `mayHaveRun` is true, the job may have been cancelled
    */
   async cancel(id: number): Promise<JobReport> {
-    const known = await this.show(id).catch(notDone)
+    const known = await this.show(id).catch(beforeSending)
     if (hasJobEnded(known.job)) return known
     await this.change(() => this.api.cancel(BigInt(id)), `job ${id} may have been cancelled: cancel it again`)
     // The job may have finished between the two calls.
@@ -403,16 +404,6 @@ export class Jobs {
       if (start.task === task && start.number >= number && start.number < now)
         await this.restOf(id, start, stream, start.number === number ? offset : 0, onOutput)
   }
-}
-
-/** Sets the outcome of an error from a step that comes before the change. */
-function notDone(error: unknown): never {
-  if (!(error instanceof StackError && error.mayHaveRun)) throw error
-  throw new StackError(error.code, error.message, {
-    cause: error,
-    mayHaveRun: false,
-    hint: 'nothing was done: try again',
-  })
 }
 
 /** Whether a call may have reached the node. An error on the way to it, as of a control socket, may not say. */

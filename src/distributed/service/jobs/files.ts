@@ -180,7 +180,10 @@ async function withFile<T>(path: string, flags: string, act: (file: FileHandle) 
 
 function refused(error: NodeJS.ErrnoException): never {
   if (error.code === 'ENOSPC' || error.code === 'EDQUOT')
-    throw new StackError('ERR_DISK_FULL', 'the disk of the node is full', { cause: error })
+    throw new StackError('ERR_DISK_FULL', 'the disk of the node is full', {
+      cause: error,
+      hint: 'make room in its directory for jobs, or submit the job through another node',
+    })
   throw error
 }
 

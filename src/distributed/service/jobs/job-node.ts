@@ -22,7 +22,7 @@ export type { Launch, Leash, TaskRunner } from './node-context.ts'
 
 const TICK_MS = 500
 /** Interval at which a caller checks the mirror, in ms. */
-const LOOK_MS = 10
+const POLL_MS = 10
 
 export class JobNode {
   readonly board: JobBoard
@@ -86,7 +86,7 @@ export class JobNode {
       const prefix = id === null ? board.keys.prefix : board.jobKey(id)
       const { values } = await store.list(prefix, { keysOnly: true })
       const isBehind = (): boolean => values.some(({ modRevision }) => modRevision > board.revision)
-      while (!isLate && (isBehind() || !this.isKnown)) await delay(time, LOOK_MS)
+      while (!isLate && (isBehind() || !this.isKnown)) await delay(time, POLL_MS)
       isCurrent = true
     }
     const ask = async (): Promise<void> => {
@@ -121,7 +121,7 @@ export class JobNode {
     this.runs.drain()
     // Tasks may arrive until the offer is gone. If the store is unreachable, the wait ends with the membership.
     while (member.incarnation !== null && (!this.offering.isGone || this.runs.isBusy))
-      await delay(time, LOOK_MS)
+      await delay(time, POLL_MS)
     time.timers.cancel(this.tick)
     this.offering.close()
     this.mirror.end()

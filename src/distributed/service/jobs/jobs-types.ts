@@ -187,6 +187,11 @@ export const taskPastXdr: XdrCodec<TaskPast> = xdr.struct(() => ({
 export type TaskPasts = readonly TaskPast[]
 export const taskPastsXdr: XdrCodec<TaskPasts> = xdr.array(taskPastXdr, 64)
 
+export type StoredPasts = { readonly format: 1; readonly pasts: TaskPasts }
+export const storedPastsXdr: XdrCodec<StoredPasts> = xdr.union('format', xdr.uint, () => ({
+  1: { pasts: taskPastsXdr },
+}))
+
 /** What a node has for jobs. */
 export interface Offer {
   readonly address: Address

@@ -74,6 +74,7 @@ struct task_past {
   bool lacks_files;                           /* it waits until a node has all its files */
 };
 typedef task_past task_pasts<TASKS>;
+union stored_pasts switch (unsigned format) { case 1: task_pasts pasts; };
 
 /** What a node has for jobs. */
 struct offer {

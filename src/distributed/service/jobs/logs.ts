@@ -19,7 +19,7 @@ import type { JobPeers } from './peers.ts'
 import { accepted } from './refusals.ts'
 import type { JobView } from './view.ts'
 
-const LOOK_MS = 50
+const POLL_MS = 50
 const NOTHING = new Uint8Array(0)
 
 export class JobLogs {
@@ -44,7 +44,7 @@ export class JobLogs {
     // The caller may have seen a later start at another node.
     if (question.number === 0n || question.number > (this.view.stored(id)?.tasks[index]?.number ?? 0n))
       await this.view.find(id)
-    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= LOOK_MS) {
+    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= POLL_MS) {
       const job = this.view.stored(id) ?? (await this.view.find(id)).job
       const task = job.tasks[index]
       if (task === undefined) throw new StackError('ERR_NOT_FOUND', `job ${id} has ${job.tasks.length} tasks`)
@@ -66,7 +66,7 @@ export class JobLogs {
       }
       const piece = node === this.node ? await this.stored(question, nothing) : nothing
       if (piece.bytes.length > 0 || piece.isEnd || left <= 0) return piece
-      await delay(this.time, LOOK_MS)
+      await delay(this.time, POLL_MS)
     }
   }
 

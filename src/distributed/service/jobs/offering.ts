@@ -99,7 +99,7 @@ export class Offering {
       const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {
         if (isWithdrawn) return doIf(store, [], [remove(key), remove(troubleKey)])
         const value = xdr.encode(offerXdr, { ...offer, cpus: trouble === null ? offer.cpus : 0, incarnation })
-        const text = Buffer.from(`${incarnation} it takes no jobs: ${trouble}`)
+        const text = Buffer.from(`1 ${incarnation} it takes no jobs: ${trouble}`)
         return doIf(
           store,
           [],

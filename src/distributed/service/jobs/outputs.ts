@@ -1,6 +1,6 @@
 /** The output of jobs' programs on this node, and their working directories. */
 import { randomBytes } from 'node:crypto'
-import { chmod, lstat, mkdir, open, readdir, rm, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdir, open, readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { PIECE_BYTES, Stream } from './jobs-types.ts'
@@ -24,6 +24,8 @@ export interface OutputChunk {
 const NAMES = { [Stream.STDOUT]: 'stdout', [Stream.STDERR]: 'stderr' } as const
 /** Space that a healthy node has at least, in bytes. */
 const TRIAL_BYTES = 64 * 1024
+/** Most bytes that are taken from the end of an output that has filled the disk. */
+const FREED_BYTES = 1024 * 1024
 
 export class Outputs {
   /** Called with the position of a reader that follows an output. */
@@ -60,8 +62,24 @@ export class Outputs {
     return { output, work }
   }
 
-  end(start: Start): Promise<void> {
-    return removeTree(join(this.place(start), 'work'))
+  async end(start: Start): Promise<void> {
+    await removeTree(join(this.place(start), 'work'))
+    for (const stream of [Stream.STDOUT, Stream.STDERR])
+      if (this.cutOf(start, stream) !== null) await this.shorten(start, stream).catch(() => {})
+  }
+
+  /** Cuts an output that has filled the disk a little earlier. Otherwise the node would stay full, and take no task. */
+  private async shorten(start: Start, stream: Stream): Promise<void> {
+    const place = this.place(start)
+    const paths = (await segmentsIn(place, stream)).map(segment => join(place, `${NAMES[stream]}.${segment}`))
+    const sizes = await Promise.all(paths.map(async path => (await lstat(path)).size))
+    let left = Math.min(FREED_BYTES, Math.floor(sizes.reduce((sum, size) => sum + size, 0) / 2))
+    if (left < TRIAL_BYTES) return
+    for (const [at, path] of [...paths.entries()].reverse()) {
+      if (sizes[at]! > left) return truncate(path, sizes[at]! - left)
+      await rm(path)
+      left -= sizes[at]!
+    }
   }
 
   /** @throws the error that a task would get for its folder or its output */
@@ -108,12 +126,11 @@ export class Outputs {
   /** @throws StackError `ERR_NOT_FOUND` */
   async read(start: Start, stream: Stream, from: number): Promise<OutputChunk> {
     const place = this.place(start)
-    const names = await readdir(place).catch((error: NodeJS.ErrnoException) => {
+    const segments = await segmentsIn(place, stream).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error
       throw new StackError('ERR_NOT_FOUND', `the output of job ${start.id} is not kept any more`)
     })
     const name = `${NAMES[stream]}.`
-    const segments = names.filter(one => one.startsWith(name)).map(one => Number(one.slice(name.length)))
     const oldest = Math.min(...segments)
     if (segments.length === 0) return { offset: from, bytes: new Uint8Array(0), isEnd: true }
     const offset = Math.max(from, oldest * SEGMENT_BYTES)
@@ -134,6 +151,13 @@ export class Outputs {
       if (!this.trials.has(name) && !known(Number.parseInt(name, 10)))
         await removeTree(join(this.directory, name))
   }
+}
+
+/** @returns the numbers of a stream's files, in ascending order */
+async function segmentsIn(place: string, stream: Stream): Promise<number[]> {
+  const name = `${NAMES[stream]}.`
+  const names = (await readdir(place)).filter(one => one.startsWith(name))
+  return names.map(one => Number(one.slice(name.length))).sort((a, b) => a - b)
 }
 
 /** Removes a folder as far as possible. The rest is tried again when its job is forgotten, and fails no task. */

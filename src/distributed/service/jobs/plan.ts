@@ -145,9 +145,9 @@ export function lacking(
   const allowed = all.filter(({ offer }) => mayRun(offer.submitters, submitter))
   const large = allowed.filter(({ offer }) => fits(offer, order))
   if (large.length >= order.nodes) return null
-  if (all.length < order.nodes) return `it needs ${order.nodes} nodes, and ${all.length} take jobs`
+  if (all.length < order.nodes) return `it needs ${counted(order.nodes, 'node')}, and ${all.length} take jobs`
   if (allowed.length < order.nodes)
-    return `it needs ${order.nodes} nodes, and ${allowed.length} take jobs from ${submitter}`
+    return `it needs ${counted(order.nodes, 'node')}, and ${allowed.length} take jobs from ${submitter}`
   const memory =
     order.memory === 0 ? '' : ` and ${Math.ceil(order.memory / MIB)} MiB of memory (services.jobs.memory)`
   return `it needs ${counted(order.nodes, 'node')} with ${counted(order.cpus, 'CPU')}${memory}, and there are ${large.length}`

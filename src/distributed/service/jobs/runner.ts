@@ -37,7 +37,7 @@ const LIMITS = { segmentBytes: SEGMENT_BYTES, segments: SEGMENTS_MAX, readerMs: 
 const OF_PROGRAM = /^E(NOENT|ACCES|PERM|NOEXEC|NOTDIR|ISDIR|LOOP|NAMETOOLONG|2BIG|INVAL)$/
 /** Time limit of the program that checks a node's health, in ms. */
 const TRIAL_MS = 30_000
-const LOOK_MS = 20
+const POLL_MS = 20
 const STOPPED: TaskEnd = { exitCode: -1, trouble: 'it was stopped before its program started' }
 
 export class JobRunner implements TaskRunner {
@@ -58,7 +58,7 @@ export class JobRunner implements TaskRunner {
     const end = await this.attempt(launch, leash).catch(notStarted)
     await outputs.end(launch)
     if (end.exitCode <= 0 || end.isFinal === true) return end
-    // The program's own files are gone by now, so a disk that is still full is not its fault.
+    // The program's files, and the end of an output that was too large, are gone by now, so a disk that is still full is not its fault.
     const since = await this.check(false)
     return since === null ? end : nodeTrouble(since)
   }
@@ -108,7 +108,7 @@ export class JobRunner implements TaskRunner {
     const env = await this.environment(launch, work)
     // After a pause of the store, the guard would end the program at once.
     while (leash.remainingMs() <= 2 * earlyMs && !isStopped())
-      await new Promise(resolve => setTimeout(resolve, LOOK_MS))
+      await new Promise(resolve => setTimeout(resolve, POLL_MS))
     if (isStopped()) return STOPPED
     const end = await this.programs.run(
       {
@@ -208,7 +208,7 @@ function taskEnd(
     return { exitCode: -1, trouble: 'it was killed because the store did not answer in time' }
   if (by === 'kill') return { exitCode: -1, trouble: 'its node had to stop it' }
   if (by === 'lost' || (exitCode < 0 && by === 'itself'))
-    return nodeTrouble('the process that watched it has died')
+    return nodeTrouble('the process that watched it was ended')
   if (by !== 'timeout') return { exitCode, trouble: lost.join(), isUnprompted: by === 'itself' }
   const trouble = [`it took longer than ${order.timeoutMs / 1_000} s`, ...lost].join(', and ')
   return { exitCode: TOOK_TOO_LONG, trouble, isUnprompted: true }

@@ -3,7 +3,7 @@ import { Again } from '../../../stack/base/again.ts'
 import { clusterKeys } from '../../cluster/names.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../cluster/steps.ts'
 import { Comparison, type Operation, OperationKind } from '../../store/protocol/store-types.ts'
-import { jobXdr, TaskState, taskPastsXdr } from './jobs-types.ts'
+import { jobXdr, storedPastsXdr, TaskState } from './jobs-types.ts'
 import { planMarks } from './marks.ts'
 import type { JobNodeContext } from './node-context.ts'
 import { type JobChange, plan } from './plan.ts'
@@ -86,7 +86,8 @@ export class JobScheduler {
       ...placed.map(({ node }) => unchanged(board.offerKey(node), board.offerRevisions.get(node)!)),
     ]
     const success = [job === null ? remove(key) : put(key, xdr.encode(jobXdr, job))]
-    if (pasts !== undefined) success.push(put(board.pastsKey(id), xdr.encode(taskPastsXdr, pasts)))
+    if (pasts !== undefined)
+      success.push(put(board.pastsKey(id), xdr.encode(storedPastsXdr, { format: 1, pasts })))
     return { kind: OperationKind.TXN, txn: { compares, success, failure: [] } }
   }
 }

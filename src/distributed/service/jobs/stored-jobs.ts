@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Transaction } from '../../store/client/transaction.ts'
 import { cancelled, hasJobEnded, newJob } from './job.ts'
-import { jobXdr, orderXdr, type Request, taskPastsXdr } from './jobs-types.ts'
+import { jobXdr, orderXdr, type Request, storedPastsXdr } from './jobs-types.ts'
 import { ENDED_JOBS_MAX, OPEN_JOBS_MAX, ORDER_BYTES_MAX } from './limits.ts'
 import { acceptedMark } from './marks.ts'
 import type { JobNodeContext } from './node-context.ts'
@@ -83,12 +83,12 @@ export function changeJob(
   return store.transact(async txn => {
     const [value, stored] = [await txn.get(jobKey), await txn.get(pastsKey)]
     if (value === null) return false
-    const pasts = stored === null ? [] : xdr.decode(taskPastsXdr, stored)
+    const pasts = stored === null ? [] : xdr.decode(storedPastsXdr, stored).pasts
     const now = step({ job: xdr.decode(jobXdr, value), pasts })
     if (now === null) return true
     // The job is always written, so that its revision also stands for the pasts.
     txn.put(jobKey, xdr.encode(jobXdr, now.job))
-    if (now.pasts !== pasts) txn.put(pastsKey, xdr.encode(taskPastsXdr, now.pasts))
+    if (now.pasts !== pasts) txn.put(pastsKey, xdr.encode(storedPastsXdr, { format: 1, pasts: now.pasts }))
     return true
   })
 }

@@ -21,7 +21,7 @@ interface Run {
 
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
-const LOOK_MS = 20
+const POLL_MS = 20
 const NOT_STARTED: TaskEnd = { exitCode: -1, trouble: 'it was not started' }
 
 export class TaskRuns {
@@ -116,7 +116,7 @@ export class TaskRuns {
       return isReturned ? afterDrain(history, task, nowMs()) : afterRun(history, task, end, nowMs())
     }
     // The scheduler must know of this node's trouble first, or it would send the task here again.
-    while (!this.offering.isPublished && act.remainingMs > 0) await delay(time, LOOK_MS)
+    while (!this.offering.isPublished && act.remainingMs > 0) await delay(time, POLL_MS)
     const change = (): Promise<unknown> => {
       act.check()
       return changeJob(this.context, act.store, id, step)

@@ -18,7 +18,7 @@ import { lacking } from './plan.ts'
 import { lacksFiles } from './restarts.ts'
 import { noJob } from './stored-jobs.ts'
 
-const LOOK_MS = 50
+const POLL_MS = 50
 /** Longest wait for the store before a node answers from a copy that may be old, in ms. */
 const CURRENT_MS = 2_000
 /** Most bytes of jobs in one answer; a single job may exceed it. */
@@ -48,9 +48,9 @@ export class JobView {
 
   /** Waits until the store has been read once. */
   async known(): Promise<void> {
-    for (let left = WAIT_MS_MAX; !this.jobs.isKnown; left -= LOOK_MS) {
+    for (let left = WAIT_MS_MAX; !this.jobs.isKnown; left -= POLL_MS) {
       if (left <= 0) throw this.noStore()
-      await delay(this.time, LOOK_MS)
+      await delay(this.time, POLL_MS)
     }
   }
 
@@ -82,8 +82,8 @@ export class JobView {
   async one({ id, waitMs }: WaitQuestion, context: Pick<RpcContext, 'stepAside'>): Promise<JobSurvey> {
     context.stepAside()
     let { job, mayBeOld } = await this.find(id)
-    for (let left = Math.min(waitMs, WAIT_MS_MAX); left > 0 && !hasJobEnded(job); left -= LOOK_MS) {
-      await delay(this.time, LOOK_MS)
+    for (let left = Math.min(waitMs, WAIT_MS_MAX); left > 0 && !hasJobEnded(job); left -= POLL_MS) {
+      await delay(this.time, POLL_MS)
       job = this.stored(id) ?? (await this.find(id)).job
     }
     return this.survey([this.summary(id, job)], mayBeOld && !hasJobEnded(job))

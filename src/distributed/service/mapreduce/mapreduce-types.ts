@@ -142,6 +142,11 @@ export const jobSourcesXdr: XdrCodec<JobSources> = xdr.struct(() => ({
   code: jobCodeXdr,
 }))
 
+export type StoredSources = { readonly format: 1; readonly sources: JobSources }
+export const storedSourcesXdr: XdrCodec<StoredSources> = xdr.union('format', xdr.uint, () => ({
+  1: { sources: jobSourcesXdr },
+}))
+
 export interface OutputSize {
   readonly attempt: AttemptName
   readonly size: number
@@ -154,11 +159,9 @@ export const outputSizeXdr: XdrCodec<OutputSize> = xdr.struct(() => ({
 /**
  * sizes: written with the state, so that the next master can tell a complete part from one that is cut off.
  */
-export interface OutputSizes {
-  readonly parts: readonly OutputSize[]
-}
-export const outputSizesXdr: XdrCodec<OutputSizes> = xdr.struct(() => ({
-  parts: xdr.array(outputSizeXdr, 4096),
+export type OutputSizes = { readonly format: 1; readonly parts: readonly OutputSize[] }
+export const outputSizesXdr: XdrCodec<OutputSizes> = xdr.union('format', xdr.uint, () => ({
+  1: { parts: xdr.array(outputSizeXdr, 4096) },
 }))
 
 export const JobPhase = {

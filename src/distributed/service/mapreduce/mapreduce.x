@@ -57,11 +57,12 @@ struct job_code { unsigned hyper submitted_ms; /* @number */ code_file files<COD
 
 /** sources: written with the spec. Jobs of 0.5.0 have none. */
 struct job_sources { secret secret; input_version inputs<TASKS>; job_code code; };
+union stored_sources switch (unsigned format) { case 1: job_sources sources; };
 
 struct output_size { attempt_name attempt; unsigned hyper size; /* @number */ };
 
 /** sizes: written with the state, so that the next master can tell a complete part from one that is cut off. */
-struct output_sizes { output_size parts<TASKS>; };
+union output_sizes switch (unsigned format) { case 1: output_size parts<TASKS>; };
 
 enum job_phase { WAITING = 0, MAPPING = 1, REDUCING = 2, ENDING = 3, DONE = 4, FAILED = 5 };
 

@@ -17,13 +17,13 @@ import {
   CHUNK_BYTES,
   type Chunk,
   type Farewell,
-  jobSourcesXdr,
   jobSpecXdr,
   type Made,
   type MapreduceV1Service,
   type Order,
   OrderState,
   type Report,
+  storedSourcesXdr,
   type Want,
   WORKER_TROUBLE,
 } from './mapreduce-types.ts'
@@ -343,7 +343,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     if (sources === null && !(await this.isStored(name, value.createRevision))) return null
     const spec = withSources(
       this.xdr.decode(jobSpecXdr, value.value),
-      sources && this.xdr.decode(jobSourcesXdr, sources.value),
+      sources && this.xdr.decode(storedSourcesXdr, sources.value).sources,
     )
     return { spec, revision: value.createRevision, number: 0n, tries: new Map() }
   }

@@ -44,6 +44,11 @@ export function withCause(error: unknown, isLeaderless: boolean): unknown {
 /** The same error for a call that certainly changed nothing: a read, or a step before a change is sent. */
 export const notDone = (error: unknown): unknown => withOutcome(error, false)
 
+/** Rethrows the error of a step that comes before the change. */
+export function beforeSending(error: unknown): never {
+  throw notDone(error)
+}
+
 /** The same error for a call of which an earlier step may have taken effect. */
 export const maybeDone = (error: unknown): unknown => withOutcome(error, true)
 

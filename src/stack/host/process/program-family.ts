@@ -6,7 +6,7 @@ import { getSystemErrorName } from 'node:util'
 import { enterWords } from '../enter.ts'
 import { type Shim, tryShim } from '../shim.ts'
 import { spawnPiped } from './pipes.ts'
-import { descendantsOf, processGroupOf, sendSignal, shellExitCode } from './processes.ts'
+import { descendantsOf, processGroupOf, sendSignal, shellExitCode, statFields } from './processes.ts'
 
 export interface ProgramStart {
   readonly command: readonly string[]
@@ -43,7 +43,25 @@ const STREAMS = [4, 5, 6]
  * Starts one of a guard's many programs, in its own session, below a reaper (native-shims/guest-reaper.c). Without the
  * native shim, only the program's process group can be followed.
  */
-export const startPiped = (start: ProgramStart): PipedFamily => startReaped(start, false)
+export function startPiped(start: ProgramStart): PipedFamily {
+  tryShim()?.adoptOrphans()
+  return startReaped(start, false)
+}
+
+/**
+ * Kills the processes that a guard has adopted because their reaper was killed.
+ * @param reapers - those that still run
+ * @returns whether any was alive
+ */
+export function killStrays(reapers: readonly number[]): boolean {
+  const all = descendantsOf(process.pid)
+  const watched = new Set(reapers.flatMap(pid => [pid, ...descendantsOf(pid)]))
+  const strays = all.filter(pid => !watched.has(pid) && (statFields(pid)?.[0] ?? 'Z') !== 'Z')
+  for (const pid of strays) sendSignal(pid, 'SIGKILL')
+  // Node must reap the reapers itself.
+  if (reapers.length === 0) while ((tryShim()?.reapChild(0) ?? 0) > 0);
+  return strays.length > 0
+}
 
 /**
  * Like {@link startPiped}, for a program with an input. Its processes are ended once it has exited and its output has

@@ -7,7 +7,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { OutputFiles, type OutputLimits } from '../file/output-files.ts'
 import { sharedNowUs } from '../shared-clock.ts'
-import { type ProcessFamily, type ProgramStart, startInForeground, startPiped } from './program-family.ts'
+import {
+  killStrays,
+  type ProcessFamily,
+  type ProgramStart,
+  startInForeground,
+  startPiped,
+} from './program-family.ts'
 
 export interface GuardedProgram extends ProgramStart {
   /**
@@ -130,6 +136,7 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
     await endRest(one)
     // The program has ended, so a later order must not change the cause.
     running.delete(id)
+    if (exitCode < 0) await endStrays()
     const stored = Promise.all(outputs.values()).then(() => null)
     const late = await Promise.race([stored, delay(STORED_MS, 'ETIMEDOUT', { ref: false })])
     const outputTrouble = files.map(({ trouble }) => trouble).find(trouble => trouble !== null) ?? late
@@ -151,6 +158,12 @@ async function endRest(one: Running): Promise<void> {
   else family.signal('SIGKILL')
   const end = program.output === null ? NEVER : performance.now() + GONE_MS
   while (family.poll() && performance.now() < end) await delay(POLL_MS / 10)
+}
+
+async function endStrays(): Promise<void> {
+  const reapers = (): number[] => [...running.values()].map(({ family }) => family.child.pid!)
+  const end = performance.now() + GONE_MS
+  while (killStrays(reapers()) && performance.now() < end) await delay(POLL_MS / 10)
 }
 
 function obey(order: GuardOrder): void {

@@ -22,7 +22,8 @@ import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 /** Error codes from querying a node that no longer exists. */
 const DEAD: readonly string[] = ['ERR_NOT_FOUND', 'ERR_HANGUP']
 const STOP_POLL_MS = 50
-const STOP_TIMEOUT_MS = 10_000
+/** Longer than the time that tasks and movable services get to stop, one after the other. */
+const STOP_TIMEOUT_MS = 30_000
 
 export const nodeStatus: CommandRun = async invocation => {
   const { args, out } = invocation
@@ -148,7 +149,10 @@ const isThere = async (client: ControlClient): Promise<boolean> =>
 /** Waits for a node to exit. @throws StackError `ERR_TIMED_OUT` */
 async function ended(client: ControlClient, name: string, signal: AbortSignal): Promise<void> {
   for (let waited = 0; await isThere(client); waited += STOP_POLL_MS) {
-    if (waited > STOP_TIMEOUT_MS) throw new StackError('ERR_TIMED_OUT', `${name} does not end`)
+    if (waited > STOP_TIMEOUT_MS)
+      throw new StackError('ERR_TIMED_OUT', `${name} does not end`, {
+        hint: 'it goes on stopping; a service may be waiting for its store or its tasks, which its log shows',
+      })
     await delay(STOP_POLL_MS, undefined, { signal })
   }
 }

@@ -116,7 +116,7 @@ export class SubmittedFile implements BytesSource {
     const isModified = stats.mtimeMs !== modifiedMs
     const hasGrown = stats.size > size
     if (!isModified && !hasGrown && stats.ctimeNs === changedNs) return true
-    if (sums.length === 0) return !isModified
+    if (sums.length === 0) return !isModified || hasGrown
     // Samples would miss a small edit, and only appending explains a new time.
     const isSampled = blockBytes > SUMMED_BYTES && size > SUMMED_BYTES
     if (isSampled && isModified && !hasGrown) return false

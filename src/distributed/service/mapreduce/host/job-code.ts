@@ -1,8 +1,9 @@
 /** The code of the one job that a thread serves. A task fails unless it has run the code that was submitted. */
-import { realpathSync, statSync } from 'node:fs'
+import { lstatSync, realpathSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { noteReads, requiredFiles } from '../../../../stack/host/file/loaded-files.ts'
 import { distFile } from '../../../../stack/host/package-path.ts'
-import type { PinnedSpec } from '../job/pinned-spec.ts'
+import type { PinnedInput, PinnedSpec } from '../job/pinned-spec.ts'
 import { type CodeFile, StepKind } from '../mapreduce-types.ts'
 import { loadSteps, type VerifiedSteps } from '../steps/load-steps.ts'
 import type { JobSteps } from '../task/task.ts'
@@ -15,6 +16,7 @@ export class ThreadCode {
   private readonly spec: PinnedSpec
   /** Files that were loaded and checked. A later change of them does not reach this thread. */
   private readonly checked = new Set<string>()
+  private inputs: Map<string, PinnedInput> | null = null
   private steps: JobSteps | null = null
 
   constructor(spec: PinnedSpec) {
@@ -56,10 +58,17 @@ export class ThreadCode {
     const known = new Map(code.files.map(file => [realPathOf(file.path), file]))
     for (const path of fresh) {
       const file = known.get(realPathOf(path))
+      const input = this.inputAt(path)
       if (file !== undefined) checkFile(file)
+      else if (input !== undefined) checkStart(input)
       else if (isNewer(path, code.submittedMs)) throw changedError(path)
       this.checked.add(path)
     }
+  }
+
+  private inputAt(path: string): PinnedInput | undefined {
+    this.inputs ??= new Map(this.spec.files.map(input => [input.path, input]))
+    return this.inputs.get(path)
   }
 }
 
@@ -72,11 +81,28 @@ function checkFile(file: CodeFile): void {
   }
 }
 
+/** A module may read the header of an input, which may have grown since. */
+function checkStart(input: PinnedInput): void {
+  const found = new SubmittedFile(input)
+  try {
+    found.read(new Uint8Array(1), 0)
+    found.check()
+  } finally {
+    found.close()
+  }
+}
+
+/** Whether a file has changed, or a symbolic link on the way to it, such as `current` in a deployment. */
 function isNewer(path: string, thanMs: number): boolean {
   if (VIRTUAL.test(path) || path.startsWith(distFile(''))) return false
   try {
     const stats = statSync(path)
-    return stats.isFile() && Math.floor(stats.ctimeMs) > thanMs
+    if (!stats.isFile()) return false
+    for (let step = path; step !== dirname(step); step = dirname(step)) {
+      const own = lstatSync(step)
+      if (own.isSymbolicLink() && Math.floor(own.ctimeMs) > thanMs) return true
+    }
+    return Math.floor(stats.ctimeMs) > thanMs
   } catch {
     // A module may try to read a file that does not exist.
     return false

@@ -110,6 +110,32 @@ describe.skipIf(!isBuilt)(titled('tasks on threads', isBuilt ? '' : 'dist is not
     })
   })
 
+  it('a table behind a link that was switched is named', async () => {
+    for (const version of ['v1', 'v2']) fs.mkdirSync(at(version))
+    for (const version of ['v1', 'v2']) write(`${version}/table`, version)
+    fs.symlinkSync('v1', at('current'))
+    const module = `import { readFileSync } from 'node:fs'
+      const table = readFileSync('${at('current/table')}', 'utf8')
+      export const map = (line, emit) => emit(table)`
+    const spec = specOf(write('linked.mjs', module))
+    rewrite('clock', '')
+    fs.rmSync(at('current'))
+    fs.symlinkSync('v2', at('current'))
+    await expect(map(spec)).rejects.toThrow(`${at('current/table')} has changed`)
+  })
+
+  it('a module may read its own cache, and the header of an input that grows', async () => {
+    const module = `import * as fs from 'node:fs'
+      fs.writeFileSync('${at('draft')}', fs.readFileSync('${at('in')}', 'utf8')[0])
+      fs.renameSync('${at('draft')}', '${at('cache')}')
+      const header = await fs.promises.readFile('${at('cache')}', 'utf8')
+      export const map = (line, emit) => emit(header, line)`
+    const spec = specOf(write('cached.mjs', module))
+    rewrite('clock', '')
+    fs.appendFileSync(at('in'), 'c\n')
+    expect(await map(spec)).toBe('a\ta\na\tb\n')
+  })
+
   it('a script that changes while its task runs is named', async () => {
     const script = write('map', `cat; echo '# edited' >> ${at('map')}\n`)
     await expect(map(specOf(`sh ${script}`))).rejects.toThrow(`${script} has changed`)

@@ -10,7 +10,7 @@ import { XdrBytes } from '../../../rpc/xdr/bytes.ts'
 import { publishFolder } from '../host/output.ts'
 import type { ThreadTask } from '../host/thread.ts'
 import { Threads } from '../host/threads.ts'
-import { type JobSpec, jobSourcesXdr, jobSpecXdr, mapIndexXdr } from '../mapreduce-types.ts'
+import { type JobSpec, jobSpecXdr, mapIndexXdr, storedSourcesXdr } from '../mapreduce-types.ts'
 import type { StuckAt } from '../steps/current-record.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import type { MapResult, ReduceResult } from '../task/task.ts'
@@ -40,7 +40,8 @@ export class FolderJob {
     mkdirSync(join(folder, OUTPUT), { recursive: true })
     const job = new FolderJob(folder, spec)
     const sources = sourcesOf(spec)
-    if (sources !== null) replaceFile(join(folder, SOURCES), job.xdr.encode(jobSourcesXdr, sources))
+    if (sources !== null)
+      replaceFile(join(folder, SOURCES), job.xdr.encode(storedSourcesXdr, { format: 1, sources }))
     replaceFile(join(folder, SPEC), job.xdr.encode(jobSpecXdr, spec))
     return job
   }
@@ -51,7 +52,9 @@ export class FolderJob {
     if (!existsSync(path)) throw new StackError('ERR_NOT_FOUND', `${folder} has no job`)
     const xdr = new XdrBytes()
     const ofSources = join(folder, SOURCES)
-    const sources = existsSync(ofSources) ? xdr.decode(jobSourcesXdr, readFileSync(ofSources)) : null
+    const sources = existsSync(ofSources)
+      ? xdr.decode(storedSourcesXdr, readFileSync(ofSources)).sources
+      : null
     return new FolderJob(folder, withSources(xdr.decode(jobSpecXdr, readFileSync(path)), sources))
   }
 

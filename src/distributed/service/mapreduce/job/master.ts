@@ -357,7 +357,8 @@ class JobMaster {
     const [ofSizes, ofSources] = [sizesKey(given.cluster, piece.name), sourcesKey(given.cluster, piece.name)]
     const parts = [...this.sizes].map(([attempt, size]) => ({ attempt, size }))
     if (isOver) operations.push(put(ofSpec, this.stored.value, lease), remove(ofSizes), remove(ofSources))
-    else if (parts.length > 0) operations.push(put(ofSizes, this.xdr.encode(outputSizesXdr, { parts })))
+    else if (parts.length > 0)
+      operations.push(put(ofSizes, this.xdr.encode(outputSizesXdr, { format: 1, parts })))
     // The store refuses this once this member has dropped out of the cluster.
     const { result } = await doIf(piece.store, [unchanged(ofSpec, this.stored.modRevision)], operations)
     if (!result.succeeded) throw new Cancelled(`${piece.name} was cancelled`)

@@ -12,9 +12,9 @@ import {
   JobPhase,
   type JobSpec,
   type JobState,
-  jobSourcesXdr,
   jobSpecXdr,
   jobStateXdr,
+  storedSourcesXdr,
 } from '../mapreduce-types.ts'
 import { GROUP, jobKey, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
 import { sourcesOf } from './pinned-spec.ts'
@@ -45,7 +45,9 @@ export async function submitJob(
     compares: [unchanged(work, 0n), unchanged(specKey(cluster, job), 0n)],
     success: [
       put(specKey(cluster, job), xdr.encode(jobSpecXdr, spec)),
-      sources === null ? remove(ofSources) : put(ofSources, xdr.encode(jobSourcesXdr, sources)),
+      sources === null
+        ? remove(ofSources)
+        : put(ofSources, xdr.encode(storedSourcesXdr, { format: 1, sources })),
       remove(sizesKey(cluster, job)),
       put(work, xdr.encode(pieceXdr, { owner: 0n, number: 0n, next: 0n, isOver: false })),
     ],

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FarmRequest } from '../../../../distributed/plugins/balancer/control-farm.ts'
 import type { BackendView, FarmView } from '../../../../distributed/service/balancer/balanced-farm.ts'
-import { readBackend } from '../../../../distributed/service/balancer/declaration.ts'
+import { readBackend } from '../../../../distributed/service/balancer/read-address.ts'
 import type { BalancerStatus } from '../../../../distributed/service/balancer/service.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { addressesOfHost, splitHostPort } from '../../../../stack/base/address/hosts.ts'

@@ -15,7 +15,7 @@ const submit: CommandSpec = {
     'at the same time as the original.\n\n' +
     "With --wait, the command prints the program's output and exits with the program's exit code. " +
     'Ctrl-C then cancels the job. The exit code is 1 in these cases:\n\n' +
-    '- The program was killed or cancelled, or did not exit normally for another reason.\n' +
+    '- The job has no result, or it was cancelled and its program exited with 0.\n' +
     '- The command could not follow the job until it finished.\n' +
     '- Some of the output was lost.',
   arguments: [NODE],
@@ -126,7 +126,7 @@ const logs: CommandSpec = {
   name: 'job logs',
   summary: 'show the output of a job',
   description:
-    'The exit code is 1 if part of the output is missing, for example because the disk was full.\n\n' +
+    'The exit code is 1 if part of the output is missing, because it was too long or the disk was full.\n\n' +
     'Only the last 8 MiB of each output stream are kept. The output is deleted when 100 newer jobs ' +
     'have finished. While you follow a job with --follow, no new output is lost, because the program ' +
     'is paused if you read too slowly.\n\n' +
@@ -170,9 +170,9 @@ const wait: CommandSpec = {
   name: 'job wait',
   summary: 'wait for a job to finish',
   description:
-    "The command exits with the exit code of the job's program. The exit code is 1 if the program " +
-    'did not exit normally, for example because it was killed. It is also 1 if the job was cancelled ' +
-    'and its program exited with 0, and if a MapReduce job failed.',
+    "The command exits with the exit code of the job's program, which is 128 + N after signal N. " +
+    'The exit code is 1 if the job has no result, if it was cancelled and its program exited with 0, ' +
+    'and if a MapReduce job failed.',
   arguments: [NODE, ID],
   options: { port },
   examples: [{ command: 'job wait n1 17', text: 'Wait for job 17 to finish' }],

@@ -5,6 +5,7 @@ import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type JobOptions, Jobs, type Printed } from '../../../../distributed/service/jobs/client.ts'
 import { exitCodeOf, OUTPUT_LOST, stateOf } from '../../../../distributed/service/jobs/job.ts'
+import { TaskState } from '../../../../distributed/service/jobs/jobs-types.ts'
 import { JOBS_PORT } from '../../../../distributed/service/jobs/limits.ts'
 import type { Sending } from '../../../../distributed/service/jobs/send-file.ts'
 import type { JobReport, JobsOverview } from '../../../../distributed/service/jobs/surveys.ts'
@@ -292,8 +293,10 @@ export const jobLogs: CommandRun = async invocation => {
   }
   if (args.flag('all')) {
     const earlier = (await jobs.earlier(id)).filter(start => task === undefined || start.task === task)
-    for (const [index, { starts }] of known.job.tasks.entries()) {
-      const absent = starts - 1 - earlier.filter(start => start.task === index).length
+    for (const [index, { starts, state }] of known.job.tasks.entries()) {
+      // A start that a graceful stop has ended counts only as a restart.
+      const restarts = known.restarts[index]!.count - (state === TaskState.WAITING ? 1 : 0)
+      const absent = Math.max(starts - 1, restarts) - earlier.filter(start => start.task === index).length
       if (absent > 0 && (task ?? index) === index)
         out.warn(`no reachable node has the output of ${counted(absent, 'earlier start')} of task ${index}`)
     }

@@ -39,7 +39,7 @@ async function find(
   const [known] = cluster === null ? [] : await look(cluster.store, cluster.name, job)
   if (cluster !== null && known !== undefined) return { ...cluster, known }
   throw new StackError('ERR_NOT_FOUND', `there is no MapReduce job ${job}`, {
-    hint: '"putnext job list" shows those that run, and those that ended in the last ten minutes',
+    hint: '"putnext job list" shows those that run, and those that ended in the last ten minutes; a cancelled job is forgotten at once',
   })
 }
 
