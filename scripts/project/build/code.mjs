@@ -50,7 +50,8 @@ function readGraph(bundler, inputs, programs, withEffects) {
   const graph = new Map()
   const ids = new Set(inputs)
   for (const id of ids) {
-    const own = isAbsolute(id) ? bundler.getModuleInfo(id) : null
+    // The id of a helper for newer syntax, such as `using`, begins with a zero byte.
+    const own = isAbsolute(id) || id.startsWith('\0') ? bundler.getModuleInfo(id) : null
     const imports = (own?.importedIds ?? []).filter(one => !CHEAP.test(one))
     const lazyImports = (own?.dynamicallyImportedIds ?? []).filter(isAbsolute)
     const isProgram = programs.includes(id)
