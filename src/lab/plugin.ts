@@ -63,6 +63,8 @@ export interface LabHooks {
 
   /** A node's rank in the order of shutdown, lowest first; 2 by default. A node that needs others to end ranks low. */
   endingTurn?(node: Omit<LabNode, 'dependsOn'>): 0 | 1 | 2
+  /** Mode `netns`: time that a node's services need to stop, in ms. The node is killed that much later. */
+  graceMs?(node: Omit<LabNode, 'dependsOn'>): number
 }
 
 /** Add the types of these keys to `NodeInput`. */

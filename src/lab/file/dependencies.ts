@@ -40,3 +40,7 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
 
 export const endingTurn = (node: Omit<LabNode, 'dependsOn'>): number =>
   Math.min(2, ...labPlugins().map(plugin => plugin.endingTurn?.(node) ?? 2))
+
+/** Further time between SIGTERM and SIGKILL for a node, in ms. */
+export const graceMsOf = (node: Omit<LabNode, 'dependsOn'>): number =>
+  Math.max(0, ...labPlugins().map(plugin => plugin.graceMs?.(node) ?? 0))

@@ -20,6 +20,7 @@ import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { multipathNote } from './multipath-routes.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
 import { nodeStart, prepareNode } from './node-process.ts'
+import { patienceIn } from './remove.ts'
 import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
 import { startNodes } from './start-nodes.ts'
@@ -146,7 +147,7 @@ async function endNodes({ name: lab, site }: RunningLab, plan: ChangePlan): Prom
     ...difference.gone.flatMap(piece => (piece.kind === 'namespace' ? [piece.name] : [])),
     ...unknown.map(({ name }) => namespaceName(lab, name)),
   ])
-  await endProcesses(() => [...ending.filter(isAlive), ...processesInside(emptied)])
+  await endProcesses(() => [...ending.filter(isAlive), ...processesInside(emptied)], patienceIn(summary))
 }
 
 async function removeGone(

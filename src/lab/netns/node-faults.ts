@@ -3,6 +3,7 @@
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { RESUME_SIGNAL } from '../../stack/machine/host.ts'
+import { graceMsOf } from '../file/dependencies.ts'
 import { pluginKeysOf, supervisorOf } from '../file/plugin-settings.ts'
 import { openHostPorts } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
@@ -13,6 +14,7 @@ import {
   isPaused,
   keptBy,
   markedProcesses,
+  PATIENCE_MS,
   signalProcess,
 } from '../state/marks.ts'
 import type { LabNode } from '../topology/topology.ts'
@@ -47,7 +49,7 @@ function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
 
 /**
  * Ends a node gracefully, or kills it like a crash, in which case its guard process resets its connections.
- * @param orderly - send SIGTERM first, and SIGKILL after two seconds
+ * @param orderly - send SIGTERM first, and SIGKILL after two seconds and the grace of its services
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
   if (isRunningHost(lab, name)) return await stopHost(lab, name, orderly ? 'stop' : 'kill')
@@ -56,7 +58,7 @@ export async function killNode(lab: RunningLab, name: string, orderly = false): 
   await saveVerdict(lab, name)
   const how = orderly ? ({ action: 'stop' } as const) : {}
   lab.record(journal => journal.write({ kind: 'stopped', node: node.name, ...how, us: hostNowUs() }))
-  await endProcesses(() => records.filter(isAlive), orderly ? 2_000 : 0)
+  await endProcesses(() => records.filter(isAlive), orderly ? PATIENCE_MS + graceMsOf(node) : 0)
 }
 
 /** Ends a node and its guard, as if its machine had died: no peer is notified. Its files keep what was written. */

@@ -5,7 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { namespaceIdentity, netnsPath } from '../../stack/host/namespace.ts'
 import { type Shim, shimHint } from '../../stack/host/shim.ts'
 import { reportIfSlow } from '../base/waiting.ts'
-import { endingTurn } from '../file/dependencies.ts'
+import { endingTurn, graceMsOf } from '../file/dependencies.ts'
 import { type JournalSummary, type ProcessRecord, readJournal, summarize } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import {
@@ -14,6 +14,7 @@ import {
   isAttendant,
   labMark,
   markedProcesses,
+  PATIENCE_MS,
   processesInside,
 } from '../state/marks.ts'
 import { namespaceName } from '../topology/topology.ts'
@@ -58,6 +59,12 @@ function nextToEnd(
     living.filter(({ pid }) => turns.get(pid) === turn)
   const others = living.filter(({ pid }) => pid !== holder?.pid)
   return [inTurn(0), inTurn(1), others, living].find(group => group.length > 0) ?? []
+}
+
+/** Returns the time between SIGTERM and SIGKILL for each process of a lab, in ms. */
+export function patienceIn({ processes, started }: JournalSummary): (record: ProcessRecord) => number {
+  const graces = new Map([...started].map(([node, as]) => [processes.get(node)?.pid, graceMsOf(as)]))
+  return ({ pid }) => PATIENCE_MS + (graces.get(pid) ?? 0)
 }
 
 /**
@@ -105,7 +112,7 @@ export async function removeLab(
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
   const count = living().filter(record => !isAttendant(record)).length
   await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], say)
-  const ended = endProcesses(() => nextToEnd(living(), summary))
+  const ended = endProcesses(() => nextToEnd(living(), summary), patienceIn(summary))
   const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {
     throw new StackError(

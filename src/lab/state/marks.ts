@@ -148,17 +148,20 @@ export function signalProcess(record: ProcessRecord, signal: NodeJS.Signals): bo
 }
 
 const POLL_MS = 10
+/** Time between SIGTERM and SIGKILL, in ms. */
+export const PATIENCE_MS = 2_000
 /** Time in ms to wait for a killed process to disappear. */
 const KILLED_MS = 3_000
 
 /**
  * Ends processes with SIGTERM, then SIGKILL.
  * @param list - called repeatedly, so that children started meanwhile are ended too
+ * @param patience - time between the two signals, in ms
  * @returns the survivors, which we are not permitted to end
  */
 export async function endProcesses(
   list: () => readonly ProcessRecord[],
-  patienceMs = 2_000,
+  patience: number | ((record: ProcessRecord) => number) = PATIENCE_MS,
 ): Promise<ProcessRecord[]> {
   /** When SIGTERM was sent, by process id. */
   const asked = new Map<number, number>()
@@ -170,6 +173,7 @@ export async function endProcesses(
       const since = asked.get(record.pid)
       if (since === undefined) asked.set(record.pid, now)
       const waited = now - (since ?? now)
+      const patienceMs = typeof patience === 'number' ? patience : patience(record)
       if (waited > patienceMs + KILLED_MS) return [...left]
       if (waited >= patienceMs) signalProcess(record, 'SIGKILL')
       else if (since === undefined) {

@@ -6,6 +6,7 @@ import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { portNumber } from '../../../node/services/options.ts'
 import { clusterName, STORES_MAX } from '../../service/cluster-options.ts'
+import { GRACE_MS } from '../../service/jobs/limits.ts'
 
 const labClusterSchema = v.pipe(
   v.strictObject({
@@ -60,6 +61,8 @@ export const clusterInLab: LabHooks = {
     return nodes.map(node => (node.kind === 'stack' ? { ...node, cluster } : node))
   },
   inNodeFile: ({ cluster }) => cluster && { cluster },
+  // A node that is killed within the grace of its tasks would not save its other services.
+  graceMs: ({ services }) => (services['jobs'] ? GRACE_MS : 0),
   // The users of a store need it, and the path to it, to remove their entries (such as names and service state).
   endingTurn({ services, cluster }) {
     // A user's own service may use the cluster's store, too.
