@@ -262,6 +262,10 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
       const state = await world.run({ ...SPEC, files: FILES, tries: 1 })
       if (full === NODES) expect(state.problem).toMatch(/^map \d cannot run on n\d: no space left on device$/)
       else await check(world, state)
+      const unhealthy = NODES.filter(name => world.services.get(name)!.health()?.includes('no space left'))
+      // A worker without scratch space may still succeed with a reduce task, and then counts as healthy.
+      expect(full).toEqual(expect.arrayContaining(unhealthy))
+      expect(unhealthy).not.toEqual([])
     }
   })
 

@@ -38,6 +38,11 @@ export class MapReduceService {
     return new MapReduceService(member, server, worker)
   }
 
+  health(): string | null {
+    const { trouble } = this.worker
+    return trouble === null ? null : `it could not run its last task: ${trouble}`
+  }
+
   /** The member stays in its cluster: other services use it too. */
   async close(): Promise<void> {
     await this.member.stopWork(GROUP)

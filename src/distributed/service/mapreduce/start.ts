@@ -47,6 +47,7 @@ export async function startMapReduce(
     })
     place.warm()
     return {
+      health: () => service.health(),
       async close() {
         await service.close()
         await leavePlace()

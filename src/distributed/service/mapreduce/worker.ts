@@ -39,6 +39,8 @@ import type { Workplace } from './workplace.ts'
 const ANSWER_MS = 500
 /** Time after which a task that no master polls is stopped, in ms. */
 const ORPHAN_MS = 10_000
+/** Time for which a worker counts as unhealthy after it could not run a task, unless one succeeds, in ms. */
+const TROUBLED_MS = 60_000
 const FETCHES = 4
 const TEXT_SHOWN = 1_000
 
@@ -114,6 +116,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   private readonly jobs = new Map<string, Promise<Job | null>>()
   private readonly shuffle: Shuffle
   private readonly sweeps: Again
+  private lastTrouble: { readonly text: string; readonly atMs: number } | null = null
   private isClosed = false
 
   constructor(given: TaskWorkerContext) {
@@ -125,6 +128,12 @@ export class MapReduceWorker implements MapreduceV1Service {
 
   private get nowMs(): number {
     return Number(this.given.host.runtime.clock.now()) / 1_000
+  }
+
+  /** The reason why this worker could not run its last task; null if it is healthy. */
+  get trouble(): string | null {
+    const { lastTrouble } = this
+    return lastTrouble !== null && this.nowMs - lastTrouble.atMs < TROUBLED_MS ? lastTrouble.text : null
   }
 
   hello(): number {
@@ -180,7 +189,9 @@ export class MapReduceWorker implements MapreduceV1Service {
         try {
           const act = order.isMap ? this.map(job, order, attempt) : this.reduce(job, order, attempt)
           attempt.report = { ...(await act), problem: attempt.warning }
+          this.lastTrouble = null
         } catch (error) {
+          if (error instanceof WorkerTrouble) this.lastTrouble = { text: error.message, atMs: this.nowMs }
           // A task that this worker has stopped has not failed.
           attempt.report = controller.signal.aborted
             ? reportOf(OrderState.REFUSED, { problem: 'this worker has stopped the task' })

@@ -18,6 +18,8 @@ import { AUTHORITY_PORT } from '../settings.ts'
 
 /** Attempts of a request whose nonce is refused, as after a restart of the authority. */
 const NONCE_ATTEMPTS = 3
+/** Errors that occur before a request is sent. */
+const NOT_SENT: ReadonlySet<string> = new Set(['ERR_ACCESS', 'ERR_CONN_REFUSED', 'ERR_NOT_FOUND'])
 /** Pauses between requests for an order that the server is still processing, in ms. */
 const PROCESSING_PAUSES_MS = [50, 200, 1_000, 2_000, 5_000, 10_000]
 
@@ -145,6 +147,8 @@ export class AcmeClient {
       throw new StackError(cause.code, `${fault} the CA at ${url.host}: ${cause.message}`, {
         cause,
         hint,
+        // A request with a body changes something, and may have arrived.
+        ...(content.body !== undefined && !NOT_SENT.has(cause.code) && { mayHaveRun: true }),
       })
     })
     this.nonce = httpField(response.fields, 'replay-nonce') || this.nonce
