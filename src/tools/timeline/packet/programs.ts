@@ -52,7 +52,7 @@ const PROGRAMS: ReadonlyMap<number, ProgramNames> = new Map([
     0x2070_6e05,
     program(
       'jobs',
-      'submit list show cancel output put get copy request earlier earlier_output find cluster',
+      'submit list show cancel output put get copy request earlier earlier_output find cluster survey survey_one',
     ),
   ],
   [0x2070_6e07, program('NFS cache', 'begin hold listen end')],
