@@ -166,7 +166,7 @@ export class BalancedFarm {
     if (this.gone.size > 0 && !this.nextCheck.armed) this.checkAll()
   }
 
-  /** Whether a backend has connections. Unchecked datagram flows do not count: they would stay with a dead backend. */
+  /** True if a backend has connections. UDP flows count only with health checks, or they could stay on a dead backend. */
   private isBusy(backend: Backend): boolean {
     const view = this.packets.describe().find(each => sameBackend(each, backend))
     const { check, protocol } = this.config

@@ -406,7 +406,7 @@ export class Jobs {
   }
 }
 
-/** Whether a call may have reached the node. An error on the way to it, as of a control socket, may not say. */
+/** True if a call may have reached the node. An error without `mayHaveRun`, such as a control socket's, counts as unsure. */
 const isUnsure = (error: StackError): boolean =>
   error.mayHaveRun ||
   !(error instanceof RpcError || Object.hasOwn(error, 'mayHaveRun') || SENT_NOTHING.has(error.code))

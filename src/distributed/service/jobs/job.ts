@@ -40,7 +40,7 @@ export interface TaskEnd {
   readonly isFinal?: boolean
   /** The reason why the program is not to blame: its node is unhealthy, or no reachable node has its files. */
   readonly setback?: 'node' | 'files'
-  /** Whether the run was over before the program was asked to stop. */
+  /** True if the run ended before the program was asked to stop. */
   readonly isUnprompted?: boolean
 }
 

@@ -40,7 +40,7 @@ export class Offering {
     return this.published === this.wanted
   }
 
-  /** Whether the offer is withdrawn, and the board shows all tasks that it has brought. */
+  /** True once the offer is withdrawn, and the board shows every task that was assigned to this node before that. */
   get isGone(): boolean {
     const { board, member } = this.context
     return this.published === 'none' && board.revision >= this.removedAt && !board.offers.has(member.name)

@@ -17,7 +17,7 @@ export interface OutputChunk {
   /** Offset of the data. Larger than the requested offset if that output is no longer kept. */
   readonly offset: number
   readonly bytes: Uint8Array
-  /** Whether no more output is stored at present. */
+  /** True if this chunk ends the output that is stored so far. */
   readonly isEnd: boolean
 }
 

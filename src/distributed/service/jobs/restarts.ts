@@ -67,7 +67,7 @@ export const withFiles = ({ job, pasts }: JobHistory, node: string): JobHistory 
 
 export const lacksFiles = (pasts: readonly TaskPast[]): boolean => pasts.some(past => past.lacksFiles)
 
-/** Whether a node has failed a task repeatedly. Once proves little: the node may have recovered since. */
+/** True if a node has failed a task at least twice. One failure is not enough, because the node may have recovered. */
 export const isAvoided = (pasts: readonly TaskPast[], node: string): boolean =>
   pasts.some(({ troubled }) => troubled.indexOf(node) !== troubled.lastIndexOf(node))
 

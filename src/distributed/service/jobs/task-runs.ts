@@ -38,7 +38,7 @@ export class TaskRuns {
     this.seeking.in(SEEK_MS)
   }
 
-  /** Whether the board shows a task of this node as running. */
+  /** True if the board shows a running task on this node. */
   get isBusy(): boolean {
     const { board, member } = this.context
     return [...board.jobs.values()].some(({ tasks }) =>

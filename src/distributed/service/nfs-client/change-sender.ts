@@ -34,7 +34,7 @@ export class ChangeSender {
     this.target = target
   }
 
-  /** Whether a write must join the queue, so as not to overtake a change. A refused one holds up only its own file. */
+  /** True if a write must queue behind earlier changes. A refused change delays only writes to the same file. */
   holdsUp(path: string): boolean {
     const { changes, refused } = this
     return changes.get(path) !== undefined || changes.paths.some(each => !refused.has(changes.get(each)!))

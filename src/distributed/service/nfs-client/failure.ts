@@ -154,7 +154,7 @@ function nameOf(status: number): StatusName | null {
   return (found?.[0] ?? null) as StatusName | null
 }
 
-/** Whether the server did not answer, so that its state is unknown. */
+/** True if the server did not answer. */
 export function isAway(error: unknown): boolean {
   const reason = error instanceof RpcError ? error : (error as Error).cause
   return reason instanceof RpcError && reason.outcome !== 'answered'

@@ -92,7 +92,7 @@ function checkStart(input: PinnedInput): void {
   }
 }
 
-/** Whether a file has changed, or a symbolic link on the way to it, such as `current` in a deployment. */
+/** True if a file changed after `thanMs`. A switched symbolic link in its path counts too. */
 function isNewer(path: string, thanMs: number): boolean {
   if (VIRTUAL.test(path) || path.startsWith(distFile(''))) return false
   try {

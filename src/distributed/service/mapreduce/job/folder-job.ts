@@ -58,7 +58,7 @@ export class FolderJob {
     return new FolderJob(folder, withSources(xdr.decode(jobSpecXdr, readFileSync(path)), sources))
   }
 
-  /** Whether this job has published its output. The output's existence does not prove that. */
+  /** True if this job has published its output. The output folder is no proof, because another job may have made it. */
   get hasEnded(): boolean {
     return existsSync(join(this.folder, ENDED))
   }
