@@ -1,14 +1,13 @@
 /** One life of a host with a real server. The server gets a turn for each input and each of its timers. */
-import net from 'node:net'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
 import type { Driver } from '../driver.ts'
 import { type Life, outsideLives } from '../life.ts'
-import type { Untyped } from '../patches.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
 import { ServerRelay } from './relay.ts'
+import { ServerPort } from './server-port.ts'
 import { ServerProcess, type ServerTime } from './server-process.ts'
 
 export interface LockStepParts {
@@ -20,14 +19,15 @@ export interface LockStepParts {
 }
 
 export class LockStep {
-  /** Resolves when the host accepts connections. */
+  /** Resolves when the server has printed its ready line. */
   readonly ready: Promise<void>
   private readonly life: Life
   private readonly parts: LockStepParts
   private readonly process: ServerProcess
   /** The connections, in the order in which they get their turns. */
   private readonly relays = new Set<ServerRelay>()
-  private onReady: (() => void) | undefined
+  private readonly port: ServerPort
+  private onReady = (): void => {}
   private alarm: Timer | undefined
   private isDue = false
 
@@ -36,6 +36,10 @@ export class LockStep {
     this.life = life
     this.parts = parts
     this.process = outsideLives(() => new ServerProcess({ ...parts, seed, time: this.time(), log }))
+    this.port = new ServerPort(parts.server.description, parts.place, socket => {
+      this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.wake))
+      this.wake()
+    })
     this.process.death.then(error => life.fail(error))
     this.ready = new Promise(resolve => (this.onReady = resolve))
     life.onEnd(() => void outsideLives(() => this.kill()))
@@ -108,20 +112,8 @@ export class LockStep {
     this.alarm = Number.isFinite(process.nextDeadlineUs)
       ? life.machine.setAlarm(instant(process.nextDeadlineUs), () => life.guard(this.wake))
       : undefined
-    if (process.isReady && this.onReady) this.listen()
-  }
-
-  private listen(): void {
-    const { server, place, shim } = this.parts
-    const { port, keepAlive } = server.description
-    const accept = (socket: net.Socket): void => {
-      // Only the newest versions of Node pass the interval and the count to the handle.
-      if (keepAlive)
-        (socket as Untyped)._handle.setKeepAlive(true, keepAlive.idle, keepAlive.interval, keepAlive.count)
-      this.relays.add(new ServerRelay(socket, shim, place.socket, this.wake))
-      this.wake()
-    }
-    net.createServer({ allowHalfOpen: true, noDelay: true }, accept).listen(port, this.onReady)
-    this.onReady = undefined
+    outsideLives(() => this.port.inspect(process.isReady))
+    this.port.update()
+    if (process.isReady) this.onReady()
   }
 }

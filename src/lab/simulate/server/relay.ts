@@ -99,7 +99,7 @@ export class ServerRelay {
     this.fd = result < 0 ? 'closed' : result
     if (result >= 0) return
     const code = getSystemErrorName(result)
-    if (code !== 'ECONNREFUSED' && code !== 'EAGAIN')
+    if (!['ECONNREFUSED', 'ENOENT', 'EAGAIN'].includes(code))
       throw new Error(`the server's socket ${this.path} cannot be opened (${code})`)
     this.isReset = true
   }
