@@ -5,6 +5,7 @@
 import { posix } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Random } from '../../stack/base/prng.ts'
+import { FileHistory } from './file-history.ts'
 import { SparseBytes } from './sparse-bytes.ts'
 
 /** Sector size in bytes: the unit in which a disk loses or keeps data, and in which a write is torn. */
@@ -13,7 +14,10 @@ const ROOTS: readonly string[] = ['/', '.']
 
 /** The data that a sync has to make durable. */
 export interface SyncRequest {
+  readonly serial: number
   readonly size: number
+  /** End of the range that was asked for. */
+  readonly end: number
   /** Runs of adjacent sectors, by position. A new journal segment is one run of 32,768 sectors. */
   readonly runs: ReadonlyMap<number, SparseBytes>
 }
@@ -27,6 +31,10 @@ export class Inode {
   private stableSize = 0
   /** Sectors that the disk may not have yet. */
   private readonly dirty = new Set<number>()
+  private readonly history = new FileHistory()
+  /** Counts changes and syncs. */
+  private serial = 0
+  private keptSerial = 0
 
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.length, this.size - position))
@@ -35,13 +43,31 @@ export class Inode {
   }
 
   write(data: Uint8Array, position: number): void {
+    if (data.length === 0) return
     const end = position + data.length
-    if (end > this.size) this.resize(end)
+    const sizeMin = end > this.size ? Math.max(position, this.size) + 1 : this.size
+    this.record(position, end, sizeMin, Math.max(end, this.size))
+    if (end > this.size) this.setSize(end)
     this.bytes.write(data, position)
     this.soil(position, end)
   }
 
   resize(size: number): void {
+    if (size === this.size) return
+    this.record(size, this.size, size, size)
+    this.setSize(size)
+  }
+
+  /** Records a change that is about to replace the bytes from `position` to `end`. */
+  private record(position: number, end: number, sizeMin: number, size: number): void {
+    const change = { serial: ++this.serial, sizeBefore: this.size, sizeMin, size }
+    const to = Math.min(end, this.size)
+    // The first change is never undone: the durable content is the state before it.
+    if (position >= to || this.history.isEmpty) this.history.add(change)
+    else this.history.add({ ...change, replaced: { position, bytes: this.bytes.slice(position, to) } })
+  }
+
+  private setSize(size: number): void {
     makeRoom(this.bytes, size)
     this.bytes.clear(Math.min(size, this.size), Math.max(size, this.size))
     this.soil(Math.min(size, this.size), Math.max(size, this.size))
@@ -62,12 +88,17 @@ export class Inode {
       else bounds.push({ from: at, to: at + SECTOR_BYTES })
     }
     return {
+      serial: ++this.serial,
       size: this.size,
+      end,
       runs: new Map(bounds.map(({ from, to }) => [from, this.bytes.slice(from, to)])),
     }
   }
 
-  keep({ size, runs }: SyncRequest): void {
+  keep(request: SyncRequest): void {
+    // A sync that a later one has overtaken must not bring older data back.
+    const { serial, size, end, runs } = request.serial < this.keptSerial ? this.begin() : request
+    this.keptSerial = serial
     makeRoom(this.stable, size)
     for (const [from, run] of runs) {
       this.stable.set(run, from)
@@ -77,7 +108,7 @@ export class Inode {
         if (isUnchanged || this.bytes.has(run.slice(at, at + SECTOR_BYTES), from + at))
           this.dirty.delete(from + at)
     }
-    this.stableSize = size
+    this.stableSize = this.history.settle(serial, size, end)
   }
 
   /** Simulates a failed sync: the host marks the pages clean, so reads return data that is not on the disk. */
@@ -85,11 +116,33 @@ export class Inode {
     this.dirty.clear()
   }
 
+  /** Leaves the file as it was at some moment since its last sync, or only with the size that it had then. */
   losePower(random: Random): void {
-    const size = random.below(2) === 0 ? this.stableSize : this.size
+    const isInOrder = random.below(2) === 0
+    if (this.dirty.size === 0 && this.history.isEmpty) {
+      // After a failed sync, reads have shown data that the disk never got.
+      this.restart(this.size)
+      return
+    }
+    const moment = this.history.choose(random, this.size)
+    const size = moment?.size ?? this.stableSize
     makeRoom(this.stable, size)
+    // Sectors that reach the disk out of order may be newer than the size.
+    if (moment && (isInOrder || random.below(2) === 0))
+      for (const { replaced } of moment.later) if (replaced) this.bytes.set(replaced.bytes, replaced.position)
+    if (!isInOrder) {
+      // A truncation has freed sectors. Those that the file got afterwards hold zeros, unless they are the same ones.
+      if (moment && random.below(2) === 0) this.stable.clear(moment.cutAt)
+      // A quarter of the time, only the size has reached the disk.
+      if (random.below(4) > 0) this.tear(random, size)
+    } else if (moment) for (const at of this.dirty) this.stable.set(this.sector(at, size), at)
+    this.restart(size)
+  }
+
+  /** Gives each dirty sector its own fate. */
+  private tear(random: Random, size: number): void {
     for (const at of this.dirty) {
-      const data = this.bytes.slice(at, Math.min(size, at + SECTOR_BYTES))
+      const data = this.sector(at, size)
       const fate = random.below(4)
       if (at >= size || fate === 0) continue
       // A third of the surviving sectors are written whole. The rest are torn at a random byte, keeping either part.
@@ -97,10 +150,19 @@ export class Inode {
       const [from, to] = fate === 1 ? [0, tear] : fate === 2 ? [tear, data.length] : [0, data.length]
       this.stable.set(data.slice(from, to), at + from)
     }
+  }
+
+  private sector(at: number, size: number): SparseBytes {
+    return this.bytes.slice(at, Math.min(size, at + SECTOR_BYTES))
+  }
+
+  /** Makes reads show the durable content, up to `size`. */
+  private restart(size: number): void {
     this.stable.clear(size)
     this.stableSize = this.size = size
     this.bytes = this.stable.slice()
     this.dirty.clear()
+    this.history.clear()
   }
 
   copy(): Inode {
