@@ -42,6 +42,24 @@ describe.skipIf(tryShim() === null).each([false, true])(
       expect(await failed).toBe('ECONNRESET')
     })
 
+    it('sends what it wrote just before its reset', async () => {
+      await start()
+      const server = netOn(pair.far).createServer().listen(7000, FAR)
+      const socket = netOn(await pair.attach({ mapped })).connect(7000, FAR)
+      const [[peer]] = (await Promise.all([once(server, 'connection'), once(socket, 'connect')])) as [
+        [Socket],
+        [],
+      ]
+      let text = ''
+      socket.write('last words')
+      socket.resetAndDestroy()
+      expect([await errorOf(peer.on('data', data => (text += data))), text]).toEqual([
+        'ECONNRESET',
+        'last words',
+      ])
+      server.close()
+    })
+
     it('gets a reset while it waits to write and does not read', async () => {
       await start()
       const server = netOn(pair.far).createServer({ pauseOnConnect: true }).listen(7000, FAR)

@@ -66,6 +66,23 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     for (const name of ['packets-in', 'packets-out']) expect(countsOf(busy)[name]).toBeGreaterThan(15)
   })
 
+  it.each(['abort', 'close'] as const)(
+    'sends written data before the reset of %s with unread input',
+    async end => {
+      const { world, a, b } = await startNetwork()
+      const accepted = listen(b)
+      const { tcp } = connect(a)
+      tcp.onReadable = null
+      await world.run(1_000)
+      accepted[0]!.tcp.write(Buffer.from('unread'))
+      await world.run(1_000)
+      tcp.write(Buffer.from('last words'))
+      tcp[end]()
+      await world.run(1_000)
+      expect([accepted[0]!.chunks.join(''), accepted[0]!.outcome]).toEqual(['last words', 'ERR_CONN_RESET'])
+    },
+  )
+
   it('refuses reusePort', async () => {
     const { b } = await startNetwork()
     const open = () => TcpListener.open(b.runtime, { port: 80, transport, reusePort: true })

@@ -121,6 +121,20 @@ describe('node/bridged-stream', () => {
     expect(await once(far, 'error').catch(([error]) => [error])).toMatchObject([{ code: 'ECONNRESET' }])
   })
 
+  it('a reader gets the data that arrives together with a reset', async () => {
+    const carrier = await pair()
+    const sender = new BridgedStream(carrier.there)
+    sender.write('last ')
+    sender.write('words')
+    await once(sender.resetAndDestroy(), 'close')
+    let text = ''
+    const read = async (): Promise<void> => {
+      for await (const chunk of new BridgedStream(carrier.here)) text += chunk
+    }
+    await expect(read()).rejects.toMatchObject({ code: 'ECONNRESET' })
+    expect(text).toBe('last words')
+  })
+
   it('a reset of this side reaches the peer', async () => {
     const { peer, far } = await bridge()
     peer.resume()

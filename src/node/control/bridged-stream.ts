@@ -92,8 +92,12 @@ export class BridgedStream extends Duplex {
     this.idle?.refresh()
     this.carrier.cork()
     this.carrier.write(header(KIND_DATA, chunk.length))
-    this.carrier.write(chunk, done)
+    let isPending = true
+    this.carrier.write(chunk, error => isPending && done(error))
     this.carrier.uncork()
+    // As on a socket, a write that the kernel has taken is done. Otherwise a reset would discard the next write.
+    isPending = this.carrier.writableLength > 0 || !this.carrier.writable
+    if (!isPending) done()
   }
 
   override _final(done: (error?: Error | null) => void): void {
@@ -224,8 +228,10 @@ export class BridgedStream extends Duplex {
   private fail(text: string): void {
     const { code, message } = readReset(text)
     // The other side has already hung up: send it nothing more.
+    this.hungUp = true
     this.carrier.destroy()
-    this.destroy(coded(code, message))
+    // As on a socket, the reader gets a turn for the data before the reset.
+    setImmediate(() => this.destroy(coded(code, message)))
   }
 }
 

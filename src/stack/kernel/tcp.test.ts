@@ -245,6 +245,17 @@ describe('what goes wrong', () => {
     expect(errors).toEqual(['ECONNRESET'])
   })
 
+  it('abort sends the data of the same turn first', async () => {
+    let got = { text: '' }
+    const port = await plain.listen('127.0.0.1', socket => void (got = collect(socket.on('error', () => {}))))
+    const connection = TcpConnection.connect(host.runtime, { address: '127.0.0.1', port })
+    connection.onConnect = () => {
+      connection.write(Buffer.from('last words'))
+      connection.abort()
+    }
+    await until(() => got.text === 'last words', 'the data')
+  })
+
   it('RFC 2525 §2.17: closing with data that was not read resets the peer', async () => {
     const errors: unknown[] = []
     const port = await plain.listen('127.0.0.1', socket => {

@@ -116,3 +116,22 @@ describe.each(['first', 'second'])('socket/relay: with the sender at its %s stre
     expect(await got).toEqual(['', 'ECONNRESET'])
   })
 })
+
+it('socket/relay: passes data on that was followed by a reset while the other side was connecting', async () => {
+  const [sender, from] = await pair()
+  const server = createServer()
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const to = connect({
+    ...{ port, host: 'server', family: 4, autoSelectFamily: false },
+    lookup: (_name, _options, found) => from.once('close', () => found(null, '127.0.0.1', 4)),
+  })
+  const done = relay(from, to)
+  sender.write('last words')
+  sender.resetAndDestroy()
+  const [receiver] = (await once(server, 'connection')) as [Socket]
+  opened.push(receiver)
+  server.close()
+  expect((await outcome(receiver))[0]).toBe('last words')
+  await done
+})

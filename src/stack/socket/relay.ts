@@ -4,6 +4,7 @@ import { resetSocket } from '../base/reset-socket.ts'
 import { onOrderlyEnd, watchHalfClosed } from './missed-reset.ts'
 
 interface RelayedStream extends Duplex {
+  readonly connecting?: boolean
   setNoDelay?(noDelay: boolean): unknown
 }
 
@@ -16,13 +17,21 @@ async function carry(from: RelayedStream, to: RelayedStream): Promise<void> {
   from.allowHalfOpen = true
   // The sender has already decided whether small writes wait.
   from.setNoDelay?.(true)
-  from.on('error', error => resetSocket(to, error)).pipe(to, { end: false })
+  from.on('error', () => passReset(from, to)).pipe(to, { end: false })
   onOrderlyEnd(from, () => {
     to.end()
     watchHalfClosed(from)
   })
   if (!from.destroyed) await new Promise(resolve => from.once('close', resolve))
-  if (from.errored !== null || !from.readableEnded) resetSocket(to, from.errored ?? undefined)
+  if (from.errored !== null || !from.readableEnded) passReset(from, to)
   // As close(2): the peer still gets all data, and a reset only if it sends more.
   else if (!to.readableEnded) to.end(() => to.destroy())
+}
+
+/** Resets `to` behind the data that `from` has received. As on a direct connection, the windows limit what arrives. */
+function passReset(from: RelayedStream, to: RelayedStream): void {
+  if (to.connecting && to.writableLength > 0) return void to.once('connect', () => passReset(from, to))
+  from.unpipe(to)
+  if (to.writable && from.readableLength > 0) to.write(from.read(from.readableLength))
+  resetSocket(to, from.errored ?? undefined)
 }

@@ -1,4 +1,4 @@
-/** Has a module pass on its data before a change of the plumbing, and resets a connection that loses some. */
+/** Has a module pass on its data before a reset or a change of the plumbing, and resets a connection that loses some. */
 import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
 import { makeError } from './condition.ts'
 import { noteFailure } from './fallen.ts'
@@ -106,6 +106,12 @@ export function drain(read: AnyQueue, isForced: boolean): void {
     serve(q)
     if (isForced && isByteStream(q.stream)) serveRegardless(q)
   }
+}
+
+/** Has all modules of a stream pass down their queued messages, as far as flow control allows. */
+export function drainWritten(stream: Stream): void {
+  lastPassed.mp = null
+  for (const { queue } of stream.instances()) serve(queue.other)
 }
 
 /** Gives the messages on one queue to the same queue of the module's next version. */

@@ -43,6 +43,11 @@ export interface ConnectionEnd {
    * @returns false if an ORDREL_REQ must be sent after the data instead
    */
   shutdownNow(): boolean
+  /**
+   * Sends the written data that only waits for the end of the turn, which a kernel would have sent within the write.
+   * A driver that never gathers writes lacks this method.
+   */
+  flush?(): void
   /** Resets the connection. */
   abort(): void
 }

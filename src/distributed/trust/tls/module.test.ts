@@ -240,6 +240,18 @@ describe.each(ENGINES)('the module tls with the engine %s', engine => {
     expect(client.events).toEqual(['sealed', 'reset'])
   })
 
+  it('sends written data before a reset, but not to a peer that onSealed rejects', () => {
+    const { client, server } = site.pair(calling, serving)
+    const rejected = site.pair(calling, serving, { early: 'secret' })
+    rejected.client.seal!.onSealed = () => rejected.client.tcp.abort()
+    site.run()
+    client.send(Buffer.from('last words'))
+    client.tcp.abort()
+    site.run()
+    expect([String(server.received), server.events]).toEqual(['last words', ['sealed', 'reset']])
+    expect(String(rejected.server.received)).toBe('')
+  })
+
   it('waits while no block is left, and then continues', () => {
     const { client, server } = site.pair(calling, serving)
     site.run()

@@ -90,6 +90,8 @@ export class TlsSession implements Seal {
   isLingering = false
   /** Whether the timer has run out since {@link failure} was set. */
   hasLingered = false
+  /** True while {@link onSealed} runs. If it rejects the peer with a reset, that peer must not get the queued data. */
+  isBeingJudged = false
   /** Whether any byte has arrived. */
   hasInput = false
   /** Estimate of the bytes of an incomplete record in the engine. */
@@ -199,7 +201,9 @@ export class TlsSession implements Seal {
       text: `has a ${this.facts.version} connection ${this.isServer ? 'from' : 'to'} ${this.connection.remote.address}, which ${this.peer === null ? 'shows no certificate' : `proves to be ${this.peer.kind}:${this.peer.name}`}`,
     })
     qenable(this.q.other)
+    this.isBeingJudged = true
     this.notify(null)
+    this.isBeingJudged = false
   }
 
   /** Sends the engine's own messages. They are few and small, so they ignore flow control. @returns whether any were sent */

@@ -18,7 +18,7 @@ const gathered = new Uint8Array(RECORD_BYTES)
 const noRelease = (): void => {}
 
 export function writeService(q: Queue<TlsSession>): void {
-  sendQueued(q, false)
+  if (!q.state.isBeingJudged) sendQueued(q, false)
 }
 
 /** @param isClosing - send everything now, because the queue is about to be freed */

@@ -365,6 +365,10 @@ export class CustomConnection implements ConnectionEnd {
     return true
   }
 
+  flush(): void {
+    if (this.isOpen && this.buffers.unsentBytes > 0) this.serveWrite()
+  }
+
   abort(reason: CloseReason = 'aborted'): void {
     if (this.reason === null && this.handlers !== null && !this.isResetting) {
       this.isResetting = true
@@ -374,9 +378,10 @@ export class CustomConnection implements ConnectionEnd {
     this.discard()
   }
 
-  /** Written data is still sent, unless the program leaves data unread (RFC 2525 §2.17). */
+  /** Written data is still sent. If the program leaves data unread, a reset follows at once (RFC 2525 §2.17). */
   close(): void {
     this.losesData ||= this.q!.stream.top.first?.type === M_DATA
+    if (this.losesData) this.flush()
     this.q = null
     this.isOrphan = this.isShut = true
     if (this.reason !== null) return

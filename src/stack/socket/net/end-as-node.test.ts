@@ -270,13 +270,21 @@ const scenarios: Scenarios = {
   },
 
   'data before a reset is still read': async (module, log) => {
-    const { client, peer } = await pair(module)
-    watch(log, 'client', client)
-    client.on('data', data => log.add('client', 'data', String(data)))
-    peer.write('last words')
-    await turn()
-    peer.resetAndDestroy()
-    await both(client, peer)
+    for (const say of [
+      (peer: Socket) => peer.write('last words', () => void turn().then(() => peer.resetAndDestroy())),
+      (peer: Socket) => peer.write('last words', () => peer.resetAndDestroy()),
+      (peer: Socket) => peer.write('last words') && peer.resetAndDestroy(),
+      (peer: Socket) => peer.write('x'.repeat(9_000)) && peer.resetAndDestroy(),
+    ]) {
+      const { client, peer } = await pair(module)
+      // If data and reset arrive together, libuv may report an orderly end.
+      client.on('error', () => {}).resume()
+      let bytes = 0
+      client.on('data', data => (bytes += data.length))
+      say(peer)
+      await both(client, peer)
+      log.add('client', 'bytes', bytes)
+    }
   },
 
   'the peer goes away with half of the connection open': async (module, log) => {

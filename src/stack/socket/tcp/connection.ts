@@ -8,6 +8,7 @@
 import { StackError } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
 import { checkSent } from '../../streams/checked/sent.ts'
+import { drainWritten } from '../../streams/drain.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
@@ -312,11 +313,18 @@ export class TcpConnection implements Program {
     this.stream.close()
   }
 
-  /** Resets and closes the connection. */
+  /**
+   * Resets and closes the connection. As on Linux, written data is sent once before the reset, unless the windows or
+   * Nagle's rule hold it back.
+   */
   abort(): void {
     if (this.stream.isClosed) return
     this.stream.release()
     this.connection.silent = true
+    if (this.connection.reason === null) {
+      drainWritten(this.stream)
+      this.connection.flush?.()
+    }
     this.connection.abort()
     this.stream.close()
   }

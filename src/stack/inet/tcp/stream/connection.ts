@@ -296,6 +296,10 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
 
   // ---- the end
 
+  flush(): void {
+    if (this.tcb !== null) this.transport.flushOne(this.tcb)
+  }
+
   /** Resets the connection; the program is notified as for any other end. */
   abort(): void {
     if (this.reason !== null || this.tcb === null) return

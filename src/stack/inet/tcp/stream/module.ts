@@ -206,7 +206,10 @@ function unlinkIp(transport: TcpTransport): void {
   transport.touch()
   const all: Parameters<typeof abort>[1][] = []
   transport.tcp.connections.each(tcb => void all.push(tcb))
-  for (const tcb of all) abort(transport.tcp, tcb)
+  for (const tcb of all) {
+    transport.flushOne(tcb)
+    abort(transport.tcp, tcb)
+  }
   transport.lower = null
   transport.paths = NO_PATHS
 }

@@ -30,8 +30,8 @@ import type { Listener } from '../open/listener.ts'
 import { NO_PATHS } from '../paths.ts'
 import { establishedFor, establishedIn, segmentIn } from '../receive/input.ts'
 import { troubleText } from '../recover/trouble.ts'
-import { flush, resume } from '../send/output.ts'
-import { type ConnectionUser, F_UNACCEPTED, type Tcb } from '../tcb.ts'
+import { flush, output, resume } from '../send/output.ts'
+import { type ConnectionUser, F_DIRTY, F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import { SECRET_WORDS, Tcp } from '../tcp.ts'
 import { expire, pollAt } from '../timers.ts'
 
@@ -204,6 +204,13 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     this.touch()
     flush(this.tcp)
     if (this.timerIsLate) this.setTimer()
+  }
+
+  /** Sends now what the next flush would send for one connection, which is about to be reset. */
+  flushOne(tcb: Tcb): void {
+    if (this.receiving || (tcb.flags & F_DIRTY) === 0) return
+    this.touch()
+    output(this.tcp, tcb)
   }
 
   /** The link has room again. */
