@@ -162,6 +162,58 @@ describe('loseUnsynced', () => {
     }
   })
 
+  it('can shorten a file in each form of a rewrite of equal length', async () => {
+    const SAME = 'new text'
+    const changes: Record<string, Change> = {
+      writeFileSync: at => fs.writeFileSync(at('f'), SAME),
+      'bytes, by a promise': at => fs.promises.writeFile(at('f'), Buffer.from(SAME)),
+      stream: at => pipeline(['new ', 'text'], fs.createWriteStream(at('f'))),
+      writev: at => withHandle(at('f'), 'w', file => file.writev([Buffer.from('new '), Buffer.from('text')])),
+      'ftruncate down and up': at =>
+        withHandle(at('f'), 'r+', file => file.truncate(2).then(() => file.truncate(OLD.length))),
+      'copyFile of the same content': at => fs.promises.copyFile(at('d/g'), at('f')),
+      'cpSync of the same content': at => fs.cpSync(at('d/g'), at('f')),
+      'a file that is renamed afterwards': at => {
+        fs.writeFileSync(at('d/g'), SAME)
+        fs.renameSync(at('d/g'), at('f'))
+        syncPath(at('.'))
+      },
+    }
+    for (const { name, after } of await outcomes(changes, COPIES)) {
+      // Some versions of cpSync remove the file first.
+      const sizes = after.map(tree => tree.split('f=')[1]?.length ?? 0)
+      expect(Math.min(...sizes), name).toBeLessThan(OLD.length)
+      expect(Math.max(...sizes), name).toBeLessThanOrEqual(OLD.length)
+    }
+  })
+
+  it('treats the names of a file as one after an earlier power-off, and says what was lost', () =>
+    onHost({ loseUnsynced: true }, async host => {
+      const [a, b] = [join(host.folder, 'a'), join(host.folder, 'b')]
+      fs.writeFileSync(a, OLD)
+      fs.linkSync(a, b)
+      const sizes = new Set<number>()
+      for (let i = 0; i < COPIES * 2; i++) {
+        const isSynced = i % 2 === 0
+        await host.run(() => {
+          fs.writeFileSync(a, isSynced ? OLD : NEW)
+          if (isSynced) syncPath(b)
+        })
+        const lines = host.log.length
+        await host.powerOff()
+        await host.restart()
+        const text = fs.readFileSync(a, 'latin1')
+        expect(fs.statSync(b).ino).toBe(fs.statSync(a).ino)
+        if (isSynced) expect(text).toBe(OLD)
+        const loss = `lost writes${text.length === NEW.length ? '' : ` (${text.length} bytes, was ${NEW.length})`}`
+        expect(host.log.slice(lines)).toEqual(
+          isSynced || text === NEW ? [] : [`putnext: after the power-off, a ${loss}; b ${loss}`],
+        )
+        sizes.add(text.length)
+      }
+      expect(sizes.size).toBeGreaterThan(2)
+    }))
+
   it('keeps or undoes each change of a name as a whole', async () => {
     const changes: Record<string, Change> = {
       create: at => fs.writeFileSync(at('n'), NEW, { flush: true }),
@@ -196,6 +248,7 @@ describe('loseUnsynced', () => {
       flush: at => promisify(fs.writeFile)(at('f'), NEW, { flush: true }),
       stream: at => pipeline([NEW], fs.createWriteStream(at('f'), { flush: true })),
       datasync: at => withHandle(at('f'), 'w', file => file.write(NEW).then(() => file.datasync())),
+      'a copy to itself': at => fs.copyFileSync(at('f'), at('f')),
       as: at => fs.appendFileSync(at('f'), NEW, { flag: 'as' }),
       'rs+': at => withHandle(at('f'), 'rs+', file => file.write(NEW, 2)),
       O_DSYNC: at =>

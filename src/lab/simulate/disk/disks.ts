@@ -4,7 +4,7 @@ import { basename, dirname, join, sep } from 'node:path'
 import { type CallEnd, type Life, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 import { type BindingCall, type PathChange, readFileCall } from './file-calls.ts'
-import { type CompareDepth, FolderMirror, statOf } from './mirror.ts'
+import { type CompareDepth, FolderMirror, isSameFile, statOf } from './mirror.ts'
 import { MirroredFile } from './open-file.ts'
 import { losePower } from './power-loss.ts'
 
@@ -72,6 +72,7 @@ export class HostDisks {
   private follow(mirror: FolderMirror | undefined, call: BindingCall): CallEnd | undefined {
     if (call.kind === 'open') return this.open(mirror, call.path, call.flags)
     if (call.kind === 'change') return this.change(mirror, call.path, call.what)
+    if (call.kind === 'copy') return this.copy(mirror, call.from, call.to, call.what)
     if (call.kind === 'rename' || call.kind === 'link')
       return this.name(mirror, call.kind, call.from, call.to)
     const file = this.files.get(call.fd)
@@ -124,6 +125,17 @@ export class HostDisks {
         for (const other of this.mirrors.values()) if (isIn(other, real)) other.leave(real)
       } else if (outcome && (kind !== kindBefore || (what !== 'name' && kind === 'file')))
         this.refuseOutside(path)
+    }
+  }
+
+  private copy(mirror: FolderMirror | undefined, from: string, to: string, what: PathChange): CallEnd {
+    const end = this.change(mirror, to, what)
+    return outcome => {
+      const target = locate(to, what === 'content')
+      // Copying a file to itself does nothing.
+      if (outcome && mirror && isIn(mirror, target) && !isSameFile(locate(from, true), target))
+        mirror.copyOver(target)
+      end(outcome)
     }
   }
 

@@ -7,6 +7,7 @@ export type PathChange = 'name' | 'tree' | 'content'
 export type BindingCall =
   | { kind: 'open'; path: string; flags: number }
   | { kind: 'change'; path: string; what: PathChange }
+  | { kind: 'copy'; from: string; to: string; what: PathChange }
   | { kind: 'rename'; from: string; to: string }
   | { kind: 'link'; from: string; to: string }
   | { kind: 'read'; fd: number; count: (result: Untyped) => number }
@@ -30,6 +31,12 @@ const change = (path: unknown, what: PathChange): BindingCall => ({
   path: pathOf(path),
   what,
 })
+const copy = ([from, to]: Untyped[], what: PathChange): BindingCall => ({
+  kind: 'copy',
+  from: pathOf(from),
+  to: pathOf(to),
+  what,
+})
 const sync = ([fd]: Untyped[]): BindingCall => ({ kind: 'sync', fd })
 
 const read = (fd: number, position: unknown): BindingCall | undefined =>
@@ -47,8 +54,8 @@ const CALLS: Record<string, (args: Untyped[]) => BindingCall | undefined> = {
   symlink: ([, path]) => change(path, 'name'),
   unlink: ([path]) => change(path, 'tree'),
   rmSync: ([path]) => change(path, 'tree'),
-  copyFile: ([, path]) => change(path, 'content'),
-  cpSyncOverrideFile: ([, path]) => change(path, 'tree'),
+  copyFile: args => copy(args, 'content'),
+  cpSyncOverrideFile: args => copy(args, 'tree'),
   cpSyncCopyDir: ([, path]) => change(path, 'tree'),
   rename: ([from, to]) => ({ kind: 'rename', from: pathOf(from), to: pathOf(to) }),
   link: ([from, to]) => ({ kind: 'link', from: pathOf(from), to: pathOf(to) }),

@@ -31,6 +31,8 @@ export class MirrorEntry extends Inode {
   /** The platter's folder for a folder's names. Being independent of the path, it lets a folder be renamed. */
   readonly place: string
   mode = 0
+  /** The real file's inode number, when it was last compared. */
+  ino = 0
   /** False while only the real file has the content. A power loss then leaves it alone. */
   isMirrored = false
 
@@ -51,17 +53,31 @@ export class MirrorEntry extends Inode {
   }
 }
 
-export function statOf(path: string): { kind: NameKind; size: number; mode: number } | undefined {
+interface NameStat {
+  readonly kind: NameKind
+  readonly size: number
+  readonly mode: number
+  readonly ino: number
+  readonly nlink: number
+}
+
+export function statOf(path: string): NameStat | undefined {
   try {
     const stats = lstatSync(path, { throwIfNoEntry: false })
     if (stats === undefined) return undefined
     const rare = stats.isSymbolicLink() ? 'link' : 'other'
     const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : rare
-    return { kind, size: stats.size, mode: stats.mode & 0o7777 }
+    return { kind, size: stats.size, mode: stats.mode & 0o7777, ino: stats.ino, nlink: stats.nlink }
   } catch {
     // The program's own call reports a path that is too long, or leads through a file.
     return undefined
   }
+}
+
+/** Returns true for two names of one existing file. */
+export function isSameFile(a: string, b: string): boolean {
+  const [one, other] = [a, b].map(path => statOf(path) && lstatSync(path, { bigint: true }))
+  return one !== undefined && one.ino === other?.ino && one.dev === other.dev
 }
 
 /** All paths are real ones: absolute, at or below `root`, and without symbolic links among their folders. */
@@ -103,18 +119,26 @@ export class FolderMirror {
     if (isNew) {
       this.charge(NAME_BYTES)
       if (entry) this.remove(key)
-      entry = real && new MirrorEntry(real.kind, `/${++this.folders}`)
+      entry = real && (this.findLinked(real, path) ?? new MirrorEntry(real.kind, `/${++this.folders}`))
       if (entry) this.platter.make(key, entry)
       if (entry?.kind === 'folder') this.platter.makeFolder(entry.place)
       if (!isUnsynced) this.syncName(path)
     }
     if (!entry || !real) return undefined
     entry.mode = real.mode
+    entry.ino = real.ino
     if (entry.kind === 'folder') return entry
     const isTrusted = depth === 'name' || (depth === 'size' && entry.isMirrored && entry.size === real.size)
     if (entry.kind === 'other' || (depth === 'mirrored' && !entry.isMirrored)) this.syncName(path)
     else if (!isTrusted || (isNew && isUnsynced)) this.compareContent(path, entry, real.size, isUnsynced)
     return entry
+  }
+
+  /** Finds a file under another name, if the link is older than the mirror. Both names share writes and syncs. */
+  private findLinked({ kind, ino, nlink }: NameStat, path: string): MirrorEntry | undefined {
+    if (kind !== 'file' || nlink < 2) return undefined
+    if (!this.platter.files.some(({ inode }) => (inode as MirrorEntry).ino === ino)) return undefined
+    return [...this.list()].find(([other, entry]) => entry.ino === ino && isSameFile(other, path))?.[1]
   }
 
   private remove(key: string): void {
@@ -130,12 +154,22 @@ export class FolderMirror {
     this.checkSize(size)
     const content = entry.kind === 'link' ? readlinkSync(path, 'buffer') : readFileSync(path)
     if (entry.isMirrored && content.equals(entry.content())) return
-    this.charge(size)
+    this.rewrite(entry, content)
+    if (!isUnsynced || entry.kind === 'link') entry.sync()
+    if (!isUnsynced) this.syncName(path)
+  }
+
+  private rewrite(entry: MirrorEntry, content: Buffer): void {
+    this.charge(content.length)
     entry.resize(0)
     entry.write(content, 0)
     entry.isMirrored = true
-    if (!isUnsynced || entry.kind === 'link') entry.sync()
-    if (!isUnsynced) this.syncName(path)
+  }
+
+  /** Records a copy over `path`. It truncates and writes, even if the file had the same content. */
+  copyOver(path: string): void {
+    const entry = this.find(path)
+    if (entry?.kind === 'file') this.rewrite(entry, readFileSync(path))
   }
 
   /** Records a call that gave the entry at `from` the name `to`. */
