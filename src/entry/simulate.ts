@@ -6,6 +6,7 @@ import { type Simulate, simulator } from '../lab/simulate/simulate.ts'
 import { entryLines, headerLine } from '../tools/timeline/recording.ts'
 import { outlineOf } from '../tools/view/outline.ts'
 
+export type { FaultEffect } from '../lab/simulate/fault-effects.ts'
 export type { DrawOptions, SimulateOptions } from '../lab/simulate/options.ts'
 export type { ServerCommand, ServerDescription, ServerPlace } from '../lab/simulate/server/description.ts'
 export type { PostgresOptions } from '../lab/simulate/server/postgres.ts'

@@ -65,6 +65,9 @@ export class VirtualDisk {
   isInstant = false
   /** Number of kills and power losses so far. Each leaves requests that are never answered. */
   deaths = 0
+  /** Number of operations so far, and of those that `settings.fault` has hit. */
+  operations = 0
+  faults = 0
   private readonly time: Time
   private readonly random: Random
   private program: ProgramDisk | null = null
@@ -133,6 +136,8 @@ class ProgramDisk implements Disk {
     return new Promise((resolve, reject) => {
       if (this.isGone) return
       const fault = settings.fault?.(operation, path) ?? null
+      this.disk.operations++
+      if (fault !== null) this.disk.faults++
       const isSync = operation === 'sync' || operation === 'sync-folder'
       const stallUs = fault?.kind === 'stall' ? fault.ms * 1_000 : 0
       const us = this.disk.isInstant ? 0 : stallUs + (isSync ? settings.syncUs : settings.operationUs)

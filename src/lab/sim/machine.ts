@@ -148,6 +148,10 @@ class MachineTime implements Clock {
     this.follow()
   }
 
+  get hasHeldWork(): boolean {
+    return this.held !== null && (this.held.length > 0 || (this.alarms.pollAt() ?? Infinity) <= this.now())
+  }
+
   push(task: () => void): void {
     if (this.held === null) this.world.push(task)
     else this.held.push(task)
@@ -182,6 +186,8 @@ export class VirtualMachine implements Machine {
   readonly processorUsage = null
   /** Error of the machine's wall clock, in ms. May be changed at any time. */
   wallErrorMs = 0
+  /** Number of readings of the wall clock. Not for programs. */
+  wallReads = 0
   /** The machine's disk, which outlives its nodes. */
   readonly disk: VirtualDisk
   /** The cost of computing: zero by default. */
@@ -222,7 +228,13 @@ export class VirtualMachine implements Machine {
     this.time.isPaused = isPaused
   }
 
+  /** True if a task or an alarm waits for the end of a pause. Not for programs. */
+  get hasHeldWork(): boolean {
+    return this.time.hasHeldWork
+  }
+
   wallMs(): number {
+    this.wallReads++
     return START_WALL_MS + Math.floor((this.time.now() - START_US) / 1_000) + this.wallErrorMs
   }
 

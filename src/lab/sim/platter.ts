@@ -36,6 +36,10 @@ export class Inode {
   private serial = 0
   private keptSerial = 0
 
+  get hasUnsyncedData(): boolean {
+    return this.dirty.size > 0
+  }
+
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.length, this.size - position))
     this.bytes.read(into.subarray(0, count), position)
@@ -212,6 +216,14 @@ export class Platter {
 
   get files(): readonly { readonly path: string; readonly inode: Inode }[] {
     return [...this.names].flatMap(([path, inode]) => (inode === 'folder' ? [] : [{ path, inode }]))
+  }
+
+  /** The files that a power loss may change, rename, remove or bring back. */
+  get atRisk(): ReadonlySet<Inode> {
+    const names = this.pending.flatMap(change => change.names)
+    const entries = names.map(([path, entry]) => entry ?? this.stable.get(path))
+    const written = this.inodes.filter(inode => inode.hasUnsyncedData)
+    return new Set([...written, ...entries.filter(entry => entry instanceof Inode)])
   }
 
   /** @throws StackError `ERR_NOT_FOUND` */

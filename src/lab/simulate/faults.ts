@@ -3,11 +3,11 @@ import type * as v from 'valibot'
 import { Prng } from '../../stack/base/prng.ts'
 import { chance, FAULT_KINDS, logarithmic, pick } from '../sim/fault-kinds.ts'
 import { type LabEvent, nodeOf } from '../topology/topology.ts'
-import { type drawSchema, refuse } from './options.ts'
+import { type drawSchema, NETWORK_FAULTS, refuse } from './options.ts'
 import type { SeedRun } from './run.ts'
+import { callerPlace } from './runner/caller-place.ts'
 
 const FAULTS_MAX = 4_096
-const NETWORK_KINDS = ['partition', 'cut', 'impair']
 
 type FaultPlan = v.InferOutput<typeof drawSchema>
 
@@ -18,7 +18,7 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
   const nodes = hosts.map(name => nodeOf(topology, name))
   const links = topology.links.filter(({ ends }) => ends.some(({ node }) => hosts.includes(node)))
   if (nodes.length === 0) refuse('faults: start a host first')
-  if (links.length === 0 && kinds.some(kind => NETWORK_KINDS.includes(kind)))
+  if (links.length === 0 && kinds.some(kind => NETWORK_FAULTS.includes(kind)))
     refuse("faults: start two hosts or more first, or use only kinds: ['crash', 'power-off', 'pause']")
   if (ms / every > FAULTS_MAX)
     refuse(`faults: a run has at most ${FAULTS_MAX} random faults: make "every" longer`)
@@ -56,13 +56,16 @@ async function aim(
 /** @param only - numbers of the run's faults that are played, from 1; all by default */
 export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly number[]): Promise<void> {
   const { world } = run.stage
-  const played = draw(run, plan).map(async fault => {
+  const faults = draw(run, plan)
+  const origin = { by: 'random', place: callerPlace() } as const
+  for (const kind of plan.kinds) run.effects.tallyOf(kind, origin)
+  const played = faults.map(async fault => {
     const number = run.drawn.push(fault)
     if (only?.includes(number) === false) return
     await world.delay(fault.atMs - world.nowMs)
     const actual = run.crashPoints ? await aim(run, fault, number) : fault
     run.drawn[number - 1] = actual
-    await run.play(actual)
+    await run.play(actual, origin)
     await run.undoLater(actual)
   })
   await Promise.all([...played, world.delay(plan.for)])

@@ -18,6 +18,8 @@ export interface LifeOwner {
   fail(error: unknown, life: Life): void
   /** Longest virtual time of one piece of a host's background work, in µs. */
   readonly workUs?: number
+  /** Counts one operation on which `workTime` has acted. A test with none gets a warning. */
+  noteWork?(): void
   /** Called at the start of each call of Node's binding for files, under the option `loseUnsynced`. */
   readonly disks?: { begin(life: Life, name: string, args: unknown[]): CallEnd | undefined } | undefined
   /** Receives each call that changes files, under the options `workTime` and `loseUnsynced`. */
@@ -94,6 +96,7 @@ export class Life {
   /** Calls back after the time that the seed chooses for a piece of background work, or at once if it takes none. */
   afterWorkTime(callback: () => void): void {
     if (!this.hasWorkTime) return void callback()
+    this.owner.noteWork?.()
     const us = microseconds(1 + this.random.below(this.owner.workUs!))
     const bound = AsyncLocalStorage.bind(callback)
     this.machine.setAlarm(after(this.machine.clock.now(), us), () => this.guard(bound))

@@ -17,7 +17,8 @@ const asInLab = v.optional(v.record(v.string(), v.unknown()))
 /** Most seeds of one test, whose results are all kept. */
 export const SEEDS_MAX = 1e6
 const NAMES_MAX = 256
-const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
+export const NETWORK_FAULTS = ['partition', 'cut', 'impair']
+export const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
 
 export const simulateSchema = v.strictObject({
   /** The number of seeds to run, or a list of seeds. Default: 1. */
@@ -35,10 +36,12 @@ export const simulateSchema = v.strictObject({
   record: v.optional(v.boolean()),
   /** Runs each passing seed again, and fails if the two runs differ. */
   twice: v.optional(v.boolean(), false),
-  /** Fails a seed whose verdict has a warning. */
+  /** Prints the effect of each fault, and the number of different runs, once all seeds have passed. */
+  summary: v.optional(v.boolean()),
+  /** Fails a seed whose verdict has a warning, and a test with a fault that acted on nothing in any seed. */
   strict: v.optional(v.boolean()),
-  /** The kinds of deviation that the test asks for. They cause no warning. */
-  expect: v.optional(v.array(v.picklist(DEVIATION_KINDS))),
+  /** The kinds of deviation that the test asks for. They cause no warning. `unmatched` accepts idle faults. */
+  expect: v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'unmatched']))),
   /** Maximum virtual duration of a file operation or other background work. */
   workTime: v.optional(
     v.pipe(ms, v.minValue(0.01, 'must be at least 10us'), v.maxValue(6e4, 'must be at most 1min')),
@@ -102,7 +105,11 @@ export type HostOrName = string | { readonly name: string }
 /** The options of `simulate`. docs/reference/simulate.md describes each option and its default. */
 export type SimulateOptions = v.InferInput<typeof simulateSchema> &
   LoaderHooks & { signal?: AbortSignal | undefined }
-export type SimulateSettings = v.InferOutput<typeof simulateSchema> & { readonly hooks: LoaderHooks }
+export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
+  readonly hooks: LoaderHooks
+  /** The file, line and column of the call of `simulate`. */
+  readonly place: string
+}
 /** The options of `sim.faults`, which injects random faults. */
 export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
 

@@ -18,6 +18,7 @@ import { TestCalls } from './calls.ts'
 import { CrashPoints } from './disk/crash-points.ts'
 import { HostDisks } from './disk/disks.ts'
 import { Driver } from './driver.ts'
+import { type FaultEffect, FaultEffects, type FaultOrigin } from './fault-effects.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
 import { currentLife, Life } from './life.ts'
@@ -25,6 +26,7 @@ import { joinLan, meshOf } from './mesh.ts'
 import { type RestartPolicy, refuse, restartPolicy, type SimulateSettings } from './options.ts'
 import { exitCodeOf } from './program/program.ts'
 import { asError, withMessage } from './report.ts'
+import { callerPlace } from './runner/caller-place.ts'
 
 interface HostSettings {
   readonly names?: readonly string[]
@@ -36,7 +38,7 @@ const usesRealFiles = ({ services }: LabNode): boolean =>
 
 export const rulesOfTest = ({ strict, expect }: SimulateSettings): VerdictRules => ({
   isStrict: strict,
-  expect,
+  expect: expect?.filter(kind => kind !== 'unmatched'),
 })
 
 export class SeedRun {
@@ -49,12 +51,14 @@ export class SeedRun {
   readonly folder: string
   readonly body: Life
   readonly calls = new TestCalls()
+  readonly effects: FaultEffects
   readonly workUs: number
   readonly disks: HostDisks | undefined
   readonly crashPoints: CrashPoints | undefined
   /** Work that frees real resources, once all lives have ended. */
   readonly closings: (() => Promise<void>)[] = []
   isOver = false
+  private workCount = 0
   private nodes: object
   private aliases: ReadonlyMap<string, readonly string[]> = new Map()
   private readonly seeds: Prng
@@ -103,6 +107,7 @@ export class SeedRun {
     this.workUs = Math.round(workTime * 1_000)
     this.disks = loseUnsynced ? new HostDisks(loseUnsynced === 'folder-only') : undefined
     this.crashPoints = workTime || loseUnsynced ? new CrashPoints() : undefined
+    this.effects = new FaultEffects(this, settings.link, settings.place)
     this.body = this.newLife('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])
   }
@@ -118,6 +123,21 @@ export class SeedRun {
     const error = asError(thrown)
     const isNamed = node === null || error.message.startsWith(`${name} `)
     this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${error.message}`))
+  }
+
+  noteWork(): void {
+    this.workCount++
+  }
+
+  /** Lists the effects of the run's faults so far, with those of the options for files. */
+  faultEffects(): FaultEffect[] {
+    const { place, workTime } = this.settings
+    const option = { target: '', by: 'option', place } as const
+    return [
+      ...(this.disks ? [{ kind: 'loseUnsynced', ...option, ...this.disks.effect }] : []),
+      ...(workTime ? [{ kind: 'workTime', ...option, times: 1, count: this.workCount }] : []),
+      ...this.effects.list(),
+    ]
   }
 
   /** @param keys - those of a node in a lab file */
@@ -166,15 +186,20 @@ export class SeedRun {
     return this.stage.lab.names.includes(name) && this.programs.get(name)?.life?.isDead !== true
   }
 
+  canCrash(name: string): boolean {
+    const life = this.programs.get(name)?.life
+    return this.isRunning(name) || Boolean(life && this.crashPoints?.struck.has(life))
+  }
+
   async happen(text: string): Promise<void> {
     const event = readEvent('at 0s', text, this.stage.topology)
-    await this.play(event)
+    await this.play(event, { by: 'call', place: callerPlace() })
     if (event.forMs !== undefined) this.undoLater(event).catch(error => this.body.fail(error))
     if (event.action.endsWith('start')) await this.programs.get(event.targets[0]!)?.loaded
   }
 
-  play(...events: LabEvent[]): Promise<void> {
-    return this.playInTurn(() => events)
+  play(event: LabEvent, origin: FaultOrigin): Promise<void> {
+    return this.playInTurn(() => [event], origin)
   }
 
   /** Restores the values of a link. A lab's `reset` would also end its cut. */
@@ -187,7 +212,7 @@ export class SeedRun {
   }
 
   /** @param eventsOf - called after all earlier events, on whose effects it may depend */
-  private playInTurn(eventsOf: () => readonly LabEvent[]): Promise<void> {
+  private playInTurn(eventsOf: () => readonly LabEvent[], origin?: FaultOrigin): Promise<void> {
     if (this.isOver) refuse('the simulation is over: await every call of sim and its hosts')
     return this.driver.exclusive(async () => {
       for (const event of eventsOf()) {
@@ -195,8 +220,10 @@ export class SeedRun {
         const isJoining =
           event.action === 'clear' || (event.action === 'impair' && !('keep' in event.options))
         const cut = isJoining ? repeatCut(event.targets[0]!, this.stage.faultState()) : []
-        for (const one of [event, ...cut])
-          await this.stage.lab.perform({ atMs: 0, ...one }, plain => this.playPlain(plain))
+        await this.effects.during(event, origin, async () => {
+          for (const one of [event, ...cut])
+            await this.stage.lab.perform({ atMs: 0, ...one }, plain => this.playPlain(plain))
+        })
       }
     }, this.body)
   }

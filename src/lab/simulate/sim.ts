@@ -169,7 +169,10 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
     node: (name: string): SimHost => hostOf(run, name),
     /** Lets virtual time pass. `time` is a number of milliseconds, or a text such as `'5s'`. */
     sleep: (time: string | number) => run.calls.watch('sim.sleep()', world.delay(sleepMs(time))),
-    /** Separates the groups from each other, and from all other hosts. */
+    /**
+     * Separates the groups from each other, and from all other hosts. It replaces the previous partition: after
+     * `partition(a)`, `partition(b)` reconnects `a`. To isolate both, call `partition(a, b)`.
+     */
     partition: (...groups: (HostOrName | readonly HostOrName[])[]) =>
       run.happen(`partition ${groups.map(one => [one].flat().map(nameOf)).join(' ')}`),
     /** Ends the partition and all cuts. */

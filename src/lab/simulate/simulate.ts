@@ -1,6 +1,7 @@
 /** Runs a test for each seed, and repeats a failing one to explain it. */
 
 import type { TimelineEntry } from '../../node/watch/entries.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { deviationTexts, judgeVerdict } from '../../stack/base/verdict-rules.ts'
 import { deviationKey } from '../../stack/base/verdict-sum.ts'
@@ -10,6 +11,8 @@ import { type SeedList, seedsIn, shardOf } from '../sim/seeds.ts'
 import { shrink } from '../sim/shrink.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 import { differenceOf, followCourse, type RunCourse } from './determinism-check.ts'
+import type { FaultEffect } from './fault-effects.ts'
+import { summaryText, unmatchedTexts } from './fault-summary.ts'
 import { currentLife, outsideLives, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
 import { patchClocks } from './node/clocks.ts'
@@ -40,6 +43,7 @@ import { RunRecorder } from './recorder.ts'
 import { asError, lastWordsOf, saveRecording, signatureOf, withMessage } from './report.ts'
 import { rulesOfTest, SeedRun } from './run.ts'
 import { type AbortSignals, untilAborted } from './runner/abort.ts'
+import { callerPlace } from './runner/caller-place.ts'
 import { type CallingTest, followTests } from './runner/calling-test.ts'
 import { inContextOf, patchTestContext, testGlobal } from './runner/context.ts'
 import { type Sim, simOf } from './sim.ts'
@@ -74,6 +78,8 @@ export interface SeedResult<T = unknown> {
   readonly value: T
   /** The ways in which the run deviated from its settings. */
   readonly verdict: Verdict
+  /** The effect of each fault that the test asked for in this run. */
+  readonly faults: readonly FaultEffect[]
 }
 
 type TestBody<T = unknown> = (sim: Sim) => T | Promise<T>
@@ -179,7 +185,8 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   }
   formatStacks(value)
   const { text: hash, packets } = world.trace
-  const result = { seed, hash, packets, ms: world.nowMs, value, verdict: world.verdict() }
+  const faults = run.faultEffects()
+  const result = { seed, hash, packets, ms: world.nowMs, value, verdict: world.verdict(), faults }
   signal.removeEventListener('abort', abort)
   warning.removeEventListener('abort', recorder.start)
   await run.close().finally(() => patches.undo())
@@ -247,9 +254,11 @@ function isSet(variable: string): boolean {
   return /^[01]?$/.test(text) ? text === '1' : refuse(`${variable}=${text}: write 1 or 0`)
 }
 
-function seedsToRun({ seeds }: SimulateSettings): SeedList {
-  const all =
-    seedsIn(process.env) ?? (Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1))
+const ownSeeds = ({ seeds }: SimulateSettings): number[] =>
+  Array.isArray(seeds) ? seeds : Array.from({ length: seeds }, (_, i) => i + 1)
+
+function seedsToRun(settings: SimulateSettings): SeedList {
+  const all = seedsIn(process.env) ?? ownSeeds(settings)
   if (all.length > SEEDS_MAX) refuse(`PUTNEXT_SEED has ${all.length} seeds: write at most ${SEEDS_MAX}`)
   return shardOf(all, process.env)
 }
@@ -268,7 +277,21 @@ function warnOfVerdict(test: SimulatedTest, { seed, verdict }: SeedResult, warne
     process.emitWarning(`seed ${seed}: ${text}`, { code: 'PUTNEXT_DEVIATION' })
 }
 
+/** Warns of the faults that acted on nothing. A replay or a shard cannot tell, since another seed may be the one. */
+async function reportUnmatched(test: SimulatedTest, results: readonly SeedResult[]): Promise<void> {
+  const ran = new Set(results.map(({ seed }) => seed))
+  if (test.faults || test.expect?.includes('unmatched') || !ownSeeds(test).every(seed => ran.has(seed)))
+    return
+  const texts = unmatchedTexts(results)
+  if (texts.length === 0) return
+  if (test.strict) throw new StackError('ERR_DEVIATION', texts.join('\n'))
+  for (const text of texts) process.emitWarning(text, { code: 'PUTNEXT_UNMATCHED' })
+  // Node prints a warning in a later tick, and a script may exit as soon as the test has ended.
+  await new Promise(resolve => process.nextTick(resolve))
+}
+
 async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
+  const hasSummary = isSet('PUTNEXT_SUMMARY') || test.summary
   const results: SeedResult[] = []
   const warned = new Set<string>()
   for (const seed of seedsToRun(test)) {
@@ -278,6 +301,8 @@ async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
     if (test.twice) await checkRepeats(test, outcome)
     results.push(outcome.result)
   }
+  if (hasSummary) console.error(summaryText(results, test.place))
+  await reportUnmatched(test, results)
   return results
 }
 
@@ -286,6 +311,7 @@ export async function runPreparation(test: SimulatedTest): Promise<SeedResult[]>
   const plain = { ...test, faults: undefined, twice: false }
   const outcome = await runInTurn(plain, [test.seeds].flat()[0]!)
   if (outcome.error !== undefined) throw await explained({ ...plain, isExplaining: true }, outcome)
+  if (test.summary) console.error(summaryText([outcome.result], test.place))
   return [outcome.result]
 }
 
@@ -306,7 +332,7 @@ export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): 
     const hooks = { transform, resolve }
     for (const [name, hook] of Object.entries(hooks))
       if (hook !== undefined && typeof hook !== 'function') refuse(`simulate: ${name}: must be a function`)
-    const settings = { ...checked('simulate', simulateSchema, plain), hooks }
+    const settings = { ...checked('simulate', simulateSchema, plain), hooks, place: callerPlace() }
     // Only a lab with a link checks the values of `link`.
     meshOf(settings, { a: {}, b: {} })
     const results = inContextOf(body, () => {

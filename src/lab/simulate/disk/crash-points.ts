@@ -7,7 +7,8 @@ const CALLS_PER_STRIKE = 3
 
 export class CrashPoints {
   private readonly waiting = new Map<string, { random: Random; strike: () => void }>()
-  private readonly struck = new WeakSet<Life>()
+  /** The lives that a crash has ended inside a synchronous call. */
+  readonly struck = new WeakSet<Life>()
 
   /** Resolves inside a call of the host, or else with `timeout`. */
   async wait(host: string, random: Random, timeout: Promise<void>): Promise<void> {
@@ -23,6 +24,7 @@ export class CrashPoints {
     const crash = this.waiting.get(life.name)
     if (crash && !life.isDead && crash.random.below(CALLS_PER_STRIKE) === 0) {
       crash.strike()
+      life.owner.noteWork?.()
       if (isSynchronous) life.end('crash')
       if (isSynchronous) this.struck.add(life)
     }

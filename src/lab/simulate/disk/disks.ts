@@ -27,6 +27,8 @@ const isIn = ({ root }: FolderMirror, path: string): boolean => `${path}${sep}`.
 export class HostDisks {
   /** The report of each host's latest power-off that lost something. */
   readonly losses = new Map<string, string>()
+  /** The power-offs so far, and the files that they have met. */
+  readonly effect = { times: 0, count: 0, atRisk: 0, damaged: 0 }
   private readonly mirrors = new Map<string, FolderMirror>()
   private readonly files = new Map<number, MirroredFile>()
   private readonly allowsOutside: boolean
@@ -45,7 +47,11 @@ export class HostDisks {
     if (mirror === undefined) return undefined
     // The mirror must not follow the calls that write it back.
     this.mirrors.delete(name)
+    this.effect.times++
+    this.effect.count += mirror.changedFiles
+    this.effect.atRisk += mirror.filesAtRisk
     const lost = losePower(mirror, random)
+    this.effect.damaged += lost.length
     this.add(name, mirror.root)
     if (lost.length === 0) return undefined
     const more = lost.length > LOSSES_SHOWN ? `; and ${lost.length - LOSSES_SHOWN} more` : ''

@@ -83,6 +83,8 @@ export function isSameFile(a: string, b: string): boolean {
 /** All paths are real ones: absolute, at or below `root`, and without symbolic links among their folders. */
 export class FolderMirror {
   readonly root: string
+  /** Number of files that the host has opened for writing, or changed in another way. */
+  changedFiles = 0
   private readonly platter = new Platter()
   private readonly top = new MirrorEntry('folder', '/0')
   private folders = 0
@@ -152,6 +154,7 @@ export class FolderMirror {
 
   private compareContent(path: string, entry: MirrorEntry, size: number, isUnsynced: boolean): void {
     this.checkSize(size)
+    if (!entry.isMirrored) this.changedFiles++
     const content = entry.kind === 'link' ? readlinkSync(path, 'buffer') : readFileSync(path)
     if (entry.isMirrored && content.equals(entry.content())) return
     this.rewrite(entry, content)
@@ -208,6 +211,10 @@ export class FolderMirror {
   private checkSize(bytes: number): void {
     if (bytes > CONTENT_BYTES_MAX)
       throw new Error(`it changes files of more than ${CONTENT_BYTES_MAX / MIB} MiB. Test with less data`)
+  }
+
+  get filesAtRisk(): number {
+    return [...this.platter.atRisk].filter(entry => (entry as MirrorEntry).kind !== 'folder').length
   }
 
   losePower(random: Random): void {

@@ -1,0 +1,182 @@
+/** Sums up the faults of a test over its seeds, and describes those that acted on nothing. */
+import { createHash } from 'node:crypto'
+import { inspect } from 'node:util'
+import { counted } from '../../stack/base/text/counted.ts'
+import type { FaultEffect } from './fault-effects.ts'
+import { NETWORK_FAULTS, USUAL_FAULTS } from './options.ts'
+
+/** Most faults that a warning names, and that a summary lists. */
+const WARNED_MAX = 12
+const LISTED_MAX = 64
+
+interface SummedRun {
+  readonly hash: string
+  readonly packets: number
+  readonly ms: number
+  readonly value: unknown
+  readonly faults: readonly FaultEffect[]
+}
+
+interface FaultSum extends Required<FaultEffect> {
+  /** Number of seeds in which the fault acted. */
+  readonly seeds: number
+}
+
+const TRAFFIC_HINT =
+  'let the hosts exchange packets while the fault is in force: start the work without awaiting it, or sleep before the repair'
+const CHANCE_HINT = 'raise the percentage, send more packets, or run more seeds'
+const DOWN_HINT = 'restart the host first, or look in its log for the reason why it ended'
+
+/** For each kind: the verb for its effect, the unit of its count, and the remedy if the count is 0. */
+const WORDS: Readonly<Record<string, readonly [verb: string, unit: string, hint: string]>> = {
+  partition: ['dropped', 'packet', `${TRAFFIC_HINT}. A second partition replaces the first`],
+  cut: ['dropped', 'packet', TRAFFIC_HINT],
+  impair: ['met', 'packet', TRAFFIC_HINT],
+  loss: ['dropped', 'packet', CHANCE_HINT],
+  duplicate: ['duplicated', 'packet', CHANCE_HINT],
+  reorder: ['reordered', 'packet', CHANCE_HINT],
+  corrupt: ['corrupted', 'packet', CHANCE_HINT],
+  pause: ['held up', 'busy host', 'let a packet, a timer or a call of run() fall into the pause'],
+  clock: ['met', 'running host', 'let time pass while the clock is wrong and the host is up'],
+  disk: [
+    'met',
+    'disk operation',
+    'let the node use its disk while the fault is in force, or raise the percentage',
+  ],
+  workTime: [
+    'delayed',
+    'operation',
+    'only asynchronous work of hosts takes time, such as that of fs.promises. Remove the option if they have none',
+  ],
+  loseUnsynced: [
+    'met',
+    'changed file',
+    'let the program write in PUTNEXT_DATA before the power-off. The files of real servers, node:sqlite and addons are not tracked',
+  ],
+}
+
+const wordsOf = (kind: string) => WORDS[kind] ?? (['ended', 'running host', DOWN_HINT] as const)
+const siteOf = ({ place, by }: FaultEffect): string => `${place} ${by}`
+
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (!groups.has(key)) groups.set(key, [])
+    groups.get(key)!.push(item)
+  }
+  return groups
+}
+
+/** Finds the calls whose faults or targets differ between seeds. */
+function varyingSites(runs: readonly SummedRun[]): Set<string> {
+  const varying = new Set<string>()
+  let first: Map<string, string> | undefined
+  for (const { faults } of runs) {
+    const lists = new Map<string, string>()
+    for (const one of faults) lists.set(siteOf(one), `${lists.get(siteOf(one))};${one.kind} ${one.target}`)
+    first ??= lists
+    for (const site of [...first.keys(), ...lists.keys()])
+      if (first.get(site) !== lists.get(site)) varying.add(site)
+  }
+  return varying
+}
+
+/** A call whose targets depend on the seed has one sum for each kind, since a rare target may well meet nothing. */
+function sumsOf(runs: readonly SummedRun[], varying: ReadonlySet<string>): FaultSum[] {
+  const all = runs.flatMap(({ faults }, run) => faults.map(effect => ({ effect, run })))
+  const keyOf = (one: FaultEffect): string =>
+    `${siteOf(one)} ${one.kind} ${varying.has(siteOf(one)) ? '' : one.target}`
+  return [...groupBy(all, ({ effect }) => keyOf(effect)).values()].map(group => {
+    const first = group[0]!.effect
+    const sum = (key: 'times' | 'count' | 'atRisk' | 'damaged'): number =>
+      group.reduce((total, { effect }) => total + (effect[key] ?? 0), 0)
+    return {
+      ...first,
+      target: group.every(({ effect }) => effect.target === first.target) ? first.target : '',
+      times: sum('times'),
+      count: sum('count'),
+      atRisk: sum('atRisk'),
+      damaged: sum('damaged'),
+      seeds: new Set(group.flatMap(({ effect, run }) => (effect.count > 0 ? run : []))).size,
+    }
+  })
+}
+
+function nameOf({ kind, target, by, place }: FaultEffect, name = kind): string {
+  const isOfLink = by === 'option' && !['loseUnsynced', 'workTime'].includes(kind)
+  const link = kind === 'impair' ? 'the option link' : `${kind} of the option link`
+  const text = by === 'random' ? `random ${name}` : isOfLink ? link : `${name} ${target}`.trimEnd()
+  return place ? `${place}: ${text}` : text
+}
+
+function complaintOf(sum: FaultSum, name?: string): [text: string, hint: string] {
+  const [verb, unit, hint] = wordsOf(sum.kind)
+  const subject = nameOf(sum, name)
+  if (sum.kind === 'loseUnsynced' && sum.times === 0)
+    return [`${subject} met no power-off of a program`, 'call host.powerOff(): a crash loses no data']
+  if (sum.times === 0)
+    return [`${subject} was not injected`, 'await sim.faults(), shorten its "every", or run more seeds']
+  const inherited = sum.kind === 'loseUnsynced' && process.env['NODE_ENV'] === 'test'
+  const more = inherited
+    ? ". Hosts inherit NODE_ENV=test, with which some packages keep their data in memory: pass env: { NODE_ENV: 'production' } to sim.host()"
+    : ''
+  return [`${subject} ${verb} no ${unit}`, hint + more]
+}
+
+/** A test that leaves `kinds` at its default has not asked for each one. But crashes must not hide an idle network. */
+function randomComplaints(sums: readonly FaultSum[]): [string, string][] {
+  const idle = sums.filter(({ count }) => count === 0)
+  if (sums.every(({ times }) => times === 0)) return [complaintOf(sums[0]!, 'fault')]
+  const isDefault = sums.map(({ kind }) => kind).join() === USUAL_FAULTS.join()
+  if (!isDefault) return idle.map(sum => complaintOf(sum))
+  const network = sums.filter(({ kind, times }) => times > 0 && NETWORK_FAULTS.includes(kind))
+  if (network.length > 0 && network.every(({ count }) => count === 0))
+    return [complaintOf({ ...network[0]!, kind: 'impair' }, 'faults of the network')]
+  return idle.length < sums.length ? [] : idle.filter(({ times }) => times > 0).map(sum => complaintOf(sum))
+}
+
+/** Returns a text with a hint for each fault that acted on nothing in all these runs. */
+export function unmatchedTexts(runs: readonly SummedRun[]): string[] {
+  const varying = varyingSites(runs)
+  const complaints = [...groupBy(sumsOf(runs, varying), siteOf)].flatMap(([site, sums]) => {
+    if (sums[0]!.by === 'random') return randomComplaints(sums)
+    const idle = sums.filter(({ count }) => count === 0)
+    return varying.has(site) && idle.length < sums.length ? [] : idle.map(sum => complaintOf(sum))
+  })
+  const seeds = runs.length === 1 ? 'in the only seed' : `in any of ${runs.length} seeds`
+  const texts = complaints.slice(0, WARNED_MAX).map(([text, hint]) => `${text} ${seeds}\n  hint: ${hint}`)
+  const more = complaints.length - WARNED_MAX
+  return more > 0 ? [...texts, `and ${counted(more, 'more fault')} that acted on nothing`] : texts
+}
+
+/** Ports and sequence numbers come from the seed, so `hash` differs even between runs in which the same happened. */
+function outcomeOf({ ms, packets, faults, value }: SummedRun): string {
+  const whole = { depth: 8, maxArrayLength: 10_000, maxStringLength: null }
+  return createHash('sha1')
+    .update(JSON.stringify([ms, packets, faults]) + inspect(value, whole))
+    .digest('base64')
+}
+
+function rowOf(sum: FaultSum, runs: number): string {
+  const [verb, unit] = wordsOf(sum.kind)
+  const files = `, ${sum.atRisk} at risk, ${sum.damaged} damaged, in ${counted(sum.times, 'power-off')}`
+  const times = sum.by === 'option' ? '' : `, injected ${counted(sum.times, 'time')}`
+  const effect = `${verb} ${counted(sum.count, unit)}${sum.kind === 'loseUnsynced' ? files : times}`
+  return `  ${nameOf(sum)} acted in ${sum.seeds} of ${counted(runs, 'seed')}: ${effect}`
+}
+
+/** @param place - the place of the call of `simulate` */
+export function summaryText(runs: readonly SummedRun[], place: string): string {
+  const sums = sumsOf(runs, varyingSites(runs))
+  const packets = runs.reduce((sum, run) => sum + run.packets, 0)
+  const outcomes = counted(new Set(runs.map(outcomeOf)).size, 'different outcome')
+  const traces = counted(new Set(runs.map(({ hash }) => hash)).size, 'different packet trace')
+  const more = sums.length - LISTED_MAX
+  return [
+    `${place || 'simulate'}: ${counted(runs.length, 'seed')}, ${outcomes}, ${traces}, ${counted(packets, 'packet')} carried`,
+    ...sums.slice(0, LISTED_MAX).map(sum => rowOf(sum, runs.length)),
+    ...(more > 0 ? [`  and ${counted(more, 'more fault')}`] : []),
+    ...(sums.length === 0 ? ['  no faults'] : []),
+  ].join('\n')
+}

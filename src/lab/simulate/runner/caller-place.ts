@@ -1,0 +1,31 @@
+/** Finds the line of the test that is calling the simulator. */
+import { dirname, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { outsideLives } from '../life.ts'
+import { testGlobal } from './context.ts'
+
+/** Enough frames to pass those of the simulator. */
+const FRAMES = 10
+
+/** The runner applies its source maps only to errors of the test's context. */
+function stackNow(): string {
+  const { Error: TestError } = testGlobal()
+  const { stackTraceLimit } = TestError
+  Reflect.set(TestError, 'stackTraceLimit', FRAMES)
+  const error = new TestError()
+  Reflect.set(TestError, 'stackTraceLimit', stackTraceLimit)
+  return String(error.stack)
+}
+
+/** @returns the place as `shop.test.js:12:5`, or an empty text if the stack has no frame of the test */
+export const callerPlace = (): string =>
+  outsideLives(() => {
+    const frames = stackNow().matchAll(/^\s+at (?:async )?(?:.*? \()?((?:file:\/\/)?\/.*)(:\d+:\d+)\)?$/gm)
+    const places = [...frames].map(
+      ([, file, at]) => (/^file:/.test(file!) ? fileURLToPath(file!) : file) + at!,
+    )
+    // The first frame is in this file, or in the bundle that has it. The simulator's other frames are nearby.
+    const own = `${dirname(places[0] ?? '/').replace(/\/runner$/, '')}/`
+    const place = places.find(one => !one.startsWith(own))
+    return place === undefined ? '' : relative('.', place)
+  })
