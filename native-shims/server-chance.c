@@ -13,7 +13,7 @@
 #define DEVICE_BYTES 65536
 
 /* SplitMix64 (Steele, Lea and Flood, 2014). Each thread has its own part of the sequence. */
-static uint64_t draw(void) {
+uint64_t draw(void) {
   struct slot *slot = own_slot();
   uint64_t bits = shared()->seed + (((uint64_t)slot->serial << 40) + slot->draws++) * 0x9e3779b97f4a7c15;
   bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
@@ -78,7 +78,3 @@ EXPORT FILE *fopen(const char *path, const char *mode) {
 
 EXPORT int open64(const char *path, int flags, ...) __attribute__((alias("open")));
 EXPORT FILE *fopen64(const char *path, const char *mode) __attribute__((alias("fopen")));
-
-/* A server only ever ends by a kill, which loses no data. Waiting for the disk would just cost real time. */
-EXPORT int fsync(int fd) { return fcntl(fd, F_GETFD) < 0 ? -1 : 0; }
-EXPORT int fdatasync(int fd) { return fsync(fd); }

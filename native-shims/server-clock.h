@@ -21,7 +21,8 @@
 #define SLOT_COUNT 1024
 #define NEVER __builtin_inf()
 
-enum state { RUNNING, PARKED, READY };
+/* A NEW thread waits for its first turn. A BUSY one is in the middle of its work, and continues at its deadline. */
+enum state { RUNNING, PARKED, READY, NEW, BUSY };
 
 /* A thread. Times are microseconds on the monotonic clock. */
 struct slot {
@@ -51,15 +52,27 @@ struct shared {
   _Atomic int32_t serials;
   /* Number of slots that were ever in use. */
   _Atomic int32_t used;
+  /* Steps after which the thread that gets the turn is interrupted; 0 for never. */
+  volatile int32_t slice;
+  /* Longest time that a commit takes. */
+  volatile int32_t longest_commit;
+  /* Time until which the server's start lasts. */
+  volatile double started;
   struct slot slots[SLOT_COUNT];
 };
 
-_Static_assert(sizeof(struct shared) == 32 + 64 * SLOT_COUNT, "the layout that Node reads");
+_Static_assert(sizeof(struct shared) == 48 + 64 * SLOT_COUNT, "the layout that Node reads");
 
 struct shared *shared(void);
 struct slot *own_slot(void);
 struct slot *process_slot(void);
 _Noreturn void die(const char *problem);
+uint64_t draw(void);
+
+extern PER_THREAD int32_t steps_left;
+
+/* Gives up the turn, at least until a virtual deadline. Signals stay pending. */
+void stand_aside(enum state state, double deadline);
 
 /* Like ppoll(2), until a virtual deadline. Returns at once if a descriptor is ready, else in a later turn. */
 int wait_until(struct pollfd *fds, nfds_t count, double deadline, const sigset_t *mask);

@@ -95,7 +95,8 @@ static sigset_t block_signals(void) {
 }
 
 /* Sleeps until this thread's next turn. A signalfd reports the signals that `mask` admits, and leaves them pending. */
-static void park(const struct pollfd *fds, nfds_t count, double deadline, const sigset_t *mask) {
+static void park(enum state state, const struct pollfd *fds, nfds_t count, double deadline, const sigset_t *mask) {
+  steps_left = 0;
   sigset_t admitted;
   sigemptyset(&admitted);
   for (int signal = 1; signal < _NSIG; signal++)
@@ -107,13 +108,14 @@ static void park(const struct pollfd *fds, nfds_t count, double deadline, const 
   all[1] = (struct pollfd){.fd = signals, .events = POLLIN};
   for (nfds_t i = 0; i < count; i++) all[i + 2] = fds[i];
   own->deadline = deadline;
-  own->state = PARKED;
+  own->state = state;
   while (real_ppoll(all, count + 2, NULL, NULL) < 0 && errno == EINTR) continue;
   own->state = READY;
   while (read(turn, &(char){0}, 1) < 0 && errno == EINTR) continue;
   own->state = RUNNING;
   close(signals);
   close(turn);
+  steps_left = shared()->slice;
 }
 
 int wait_until(struct pollfd *fds, nfds_t count, double deadline, const sigset_t *mask) {
@@ -122,7 +124,7 @@ int wait_until(struct pollfd *fds, nfds_t count, double deadline, const sigset_t
   int result, error = errno;
   /* Signal handlers run only in this poll, so within the thread's turn. */
   while ((result = real_ppoll(fds, count, &(struct timespec){0}, mask)) == 0 && shared()->monotonic < deadline) {
-    park(fds, count, deadline, mask);
+    park(PARKED, fds, count, deadline, mask);
     if (own->is_notified) break;
   }
   if (result < 0) error = errno;
@@ -131,11 +133,16 @@ int wait_until(struct pollfd *fds, nfds_t count, double deadline, const sigset_t
   return result;
 }
 
-static void await_first_turn(void) {
-  sigset_t before = block_signals();
-  park(NULL, 0, 0, &before);
+void stand_aside(enum state state, double deadline) {
+  int error = errno;
+  sigset_t all, before = block_signals();
+  sigfillset(&all);
+  park(state, NULL, 0, deadline, &all);
   sigprocmask(SIG_SETMASK, &before, NULL);
+  errno = error;
 }
+
+static void await_first_turn(void) { stand_aside(NEW, 0); }
 
 /*
  * Executes the program again without address randomisation, which its children inherit. An allocator's statistics

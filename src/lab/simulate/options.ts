@@ -9,8 +9,12 @@ import { impairSchema } from '../topology/impair-schema.ts'
 
 const TIME = "must be a time, as '20min', or milliseconds"
 const toMs = (time: string | number): number => (typeof time === 'string' ? parseTimeMs(time) : time)
-const ms = v.pipe(v.union([v.number(), v.string()], TIME), v.transform(toMs), v.finite(TIME))
-const period = v.pipe(ms, v.minValue(1, 'must be at least 1ms'))
+export const durationSchema = v.pipe(
+  v.union([v.number(), v.string()], TIME),
+  v.transform(toMs),
+  v.finite(TIME),
+)
+const period = v.pipe(durationSchema, v.minValue(1, 'must be at least 1ms'))
 const seed = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(2 ** 32 - 1))
 const modules = v.optional(v.array(v.union([v.string(), v.record(v.string(), v.unknown())])))
 const asInLab = v.optional(v.record(v.string(), v.unknown()))
@@ -44,7 +48,11 @@ export const simulateSchema = v.strictObject({
   expect: v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'unmatched']))),
   /** Maximum virtual duration of a file operation or other background work. */
   workTime: v.optional(
-    v.pipe(ms, v.minValue(0.01, 'must be at least 10us'), v.maxValue(6e4, 'must be at most 1min')),
+    v.pipe(
+      durationSchema,
+      v.minValue(0.01, 'must be at least 10us'),
+      v.maxValue(6e4, 'must be at most 1min'),
+    ),
   ),
   /** Makes a power-off lose data that has not been synced to disk. */
   loseUnsynced: v.optional(

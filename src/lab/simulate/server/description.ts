@@ -50,6 +50,13 @@ export interface ServerDescription {
   readonly refusesRoot?: boolean
   /** Keep-alive of the simulated connections, in seconds and probes. A value of 0 stands for the host's default. */
   readonly keepAlive?: { readonly idle: number; readonly interval: number; readonly count: number }
+  /**
+   * True if the server forks a process for each client, and commits with `fdatasync`. The work of these processes then
+   * overlaps, and its commits and starts can take virtual time.
+   */
+  readonly overlaps?: boolean
+  /** Virtual duration of each start of a server that `overlaps`, in ms. Default: only restarts under `workTime` take time. */
+  readonly startMs?: number | undefined
   /** Returns the commands that create the initial data. They run once per test process. */
   create?(place: ServerPlace): readonly ServerCommand[]
   /**
@@ -65,6 +72,9 @@ export interface ServerDescription {
   checkLine?(line: string): void
 }
 
+/** It leaves a server time to print its ready line within five minutes. */
+export const START_MS_MAX = 240_000
+
 const count = v.pipe(v.number(), v.integer(), v.minValue(0))
 
 const descriptionSchema = v.strictObject({
@@ -78,6 +88,8 @@ const descriptionSchema = v.strictObject({
   env: v.optional(v.record(v.string(), v.string())),
   refusesRoot: v.optional(v.boolean()),
   keepAlive: v.optional(v.strictObject({ idle: count, interval: count, count })),
+  overlaps: v.optional(v.boolean()),
+  startMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(START_MS_MAX))),
   create: v.optional(v.function()),
   fill: v.optional(v.function()),
   data: v.optional(v.string()),
@@ -107,6 +119,8 @@ function checkDescription(name: string, description: unknown): void {
   if (typeof description !== 'object') refuse(`server ${name}: pass a description, such as postgres()`)
   const [issue] = v.safeParse(descriptionSchema, description).issues ?? []
   if (issue) refuse(`server ${name}: ${v.getDotPath(issue)}: ${issue.message}`)
+  const { overlaps, startMs } = description as ServerDescription
+  if (startMs !== undefined && !overlaps) refuse(`server ${name}: "startMs" needs "overlaps: true"`)
 }
 
 export function findServer(name: string, description: ServerDescription, directory: string): InstalledServer {

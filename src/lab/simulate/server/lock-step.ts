@@ -6,6 +6,7 @@ import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
 import type { Driver } from '../driver.ts'
 import { type Life, outsideLives } from '../life.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
+import { Pacing } from './pacing.ts'
 import { ServerRelay } from './relay.ts'
 import { ServerPort } from './server-port.ts'
 import { ServerProcess, type ServerTime } from './server-process.ts'
@@ -26,18 +27,21 @@ export class LockStep {
   private readonly process: ServerProcess
   /** The connections, in the order in which they get their turns. */
   private readonly relays = new Set<ServerRelay>()
+  private readonly pacing: Pacing
   private readonly port: ServerPort
   private onReady = (): void => {}
   private alarm: Timer | undefined
   private isDue = false
 
-  constructor(life: Life, parts: LockStepParts, log: (line: string) => void) {
+  constructor(life: Life, parts: LockStepParts, log: (line: string) => void, isRestart: boolean) {
     const seed = `${life.name} ${life.random.below(2 ** 31)}`
     this.life = life
     this.parts = parts
-    this.process = outsideLives(() => new ServerProcess({ ...parts, seed, time: this.time(), log }))
+    this.pacing = new Pacing(life, parts.server.description, this.wake)
+    const pace = this.pacing.forStart(isRestart)
+    this.process = outsideLives(() => new ServerProcess({ ...parts, seed, time: this.time(), pace, log }))
     this.port = new ServerPort(parts.server.description, parts.place, socket => {
-      this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.wake))
+      this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.pacing.onInput))
       this.wake()
     })
     this.process.death.then(error => life.fail(error))
@@ -82,14 +86,20 @@ export class LockStep {
     this.process.setTime(this.time())
     if (!this.process.isReady || this.process.nextDeadlineUs <= this.life.machine.clock.now())
       await this.settle()
+    const { overlaps } = this.parts.server.description
     // A turn for one connection may free the server to read from an earlier one.
     for (let hasSent = true; hasSent; ) {
       hasSent = false
+      let isUnsettled = false
       for (const relay of this.relays) {
+        // Connections are made one by one, since the server's backlog may be short.
+        const canOverlap = overlaps && !relay.isNew
         if (!relay.send() && !relay.receive()) continue
         hasSent = true
-        await this.settle()
+        if (canOverlap) isUnsettled = true
+        else await this.settle()
       }
+      if (isUnsettled) await this.settle()
     }
   }
 

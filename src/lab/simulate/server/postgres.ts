@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import * as v from 'valibot'
-import { checked, refuse } from '../options.ts'
-import type { ServerCommand, ServerDescription, ServerPlace } from './description.ts'
+import { checked, durationSchema, refuse } from '../options.ts'
+import { type ServerCommand, type ServerDescription, type ServerPlace, START_MS_MAX } from './description.ts'
 
 const DEBIAN = '/usr/lib/postgresql'
 const name = v.pipe(v.string(), v.regex(/^[\w-]{1,63}$/, 'must consist of letters, digits, "_" and "-"'))
@@ -14,14 +14,16 @@ const optionsSchema = v.strictObject({
   database: v.optional(name, 'postgres'),
   files: v.optional(v.array(v.string()), []),
   sql: v.optional(v.string()),
+  startTime: v.optional(
+    v.pipe(durationSchema, v.minValue(0), v.maxValue(START_MS_MAX, 'must be at most 4min')),
+  ),
   settings: v.optional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), {}),
 })
 
 export type PostgresOptions = v.InferInput<typeof optionsSchema>
 
-/** Settings that spare the simulation work which no client sees. A kill loses no unsynced data. */
+/** Settings that spare the simulation work which no client sees. */
 const USUAL_SETTINGS = {
-  fsync: 'off',
   autovacuum: 'off',
   bgwriter_delay: '10s',
   max_logical_replication_workers: 0,
@@ -41,7 +43,11 @@ function debianPrograms(): string[] {
  * @throws StackError if an option is invalid, or sets something that the simulation controls
  */
 export function postgres(options: PostgresOptions = {}): ServerDescription {
-  const { program, user, database, files, sql, settings } = checked('postgres', optionsSchema, options)
+  const { program, user, database, files, sql, startTime, settings } = checked(
+    'postgres',
+    optionsSchema,
+    options,
+  )
   for (const key of Object.keys(settings)) {
     if (!/^[a-z_][a-z\d_.]*$/.test(key))
       refuse(`postgres: write the setting "${key}" in lower case, with "_"`)
@@ -52,6 +58,8 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     return typeof value === 'number' ? value : refuse(`postgres: tcp_keepalives_${part} must be a number`)
   }
   if ('tcp_user_timeout' in settings) refuse('postgres: tcp_user_timeout is not simulated: leave it out')
+  if (startTime && /^(of|f|n|0)/i.test(String(settings['fsync'])))
+    refuse('postgres: "startTime" delays the syncs of a start: leave out the setting fsync')
   const psql = ({ socket }: ServerPlace, into: string, input: string): ServerCommand => ({
     program: 'psql',
     args: ['-Xq', '-v', 'ON_ERROR_STOP=1', '-o', '/dev/null', '-h', dirname(socket), '-U', user, '-d', into],
@@ -75,6 +83,8 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     ready: /database system is ready to accept connections/,
     url: host => `postgres://${user}@${host}:5432/${database}`,
     refusesRoot: true,
+    overlaps: true,
+    startMs: startTime,
     keepAlive: { idle: keepAlive('idle'), interval: keepAlive('interval'), count: keepAlive('count') },
     create: ({ data }) => [
       {

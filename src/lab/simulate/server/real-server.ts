@@ -34,7 +34,7 @@ export class RealServer {
       await this.latest?.kill()
       return (this.parts ??= await this.install())
     }, life)
-    this.latest = new LockStep(life, parts, log)
+    this.latest = new LockStep(life, parts, log, this.latest !== undefined)
     return this.latest.ready
   }
 

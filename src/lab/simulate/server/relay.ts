@@ -41,6 +41,10 @@ export class ServerRelay {
     for (const event of ['data', 'end', 'error', 'close']) socket.on(event, wake)
   }
 
+  get isNew(): boolean {
+    return this.fd === 'new'
+  }
+
   get isClosed(): boolean {
     return this.fd === 'closed'
   }

@@ -1,13 +1,15 @@
 /**
  * Node's side of the library that is preloaded into a real server (native-shims/server-clock.h). It sets the server's
- * clocks, and gives its threads their turns, one at a time and the oldest first.
+ * clocks, and gives its threads their turns, one at a time.
  */
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { Prng, seedOf } from '../../../stack/base/prng.ts'
 import { findPreloadLibrary } from '../../../stack/host/preload-library.ts'
 import type { ServerOwner } from './description.ts'
 import { ServerThreads, unlessEnded } from './server-threads.ts'
+import { type DueThread, Interleaving, oldestFirst } from './turn-order.ts'
 
 /** Saved, since a simulation replaces them. */
 const { setImmediate } = globalThis
@@ -16,11 +18,13 @@ const realNowMs = performance.now.bind(performance)
 const LIBRARY = 'server-clock.so'
 
 /** Offsets in `struct shared` and `struct slot`. */
-const HEAD = { wall: 0, monotonic: 8, seed: 16, used: 28, bytes: 32 }
+const HEAD = { wall: 0, monotonic: 8, seed: 16, used: 28, slice: 32, commit: 36, started: 40, bytes: 48 }
 const SLOT = { tid: 0, serial: 4, state: 8, deadline: 16, alarm: 24, period: 32, isNotified: 48, bytes: 64 }
 const SLOT_COUNT = 1024
 const RUNNING = 0
 const READY = 2
+const NEW = 3
+const BUSY = 4
 
 /** Longest time for which the wait for a server blocks the event loop. */
 const BLOCKING_MS = 20
@@ -28,15 +32,22 @@ const NAP_MS = { shortest: 0.01, longest: 1 }
 const napCell = new Int32Array(new SharedArrayBuffer(4))
 const TURN = Buffer.alloc(1)
 
-interface Slot {
+interface Slot extends DueThread {
   readonly index: number
   readonly tid: number
-  readonly serial: number
   readonly isParked: boolean
   /** Monotonic time from which the thread wants a turn, in µs. */
   readonly dueUs: number
   readonly alarmUs: number
   readonly alarmPeriodUs: number
+}
+
+/** The pace of a server whose processes work side by side. Times are in µs. */
+export interface ServerPace {
+  /** Longest commit; 0 if commits take no time. */
+  readonly commitUs: number
+  /** Monotonic time until which the start lasts. */
+  readonly startedUs: number
 }
 
 const offsetOf = (index: number): number => HEAD.bytes + index * SLOT.bytes
@@ -52,6 +63,9 @@ export class ServerClock {
   private readonly threads: ServerThreads
   /** Open FIFOs that give turns, by the index of their slot. */
   private readonly turns = new Map<number, number>()
+  private readonly seed: string
+  private interleaving: Interleaving | undefined
+  private slice = 0
   private nowUs = 0
   private isClosed = false
 
@@ -60,6 +74,7 @@ export class ServerClock {
     const library = join(folder, LIBRARY)
     const file = join(folder, 'clock')
     this.folder = folder
+    this.seed = seed
     this.threads = new ServerThreads(owner)
     this.env = { LD_PRELOAD: library, PUTNEXT_CLOCK: folder }
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
@@ -82,6 +97,13 @@ export class ServerClock {
     this.write(HEAD.wall, Float64Array.of(Math.floor(wallUs), this.nowUs))
   }
 
+  /** From now on, processes that are due together interrupt each other. */
+  overlap({ commitUs, startedUs }: ServerPace): void {
+    this.interleaving = new Interleaving(new Prng(seedOf(0, this.seed)))
+    this.write(HEAD.commit, Int32Array.of(commitUs))
+    this.write(HEAD.started, Float64Array.of(Math.floor(startedUs)))
+  }
+
   /** Lets the server whose first process is `pid` run, until it has nothing left to do at this instant. */
   async rest(pid: number, limitMs: number): Promise<void> {
     const startMs = realNowMs()
@@ -93,10 +115,7 @@ export class ServerClock {
       if (slots && !this.wakeNext(slots)) return this.checkPreloaded(slots)
       const nowMs = realNowMs()
       if (slots) turnMs = nowMs
-      if (nowMs - startMs > limitMs)
-        throw new Error(
-          `the server was busy for ${limitMs / 1_000} real seconds. If it is only slow, raise the option "realLimit".`,
-        )
+      if (nowMs - startMs > limitMs) throw new Error(this.diagnose(limitMs, nowMs - turnMs > limitMs / 2))
       if (nowMs - yieldedMs > BLOCKING_MS) {
         await new Promise(resolve => setImmediate(resolve))
         yieldedMs = realNowMs()
@@ -133,11 +152,13 @@ export class ServerClock {
         if (threads.add(tid)) return undefined
         this.free(index)
       } else if (!threads.all.get(tid)!.isZombie) {
-        const isParked = int(SLOT.state) !== RUNNING
-        const isReady = int(SLOT.state) === READY || int(SLOT.isNotified) !== 0
+        const state = int(SLOT.state)
+        const kind = state === NEW ? 'new' : state === BUSY ? 'busy' : 'woken'
+        const isParked = state !== RUNNING
+        const isReady = state === READY || (kind === 'woken' && int(SLOT.isNotified) !== 0)
         const dueUs = !isParked ? Number.POSITIVE_INFINITY : isReady ? this.nowUs : time(SLOT.deadline)
         const alarm = { alarmUs: time(SLOT.alarm), alarmPeriodUs: time(SLOT.period) }
-        slots.push({ index, tid, serial: int(SLOT.serial), isParked, dueUs, ...alarm })
+        slots.push({ index, tid, serial: int(SLOT.serial), kind, isParked, dueUs, ...alarm })
       }
     }
     return slots.sort((a, b) => a.serial - b.serial)
@@ -153,19 +174,43 @@ export class ServerClock {
   /** Sends one alarm or gives one turn. @returns false if none is due */
   private wakeNext(slots: readonly Slot[]): boolean {
     this.nextDeadlineUs = Math.min(...slots.map(slot => Math.min(slot.dueUs, slot.alarmUs)))
-    const slot = slots.find(({ dueUs, alarmUs }) => Math.min(dueUs, alarmUs) <= this.nowUs)
-    if (slot === undefined) return false
-    const { index, tid, alarmUs, alarmPeriodUs } = slot
-    if (alarmUs <= this.nowUs) {
-      const nextUs = alarmPeriodUs > 0 ? this.nowUs + alarmPeriodUs : Number.POSITIVE_INFINITY
-      this.write(offsetOf(index) + SLOT.alarm, Float64Array.of(nextUs))
-      unlessEnded(() => process.kill(tid, 'SIGALRM'))
-    } else {
-      if (!this.turns.has(index)) this.turns.set(index, fs.openSync(join(this.folder, `turn-${index}`), 'r+'))
-      fs.writeSync(this.turns.get(index)!, TURN)
-    }
-    this.threads.expectAwake(tid)
+    if (this.nextDeadlineUs > this.nowUs) return false
+    const alarmed = slots.find(slot => slot.alarmUs <= this.nowUs)
+    if (alarmed) this.sendAlarm(alarmed)
+    else this.giveTurn(slots.filter(slot => slot.dueUs <= this.nowUs))
     return true
+  }
+
+  private sendAlarm({ index, tid, alarmPeriodUs }: Slot): void {
+    const nextUs = alarmPeriodUs > 0 ? this.nowUs + alarmPeriodUs : Number.POSITIVE_INFINITY
+    this.write(offsetOf(index) + SLOT.alarm, Float64Array.of(nextUs))
+    unlessEnded(() => process.kill(tid, 'SIGALRM'))
+    this.threads.expectAwake(tid)
+  }
+
+  private giveTurn(due: readonly Slot[]): void {
+    const { thread, slice } = this.interleaving?.next(due) ?? oldestFirst(due)
+    const { index, tid } = thread
+    if (slice !== this.slice) this.write(HEAD.slice, Int32Array.of(slice))
+    this.slice = slice
+    if (!this.turns.has(index)) this.turns.set(index, fs.openSync(join(this.folder, `turn-${index}`), 'r+'))
+    fs.writeSync(this.turns.get(index)!, TURN)
+    this.threads.expectAwake(tid)
+  }
+
+  /** @param isOneTurn - true if one thread has used most of the time */
+  private diagnose(limitMs: number, isOneTurn: boolean): string {
+    const busy = `the server was busy for ${limitMs / 1_000} real seconds`
+    const advice = 'If it is only slow, raise the option "realLimit".'
+    const awake = isOneTurn ? this.threads.describeAwake() : undefined
+    if (awake === undefined) return `${busy}. ${advice}`
+    if (awake.isStopped)
+      return `its process "${awake.title}" was stopped by a signal or a debugger. To freeze a server, use pause().`
+    const isHoldingUp = this.readSlots()?.some(slot => slot.dueUs <= this.nowUs)
+    const poll = isHoldingUp
+      ? ' Another of its threads waits for a turn. If the busy one polls memory for it, no limit helps: threads run one at a time.'
+      : ' Virtual time stands while it computes, so no timeout ends an endless loop.'
+    return `${busy}, in "${awake.title}".${poll} ${advice}`
   }
 
   /** A process that sleeps elsewhere than in the library may not have it, and would then follow real time. */

@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path'
 import { ServerChild } from './child.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
-import { ServerClock } from './server-clock.ts'
+import { ServerClock, type ServerPace } from './server-clock.ts'
 import { removeFolder } from './workspace.ts'
 
 /** Longest start or clean stop, in µs of the server's own time. */
@@ -19,6 +19,8 @@ interface ServerStart {
   readonly place: ServerPlace
   readonly seed: string
   readonly time: ServerTime
+  /** Given if the work of the server's processes overlaps. */
+  readonly pace?: ServerPace | undefined
   /** Longest turn, in real ms. */
   readonly limitMs: number
   readonly log: (line: string) => void
@@ -44,6 +46,7 @@ export class ServerProcess {
     this.start = start
     this.time = start.time
     this.clock = new ServerClock(folder, start.seed, server.owner)
+    if (start.pace) this.clock.overlap(start.pace)
     this.setTime(start.time)
     this.child = new ServerChild(server, [server.program, ...args], { cwd: place.data, env: this.clock.env })
     this.death = new Promise(resolve => {

@@ -87,6 +87,16 @@ export class ServerThreads {
     return true
   }
 
+  /** @returns the thread that kept {@link areAsleep} false, with its command line as `ps` shows it */
+  describeAwake(): { title: string; isStopped: boolean } | undefined {
+    const thread = this.all.get(this.awake ?? 0)
+    if (thread === undefined) return undefined
+    return unlessEnded(() => ({
+      title: readFileSync(`/proc/${this.awake}/cmdline`, 'utf8').replaceAll('\0', ' ').trim().slice(0, 120),
+      isStopped: /^State:\s+t/im.test(textOf(thread.status)),
+    }))
+  }
+
   /** @returns false also if the process's memory map is hidden */
   lacksLibrary(pid: number, name: string): boolean {
     const fd = unlessHidden(() =>

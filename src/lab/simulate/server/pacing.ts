@@ -1,0 +1,48 @@
+/** The virtual time that a server takes, if the work of its processes overlaps. Other servers take none. */
+import { after, microseconds } from '../../../stack/base/time.ts'
+import type { Life } from '../life.ts'
+import type { ServerDescription } from './description.ts'
+import type { ServerPace } from './server-clock.ts'
+
+/** A `workTime` that suits slow files must not make a database miss its clients' timeouts. */
+const WORK_US_MAX = 10_000
+const RESTART_US = { shortest: 50_000, longest: 250_000 }
+
+export class Pacing {
+  private readonly life: Life
+  private readonly description: ServerDescription
+  private readonly wake: () => void
+  private readonly workUs: number
+  private isGathering = false
+
+  /** @param wake - passes all waiting input to the server */
+  constructor(life: Life, description: ServerDescription, wake: () => void) {
+    this.life = life
+    this.description = description
+    this.wake = wake
+    this.workUs = description.overlaps ? Math.min(life.owner.workUs ?? 0, WORK_US_MAX) : 0
+  }
+
+  forStart(isRestart: boolean): ServerPace | undefined {
+    const { overlaps, startMs } = this.description
+    if (!overlaps) return undefined
+    const { machine, random } = this.life
+    const { shortest, longest } = RESTART_US
+    const usualUs = isRestart && this.workUs > 0 ? shortest + random.below(longest - shortest) : 0
+    const startUs = startMs === undefined ? usualUs : startMs * 1_000
+    return { commitUs: this.workUs, startedUs: machine.clock.now() + startUs }
+  }
+
+  /** Under `workTime` input waits, so that statements which arrive close together begin together. */
+  readonly onInput = (): void => {
+    const { life, workUs } = this
+    if (workUs === 0) return this.wake()
+    if (this.isGathering) return
+    this.isGathering = true
+    const at = after(life.machine.clock.now(), microseconds(1 + life.random.below(workUs)))
+    life.machine.setAlarm(at, () => {
+      this.isGathering = false
+      life.guard(this.wake)
+    })
+  }
+}
