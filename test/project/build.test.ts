@@ -125,7 +125,10 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
       }),
     )
     const forAsn1 = ['asn1-csr', 'asn1-schema', 'asn1-x509', 'utils'].map(name => `@peculiar/${name}`)
-    expect(new Set(found)).toEqual(new Set(['@noble/hashes', ...forAsn1, 'asn1js', 'valibot', 'yaml']))
+    const parser = ['acorn', 'acorn-import-phases', 'acorn-walk']
+    expect(new Set(found)).toEqual(
+      new Set(['@noble/hashes', ...forAsn1, ...parser, 'asn1js', 'valibot', 'yaml']),
+    )
   })
 
   it('has source maps that lead to the line of an error', () => {

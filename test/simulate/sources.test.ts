@@ -1,5 +1,5 @@
 // The hooks of the loader, and the places in stack traces.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,7 +16,9 @@ async function logOf(
 ): Promise<readonly string[]> {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text)
   const [result] = await simulate({ directory, record: false, ...options }, async sim => {
-    return (await sim.host('a', Object.keys(files)[0]!)).log
+    const host = await sim.host('a', Object.keys(files)[0]!)
+    await sim.sleep('1ms')
+    return host.log
   })
   return result!.value
 }
@@ -34,6 +36,30 @@ it('a stack has the places that Node gives, also after rewritten calls and throu
   const printed = execFileSync(process.execPath, ['calls.mjs'], { cwd: directory, env: {} })
   const places = (text: string) => text.split(',').map(place => place.trim().replace(/^\w*\//, ''))
   expect(places(log[0]!)).toEqual(places(`${printed}`).with(2, 'src/built.ts:5:3'))
+})
+
+const DISPOSED = `{ [Symbol.dispose]: () => console.log('disposed') }`
+const SYNTAX = {
+  'using.mjs': `await using a = ${DISPOSED}; for (using b of [${DISPOSED}]) console.log('used')`,
+  'using.cjs': `#!/usr/bin/env node\nusing a = ${DISPOSED}; import('os'); console.log(typeof require, new.target); return`,
+  'loop.mjs': 'for await (const one of [1]) console.log(one)',
+  'sets.mjs': `console.log(/[\\p{L}--[a-z]]/dv.test('a'))`,
+  'modifiers.mjs': `console.log(/(?i:a)(?:(?<x>b)|(?<x>c))/.exec('Ac').groups.x)`,
+  'attributes.mjs': `export { default } from './one.json' with { type: 'json' }
+    console.log((await import('./one.json', { with: { type: 'json' } })).default)`,
+  'source.mjs': `import source empty from './empty.wasm'; import source from './one.json' with { type: 'json' }
+    console.log(empty instanceof WebAssembly.Module, empty === await import.source('./empty.wasm'), source)
+    console.log(await import.source('./loop.mjs').catch(error => error.name + error.code))`,
+  'source.cjs': `import.source('./empty.wasm').then(empty => console.log(WebAssembly.Module.exports(empty)))`,
+  'defer.mjs': `export const never = () => import.defer('os')`,
+}
+
+it.each(Object.entries(SYNTAX))('runs or refuses the syntax of %s, as this Node does', async (name, text) => {
+  const files = { [name]: text, 'one.json': '1', 'empty.wasm': '\0asm\x01\0\0\0' }
+  const outcome = await logOf(files).catch(error => error.cause?.name ?? error.name)
+  const { status, stdout, stderr } = spawnSync(process.execPath, [name], { cwd: directory, env: {} })
+  const lines = `${stdout}`.split('\n').slice(0, -1)
+  expect(outcome).toEqual(status === 0 ? lines : /^\w*Error/m.exec(`${stderr}`)![0])
 })
 
 it('calls each hook once for a file, and applies its map to the error of the test', async () => {

@@ -147,7 +147,7 @@ const PACKAGES = {
   'node/services': ['valibot'],
   lab: ['yaml', 'valibot'],
   'lab/sim': [],
-  'lab/simulate': ['valibot'],
+  'lab/simulate': ['acorn', 'acorn-import-phases', 'acorn-walk', 'valibot'],
   'distributed/trust': [
     '@noble/hashes',
     '@peculiar/asn1-csr',

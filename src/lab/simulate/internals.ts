@@ -308,8 +308,6 @@ const builtInLibrary = (name: string) =>
     }
   })
 
-export const acorn = builtInLibrary('acorn/acorn/dist/acorn')()
-export const acornWalk = builtInLibrary('acorn/acorn-walk/dist/walk')()
 export const loadUndici = builtInLibrary('undici/undici')
 /** The module from which a request of `node:http` reads the global agent. */
 export const agentModule = probe('the module _http_agent', () => {

@@ -76,6 +76,14 @@ it('takes the referenced configuration that includes a file', async () => {
   expect(log[0]).toBe("Large 3 [ 'set' ] true")
 })
 
+it.each([
+  ['{ "compilerOptions": { experimentalDecorators: true } }', /config\/base\.json: .*JSON/],
+  ['{ "extends": "./absent" }', /config\/base\.json extends \.\/absent, which is missing/],
+])('names the configuration that has a mistake: %s', async (base, message) => {
+  const directory = project({ ...SHOP, 'config/base.json': base }, ESBUILD)
+  await expect(logOf(directory, 'src/main.ts')).rejects.toThrow(message)
+})
+
 it('refuses metadata of decorators with esbuild, which would leave it out', async () => {
   const config = '{ "extends": "./config/base.json", "compilerOptions": { "emitDecoratorMetadata": true } }'
   const directory = project({ ...SHOP, 'tsconfig.json': config }, ESBUILD)

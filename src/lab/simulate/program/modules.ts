@@ -1,4 +1,5 @@
 /** The modules of one life. Loading is synchronous, so it takes no virtual time and has one order. */
+import { readFileSync } from 'node:fs'
 import { createRequire, isBuiltin, Module } from 'node:module'
 import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -19,6 +20,8 @@ interface Linked {
 }
 
 const nodeRequire = createRequire(CODE_URL)
+/** As in Node's loader. */
+const WASM_OPTIONS = { builtins: ['js-string'], importedStringConstants: 'wasm:js/string-constants' }
 const isNative = (file: string): boolean => isBuiltin(file) || file.endsWith('.node')
 const urlOf = (file: string): string => (isBuiltin(file) ? file : pathToFileURL(file).href)
 /** The first binding of a name stays. */
@@ -30,6 +33,7 @@ const namedFirst = (a: Untyped, b: Untyped): number => Number(a.names === 'all')
 export class LifeModules {
   private readonly cache: Record<string, Untyped> = Object.create(null)
   private readonly linked = new Map<string, Linked>()
+  private readonly compiled = new Map<string, object>()
   private readonly global: Untyped
   private readonly main: string
   private readonly sources: ProgramSources
@@ -82,12 +86,23 @@ export class LifeModules {
   }
 
   private make(file: string, self?: object): Untyped {
-    const load = async (name: unknown) => {
+    const loading = (take: (found: string) => unknown) => async (name: unknown) => {
       const life = currentLife()
       if (life?.hasWorkTime) await new Promise<void>(done => life.afterWorkTime(done))
-      return this.import(await this.sources.resolve(String(name), file, 'import'))
+      return take(await this.sources.resolve(String(name), file, 'import'))
     }
+    const source = loading(found => this.sourceOf(found))
+    const load = Object.assign(loading(this.import.bind(this)), { source })
     return this.sources.scriptOf(file).make(this.global, this.global, load, self)
+  }
+
+  /** The value of `import source`, which only WebAssembly has. */
+  private sourceOf(file: string): object {
+    if (!file.endsWith('.wasm'))
+      throw coded(SyntaxError, 'ERR_SOURCE_PHASE_NOT_DEFINED', `${file}: "import source" needs a .wasm file`)
+    const compile = () => new this.global.WebAssembly.Module(readFileSync(file), WASM_OPTIONS)
+    if (!this.compiled.has(file)) this.compiled.set(file, outsideLives(compile))
+    return this.compiled.get(file)!
   }
 
   private link(file: string): Linked {
@@ -134,7 +149,11 @@ export class LifeModules {
     const steps = this.make(file, self)(offer)
     const isAsync = 'then' in steps.next()
     const script = this.sources.scriptOf(file)
-    const links = script.links!.map(link => ({ ...link, other: this.link(find(link.specifier)) }))
+    const otherOf = ({ specifier, isSource }: ModuleLink): Linked =>
+      isSource
+        ? { namespace: { default: this.sourceOf(find(specifier)) }, evaluate: () => undefined }
+        : this.link(find(specifier))
+    const links = script.links!.map(link => ({ ...link, other: otherOf(link) }))
     const connect = (): void => {
       for (const { into, names, other } of links.toSorted(namedFirst)) {
         const all = () => Object.keys(other.namespace).filter(name => name !== 'default')

@@ -2,14 +2,26 @@
  * Rewrites a module as a function, keeping its lines. Node never frees an ES module, and its loader's hooks cannot be
  * removed. A function is compiled once, runs anew for each start, and leaves only garbage.
  */
-import { acorn, acornWalk } from '../internals.ts'
-import type { Untyped } from '../patches.ts'
+import { compileFunction } from 'node:vm'
+import {
+  type AnyNode,
+  type ExportAllDeclaration,
+  type ExportNamedDeclaration,
+  type Identifier,
+  type ImportDeclaration,
+  type Literal,
+  Parser,
+} from 'acorn'
+import importPhases from 'acorn-import-phases'
+import { fullAncestor, recursive } from 'acorn-walk'
 
 /** An `import`, or an `export … from`. In `names` the other module's name is second; null is its namespace. */
 export interface ModuleLink {
   readonly specifier: string
   readonly into: 'imports' | 'namespace'
   readonly names: readonly (readonly [string, string | null])[] | 'all'
+  /** True for `import source`, whose `default` is the compiled module. */
+  readonly isSource: boolean
 }
 
 /** The character at `from` became `length` characters, which begin at `at` of the body. */
@@ -28,17 +40,42 @@ interface RewrittenText {
   readonly exported?: readonly string[] | undefined
 }
 
-const OPTIONS = { ecmaVersion: 'latest', preserveParens: true, allowReturnOutsideFunction: true }
-const nameOf = (node: Untyped): string => node.name ?? node.value
+type LinkingNode = ImportDeclaration | ExportNamedDeclaration | ExportAllDeclaration
 
-function linkOf({ source, specifiers, exported, type }: Untyped): ModuleLink {
-  const names = specifiers?.map(({ type, local, imported, exported }: Untyped) => {
-    if (exported) return [nameOf(exported), nameOf(local)]
-    return [local.name, imported ? nameOf(imported) : type === 'ImportDefaultSpecifier' ? 'default' : null]
-  })
-  const into = type === 'ImportDeclaration' ? 'imports' : 'namespace'
-  return { specifier: source.value, into, names: names ?? (exported ? [[nameOf(exported), null]] : 'all') }
+/** V8 never sees the imports, so the parser has to refuse `import source` where this Node does. */
+function parserOfThisNode(): typeof Parser {
+  try {
+    compileFunction('import.source("")')
+    return Parser.extend(importPhases({ defer: false }))
+  } catch {
+    return Parser
+  }
 }
+
+const PARSER = parserOfThisNode()
+const OPTIONS = { ecmaVersion: 'latest', preserveParens: true, allowReturnOutsideFunction: true } as const
+const nameOf = (node: Identifier | Literal): string => ('name' in node ? node.name : String(node.value))
+
+function namesOf(node: LinkingNode): ModuleLink['names'] {
+  if (node.type === 'ExportAllDeclaration') return node.exported ? [[nameOf(node.exported), null]] : 'all'
+  return node.specifiers.map(one => {
+    if (one.type === 'ExportSpecifier') return [nameOf(one.exported), nameOf(one.local)]
+    if (one.type === 'ImportSpecifier') return [one.local.name, nameOf(one.imported)]
+    return [one.local.name, one.type === 'ImportDefaultSpecifier' ? 'default' : null]
+  })
+}
+
+const linkOf = (node: LinkingNode): ModuleLink => ({
+  specifier: nameOf(node.source!),
+  into: node.type === 'ImportDeclaration' ? 'imports' : 'namespace',
+  names: namesOf(node),
+  isSource: 'phase' in node,
+})
+
+const awaits = (node: AnyNode): boolean =>
+  node.type === 'AwaitExpression' ||
+  (node.type === 'ForOfStatement' && node.await) ||
+  (node.type === 'VariableDeclaration' && node.kind === 'await using')
 
 function joined(parts: readonly string[]): RewrittenText {
   const edits: TextEdit[] = []
@@ -52,56 +89,65 @@ function joined(parts: readonly string[]): RewrittenText {
 
 /** An ES module becomes a generator: its first step declares the exports, which cycles need, and its second runs it. */
 export function rewrite(text: string, isModule: boolean): RewrittenText {
-  const sourceType = isModule ? 'module' : 'script'
+  const sourceType = isModule ? 'module' : 'commonjs'
   const parts = text.split('')
   const links: ModuleLink[] = []
   const locals = new Map<string, string>()
-  const callees: Untyped[] = []
+  const callees: AnyNode[] = []
   let prefix = ''
   const offer = (name: string, local = name) => locals.set(name, local)
+  const declared = { VariablePattern: ({ name }: Identifier) => offer(name), Expression() {} }
   const replace = (start: number, end: number, by = ';'): void => {
     for (let at = start; at < end; at++)
       parts[at] = text[at] === '\n' ? '\n' : at < start + by.length ? '' : ' '
     parts[start] = by
   }
-  acornWalk.fullAncestor(acorn.parse(text, { ...OPTIONS, sourceType }), (node: Untyped, above: Untyped[]) => {
-    const { type, start, end, declaration } = node
-    const isAtTop = () => !above.slice(0, -1).some(one => /Function|ClassBody/.test(one.type))
+  fullAncestor(PARSER.parse(text, { ...OPTIONS, sourceType }), (node, _, above) => {
+    const { type, start, end } = node
+    // V8 is left to refuse `import.defer()`.
+    if ('phase' in node && node.phase === 'defer') return
     if (type === 'ImportExpression') replace(start, start + 'import'.length, '$$load')
-    else if (type === 'CallExpression' || node.tag) callees.push(node.callee ?? node.tag)
-    else if (node.meta?.name === 'import') replace(start, end, '$$self.meta')
-    else if ((type === 'AwaitExpression' || node.await || node.kind === 'await using') && isAtTop())
-      prefix = 'async'
+    else if (type === 'CallExpression') callees.push(node.callee)
+    else if (type === 'TaggedTemplateExpression') callees.push(node.tag)
+    else if (type === 'MetaProperty' && node.meta.name === 'import') replace(start, end, '$$self.meta')
+    else if (awaits(node) && !above.some(one => /Function|ClassBody/.test(one.type))) prefix = 'async'
     else if (type === 'ExportDefaultDeclaration') {
-      const name = declaration.type.endsWith('Declaration') && declaration.id?.name
+      const { declaration } = node
       const isHoisted = declaration.type === 'FunctionDeclaration'
+      const name = (isHoisted || declaration.type === 'ClassDeclaration') && declaration.id?.name
       replace(start, declaration.start, name || isHoisted ? ';' : ';let $default=')
       if (isHoisted && !name) parts[text.indexOf('(', declaration.start)] = ' $default('
       parts[end - 1] += ';'
       offer('default', name || '$default')
-    } else if (/^(?:Import|Export).*Declaration$/.test(type)) {
+    } else if (type === 'ExportNamedDeclaration' && !node.source) {
+      const { declaration, specifiers } = node
       replace(start, declaration?.start ?? end)
-      const visitors = { VariablePattern: ({ name }: Untyped) => offer(name), Expression() {} }
-      if (node.source) links.push(linkOf(node))
-      else if (!declaration) for (const one of node.specifiers) offer(nameOf(one.exported), one.local.name)
-      else if (declaration.id) offer(declaration.id.name)
-      else acornWalk.recursive(declaration, null, visitors)
+      if (!declaration) for (const one of specifiers) offer(nameOf(one.exported), nameOf(one.local))
+      else if ('id' in declaration) offer(declaration.id.name)
+      else recursive(declaration, null, declared)
+    } else if (
+      type === 'ImportDeclaration' ||
+      type === 'ExportNamedDeclaration' ||
+      type === 'ExportAllDeclaration'
+    ) {
+      replace(start, end)
+      links.push(linkOf(node))
     }
   })
   if (!isModule) return joined(parts)
   // Through `with`, each use of an imported name reads its present value. A call must not get its object as `this`.
   const imported = new Set(links.flatMap(({ names }) => (names === 'all' ? [] : names.map(([name]) => name))))
-  for (const { name, start, end } of callees) {
+  for (const { name, start, end } of callees.filter(one => one.type === 'Identifier')) {
     if (!imported.has(name)) continue
     // V8 now places the call at its parenthesis, which so has to count as the name.
     const opening = text[end] === '(' ? '(' : ''
     parts.fill('', start, end + opening.length)[start] = `$$self.plain(${name})${opening}`
   }
   const getters = [...locals].map(([name, local]) => `[${JSON.stringify(name)}, () => ${local}]`)
-  const passedOn = links.filter(({ into }) => into === 'namespace').flatMap(({ names }) => names as Untyped)
-  const exported = passedOn.includes('all')
-    ? undefined
-    : [...locals.keys(), ...passedOn.map(([name]) => name)]
+  const passedOn = links.filter(({ into }) => into === 'namespace').map(({ names }) => names)
+  const exported = passedOn.every(names => names !== 'all')
+    ? [...locals.keys(), ...passedOn.flat().map(([name]) => name)]
+    : undefined
   const head = `with ($$self.imports) return ${prefix} function* ($$offer) { 'use strict'; yield $$offer([${getters}]);`
   return { ...joined(parts), head, links, exported }
 }

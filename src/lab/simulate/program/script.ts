@@ -52,7 +52,8 @@ export class HostScript {
   /** @param output - a string has the positions of `source` */
   constructor(file: string, source: string, output: string | TransformedCode, isModule: boolean) {
     const { code: text, map } = typeof output === 'string' ? { code: output, map: undefined } : output
-    const rewritten = isModule || /\bimport\s*\(/.test(text) ? rewrite(text, isModule) : undefined
+    const rewritten =
+      isModule || /\bimport\s*(?:\.\s*source\s*)?\(/.test(text) ? rewrite(text, isModule) : undefined
     const head = rewritten?.head ?? COMMON_HEAD
     this.file = file
     this.source = source
