@@ -25,8 +25,8 @@ describe.skipIf(reason)(titled("the servers' clock", reason), { timeout: 120_000
   }, 120_000)
   afterAll(() => rmSync(folder, { recursive: true }))
 
-  /** Moves the clock from timer to timer. @returns the lines that the command printed */
-  async function run(command: string, { seed = '1', limitMs = 60_000 } = {}): Promise<string[]> {
+  /** Moves the clock from timer to timer. The limit holds from `fromUs` on. @returns the lines that the command printed */
+  async function run(command: string, { seed = '1', limitMs = 60_000, fromUs = 0 } = {}): Promise<string[]> {
     const own = mkdtempSync(join(folder, 'run-'))
     const clock = new ServerClock(own, seed)
     const output = openSync(join(own, 'output'), 'a')
@@ -39,7 +39,7 @@ describe.skipIf(reason)(titled("the servers' clock", reason), { timeout: 120_000
     try {
       for (let nowUs = 0; Number.isFinite(nowUs); nowUs = clock.nextDeadlineUs) {
         clock.set(EPOCH_US + nowUs, nowUs)
-        await clock.rest(child.pid!, limitMs)
+        await clock.rest(child.pid!, nowUs < fromUs ? 60_000 : limitMs)
       }
       expect(clock.pids).toEqual([])
       return readFileSync(join(own, 'output'), 'utf8').trim().split('\n')
@@ -104,5 +104,11 @@ describe.skipIf(reason)(titled("the servers' clock", reason), { timeout: 120_000
 
   it('gives up on a program that never sleeps', async () => {
     await expect(run('./dynamic compute', { limitMs: 100 })).rejects.toThrow('raise the option "realLimit"')
+  })
+
+  it('names a thread that polls memory for one that cannot run', async () => {
+    await expect(run('./dynamic poll', { limitMs: 500, fromUs: 150 })).rejects.toThrow(
+      /in "\.\/dynamic poll"\. Another of its threads waits for a turn/,
+    )
   })
 })

@@ -39,6 +39,7 @@ export class Pacing {
     if (workUs === 0) return this.wake()
     if (this.isGathering) return
     this.isGathering = true
+    life.owner.noteWork?.()
     const at = after(life.machine.clock.now(), microseconds(1 + life.random.below(workUs)))
     life.machine.setAlarm(at, () => {
       this.isGathering = false

@@ -115,7 +115,7 @@ export class ServerClock {
       if (slots && !this.wakeNext(slots)) return this.checkPreloaded(slots)
       const nowMs = realNowMs()
       if (slots) turnMs = nowMs
-      if (nowMs - startMs > limitMs) throw new Error(this.diagnose(limitMs, nowMs - turnMs > limitMs / 2))
+      if (nowMs - startMs > limitMs) throw new Error(this.diagnose(limitMs))
       if (nowMs - yieldedMs > BLOCKING_MS) {
         await new Promise(resolve => setImmediate(resolve))
         yieldedMs = realNowMs()
@@ -198,11 +198,10 @@ export class ServerClock {
     this.threads.expectAwake(tid)
   }
 
-  /** @param isOneTurn - true if one thread has used most of the time */
-  private diagnose(limitMs: number, isOneTurn: boolean): string {
+  private diagnose(limitMs: number): string {
     const busy = `the server was busy for ${limitMs / 1_000} real seconds`
     const advice = 'If it is only slow, raise the option "realLimit".'
-    const awake = isOneTurn ? this.threads.describeAwake() : undefined
+    const awake = this.threads.describeAwake()
     if (awake === undefined) return `${busy}. ${advice}`
     if (awake.isStopped)
       return `its process "${awake.title}" was stopped by a signal or a debugger. To freeze a server, use pause().`

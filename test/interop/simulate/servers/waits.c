@@ -115,6 +115,14 @@ static void reap(void) {
   sleep(100);
 }
 
+/* Waits for the other thread without sleeping, when both are due. */
+static void poll_memory(void) {
+  sem_init(&semaphore, 0, 0);
+  pthread_create(&(pthread_t){0}, NULL, notify, NULL);
+  usleep(150);
+  while (sem_trywait(&semaphore) != 0) continue;
+}
+
 int main(int count, char **words) {
   setbuf(stdout, NULL);
   const char *task = words[count - 1];
@@ -124,5 +132,6 @@ int main(int count, char **words) {
   if (!strcmp(task, "reap")) reap();
   if (!strcmp(task, "timerfd")) timerfd_settime(0, 0, &(struct itimerspec){0}, NULL);
   if (!strcmp(task, "sleep")) sleep(100);
+  if (!strcmp(task, "poll")) poll_memory();
   while (!strcmp(task, "compute")) continue;
 }
