@@ -39,6 +39,8 @@ export class Driver implements WorldDriver {
   quietTurns = 0
   /** Work whose result cannot be kept back, with its description. The world takes no step meanwhile. */
   readonly freezes = new Map<unknown, string>()
+  /** Called when nothing is left to do at this instant. A check returns true if it has run some code. */
+  readonly idleChecks = new Set<() => boolean>()
   private readonly world: World
   private readonly limits: typeof LIMITS
   private readonly lives = new Set<Life>()
@@ -153,6 +155,7 @@ export class Driver implements WorldDriver {
     if (calls.still > 0 || time.isHeld) return 'the start or end of a node'
     if (isRunnerImporting()) return 'an import() of the test'
     if (busy !== undefined) return null
+    for (const check of this.idleChecks) if (check()) return null
     this.spins = 0
     this.jump(time, Number.POSITIVE_INFINITY)
     // Alarms mostly just queue a task, which needs no turn in between.

@@ -1,12 +1,14 @@
 /** The program of a host, through all its starts. */
 import { StackError } from '../../stack/base/errors.ts'
+import { endingOf, type HostEnd, hostEnd } from './ending.ts'
 import type { Life } from './life.ts'
 import type { LoaderHooks, RestartPolicy } from './options.ts'
 import type { Untyped } from './patches.ts'
-import { loadProgram } from './program/program.ts'
+import { exitCodeOf, loadProgram } from './program/program.ts'
 import { ProgramSupervisor } from './supervisor.ts'
 
 const LOG_LINES_MAX = 10_000
+const WAITS_SHOWN = 5
 
 /** Starts a program that is no file of Node, and resolves when it is ready. */
 type ProgramStarter = (life: Life, log: (line: string) => void) => Promise<unknown>
@@ -18,6 +20,7 @@ export class HostProgram {
   loaded: Promise<unknown> = Promise.resolve()
   supervisor: ProgramSupervisor | undefined
   private exports: Promise<unknown> = this.loaded
+  private timedOut = false
   private readonly command:
     | { file: string; env: Record<string, string>; args: string[]; hooks: LoaderHooks }
     | ProgramStarter
@@ -37,21 +40,61 @@ export class HostProgram {
 
   start(life: Life): void {
     const log = (_stream: string, text: string): void => this.print(text)
-    const onExit = (code: number): void => {
-      if (code !== 0) life.onFatal(new Error(`the program exited with code ${code}`))
-    }
     const { command } = this
     const load = (): unknown =>
       typeof command === 'function'
         ? command(life, line => log('stderr', line))
-        : loadProgram(life, command.file, { ...command, log, onExit })
+        : loadProgram(life, command.file, { ...command, log })
     this.life = life
+    this.timedOut = false
+    endingOf(life).isSupervised = this.supervisor !== undefined
     this.exports = new Promise(resolve => life.machine.soon(() => life.guard(() => resolve(load())), null))
     this.loaded = new Promise(resolve => {
       life.onEnd(resolve)
       this.exports.then(resolve, error => life.onFatal(error))
     })
     this.supervisor?.watch(life, this.exports)
+  }
+
+  /** The exit code that the program has set without exiting, unless it is 0 or the test has asked for it. */
+  get pendingExitCode(): number | undefined {
+    const { life, supervisor } = this
+    if (!life || supervisor?.failure) return undefined
+    const [ending, code] = [endingOf(life), exitCodeOf(life)]
+    return !code || typeof ending.status === 'number' || ending.isAsked(code) ? undefined : code
+  }
+
+  /** Sends a signal that asks the program to end. Settles when it has ended, at once if it is down. */
+  stop(signal: NodeJS.Signals): Promise<HostEnd> {
+    const life = this.life!
+    const ending = endingOf(life)
+    const end = (): HostEnd =>
+      hostEnd(ending.status ?? (this.supervisor?.failure ? 1 : 'SIGKILL'), this.timedOut)
+    this.supervisor?.cancel()
+    if (life.isDead) return Promise.resolve(end())
+    ending.isStopping = true
+    ending.ask(signal)
+    // No restart follows, so a supervisor would only hide the error.
+    life.onFatal = error => life.fail(error)
+    life.machine.isPaused = false
+    life.machine.soon(() => life.guard(() => ending.onSignal(signal)), null)
+    return new Promise((resolve, reject) => {
+      life.onEnd(() => {
+        const error = ending.stopError
+        if (!error) return resolve(end())
+        reject(new Error(`host ${life.name}, after ${signal}: ${error.message}`))
+      })
+    })
+  }
+
+  /** Kills a life whose grace period has run out, unless it has ended. */
+  timeOut(life: Life, reason: string): void {
+    if (life.isDead) return
+    const waits = [...new Set(life.waits.flatMap(list => list()))].slice(0, WAITS_SHOWN).join('; ')
+    this.print(`putnext: killed, since ${reason}${waits && `. It was waiting for ${waits}`}`)
+    this.timedOut = true
+    life.end('crash')
+    life.machine.isPaused = false
   }
 
   run<T>(work: (exports: Untyped) => T | Promise<T>, isOver: () => boolean): Promise<T> {
@@ -68,7 +111,11 @@ export class HostProgram {
       )
     return new Promise<T>((resolve, reject) => {
       const forget = life.onEnd(how => {
-        if (!isOver()) reject(new StackError('ERR_HANGUP', `${life.name} ended during run(): ${how}`))
+        if (isOver()) return
+        const error = new StackError('ERR_HANGUP', `${life.name} ended during run(): ${how}`)
+        // The function that has ended the program may be about to return.
+        if (endingOf(life).isEndedByCall) life.machine.soon(reject, error)
+        else reject(error)
       })
       const call = async (exports: unknown): Promise<T> => work(exports)
       this.exports.then(all => life.guard(() => call(all).then(resolve, reject).finally(forget)), reject)

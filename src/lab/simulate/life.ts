@@ -51,12 +51,14 @@ export class Life {
   /** Time of the start on the machine's wall clock, in ms. */
   readonly startWallMs: number
   /** Functions that list the things for which the program waits, as "a connection to port 80". */
-  readonly waits: (() => string[])[] = []
+  readonly waits: (() => string[])[] = [() => (this.workCount > 0 ? ['background work'] : [])]
   isDead = false
   /** Receives errors that the program did not catch. */
   onUncaught = (error: unknown): void => this.onFatal(error)
   /** Receives the error that would end a real process. A supervisor may restart the program. */
   onFatal = (error: unknown): void => this.fail(error)
+  /** Pieces of background work whose virtual time has not passed yet. */
+  private workCount = 0
   private readonly endings = new Set<(how: LifeEnd) => void>()
 
   constructor(parts: Pick<Life, 'name' | 'machine' | 'node' | 'random' | 'owner'>) {
@@ -99,7 +101,11 @@ export class Life {
     this.owner.noteWork?.()
     const us = microseconds(1 + this.random.below(this.owner.workUs!))
     const bound = AsyncLocalStorage.bind(callback)
-    this.machine.setAlarm(after(this.machine.clock.now(), us), () => this.guard(bound))
+    this.workCount++
+    this.machine.setAlarm(after(this.machine.clock.now(), us), () => {
+      this.workCount--
+      this.guard(bound)
+    })
   }
 
   /** Calls back when the life ends. @returns a function that cancels this */

@@ -86,6 +86,13 @@ export const programSchema = v.strictObject({
 
 export const serverSchema = v.omit(v.strictObject(hostEntries), ['restart'])
 
+export const stopSchema = v.strictObject({
+  /** Default: SIGTERM. */
+  signal: v.optional(v.picklist(['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2']), 'SIGTERM'),
+  /** Virtual time after which the host is killed. Default: 10 seconds. */
+  grace: v.optional(v.pipe(durationSchema, v.minValue(0, 'must not be negative')), '10s'),
+})
+
 export const drawSchema = v.strictObject({
   for: period,
   every: v.optional(period),
@@ -120,6 +127,9 @@ export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
 }
 /** The options of `sim.faults`, which injects random faults. */
 export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
+
+/** The options of a host's `stop`. */
+export type HostStopOptions = v.InferInput<typeof stopSchema>
 
 export const restartPolicy = (restart: boolean | RestartPolicy): RestartPolicy | undefined =>
   restart === true ? v.parse(restartSchema, {}) : restart || undefined

@@ -18,13 +18,21 @@ import { TestCalls } from './calls.ts'
 import { CrashPoints } from './disk/crash-points.ts'
 import { HostDisks } from './disk/disks.ts'
 import { Driver } from './driver.ts'
+import { type HostEnd, hostEnd } from './ending.ts'
 import { type FaultEffect, FaultEffects, type FaultOrigin } from './fault-effects.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
 import { currentLife, Life } from './life.ts'
 import { joinLan, meshOf } from './mesh.ts'
-import { type RestartPolicy, refuse, restartPolicy, type SimulateSettings } from './options.ts'
-import { exitCodeOf } from './program/program.ts'
+import {
+  checked,
+  type HostStopOptions,
+  type RestartPolicy,
+  refuse,
+  restartPolicy,
+  type SimulateSettings,
+  stopSchema,
+} from './options.ts'
 import { asError, withMessage } from './report.ts'
 import { callerPlace } from './runner/caller-place.ts'
 
@@ -61,6 +69,8 @@ export class SeedRun {
   private workCount = 0
   private nodes: object
   private aliases: ReadonlyMap<string, readonly string[]> = new Map()
+  /** The latest end of each node with services. */
+  private readonly nodeEnds = new Map<string, HostEnd>()
   private readonly seeds: Prng
   /** Some services use real files, outside any life. The clock must wait for those too. */
   private readonly fileRequests = createHook({
@@ -193,9 +203,36 @@ export class SeedRun {
 
   async happen(text: string): Promise<void> {
     const event = readEvent('at 0s', text, this.stage.topology)
-    await this.play(event, { by: 'call', place: callerPlace() })
+    if (event.action === 'stop') await this.stopHost(event.targets[0]!)
+    else await this.play(event, { by: 'call', place: callerPlace() })
     if (event.forMs !== undefined) this.undoLater(event).catch(error => this.body.fail(error))
     if (event.action.endsWith('start')) await this.programs.get(event.targets[0]!)?.loaded
+  }
+
+  /** Stops a host as `docker stop` does: it sends a signal, and kills the host after a grace period. */
+  async stopHost(name: string, options: HostStopOptions = {}): Promise<HostEnd> {
+    const { signal, grace } = checked(`${name}.stop`, stopSchema, options)
+    const event = readEvent('at 0s', `stop ${name}`, this.stage.topology)
+    let ended: Promise<HostEnd> | undefined
+    const begin = async (): Promise<void> => {
+      const program = this.programs.get(name)
+      if (!program) {
+        if (options.signal !== undefined || options.grace !== undefined)
+          refuse(`${name}.stop: "signal" and "grace" are for programs and servers, and ${name} has services`)
+        return void (await this.playPlain(event))
+      }
+      const life = program.life!
+      const reason = `the grace period of ${grace / 1_000} s after ${signal} ran out`
+      const kill = (): void => void this.driver.exclusive(() => program.timeOut(life, reason), this.body)
+      ended = program.stop(signal)
+      // The caller gets the promise only when this turn has ended.
+      ended.catch(() => {})
+      if (!life.isDead) this.stage.world.at(this.stage.world.nowMs + grace, kill)
+    }
+    await this.playInTurn(() => [event], undefined, begin)
+    const end = (await ended) ?? this.nodeEnds.get(name) ?? hostEnd('SIGKILL')
+    // The end of the run ends all programs, and the test must not go on after it.
+    return this.isOver ? new Promise(() => {}) : end
   }
 
   play(event: LabEvent, origin: FaultOrigin): Promise<void> {
@@ -212,7 +249,11 @@ export class SeedRun {
   }
 
   /** @param eventsOf - called after all earlier events, on whose effects it may depend */
-  private playInTurn(eventsOf: () => readonly LabEvent[], origin?: FaultOrigin): Promise<void> {
+  private playInTurn(
+    eventsOf: () => readonly LabEvent[],
+    origin?: FaultOrigin,
+    play = (plain: LabEvent) => this.playPlain(plain),
+  ): Promise<void> {
     if (this.isOver) refuse('the simulation is over: await every call of sim and its hosts')
     return this.driver.exclusive(async () => {
       for (const event of eventsOf()) {
@@ -221,8 +262,7 @@ export class SeedRun {
           event.action === 'clear' || (event.action === 'impair' && !('keep' in event.options))
         const cut = isJoining ? repeatCut(event.targets[0]!, this.stage.faultState()) : []
         await this.effects.during(event, origin, async () => {
-          for (const one of [event, ...cut])
-            await this.stage.lab.perform({ atMs: 0, ...one }, plain => this.playPlain(plain))
+          for (const one of [event, ...cut]) await this.stage.lab.perform({ atMs: 0, ...one }, play)
         })
       }
     }, this.body)
@@ -262,8 +302,10 @@ export class SeedRun {
       const loss = this.body.run(() => this.disks?.losePower(life))
       if (loss) this.programs.get(name)!.print(loss)
     }
-    if (['kill', 'power-off', 'pause'].includes(action) && !lab.names.includes(name)) return
-    if (life && ['stop', 'disk', 'backup', 'restore', 'rot'].includes(action))
+    if (['kill', 'power-off', 'pause', 'stop'].includes(action) && !lab.names.includes(name)) return
+    if (!life && ['kill', 'power-off', 'stop'].includes(action))
+      this.nodeEnds.set(name, hostEnd(action === 'stop' ? 0 : 'SIGKILL'))
+    if (life && ['disk', 'backup', 'restore', 'rot'].includes(action))
       refuse(`${action} is for nodes with services, and ${name} runs a program`)
     return this.stage.playPlain(event)
   }
@@ -284,11 +326,10 @@ export class SeedRun {
   /** Throws for the failures that show only when the test's function has returned. */
   checkEnd(): void {
     this.calls.check()
-    for (const [name, { life, supervisor }] of this.programs) {
+    for (const [name, { pendingExitCode, supervisor }] of this.programs) {
       const error = supervisor?.loadError
       if (error) throw withMessage(error, `host ${name} never loaded: ${error.message}`)
-      if (life && exitCodeOf(life) && !supervisor?.failure)
-        throw new Error(`host ${name}: the program set exit code ${exitCodeOf(life)}`)
+      if (pendingExitCode) throw new Error(`host ${name}: the program set exit code ${pendingExitCode}`)
     }
     checkVerdict(this.stage.verdict(), rulesOfTest(this.settings))
   }

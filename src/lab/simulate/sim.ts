@@ -7,6 +7,7 @@ import { eventWords, optionTexts } from '../file/events/events.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabAction, nodeOf } from '../topology/topology.ts'
+import type { HostEnd } from './ending.ts'
 import { playFaults } from './faults.ts'
 import { HostProgram } from './host.ts'
 import {
@@ -14,6 +15,7 @@ import {
   type DrawOptions,
   drawSchema,
   type HostOrName,
+  type HostStopOptions,
   programSchema,
   refuse,
   serverSchema,
@@ -120,6 +122,12 @@ function hostOf<Exports>(run: SeedRun, name: string) {
             program.run(work, () => run.isOver),
           )
         : refuse(`${name} has services, and no program`),
+    /**
+     * Sends SIGTERM, and kills the host if it is still running after a grace period of 10 s. Resolves when the host is
+     * down. Rejects if it ends with a code other than 0, or 128 plus the number of the signal.
+     */
+    stop: (options?: HostStopOptions): Promise<HostEnd> =>
+      run.calls.watch(`${name}.stop()`, run.stopHost(name, options)),
     /** Kills the program. Its stack closes the sockets, so peers get a FIN or a reset. */
     crash: () => run.happen(`kill ${name}`),
     /** Stops the program and its stack without sending any packet to its peers. */

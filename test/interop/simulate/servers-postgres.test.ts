@@ -54,6 +54,38 @@ function stateOf(pid: string): string {
 }
 
 describe.skipIf(reason)(titled('PostgreSQL as a host', reason), { timeout: 300_000 }, () => {
+  it('shuts down as its signal says, and needs no recovery unless its grace has run out', async () => {
+    await simulate({ ...OPTIONS, twice: true, workTime: '5ms' }, async sim => {
+      const { db, app, query } = await startBank(sim)
+      const codeOf = (work: Promise<unknown>) => work.catch(error => error.code)
+      const [before] = await query('select balance from accounts where id = 1')
+      const deposit = app.run(bank => bank.deposit(5))
+      await sim.sleep(100)
+      const smart = db.stop()
+      expect(await codeOf(query('select 1'))).toBe('57P03')
+      await deposit
+      expect(await smart).toEqual({ code: 0, signal: null, timedOut: false })
+      expect(await codeOf(query('select 1'))).toBe('ECONNREFUSED')
+
+      const started = db.restart()
+      expect(await codeOf(query('select 1'))).toBe('57P03')
+      await started
+      expect(await query('select balance from accounts where id = 1')).toEqual([
+        { balance: before.balance + 5 },
+      ])
+      const cutShort = codeOf(query('select pg_sleep(60)'))
+      await sim.sleep(100)
+      expect([(await db.stop({ signal: 'SIGINT' })).code, await cutShort]).toEqual([0, '57P01'])
+
+      await db.restart()
+      expect(db.log.join()).not.toContain('recovery')
+      await app.run(bank => bank.connect())
+      expect((await db.stop({ grace: '2s' })).timedOut).toBe(true)
+      await db.restart()
+      expect(db.log.join()).toMatch(/grace period of 2 s.*recovery/)
+    })
+  })
+
   it('holds the row lock of a partitioned client until its time-out, alike in each run', async () => {
     const results = await simulate(REPEATED, async sim => {
       const { db, app, client, query } = await startBank(sim)

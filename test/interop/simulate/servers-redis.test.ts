@@ -1,4 +1,6 @@
 /** Real Redis in virtual time, with BullMQ and ioredis as its clients. */
+import net from 'node:net'
+import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { type RedisOptions, redis, type Sim, simulate } from '../../../src/entry/simulate.ts'
@@ -47,6 +49,29 @@ describe.skipIf(reason)(titled('Redis as a host', reason), { timeout: 300_000 },
       return [starts, await call('info', 'everything'), await call('client', 'list')]
     })
     for (const result of results) expect(result).toEqual(results[0])
+  })
+
+  it('saves its snapshot at a stop or SHUTDOWN, and answers LOADING while it starts', async () => {
+    const slow = { 'key-load-delay': 50_000, 'loading-process-events-interval-bytes': 1024 }
+    const settings = { appendonly: false, rdbcompression: false, ...slow }
+    await simulate({ ...OPTIONS, twice: true }, async sim => {
+      const { server, client } = await start(sim, { settings })
+      const app = await client('app', './notes-client.mjs')
+      const ask = (line: string): Promise<string> =>
+        app.run(() => text(net.connect(6379, 'redis').end(`${line}\r\n`)).catch(error => error.code))
+      for (let key = 0; key < 10; key++) await ask(`set ${key} ${'x'.repeat(2_000)}`)
+      expect(await server.stop()).toEqual({ code: 0, signal: null, timedOut: false })
+      expect(await ask('dbsize')).toBe('ECONNREFUSED')
+      const started = server.restart()
+      await sim.sleep(100)
+      expect(await ask('dbsize')).toMatch(/^-LOADING/)
+      await started
+      await ask('set last 1')
+      await ask('shutdown')
+      expect(server.isRunning).toBe(false)
+      await server.restart()
+      expect(await ask('dbsize')).toBe(':11\r\n')
+    })
   })
 
   it('expires keys and ends BLPOP in virtual time, and follows a wrong clock', async () => {

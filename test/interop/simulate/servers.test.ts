@@ -118,6 +118,32 @@ describe.skipIf(reason)(titled('a server of the user', reason), { timeout: 180_0
     )
   })
 
+  it('closes its port with its socket while it stops, and reports its end', async () => {
+    await simulate(OPTIONS, async sim => {
+      const { server, ask } = await start(sim)
+      const stopped = server.stop({ signal: 'SIGHUP' })
+      await expect(ask('note late')).rejects.toMatchObject({ code: 'ECONNREFUSED' })
+      expect([server.isRunning, (await stopped).code, sim.now]).toEqual([true, 0, 3_000])
+      const [, end] = await Promise.all([server.restart(), server.stop()])
+      expect(end).toEqual({ code: null, signal: 'SIGTERM', timedOut: false })
+      await server.restart()
+      await expect(server.stop({ signal: 'SIGUSR2' })).rejects.toThrow(/failed to stop \(4\)\. Its log ends/)
+    })
+  })
+
+  it('may exit with 0 only soon after a request', async () => {
+    const run = simulate(OPTIONS, async sim => {
+      const { server, ask } = await start(sim)
+      await ask('quit 0.5')
+      await sim.sleep('1s')
+      expect(server.isRunning).toBe(false)
+      await server.restart()
+      await ask('quit 5')
+      await sim.sleep('1min')
+    })
+    await expect(run).rejects.toThrow(/ended by itself \(0\).*failed at 6/s)
+  })
+
   it('fails the double run if it sends something real', async () => {
     const run = simulate(
       { ...OPTIONS, twice: true },

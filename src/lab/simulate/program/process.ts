@@ -2,7 +2,6 @@
 import realConsole from 'node:console'
 import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { constants } from 'node:os'
 import { Writable } from 'node:stream'
 import { format, parseEnv } from 'node:util'
 import { coded } from '../../../stack/socket/index.ts'
@@ -10,12 +9,12 @@ import { passToDomain } from '../internals.ts'
 import { type Life, outsideLives } from '../life.ts'
 import { warn } from '../node/warnings.ts'
 import type { Untyped } from '../patches.ts'
+import { addExits } from './exit.ts'
 
 export interface LifeProgramOptions {
   readonly env?: Readonly<Record<string, string>> | undefined
   readonly args?: readonly string[] | undefined
   log(stream: 'stdout' | 'stderr', line: string): void
-  onExit(code: number): void
 }
 
 /** Length at which a line is logged without waiting for its end, in characters. */
@@ -102,13 +101,13 @@ function catchErrors(life: Life, own: Untyped): void {
 
 function finalizationOf(own: Untyped): object {
   const callbacks = new Map<object, () => void>()
+  const registerFor = (event: string) => (ref: object, callback: Untyped) => {
+    callbacks.set(ref, callback)
+    own.once(event, () => callbacks.get(ref) === callback && callback(ref, event))
+  }
   return {
-    register(ref: object, callback: Untyped): void {
-      callbacks.set(ref, callback)
-      own.once('exit', () => callbacks.get(ref) === callback && callback(ref, 'exit'))
-    },
-    // A host never emits `beforeExit`.
-    registerBeforeExit() {},
+    register: registerFor('exit'),
+    registerBeforeExit: registerFor('beforeExit'),
     unregister: (ref: object) => void callbacks.delete(ref),
   }
 }
@@ -118,12 +117,6 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
   // The real network's proxies cannot be reached.
   const inherited = outsideLives(() => Object.entries(real.env)).filter(([name]) => !/_proxy$/i.test(name))
   const env = { ...Object.fromEntries(inherited), HOSTNAME: life.name, ...options.env }
-  const end = (code: number): never => {
-    if (!life.isDead) outsideLives(() => options.onExit(code))
-    life.end('exit')
-    throw new Error(`${life.name} has exited`)
-  }
-  let exitCalls = 0
   const members = {
     ...EventEmitter.prototype,
     ...new EventEmitter(),
@@ -135,27 +128,13 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
     stdout: output(life, 1, line => options.log('stdout', line)),
     stderr: output(life, 2, line => options.log('stderr', line)),
     _rawDebug: (...args: unknown[]) => void own.stderr.write(`${format(...args)}\n`),
-    reallyExit: (code = 0) => end(code),
     loadEnvFile: (path = '.env') =>
       void Object.assign(env, { ...parseEnv(readFileSync(path, 'utf8')), ...env }),
     chdir: () => life.fail(new Error('process.chdir() would move all hosts: use absolute paths')),
-    abort: () => end(128 + constants.signals.SIGABRT),
-    exit(code = own.exitCode ?? 0): void {
-      own.exitCode = code
-      if (exitCalls++ === 0) own.emit('exit', code)
-      end(Number(own.exitCode))
-    },
-    kill(pid: number, signal: NodeJS.Signals | number = 'SIGTERM'): boolean {
-      if (pid !== own.pid) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
-      const [name, number] = Object.entries(constants.signals).find(pair => pair.includes(signal)) ?? []
-      if (own.listenerCount(name) > 0) setImmediate(() => own.emit(name, name, number))
-      else if (number) end(128 + number)
-      else if (signal !== 0) throw new TypeError(`Unknown signal: ${signal}`)
-      return true
-    },
   }
   const own: Untyped = Object.setPrototypeOf(members, real)
   if ('finalization' in real) Object.defineProperty(own, 'finalization', { value: finalizationOf(own) })
+  addExits(life, own)
   refuseCalls(life, own)
   keepUser(life, own)
   catchErrors(life, own)

@@ -4,12 +4,18 @@ import type { Timer } from '../../../stack/base/timers.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
 import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
 import type { Driver } from '../driver.ts'
+import { type ExitStatus, endingOf } from '../ending.ts'
 import { type Life, outsideLives } from '../life.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
 import { Pacing } from './pacing.ts'
 import { ServerRelay } from './relay.ts'
 import { ServerPort } from './server-port.ts'
 import { ServerProcess, type ServerTime } from './server-process.ts'
+
+/** Time after a client's request in which an exit with code 0 counts as its effect, in µs. */
+const REQUEST_EFFECT_US = 1e6
+/** Pieces of background work that extend this time, as a server syncs its files before it exits. */
+const EXIT_WORK_COUNT = 20
 
 export interface LockStepParts {
   readonly server: InstalledServer
@@ -24,6 +30,7 @@ export class LockStep {
   readonly ready: Promise<void>
   private readonly life: Life
   private readonly parts: LockStepParts
+  private readonly log: (line: string) => void
   private readonly process: ServerProcess
   /** The connections, in the order in which they get their turns. */
   private readonly relays = new Set<ServerRelay>()
@@ -32,20 +39,32 @@ export class LockStep {
   private onReady = (): void => {}
   private alarm: Timer | undefined
   private isDue = false
+  /** Signals of `stop` that the server has not got yet. */
+  private readonly signals: NodeJS.Signals[] = []
+  private lastRequestUs = Number.NEGATIVE_INFINITY
 
   constructor(life: Life, parts: LockStepParts, log: (line: string) => void, isRestart: boolean) {
     const seed = `${life.name} ${life.random.below(2 ** 31)}`
     this.life = life
     this.parts = parts
+    this.log = log
     this.pacing = new Pacing(life, parts.server.description, this.wake)
     const pace = this.pacing.forStart(isRestart)
-    this.process = outsideLives(() => new ServerProcess({ ...parts, seed, time: this.time(), pace, log }))
+    const { mayEnd } = this
+    this.process = outsideLives(
+      () => new ServerProcess({ ...parts, seed, time: this.time(), pace, log, mayEnd }),
+    )
     this.port = new ServerPort(parts.server.description, parts.place, socket => {
+      socket.on('data', () => (this.lastRequestUs = life.machine.clock.now()))
       this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.pacing.onInput))
       this.wake()
     })
     this.process.death.then(error => life.fail(error))
     this.ready = new Promise(resolve => (this.onReady = resolve))
+    endingOf(life).onSignal = signal => {
+      this.signals.push(signal)
+      this.wake()
+    }
     life.onEnd(() => void outsideLives(() => this.kill()))
     this.wake()
   }
@@ -70,13 +89,22 @@ export class LockStep {
     return { monotonicUs, wallUs: Math.floor(machine.wallMs()) * 1_000 + (monotonicUs % 1_000) }
   }
 
+  /** The simulation cannot read requests, so it takes a clean exit soon after one for the effect of a `SHUTDOWN`. */
+  private readonly mayEnd = (status: ExitStatus): boolean => {
+    const { life } = this
+    const effectUs = REQUEST_EFFECT_US + EXIT_WORK_COUNT * (life.owner.workUs ?? 0)
+    return (
+      endingOf(life).isStopping || (status === 0 && life.machine.clock.now() <= this.lastRequestUs + effectUs)
+    )
+  }
+
   /** Asks for a step. It begins when nothing else is due at this instant, and the clock stands until it ends. */
   private readonly wake = (): void => {
     const { life } = this
     if (this.isDue) return
     this.isDue = true
     this.parts.driver
-      .exclusive(() => this.step(), life)
+      .exclusive(() => this.step().then(() => this.passSignals()), life)
       .then(() => life.guard(() => this.afterStep()))
       .catch(error => life.fail(error))
   }
@@ -103,6 +131,15 @@ export class LockStep {
     }
   }
 
+  /** Follows a step, so that the server's clock is set, and a new process has become the server. */
+  private async passSignals(): Promise<void> {
+    for (const signal of this.signals.splice(0)) {
+      this.process.signal(signal)
+      await this.settle()
+      await this.step()
+    }
+  }
+
   /** Lets the server run, and collects its output, until it has nothing left that can be written. */
   private async settle(): Promise<void> {
     for (let hasReceived = true; hasReceived && !this.life.isDead; ) {
@@ -122,8 +159,18 @@ export class LockStep {
     this.alarm = Number.isFinite(process.nextDeadlineUs)
       ? life.machine.setAlarm(instant(process.nextDeadlineUs), () => life.guard(this.wake))
       : undefined
-    outsideLives(() => this.port.inspect(process.isReady))
+    const { status } = process
+    const isSteady = process.isReady && !endingOf(life).isStopping && status === undefined
+    outsideLives(() => this.port.inspect(isSteady))
     this.port.update()
     if (process.isReady) this.onReady()
+    // The sockets take the server's last bytes and their ends first.
+    if (status !== undefined) setImmediate(() => this.exit(status))
+  }
+
+  private exit(status: ExitStatus): void {
+    const ending = endingOf(this.life)
+    if (!ending.isStopping) this.log("putnext: the server has exited with code 0, after a client's request")
+    ending.exit(status, () => outsideLives(() => this.process.failure(`failed to stop (${status})`)))
   }
 }

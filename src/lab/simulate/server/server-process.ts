@@ -1,5 +1,6 @@
 /** One start of a real server. It runs only while it is given a turn, and its clock shows the time that it is given. */
 import { dirname, join } from 'node:path'
+import type { ExitStatus } from '../ending.ts'
 import { ServerChild } from './child.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
 import { ServerClock, type ServerPace } from './server-clock.ts'
@@ -24,10 +25,14 @@ interface ServerStart {
   /** Longest turn, in real ms. */
   readonly limitMs: number
   readonly log: (line: string) => void
+  /** Returns true if an end with this status, at this moment, is no death. */
+  readonly mayEnd?: (status: ExitStatus) => boolean
 }
 
 export class ServerProcess {
   isReady = false
+  /** The status of an end that `mayEnd` has allowed. */
+  status: ExitStatus | undefined
   /** Resolves to the error for a server that has ended by itself. Stays pending after `stop` or `kill`. */
   readonly death: Promise<Error>
   private readonly start: ServerStart
@@ -37,6 +42,7 @@ export class ServerProcess {
   private lastLines: string[] = []
   private unfinishedLine = ''
   private isEnding = false
+  private isSignalled = false
 
   constructor(start: ServerStart) {
     const { server, place } = start
@@ -50,7 +56,11 @@ export class ServerProcess {
     this.setTime(start.time)
     this.child = new ServerChild(server, [server.program, ...args], { cwd: place.data, env: this.clock.env })
     this.death = new Promise(resolve => {
-      this.child.exit.then(code => this.isEnding || resolve(this.failure(`ended by itself (${code})`)))
+      this.child.exit.then(code => {
+        if (this.isEnding) return
+        if (start.mayEnd?.(code as ExitStatus)) this.status = code as ExitStatus
+        else resolve(this.failure(`ended by itself (${code})`))
+      })
     })
   }
 
@@ -66,6 +76,7 @@ export class ServerProcess {
 
   /** Lets the server run until all its threads wait. */
   async turn(): Promise<void> {
+    if (this.status !== undefined) return
     try {
       await this.clock.rest(this.child.pid, this.start.limitMs)
     } catch (error) {
@@ -73,11 +84,15 @@ export class ServerProcess {
     } finally {
       this.child.track(this.clock.pids)
     }
-    if (!this.isEnding && !this.child.isAlive) throw await this.death
+    if (!this.isEnding && !this.child.isAlive) {
+      await this.child.exit
+      if (this.status === undefined && !this.isEnding) throw await this.death
+    }
     for (const line of this.takeLines()) {
       this.start.server.description.checkLine?.(line)
       this.isReady ||= line.search(this.start.server.description.ready) >= 0
     }
+    if (this.isSignalled || this.status !== undefined) return
     if (!this.isReady && this.nextDeadlineUs > this.start.time.monotonicUs + PATIENCE_US)
       throw this.failure(`waits, and has printed no line that matches ${this.start.server.description.ready}`)
   }
@@ -91,6 +106,12 @@ export class ServerProcess {
       if (atUs > latestUs) throw this.failure('does not end on its "stopSignal"')
       this.setTime({ wallUs: wallUs + atUs - monotonicUs, monotonicUs: atUs })
     }
+  }
+
+  /** Sends a signal to the server's first process. The server acts on it in its next turn. */
+  signal(name: NodeJS.Signals): void {
+    this.isSignalled = true
+    this.child.signal(name)
   }
 
   /** Lets the server save its data and end. */
@@ -121,7 +142,8 @@ export class ServerProcess {
     return lines
   }
 
-  private failure(problem: string): Error {
+  /** Returns an error that ends with the server's log. */
+  failure(problem: string): Error {
     this.takeLines()
     const log = [...this.lastLines, this.unfinishedLine].join('\n').trim()
     return new Error(

@@ -24,6 +24,8 @@ module.exports = ({ simulate }, runner) => {
       expect(await a.run(() => [process.env.ROLE, globalThis.role])).toEqual(['first', 'first'])
       await a.run(() => console.log('from the test'))
       expect(a.log).toEqual(['listening', 'from the test'])
+      await a.run(() => process.kill(process.pid, 'SIGTERM'))
+      expect((await a.stop()).signal).toBe('SIGTERM')
     }))
 
   test('the body has virtual time and chance, until it ends', async () => {

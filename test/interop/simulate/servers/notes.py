@@ -1,6 +1,7 @@
 """A small server on a Unix socket. The first line of a connection is its command."""
 import asyncio
 import os
+import signal
 import sys
 import time
 
@@ -31,11 +32,24 @@ async def serve(reader, writer):
     elif command == 'die':
         print('out of paper')
         os._exit(3)
+    elif command == 'quit':
+        asyncio.get_running_loop().call_later(float(argument), os._exit, 0)
     writer.close()
 
 
 async def main():
-    await asyncio.start_unix_server(serve, sys.argv[1])
+    server = await asyncio.start_unix_server(serve, sys.argv[1])
+    loop = asyncio.get_running_loop()
+
+    def drain():
+        # The socket's file stays, which newer versions of Python would remove.
+        os.link(sys.argv[1], 'kept')
+        server.close()
+        os.rename('kept', sys.argv[1])
+        loop.call_later(3, os._exit, 0)
+
+    loop.add_signal_handler(signal.SIGHUP, drain)
+    loop.add_signal_handler(signal.SIGUSR2, os._exit, 4)
     print('listening')
     await asyncio.Event().wait()
 

@@ -1,0 +1,66 @@
+/** The end of one life's process: the signals that the test sent to it, its status, and whether that is a fault. */
+import { constants } from 'node:os'
+import { type Life, outsideLives, perLife } from './life.ts'
+
+/** The way in which a host's process has ended. As for a child process of Node, either `code` or `signal` is null. */
+export interface HostEnd {
+  readonly code: number | null
+  /** The signal that ended the process. It is SIGKILL after a crash, a power-off or the end of the grace period. */
+  readonly signal: NodeJS.Signals | null
+  /** True if the host was killed because the grace period of `stop` ran out. */
+  readonly timedOut: boolean
+}
+
+/** An exit code, or the signal that ended a process. */
+export type ExitStatus = number | NodeJS.Signals
+
+export const hostEnd = (status: ExitStatus, timedOut = false): HostEnd =>
+  typeof status === 'number'
+    ? { code: status, signal: null, timedOut }
+    : { code: null, signal: status, timedOut }
+
+/** Returns a status as a shell shows it. Many programs exit with this code after they have handled a signal. */
+export const shellCode = (status: ExitStatus): number =>
+  typeof status === 'number' ? status : 128 + constants.signals[status]
+
+export class LifeEnding {
+  /** The status of a process that has exited, or was ended by a signal that it got. */
+  status: ExitStatus | undefined
+  /** The error for a status that `stop` did not ask for. */
+  stopError: Error | undefined
+  isStopping = false
+  /** A supervisor cannot see who has sent a signal, so it restarts the program after any end but that of `stop`. */
+  isSupervised = false
+  /** True if a call of the test's own code, in `run`, has ended the process. */
+  isEndedByCall = false
+  /** Delivers a signal of `stop`. A process that is not loaded yet has no handlers. */
+  onSignal = (signal: NodeJS.Signals): void => this.exit(signal, () => new Error(`ended by ${signal}`))
+  private readonly askedCodes = new Set([0])
+  private readonly life: Life
+
+  constructor(life: Life) {
+    this.life = life
+  }
+
+  /** Notes that the test has asked for an end with this status. */
+  ask(status: ExitStatus): void {
+    this.askedCodes.add(shellCode(status))
+  }
+
+  isAsked(status: ExitStatus): boolean {
+    return this.askedCodes.has(shellCode(status))
+  }
+
+  /** Ends the life, as its process has ended. @param describe - returns the error, if the status is a fault */
+  exit(status: ExitStatus, describe: () => Error): void {
+    const { life } = this
+    if (life.isDead) return
+    this.status = status
+    if (this.isStopping) this.stopError = this.isAsked(status) ? undefined : describe()
+    else if (this.isSupervised ? status !== 0 : !this.isAsked(status))
+      outsideLives(() => life.onFatal(describe()))
+    life.end('exit')
+  }
+}
+
+export const endingOf = perLife(life => new LifeEnding(life))

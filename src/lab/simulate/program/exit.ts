@@ -1,0 +1,81 @@
+/** The ends of a life's `process`: by `exit`, by a signal, and in a stop by having nothing left to wait for. */
+import { constants } from 'node:os'
+import { isCalledByTest } from '../caller.ts'
+import { activeDriver } from '../driver.ts'
+import { type ExitStatus, endingOf, shellCode } from '../ending.ts'
+import type { Life } from '../life.ts'
+import type { Untyped } from '../patches.ts'
+
+/** Signals that do not end a process of Node that has no handler. SIGUSR1 would start its inspector. */
+const IGNORED = ['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH', 'SIGXFSZ']
+
+const signalOf = (signal: unknown): NodeJS.Signals | undefined =>
+  Object.entries(constants.signals).find(pair => pair.includes(signal as string))?.[0] as NodeJS.Signals
+
+function errorOf(status: ExitStatus): Error {
+  const cause = typeof status === 'number' ? '' : `: it sent itself ${status}`
+  return new Error(`the program exited with code ${shellCode(status)}${cause}`)
+}
+
+/** As in Node, the listeners of `beforeExit` can give the program more to wait for. */
+function exitWhenIdle(life: Life, own: Untyped, exit: () => void): void {
+  let hasWarned = false
+  const check = (): boolean => {
+    if (life.machine.isPaused) return false
+    if (life.waits.some(list => list().length > 0)) return (hasWarned = false)
+    life.guard(hasWarned ? exit : () => own.emit('beforeExit', Number(own.exitCode ?? 0)))
+    return (hasWarned = true)
+  }
+  const { idleChecks } = activeDriver!
+  idleChecks.add(check)
+  life.onEnd(() => idleChecks.delete(check))
+}
+
+/** Gives `own`, the life's process, the calls that end it, and delivers the signals of `stop` to it. */
+export function addExits(life: Life, own: Untyped): void {
+  const ending = endingOf(life)
+  let exitCalls = 0
+  let isWatched = false
+  /** Only an exception stops the program's code. The test's code goes on, so that its `run` resolves. */
+  const end = (status: ExitStatus, isByTest = false): void => {
+    if (!life.isDead) ending.isEndedByCall = isByTest
+    ending.exit(status, () => errorOf(status))
+    if (!isByTest) throw new Error(`${life.name} has exited`)
+  }
+  const exit = (code: unknown, isByTest = false): void => {
+    own.exitCode = code
+    if (exitCalls++ === 0) own.emit('exit', code)
+    end(Number(own.exitCode), isByTest)
+  }
+  const isHandled = (signal: NodeJS.Signals): boolean => signal !== 'SIGKILL' && own.listenerCount(signal) > 0
+  const deliver = (signal: NodeJS.Signals, isByTest = false): void => {
+    if (isHandled(signal)) own.emit(signal, signal, constants.signals[signal])
+    else if (!IGNORED.includes(signal)) end(signal, isByTest)
+  }
+  ending.onSignal = signal => {
+    if (!isWatched) exitWhenIdle(life, own, () => exit(own.exitCode ?? 0))
+    isWatched = true
+    deliver(signal)
+  }
+  const calls = {
+    reallyExit: (code = 0) => end(code),
+    abort: () => end(shellCode('SIGABRT')),
+    exit(code = own.exitCode ?? 0): void {
+      const isAsked = signalOf(Number(code) - 128) !== undefined && isCalledByTest()
+      if (isAsked) ending.ask(Number(code))
+      exit(code, isAsked)
+    },
+    kill(pid: number, signal: NodeJS.Signals | number = 'SIGTERM'): boolean {
+      if (pid !== own.pid) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
+      if (signal === 0) return true
+      const name = signalOf(signal)
+      if (name === undefined) throw new TypeError(`Unknown signal: ${signal}`)
+      const isAsked = isCalledByTest()
+      if (isAsked) ending.ask(name)
+      if (isHandled(name)) setImmediate(() => own.emit(name, name, constants.signals[name]))
+      else deliver(name, isAsked)
+      return true
+    },
+  }
+  Object.assign(own, calls)
+}
