@@ -198,6 +198,18 @@ describe('guards', () => {
     )
   })
 
+  test('work with a limit of its own is exempt, and the wait after it is bounded again', async () => {
+    const driver = new Driver(new World(), { realLimitMs: 20 })
+    let isDone = false
+    const work = async (): Promise<void> => {
+      await driver.selfLimited(new Promise(resolve => setTimeout(resolve, 60)))
+      isDone = true
+      await never()
+    }
+    await expect(driver.run(() => driver.exclusive(work))).rejects.toThrow('did not advance')
+    expect(isDone).toBe(true)
+  })
+
   test('a host that polls sees the clock move', () =>
     onHost(async () => {
       for (const end = Date.now() + 20; Date.now() < end; ) await turn()

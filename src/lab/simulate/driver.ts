@@ -53,6 +53,7 @@ export class Driver implements WorldDriver {
   private spins = 0
   private steps = 0
   private waitingSinceMs: number | null = null
+  private isSelfLimited = false
   private wake: (() => void) | null = null
   private success: { value: unknown } | undefined
   private failure: { error: unknown } | undefined
@@ -130,6 +131,15 @@ export class Driver implements WorldDriver {
   /** Runs `work` outside lives, once the world is at rest. The clock stands until it is done. */
   exclusive<T>(work: () => T | Promise<T>, life = currentLife()): Promise<T> {
     return this.queuePromise(life, OUTSIDE, work)
+  }
+
+  /** Exempts a part of the running job from the limit of real time. It must end by itself if it makes no progress. */
+  selfLimited<T>(work: Promise<T>): Promise<T> {
+    this.isSelfLimited = true
+    return work.finally(() => {
+      this.isSelfLimited = false
+      this.waitingSinceMs = null
+    })
   }
 
   follow<T>(call: 'still' | 'until', promise: Promise<T>): Promise<T> {
@@ -223,7 +233,7 @@ export class Driver implements WorldDriver {
   private wait(what: string, turn: () => void): void {
     const { realLimitMs } = this.limits
     this.waitingSinceMs ??= performance.now()
-    if (performance.now() - this.waitingSinceMs > realLimitMs)
+    if (!this.isSelfLimited && performance.now() - this.waitingSinceMs > realLimitMs)
       throw new Error(
         `the virtual clock did not advance for ${realLimitMs / 1_000} real seconds, waiting for ${what}. Such work must not wait for a timer or a host. If it is only slow, raise the option "realLimit".`,
       )

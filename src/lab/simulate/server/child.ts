@@ -9,6 +9,7 @@ import {
   readFileSync,
   readSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { InstalledServer } from './description.ts'
@@ -16,7 +17,7 @@ import { unlessEnded } from './server-threads.ts'
 import { privateFolder, reportToWatchdog, SYSTEM_PATH } from './workspace.ts'
 
 /** Waits for a line, and then becomes the command. Without the line, the test runner has died. */
-const GATE = 'read -r line && exec env "$@"'
+const GATE = 'read -r line && exec env "$@" <&3 3<&-'
 const OUTPUT_BYTES_MAX = 16 * 2 ** 20
 
 const running = new Set<ServerChild>()
@@ -40,8 +41,17 @@ function stopTree(pid: number): number[] {
 
 interface ChildOptions {
   readonly cwd: string
-  readonly env?: Readonly<Record<string, string>>
-  readonly input?: string | undefined
+  readonly env?: Readonly<Record<string, string>> | undefined
+  readonly input?: string | Uint8Array | undefined
+}
+
+/** Opens a file that has no name. Unlike a pipe, it never makes a program wait for this process. */
+function openNameless(flags: string, content: string | Uint8Array = ''): number {
+  const path = privateFolder('.stdio')
+  writeFileSync(path, content, { mode: 0o600 })
+  const fd = openSync(path, flags)
+  rmSync(path)
+  return fd
 }
 
 export class ServerChild {
@@ -55,17 +65,17 @@ export class ServerChild {
   private ending: Promise<void> | undefined
 
   constructor({ description, owner }: InstalledServer, command: readonly string[], options: ChildOptions) {
-    const path = privateFolder('.output')
-    this.output = openSync(path, 'a+', 0o600)
-    rmSync(path)
+    this.output = openNameless('a+')
+    const input = openNameless('r', options.input)
     const settings = Object.entries({ ...description.env, ...options.env }).map(pair => pair.join('='))
     this.child = spawn('/bin/sh', ['-c', GATE, 'sh', ...settings, ...command], {
       ...owner,
       detached: true,
       cwd: options.cwd,
       env: { PATH: SYSTEM_PATH, TZ: 'UTC' },
-      stdio: ['pipe', this.output, this.output],
+      stdio: ['pipe', this.output, this.output, input],
     })
+    closeSync(input)
     this.exit = new Promise(resolve => {
       this.child
         .on('exit', (code, name) => resolve(code ?? name!))
@@ -78,9 +88,8 @@ export class ServerChild {
     this.pid = this.child.pid
     running.add(this)
     reportRunning()
-    // A program that ends without reading its input is judged by its exit code.
-    this.child.stdin!.on('error', () => {}).write('\n')
-    this.child.stdin!.end(options.input)
+    // A shell that has ended already is judged by its exit code.
+    this.child.stdin!.on('error', () => {}).end('\n')
   }
 
   /** Kills all processes that are left, such as those of a run that has failed. */

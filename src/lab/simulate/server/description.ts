@@ -26,6 +26,24 @@ export interface ServerCommand {
   readonly input?: string
 }
 
+/** A command of `fill`, with the parts that only this package's descriptions use. */
+export interface LoadCommand extends ServerCommand {
+  /** Name of its data in messages. */
+  readonly name?: string
+  readonly env?: Readonly<Record<string, string>>
+  /** Standard input that need not be UTF-8. */
+  readonly bytes?: Uint8Array
+  /**
+   * Given if it reads the project's files. It then runs in the project's folder, as the test's own user. The data is
+   * loaded again whenever the version differs or is undefined.
+   */
+  readonly sources?: { readonly version: string | undefined }
+  /** Returns the output of a failure with advice. */
+  explain?(output: string): string
+  /** Returns the statement at which the server's end has interrupted it. */
+  positionIn?(output: string): string | undefined
+}
+
 /**
  * Describes how a simulation starts and reaches a real server program. `postgres()` and `redis()` return such
  * descriptions, and you can write one for another server that listens on a Unix socket.
@@ -59,10 +77,7 @@ export interface ServerDescription {
   readonly startMs?: number | undefined
   /** Returns the commands that create the initial data. They run once per test process. */
   create?(place: ServerPlace): readonly ServerCommand[]
-  /**
-   * Returns client commands that add to the initial data. They run once per test process, while the server's clock is
-   * stopped.
-   */
+  /** Returns client commands that add to the initial data. They run once per test process, while the server runs. */
   fill?(place: ServerPlace): readonly ServerCommand[]
   /** Folder with the initial data. It replaces `create` and `fill`. */
   readonly data?: string
@@ -70,12 +85,25 @@ export interface ServerDescription {
   readonly stopSignal?: NodeJS.Signals
   /** Called with each line that the server prints. An error fails the test. */
   checkLine?(line: string): void
+  /** Lines that the simulation needs, but that the host's `log` must not show. */
+  readonly hiddenLines?: RegExp
+  /** Called with each piece of data that a client sends. It can warn of a request that is not simulated. */
+  checkInput?(bytes: Uint8Array): void
+  /**
+   * For a server that may not save its data on `stopSignal`. `prepareServer` first sends it `request`, on which it must
+   * write `file` in its data folder. With `isForgotten`, a restart begins without that file.
+   */
+  readonly snapshot?: { readonly request: string; readonly file: string; readonly isForgotten: boolean }
 }
 
 /** It leaves a server time to print its ready line within five minutes. */
 export const START_MS_MAX = 240_000
 
 const count = v.pipe(v.number(), v.integer(), v.minValue(0))
+const pattern = v.custom(
+  value => Object.prototype.toString.call(value) === '[object RegExp]',
+  'must be a RegExp',
+)
 
 const descriptionSchema = v.strictObject({
   programs: v.pipe(v.array(v.string()), v.nonEmpty()),
@@ -83,7 +111,7 @@ const descriptionSchema = v.strictObject({
   port: v.pipe(count, v.minValue(1), v.maxValue(65_535)),
   socket: v.pipe(v.string(), v.regex(/^[\w.-]{1,24}$/, 'must be a file name of at most 24 characters')),
   args: v.function(),
-  ready: v.custom(value => Object.prototype.toString.call(value) === '[object RegExp]', 'must be a RegExp'),
+  ready: pattern,
   url: v.function(),
   env: v.optional(v.record(v.string(), v.string())),
   refusesRoot: v.optional(v.boolean()),
@@ -95,6 +123,9 @@ const descriptionSchema = v.strictObject({
   data: v.optional(v.string()),
   stopSignal: v.optional(v.string()),
   checkLine: v.optional(v.function()),
+  hiddenLines: v.optional(pattern),
+  checkInput: v.optional(v.function()),
+  snapshot: v.optional(v.strictObject({ request: v.string(), file: v.string(), isForgotten: v.boolean() })),
 })
 
 export interface ServerOwner {

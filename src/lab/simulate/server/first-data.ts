@@ -1,41 +1,55 @@
 /** The data with which a server begins in each seed. It is made once in a process, and then copied. */
-import { createHash } from 'node:crypto'
 import { dirname, join, resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { START_WALL_MS } from '../../sim/machine.ts'
+import type { Driver } from '../driver.ts'
 import { refuse } from '../options.ts'
 import { ServerChild } from './child.ts'
-import type { InstalledServer, ServerCommand, ServerPlace } from './description.ts'
+import type { InstalledServer, LoadCommand, ServerPlace } from './description.ts'
+import { Loading } from './loading.ts'
 import { ServerProcess } from './server-process.ts'
-import { makePlace, privateFolder, removeFolder } from './workspace.ts'
+import { hashOf, makePlace, privateFolder, removeFolder } from './workspace.ts'
 
 const TEMPLATES_MAX = 100
 const START_TIME = { wallUs: START_WALL_MS * 1_000, monotonicUs: 1e6 }
 
-/** Folders with data, by a hash of the commands that made them. */
-const templates = new Map<string, string>()
-let templateCount = 0
+/** Folders with data, by a hash of the commands that made them. The one that was used last is at the end. */
+const templates = new Map<string, { readonly data: string; readonly version: string | undefined }>()
+let folderCount = 0
+let preparedCount = 0
 
-/** @param meanwhile - called again and again while the command runs */
+/** @param serve - lets the server work until the command has ended */
 async function runCommand(
   server: InstalledServer,
-  cwd: string,
-  { program, args, input }: ServerCommand,
-  meanwhile?: () => Promise<void>,
+  data: string,
+  command: LoadCommand,
+  serve?: (client: ServerChild, owner: InstalledServer['owner']) => Promise<void>,
 ): Promise<void> {
-  const child = new ServerChild(server, [program, ...args], { cwd, input })
+  const { program, args, env, name, sources } = command
+  const [owner, cwd] = sources ? [undefined, server.directory] : [server.owner, data]
+  const input = command.bytes ?? command.input
+  const child = new ServerChild({ ...server, owner }, [program, ...args], { cwd, env, input })
   try {
-    while (meanwhile && child.isAlive) await meanwhile().then(() => sleep(1))
+    await serve?.(child, owner)
     const code = await child.exit
     if (code === 0) return
-    const hint = code === 126 && server.owner ? `\nInstall it where user ${server.owner.uid} can run it.` : ''
-    throw new Error(`${program} failed (${code}):\n${child.takeOutput().slice(-2_000).trim()}${hint}`)
+    const output = shortened(child.takeOutput().trim())
+    const hint = code === 126 && owner ? `\nInstall it where user ${owner.uid} can run it.` : ''
+    const what = name ? `loading ${name}: ${program}` : program
+    throw new Error(`${what} failed (${code}):\n${command.explain?.(output) ?? output}${hint}`)
   } finally {
     await child.kill()
   }
 }
 
-const asTool = ({ tools }: InstalledServer, command: ServerCommand): ServerCommand => ({
+/** Keeps the last lines, and the beginning of each: it has the position of an error. */
+const shortened = (output: string): string =>
+  output
+    .split('\n')
+    .slice(-20)
+    .map(line => (line.length > 500 ? `${line.slice(0, 500)}…` : line))
+    .join('\n')
+
+const asTool = ({ tools }: InstalledServer, command: LoadCommand): LoadCommand => ({
   ...command,
   program: resolve(tools, command.program),
 })
@@ -43,14 +57,11 @@ const asTool = ({ tools }: InstalledServer, command: ServerCommand): ServerComma
 export const copyData = (server: InstalledServer, from: string, { data }: ServerPlace): Promise<void> =>
   runCommand(server, data, { program: 'cp', args: ['-RLp', `${from}/.`, data] })
 
-/** Makes a folder with data that lasts as long as this process. */
-export async function newTemplate(
+async function makeTemplate(
   server: InstalledServer,
   make: (place: ServerPlace) => Promise<void>,
 ): Promise<string> {
-  if (templateCount === TEMPLATES_MAX)
-    refuse(`a process prepares at most ${TEMPLATES_MAX} sets of data: let a host add the data of each seed`)
-  const place = makePlace(privateFolder(`data.${++templateCount}`), server)
+  const place = makePlace(privateFolder(`data.${++folderCount}`), server)
   try {
     await make(place)
   } catch (error) {
@@ -60,15 +71,36 @@ export async function newTemplate(
   return place.data
 }
 
+/** Makes a folder with data that lasts as long as this process. */
+export async function newTemplate(
+  server: InstalledServer,
+  make: (place: ServerPlace) => Promise<void>,
+): Promise<string> {
+  if (++preparedCount > TEMPLATES_MAX)
+    refuse(`a process prepares at most ${TEMPLATES_MAX} sets of data: let a host add the data of each seed`)
+  return makeTemplate(server, make)
+}
+
+function dropTemplate(key: string): void {
+  removeFolder(dirname(templates.get(key)!.data))
+  templates.delete(key)
+}
+
+/** @param version - state of the files that `make` reads; undefined if it is unknown */
 async function cachedTemplate(
   server: InstalledServer,
   recipe: unknown[],
+  version: string | undefined,
   make: (place: ServerPlace) => Promise<void>,
 ): Promise<string> {
-  const text = JSON.stringify([server.program, server.owner, server.description.env, recipe])
-  const key = createHash('sha256').update(text).digest('hex')
-  if (!templates.has(key)) templates.set(key, await newTemplate(server, make))
-  return templates.get(key)!
+  const key = hashOf(JSON.stringify([server.program, server.owner, server.description.env, recipe]))
+  if (templates.has(key) && (version === undefined || templates.get(key)!.version !== version))
+    dropTemplate(key)
+  const template = templates.get(key) ?? { data: await makeTemplate(server, make), version }
+  templates.delete(key)
+  templates.set(key, template)
+  if (templates.size > TEMPLATES_MAX) dropTemplate(templates.keys().next().value!)
+  return template.data
 }
 
 async function fillData(server: InstalledServer, place: ServerPlace, limitMs: number): Promise<void> {
@@ -76,7 +108,9 @@ async function fillData(server: InstalledServer, place: ServerPlace, limitMs: nu
   try {
     await started.hurry(() => started.isReady)
     for (const command of server.description.fill!(place))
-      await runCommand(server, place.data, asTool(server, command), () => started.turn())
+      await runCommand(server, place.data, asTool(server, command), (client, owner) =>
+        new Loading({ server: started, client, command, owner, limitMs }).run(),
+      )
     await started.stop()
   } finally {
     await started.kill()
@@ -84,18 +118,26 @@ async function fillData(server: InstalledServer, place: ServerPlace, limitMs: nu
 }
 
 /** Returns the folder with the first data, and makes it if it is new. */
-export async function firstData(server: InstalledServer, limitMs: number): Promise<string> {
+export async function firstData(server: InstalledServer, driver: Driver, limitMs: number): Promise<string> {
   const { description, directory } = server
   if (description.data !== undefined) return resolve(directory, description.data)
   const anywhere: ServerPlace = { data: '/data', socket: join('/', description.socket), directory }
-  const created = await cachedTemplate(server, [description.create?.(anywhere)], async place => {
+  const fill: readonly LoadCommand[] = description.fill?.(anywhere) ?? []
+  const created = await cachedTemplate(server, [description.create?.(anywhere)], '', async place => {
     for (const command of description.create?.(place) ?? [])
       await runCommand(server, place.data, asTool(server, command))
   })
-  const fill = description.fill?.(anywhere) ?? []
   if (fill.length === 0) return created
-  return cachedTemplate(server, [created, fill, description.args(anywhere)], async place => {
+  const versions = fill.map(({ sources }) => (sources ? sources.version : ''))
+  const version = versions.includes(undefined) ? undefined : versions.join(' ')
+  const commands = fill.map(({ program, args, input, bytes }) => [
+    program,
+    args,
+    input,
+    bytes && hashOf(bytes),
+  ])
+  return cachedTemplate(server, [created, commands, description.args(anywhere)], version, async place => {
     await copyData(server, created, place)
-    await fillData(server, place, limitMs)
+    await driver.selfLimited(fillData(server, place, limitMs))
   })
 }

@@ -1,9 +1,11 @@
 /** PostgreSQL as a host. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { existsSync, readdirSync } from 'node:fs'
+import { dirname } from 'node:path'
 import * as v from 'valibot'
+import { outsideLives } from '../life.ts'
 import { checked, durationSchema, refuse } from '../options.ts'
-import { type ServerCommand, type ServerDescription, type ServerPlace, START_MS_MAX } from './description.ts'
+import { type ServerDescription, START_MS_MAX } from './description.ts'
+import { loadCommands } from './postgres-data.ts'
 
 const DEBIAN = '/usr/lib/postgresql'
 const name = v.pipe(v.string(), v.regex(/^[\w-]{1,63}$/, 'must consist of letters, digits, "_" and "-"'))
@@ -33,6 +35,39 @@ const USUAL_SETTINGS = {
 const FIXED_SETTINGS =
   /^(listen_addresses|port|unix_socket_.*|data_directory|config_file|external_pid_file|.*shared_memory_type)$/
 
+/** Settings that can hide the ready line, each with the values that do not, and an example of those. */
+const LOG_SETTINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
+  log_min_messages: [/^(?!fatal|panic)/i, "'log'"],
+  logging_collector: [/^(of|f|n|0)/i, "'off'"],
+  log_destination: [/stderr/i, "'stderr'"],
+  lc_messages: [/^(C|POSIX|en(_.*)?|)(\..*)?$/, "'C'"],
+}
+
+/** SET, ALTER SYSTEM, ALTER ROLE, set_config(), and the options of a connection. */
+const TCP_SETTING =
+  /(?:\bset\s+(?:session\s+|local\s+)?"?|set_config\s*\(\s*'|-c\s*|--|\0)(tcp[_-](?:keepalives[_-](?:idle|interval|count)|user[_-]timeout))(?:"?\s*=|"?\s+to\b|'|\0\d)/i
+
+const warned = new Set<string>()
+
+/** The server accepts such a setting and ignores it, since its own socket is not TCP. */
+function warnOfTcpSettings(text: string): void {
+  const setting = TCP_SETTING.exec(text)?.[1]?.toLowerCase().replaceAll('-', '_')
+  if (setting === undefined || warned.has(setting)) return
+  warned.add(setting)
+  const advice =
+    setting === 'tcp_user_timeout' ? 'It is not simulated.' : 'Put it into the option "settings".'
+  const warning = `postgres: ${setting} has no effect when SQL or a connection sets it. ${advice}`
+  outsideLives(() => process.emitWarning(warning, { code: 'PUTNEXT_NOT_SIMULATED' }))
+}
+
+function checkLogging(settings: Readonly<Record<string, unknown>>): void {
+  for (const [key, [allowed, example]] of Object.entries(LOG_SETTINGS))
+    if (key in settings && !allowed.test(String(settings[key])))
+      refuse(
+        `postgres: with ${key} = ${settings[key]}, the simulation cannot read in the log when the server is ready: write ${example}, or leave it out`,
+      )
+}
+
 function debianPrograms(): string[] {
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN) : []
   return versions.sort((a, b) => Number(b) - Number(a)).map(version => `${DEBIAN}/${version}/bin/postgres`)
@@ -60,11 +95,7 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
   if ('tcp_user_timeout' in settings) refuse('postgres: tcp_user_timeout is not simulated: leave it out')
   if (startTime && /^(of|f|n|0)/i.test(String(settings['fsync'])))
     refuse('postgres: "startTime" delays the syncs of a start: leave out the setting fsync')
-  const psql = ({ socket }: ServerPlace, into: string, input: string): ServerCommand => ({
-    program: 'psql',
-    args: ['-Xq', '-v', 'ON_ERROR_STOP=1', '-o', '/dev/null', '-h', dirname(socket), '-U', user, '-d', into],
-    input,
-  })
+  checkLogging(settings)
   return {
     programs: program ? [program] : ['postgres', ...debianPrograms()],
     packages: 'the package postgresql, from Debian or conda-forge, or give its path in the option "program"',
@@ -92,15 +123,9 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
         args: ['-D', data, '-U', user, '--auth=trust', '--locale=C.UTF-8', '--wal-segsize=1', '--no-sync'],
       },
     ],
-    fill(place) {
-      const texts = [
-        ...files.map(file => readFileSync(resolve(place.directory, file), 'utf8')),
-        sql ?? [],
-      ].flat()
-      const creation =
-        database === 'postgres' ? [] : [psql(place, 'postgres', `create database "${database}"`)]
-      return [...creation, ...texts.map(text => psql(place, database, text))]
-    },
+    fill: place => loadCommands({ user, database, files, sql, checkText: warnOfTcpSettings }, place),
+    checkInput: bytes =>
+      warnOfTcpSettings(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')),
     stopSignal: 'SIGINT',
   }
 }

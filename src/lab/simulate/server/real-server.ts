@@ -8,6 +8,7 @@ import { ServerChild } from './child.ts'
 import { findServer, type InstalledServer, type ServerDescription } from './description.ts'
 import { copyData, firstData, newTemplate } from './first-data.ts'
 import { LockStep, type LockStepParts } from './lock-step.ts'
+import { forgetSnapshot, stopWithSnapshot } from './snapshot.ts'
 import { makePlace, privateFolder, removeFolder, reportToWatchdog } from './workspace.ts'
 
 export class RealServer {
@@ -32,6 +33,7 @@ export class RealServer {
   async start(life: Life, log: (line: string) => void): Promise<void> {
     const parts = await this.run.driver.exclusive(async () => {
       await this.latest?.kill()
+      if (this.latest) forgetSnapshot(this.parts!)
       return (this.parts ??= await this.install())
     }, life)
     this.latest = new LockStep(life, parts, log, this.latest !== undefined)
@@ -43,7 +45,7 @@ export class RealServer {
     const { run, server, name } = this
     if (!run.isRunning(name)) refuse(`prepareServer: ${name} is down: restart() it before you return it`)
     const data = await run.driver.exclusive(async () => {
-      await this.latest!.stop()
+      await stopWithSnapshot(this.parts!, () => this.latest!.stop())
       return newTemplate(server, place => copyData(server, this.folder, place))
     })
     return { ...server.description, data }
@@ -61,7 +63,7 @@ export class RealServer {
       await ServerChild.killAll()
       removeFolder(folder)
     })
-    await copyData(server, await firstData(server, limitMs), place)
+    await copyData(server, await firstData(server, run.driver, limitMs), place)
     return { server, place, shim, limitMs, driver: run.driver }
   }
 }

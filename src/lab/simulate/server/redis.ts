@@ -6,7 +6,10 @@ import type { ServerDescription } from './description.ts'
 
 const optionsSchema = v.strictObject({
   program: v.optional(v.string()),
-  settings: v.optional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), {}),
+  settings: v.optional(
+    v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), v.array(v.string())])),
+    {},
+  ),
 })
 
 export type RedisOptions = v.InferInput<typeof optionsSchema>
@@ -18,8 +21,56 @@ const USUAL_SETTINGS = { appendonly: true, appendfsync: 'always' }
 const FIXED_SETTINGS =
   /^(port|bind|tls-.*|rdma-.*|unixsocket.*|dir|include|daemonize|supervised|pidfile|logfile|syslog-.*|cluster-.*|replicaof|slaveof|sentinel|io-threads.*|jemalloc-bg-thread)$/
 
-const textOf = (value: string | number | boolean): string =>
-  typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value)
+/** Settings whose value is a list of words. Any other value is one word, even if it has spaces. */
+const LIST_SETTINGS =
+  /^(user|rename-command|loadmodule|save|client-output-buffer-limit|oom-score-adj-values|latency-tracking-info-percentiles|shutdown-on-sig(int|term))$/
+
+/** The ready line is a notice, so the server logs those at least. These patterns match the lines below a level. */
+const QUIET_LEVELS = new Map([
+  ['warning', /^\d+:[A-Z] \d+ \w+ \d+ [\d:.]+ [*.-] /],
+  ['nothing', /^/],
+])
+
+type RedisValue = string | number | boolean | readonly string[]
+
+/** Returns the words of each line that a setting would have in redis.conf. */
+function linesOf(key: string, value: RedisValue = []): string[][] {
+  return [value].flat().map(line => {
+    const text = typeof line === 'boolean' ? (line ? 'yes' : 'no') : String(line)
+    if (!LIST_SETTINGS.test(key) || text.trim() === '') return [text]
+    return [...text.matchAll(/"([^"]*)"|'([^']*)'|\S+/g)].map(([all, two, one]) => two ?? one ?? all)
+  })
+}
+
+/** Returns the name and a password of each user that the settings define, if the password is not hashed. */
+function loginsOf({ requirepass, user }: Readonly<Record<string, RedisValue>>): [string, string][] {
+  const logins = linesOf('user', user).map(([name, ...rules]): [string, string] => [
+    name!,
+    rules.findLast(rule => rule.startsWith('>'))?.slice(1) ?? '',
+  ])
+  return [...logins, ['default', String(requirepass || '')]]
+}
+
+const requestOf = (...words: string[]): string =>
+  `*${words.length}\r\n${words.map(word => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`
+
+/** Without the append-only file, a signal saves the data only under some settings, which clients can also change. */
+function snapshotOf(settings: Readonly<Record<string, RedisValue>>): ServerDescription['snapshot'] {
+  const last = (key: string): string | undefined => linesOf(key, settings[key]).at(-1)?.join(' ')
+  if (last('appendonly')?.toLowerCase() !== 'no') return undefined
+  const nameOf = (command: string): string =>
+    linesOf('rename-command', settings['rename-command']).find(
+      ([old]) => old!.toUpperCase() === command,
+    )?.[1] ?? command
+  // Each user tries both commands, since it may be allowed only one of them.
+  const saving = requestOf(nameOf('SHUTDOWN'), 'SAVE') + requestOf(nameOf('SAVE'))
+  const logins = loginsOf(settings).map(login => requestOf(nameOf('AUTH'), ...login))
+  return {
+    request: ['', ...logins].map(login => login + saving).join(''),
+    file: last('dbfilename') ?? 'dump.rdb',
+    isForgotten: /^\s*$/.test(last('save') ?? 'default'),
+  }
+}
 
 /**
  * Describes a real Redis or Valkey server that a simulation can run as one of its hosts. The server must be installed.
@@ -32,9 +83,12 @@ export function redis(options: RedisOptions = {}): ServerDescription {
       refuse(`redis: write the setting "${key}" in lower case, as in redis.conf`)
     if (FIXED_SETTINGS.test(key)) refuse(`redis: the simulation chooses ${key}: leave that setting out`)
   }
-  const { requirepass, 'tcp-keepalive': idle = 300 } = settings
+  const { loglevel, 'tcp-keepalive': idle = 300 } = settings
   if (typeof idle !== 'number') refuse('redis: tcp-keepalive must be a number')
-  const login = requirepass ? `:${encodeURIComponent(requirepass)}@` : ''
+  const [, password] = loginsOf(settings).find(([name]) => name === 'default')!
+  const login = password ? `:${encodeURIComponent(password)}@` : ''
+  const hiddenLines = QUIET_LEVELS.get(String(loglevel).toLowerCase())
+  const snapshot = snapshotOf(settings)
   return {
     programs: program ? [program] : ['redis-server', 'valkey-server'],
     packages:
@@ -44,10 +98,17 @@ export function redis(options: RedisOptions = {}): ServerDescription {
     args({ data, socket }) {
       // INFO and CLIENT LIST show the socket's path, so it must be the same in every run.
       const fixed = { port: 0, unixsocket: relative(data, socket), 'jemalloc-bg-thread': false }
-      const all = Object.entries({ ...USUAL_SETTINGS, ...settings, ...fixed })
-      return all.flatMap(([key, value]) => [`--${key}`, textOf(value)])
+      const all = Object.entries({
+        ...USUAL_SETTINGS,
+        ...settings,
+        ...fixed,
+        ...(hiddenLines && { loglevel: 'notice' }),
+      })
+      return all.flatMap(([key, value]) => linesOf(key, value).flatMap(words => [`--${key}`, ...words]))
     },
     ready: /ready to accept connections/i,
+    ...(hiddenLines && { hiddenLines }),
+    ...(snapshot && { snapshot }),
     url: host => `redis://${login}${host}:6379`,
     // Redis derives the interval and the count in this way.
     ...(idle > 0 && { keepAlive: { idle, interval: Math.max(1, Math.floor(idle / 3)), count: 3 } }),

@@ -29,6 +29,8 @@ const BUSY = 4
 /** Longest time for which the wait for a server blocks the event loop. */
 const BLOCKING_MS = 20
 const NAP_MS = { shortest: 0.01, longest: 1 }
+/** Time in which a client that loads data usually sends its next statement. */
+const NEXT_STATEMENT_MS = 2
 const napCell = new Int32Array(new SharedArrayBuffer(4))
 const TURN = Buffer.alloc(1)
 
@@ -51,6 +53,8 @@ export interface ServerPace {
 }
 
 const offsetOf = (index: number): number => HEAD.bytes + index * SLOT.bytes
+const deadlineOf = (slots: readonly Slot[]): number =>
+  Math.min(...slots.map(slot => Math.min(slot.dueUs, slot.alarmUs)))
 
 export class ServerClock {
   /** Variables for the server's environment. */
@@ -66,6 +70,8 @@ export class ServerClock {
   private readonly seed: string
   private interleaving: Interleaving | undefined
   private slice = 0
+  /** Index of the slot of the newest thread, when the server was last at rest. */
+  private youngest: number | undefined
   private nowUs = 0
   private isClosed = false
 
@@ -124,6 +130,33 @@ export class ServerClock {
     }
   }
 
+  /** True if all threads sleep, and none is due. It then has set {@link nextDeadlineUs}. */
+  isIdle(): boolean {
+    const slots = this.threads.areAsleep() ? this.readSlots() : undefined
+    if (slots) this.nextDeadlineUs = deadlineOf(slots)
+    return slots !== undefined && this.nextDeadlineUs > this.nowUs
+  }
+
+  /**
+   * For a short time, gives the newest thread a turn whenever a client has woken it. No other thread gets one, so this
+   * needs no proof that all sleep, which costs more than a small statement. @returns the number of turns
+   */
+  serveYoungest(isInputExpected: boolean): number {
+    const fifo = this.turns.get(this.youngest ?? -1)
+    if (fifo === undefined || this.isClosed) return 0
+    const state = new Int32Array(1)
+    const startMs = realNowMs()
+    let turns = 0
+    for (let nowMs = startMs, activeMs = startMs; nowMs - startMs < BLOCKING_MS; nowMs = realNowMs()) {
+      fs.readSync(this.fd, state, 0, state.byteLength, offsetOf(this.youngest!) + SLOT.state)
+      if (state[0] === READY) turns += fs.writeSync(fifo, TURN)
+      if (state[0] === READY || state[0] === RUNNING) activeMs = nowMs
+      else if (!isInputExpected || nowMs - activeMs > NEXT_STATEMENT_MS) break
+      Atomics.wait(napCell, 0, 0, NAP_MS.shortest)
+    }
+    return turns
+  }
+
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
@@ -161,7 +194,9 @@ export class ServerClock {
         slots.push({ index, tid, serial: int(SLOT.serial), kind, isParked, dueUs, ...alarm })
       }
     }
-    return slots.sort((a, b) => a.serial - b.serial)
+    slots.sort((a, b) => a.serial - b.serial)
+    this.youngest = slots.at(-1)?.index
+    return slots
   }
 
   private free(index: number): void {
@@ -173,7 +208,7 @@ export class ServerClock {
 
   /** Sends one alarm or gives one turn. @returns false if none is due */
   private wakeNext(slots: readonly Slot[]): boolean {
-    this.nextDeadlineUs = Math.min(...slots.map(slot => Math.min(slot.dueUs, slot.alarmUs)))
+    this.nextDeadlineUs = deadlineOf(slots)
     if (this.nextDeadlineUs > this.nowUs) return false
     const alarmed = slots.find(slot => slot.alarmUs <= this.nowUs)
     if (alarmed) this.sendAlarm(alarmed)

@@ -60,5 +60,6 @@ export class ServerPort {
     if (keepAlive)
       (socket as Untyped)._handle.setKeepAlive(true, keepAlive.idle, keepAlive.interval, keepAlive.count)
     this.accept(socket)
+    if (this.description.checkInput) socket.on('data', bytes => this.description.checkInput!(bytes as Buffer))
   }
 }

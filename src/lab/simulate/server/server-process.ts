@@ -35,10 +35,11 @@ export class ServerProcess {
   status: ExitStatus | undefined
   /** Resolves to the error for a server that has ended by itself. Stays pending after `stop` or `kill`. */
   readonly death: Promise<Error>
+  readonly clock: ServerClock
+  /** The time of the last `setTime`. */
+  time: ServerTime
   private readonly start: ServerStart
-  private readonly clock: ServerClock
   private readonly child: ServerChild
-  private time: ServerTime
   private lastLines: string[] = []
   private unfinishedLine = ''
   private isEnding = false
@@ -138,16 +139,19 @@ export class ServerProcess {
     const lines = (this.unfinishedLine + output).split('\n')
     this.unfinishedLine = lines.pop()!.slice(-65_536)
     this.lastLines = [...this.lastLines, ...lines].slice(-LAST_LINES)
-    lines.forEach(this.start.log)
+    const { hiddenLines } = this.start.server.description
+    for (const line of lines) if (!hiddenLines || line.search(hiddenLines) < 0) this.start.log(line)
     return lines
   }
 
   /** Returns an error that ends with the server's log. */
   failure(problem: string): Error {
+    return new Error(`${this.start.server.program} ${problem}. ${this.logEnd()}`)
+  }
+
+  logEnd(): string {
     this.takeLines()
     const log = [...this.lastLines, this.unfinishedLine].join('\n').trim()
-    return new Error(
-      `${this.start.server.program} ${problem}. ${log ? `Its log ends:\n${log}` : 'Its log is empty.'}`,
-    )
+    return log ? `Its log ends:\n${log}` : 'Its log is empty.'
   }
 }

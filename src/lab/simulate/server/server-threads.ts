@@ -30,7 +30,8 @@ function unless<T>(codes: readonly string[], work: () => T): T | undefined {
 
 /** A thread and its files can vanish at any time. */
 export const unlessEnded = <T>(work: () => T): T | undefined => unless(['ENOENT', 'ESRCH'], work)
-const unlessHidden = <T>(work: () => T): T | undefined => unless(['ENOENT', 'ESRCH', 'EACCES', 'EPERM'], work)
+export const unlessHidden = <T>(work: () => T): T | undefined =>
+  unless(['ENOENT', 'ESRCH', 'EACCES', 'EPERM'], work)
 
 const textOf = (fd: number): string => buffer.toString('latin1', 0, readSync(fd, buffer, 0, buffer.length, 0))
 

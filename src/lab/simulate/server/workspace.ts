@@ -1,5 +1,6 @@
 /** The private folder of this process's servers, and the watchdog that cleans up if the process is killed. */
 import { spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, statSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -35,6 +36,10 @@ function temporaryFolder(): string {
   const usual = realpathSync(tmpdir())
   return /^[\w./-]{1,40}$/.test(usual) && (process.getuid!() !== 0 || isOpenToAll(usual)) ? usual : '/tmp'
 }
+
+/** Identifies the data of a folder by its recipe or its sources. */
+export const hashOf = (content: string | Uint8Array): string =>
+  createHash('sha256').update(content).digest('hex')
 
 export const removeFolder = (folder: string): void =>
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
