@@ -126,7 +126,8 @@ describe.skipIf(noPostgres)(titled('initial data of PostgreSQL', noPostgres), { 
       insert into events default values;`
     const query = `select array_agg(distinct to_char(at, 'MI:SS.US')) times, md5(string_agg(events::text, '')) from events`
     const first = await rowsOf({ sql }, query)
-    expect(first).toMatchObject([{ times: ['00:00.000000', '00:00.001000', '01:30.001000'] }])
+    // PostgreSQL rounds a sleep up.
+    expect(first).toMatchObject([{ times: ['00:00.000000', '00:00.002000', '01:30.002000'] }])
     for (let load = 0; load < sized(1, 10); load++)
       expect(await rowsOf({ sql: `${sql} -- ${load}` }, query)).toEqual(first)
   })

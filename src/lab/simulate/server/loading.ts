@@ -21,6 +21,8 @@ const WAIT_MAX_US = 3_600e6
 const SHORT_STEP_US = 1_000
 /** After this many short steps a statement is taken to wait for the wall clock, which then moves too. */
 const SHORT_STEPS_MAX = 100
+/** In a longer wait, background timers fire late, so that an hour needs few turns. */
+const LONG_WAIT_US = 1e6
 const REPORT_EVERY_MS = 10_000
 /** Real time in which a client must notice the end of its server, and print its position. */
 const LAST_WORDS_MS = 5_000
@@ -28,6 +30,8 @@ const LAST_WORDS_MS = 5_000
 const OTHER_WAITS = /nanosleep|request_wait_answer/
 
 const readProc = (path: string): string => unlessHidden(() => readFileSync(`/proc/${path}`, 'latin1')) ?? ''
+
+type Deadlines = ReadonlyMap<number, number>
 
 export interface LoadingParts {
   readonly server: ServerProcess
@@ -46,6 +50,9 @@ export class Loading {
   private readonly startMs = realNowMs()
   private reportedMs = this.startMs
   private turns = 0
+  /** The threads' deadlines before the client began, and before the clock last moved. */
+  private readonly background: Deadlines
+  private deadlines: Deadlines
   /** The client's last progress, and the server's waits since then. */
   private statement = { mark: '', sinceMs: this.startMs, waitedUs: 0, shortSteps: 0 }
 
@@ -54,6 +61,8 @@ export class Loading {
     this.name = parts.command.name ?? parts.command.program
     this.threads = new ServerThreads(parts.owner)
     this.threads.add(parts.client.pid)
+    this.background = parts.server.clock.idleDeadlines() ?? new Map()
+    this.deadlines = this.background
   }
 
   /** Resolves when the client has ended. */
@@ -77,16 +86,16 @@ export class Loading {
     const turns = server.clock.serveYoungest(this.statement.waitedUs === 0)
     this.turns += turns
     const sleepMark = turns === 0 ? this.sleepMark() : undefined
-    const isIdle = turns === 0 && server.clock.isIdle()
+    const deadlines = turns === 0 ? server.clock.idleDeadlines() : undefined
     this.noteProgress()
     if (turns > 0) return
     if (realNowMs() - this.statement.sinceMs > limitMs)
       throw new Error(
         `one statement has run for ${limitMs / 1_000} real seconds. If it is only slow, raise the option "realLimit".`,
       )
-    if (isIdle) {
+    if (deadlines) {
       if (sleepMark === undefined || sleepMark !== this.sleepMark() || !client.isAlive) return
-      this.moveClock()
+      this.moveClock(deadlines)
     }
     // A turn ends only when the server has no more input.
     client.signal('SIGSTOP')
@@ -112,12 +121,25 @@ export class Loading {
     console.error(`simulate: loading ${this.name}: ${(Number(read) / 1e6).toFixed(1)} MB after ${seconds} s`)
   }
 
-  private moveClock(): void {
+  /** @returns the monotonic time to which the clock moves */
+  private nextStop(deadlines: Deadlines, nowUs: number): number {
+    const { waitedUs } = this.statement
+    const earliestUs = Math.min(...deadlines.values())
+    const own = [...deadlines].flatMap(([serial, atUs]) => (this.background.has(serial) ? [] : atUs))
+    if (own.length === 0 || waitedUs < LONG_WAIT_US) return earliestUs
+    return Math.min(...own, Math.max(earliestUs, nowUs + waitedUs))
+  }
+
+  private moveClock(deadlines: Deadlines): void {
     const { server } = this.parts
     const { statement } = this
     const { wallUs, monotonicUs } = server.time
-    const stepUs = server.nextDeadlineUs - monotonicUs
-    const wallStepUs = stepUs <= SHORT_STEP_US && ++statement.shortSteps <= SHORT_STEPS_MAX ? 0 : stepUs
+    const stepUs = this.nextStop(deadlines, monotonicUs) - monotonicUs
+    const isShort = [...deadlines].some(
+      ([serial, atUs]) => atUs === monotonicUs + SHORT_STEP_US && atUs !== this.deadlines.get(serial),
+    )
+    const wallStepUs = isShort && ++statement.shortSteps <= SHORT_STEPS_MAX ? 0 : stepUs
+    this.deadlines = deadlines
     statement.waitedUs += wallStepUs
     if (statement.waitedUs > WAIT_MAX_US)
       throw new Error(

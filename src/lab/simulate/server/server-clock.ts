@@ -130,11 +130,11 @@ export class ServerClock {
     }
   }
 
-  /** True if all threads sleep, and none is due. It then has set {@link nextDeadlineUs}. */
-  isIdle(): boolean {
+  /** If all threads sleep and none is due, returns the monotonic time of each one's next timer in µs, by its serial. */
+  idleDeadlines(): Map<number, number> | undefined {
     const slots = this.threads.areAsleep() ? this.readSlots() : undefined
-    if (slots) this.nextDeadlineUs = deadlineOf(slots)
-    return slots !== undefined && this.nextDeadlineUs > this.nowUs
+    if (slots === undefined || deadlineOf(slots) <= this.nowUs) return undefined
+    return new Map(slots.map(slot => [slot.serial, deadlineOf([slot])]))
   }
 
   /**
