@@ -61,7 +61,8 @@ function dumping(args: string): string {
 
 describe.skipIf(noPostgres)(titled('initial data of PostgreSQL', noPostgres), { timeout: 600_000 }, () => {
   it('loads what pg_dump writes, in each format', async () => {
-    const count = sized(25_000, 100_000)
+    // The table is large enough for a parallel index build.
+    const count = 100_000
     const sql = `create table users (id int primary key, name text);
       create table orders (id serial primary key, who int references users, note text);
       create index on orders (note);
