@@ -50,6 +50,7 @@ export function node(status: number, args: string[], env: NodeJS.ProcessEnv = {}
   })
   const output = result.stdout + result.stderr
   expect(result.status, output).toBe(status)
+  expect(output).not.toContain('PUTNEXT_UNMATCHED')
   return output
 }
 

@@ -172,6 +172,11 @@ describe('random faults', () => {
     expect(await idleFaults({}, body)).toEqual([])
   })
 
+  it('need not have each kind that only some seeds list', async () => {
+    const body: Body = sim => sim.faults({ for: '9s', kinds: [sim.seed === 1 ? 'pause' : 'crash'] })
+    expect(await idleFaults({ seeds: 2 }, body)).toEqual([])
+  })
+
   it('need each listed kind, and time to strike', async () => {
     const idle = await idleFaults({}, async (sim, a) => {
       await sim.faults({ for: '20s', kinds: ['cut', 'crash', 'clock'] })
@@ -196,12 +201,22 @@ describe('the options for files', () => {
     fs.closeSync(fd)
   }
 
-  it('need a power-off, and asynchronous work', async () => {
+  it('need a power-off, and work', async () => {
     const idle = await idleFaults({ loseUnsynced: true, workTime: '5ms' }, async (_, a) => {
-      await a.run(() => writeSynced(a.folder))
+      writeSynced(a.folder)
+      await a.run(() => fs.readFileSync(join(a.folder, 'safe')))
       await a.crash()
     })
-    expect(idle).toEqual(['loseUnsynced met no power-off of a program', 'workTime delayed no operation'])
+    expect(idle).toEqual(['loseUnsynced met no power-off of a program', 'workTime met no operation'])
+  })
+
+  it('count a synchronous change and an asynchronous read as work', async () => {
+    const results = await withPair({ seeds: 2, workTime: '5ms' }, (sim, a) =>
+      a.run<unknown>(() =>
+        sim.seed === 1 ? fs.mkdirSync(join(a.folder, 'new')) : fs.promises.stat(a.folder),
+      ),
+    )
+    expect(results.map(({ faults }) => faults[0]!.count)).toEqual([1, 1])
   })
 
   it('need a file that the host itself has changed before it lost its power', async () => {

@@ -44,9 +44,9 @@ const WORDS: Readonly<Record<string, readonly [verb: string, unit: string, hint:
     'let the node use its disk while the fault is in force, or raise the percentage',
   ],
   workTime: [
-    'delayed',
+    'met',
     'operation',
-    'only asynchronous work of hosts takes time, such as that of fs.promises. Remove the option if they have none',
+    'let a host change a file or do background work, or remove the option. Timers and packets are not affected by it',
   ],
   loseUnsynced: [
     'met',
@@ -124,12 +124,12 @@ function complaintOf(sum: FaultSum, name?: string): [text: string, hint: string]
   return [`${subject} ${verb} no ${unit}`, hint + more]
 }
 
-/** A test that leaves `kinds` at its default has not asked for each one. But crashes must not hide an idle network. */
-function randomComplaints(sums: readonly FaultSum[]): [string, string][] {
+/** Default or varying `kinds` do not ask for each kind. But crashes must not hide an idle network. */
+function randomComplaints(sums: readonly FaultSum[], isVarying: boolean): [string, string][] {
   const idle = sums.filter(({ count }) => count === 0)
   if (sums.every(({ times }) => times === 0)) return [complaintOf(sums[0]!, 'fault')]
   const isDefault = sums.map(({ kind }) => kind).join() === USUAL_FAULTS.join()
-  if (!isDefault) return idle.map(sum => complaintOf(sum))
+  if (!isDefault && !isVarying) return idle.map(sum => complaintOf(sum))
   const network = sums.filter(({ kind, times }) => times > 0 && NETWORK_FAULTS.includes(kind))
   if (network.length > 0 && network.every(({ count }) => count === 0))
     return [complaintOf({ ...network[0]!, kind: 'impair' }, 'faults of the network')]
@@ -140,7 +140,7 @@ function randomComplaints(sums: readonly FaultSum[]): [string, string][] {
 export function unmatchedTexts(runs: readonly SummedRun[]): string[] {
   const varying = varyingSites(runs)
   const complaints = [...groupBy(sumsOf(runs, varying), siteOf)].flatMap(([site, sums]) => {
-    if (sums[0]!.by === 'random') return randomComplaints(sums)
+    if (sums[0]!.by === 'random') return randomComplaints(sums, varying.has(site))
     const idle = sums.filter(({ count }) => count === 0)
     return varying.has(site) && idle.length < sums.length ? [] : idle.map(sum => complaintOf(sum))
   })

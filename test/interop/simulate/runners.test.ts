@@ -47,6 +47,7 @@ function expectGivenUp({ output, project }: ReturnType<typeof runProject>, comma
   expect(output).toContain(`Again: PUTNEXT_SEED=48151 ${command}\n`)
   expect(existsSync(join(project, '.putnext/seed-48151.jsonl.gz'))).toBe(true)
   expect(output).toContain('the later test took 3600000 ms')
+  expect(output).toMatch(/PUTNEXT_UNMATCHED] Warning: hang.cjs:14:\d+: workTime met no operation/)
 }
 
 it('has all exports for require and for import', async () => {
@@ -76,7 +77,7 @@ it('works under Jest without a flag, in several files of one process', () => {
   )
   expect(run.output).toMatch(/Tests: +2 failed, 11 passed/)
   expect(run.output).toContain('Again: PUTNEXT_SEED=1 npx jest asserts.test.js -t asserts')
-  expect(run.output).not.toContain('Warning')
+  expect(run.output.match(/Warning.*/g)).toEqual([expect.stringContaining('hang.cjs')])
   expectGivenUp(run, "npx jest hang.test.js -t 'a shop hangs'")
 })
 

@@ -21,10 +21,11 @@ export class CrashPoints {
    * still run, so their calls are refused too.
    */
   meet(life: Life, isSynchronous: boolean): void {
+    // An asynchronous call counts when it takes its time.
+    if (isSynchronous && life.hasWorkTime) life.owner.noteWork?.()
     const crash = this.waiting.get(life.name)
     if (crash && !life.isDead && crash.random.below(CALLS_PER_STRIKE) === 0) {
       crash.strike()
-      life.owner.noteWork?.()
       if (isSynchronous) life.end('crash')
       if (isSynchronous) this.struck.add(life)
     }

@@ -11,7 +11,7 @@ module.exports = ({ simulate }) => ({
     }),
   async later() {
     assert.equal(Date.now, now)
-    const [{ ms }] = await simulate(sim => sim.sleep('1h'))
+    const [{ ms }] = await simulate({ workTime: '1ms' }, sim => sim.sleep('1h'))
     console.error(`the later test took ${ms} ms`)
   },
 })
