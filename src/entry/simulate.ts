@@ -7,7 +7,7 @@ import { entryLines, headerLine } from '../tools/timeline/recording.ts'
 import { outlineOf } from '../tools/view/outline.ts'
 
 export type { HostEnd } from '../lab/simulate/ending.ts'
-export type { FaultEffect } from '../lab/simulate/fault-effects.ts'
+export type { SimFaultEffect } from '../lab/simulate/fault-effects.ts'
 export type { DrawOptions, HostStopOptions, SimulateOptions } from '../lab/simulate/options.ts'
 export type { ServerCommand, ServerDescription, ServerPlace } from '../lab/simulate/server/description.ts'
 export type { PostgresOptions } from '../lab/simulate/server/postgres.ts'

@@ -290,9 +290,9 @@ describe('the verdict on all seeds', () => {
     vi.stubEnv('PUTNEXT_SUMMARY', '1')
     await withPair({}, async () => {})
     expect(print.mock.calls.map(([text]) => text.replace(/\S+:\d+: /g, ''))).toEqual([
-      '3 seeds, 2 different outcomes, 1 different packet trace, 0 packets carried\n' +
+      '3 seeds, 2 different outcomes, 1 different trace, 0 packets carried\n' +
         '  cut a--b acted in 1 of 3 seeds: dropped 1 packet, injected 3 times',
-      '1 seed, 1 different outcome, 1 different packet trace, 0 packets carried\n  no faults',
+      '1 seed, 1 different outcome, 1 different trace, 0 packets carried\n  no faults',
     ])
   })
 })

@@ -12,7 +12,7 @@ import type { LabEvent, LabLink } from '../topology/topology.ts'
 const EFFECTS_MAX = 256
 
 /** The effect of one fault in one run. docs/reference/simulate.md defines `count` for each kind. */
-export interface FaultEffect {
+export interface SimFaultEffect {
   /** The kind of fault, such as `partition`, `loss`, `crash` or `loseUnsynced`. */
   readonly kind: string
   /** The hosts or the link. It is empty for options and random faults. */
@@ -31,8 +31,8 @@ export interface FaultEffect {
   readonly damaged?: number
 }
 
-export type FaultOrigin = Pick<FaultEffect, 'by' | 'place'>
-type Tally = FaultEffect & { times: number; count: number }
+export type FaultOrigin = Pick<SimFaultEffect, 'by' | 'place'>
+type Tally = SimFaultEffect & { times: number; count: number }
 type PacketCounters = ImpairSide['counters']
 type LinkEnd = LabLink['ends'][number]
 
@@ -271,7 +271,7 @@ export class FaultEffects {
     }
   }
 
-  list(): FaultEffect[] {
+  list(): SimFaultEffect[] {
     this.update()
     return [...this.tallies.values()].map(tally => ({ ...tally }))
   }

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { counted } from '../../stack/base/text/counted.ts'
-import type { FaultEffect } from './fault-effects.ts'
+import type { SimFaultEffect } from './fault-effects.ts'
 import { NETWORK_FAULTS, USUAL_FAULTS } from './options.ts'
 
 /** Most faults that a warning names, and that a summary lists. */
@@ -14,10 +14,10 @@ interface SummedRun {
   readonly packets: number
   readonly ms: number
   readonly value: unknown
-  readonly faults: readonly FaultEffect[]
+  readonly faults: readonly SimFaultEffect[]
 }
 
-interface FaultSum extends Required<FaultEffect> {
+interface FaultSum extends Required<SimFaultEffect> {
   /** Number of seeds in which the fault acted. */
   readonly seeds: number
 }
@@ -56,7 +56,7 @@ const WORDS: Readonly<Record<string, readonly [verb: string, unit: string, hint:
 }
 
 const wordsOf = (kind: string) => WORDS[kind] ?? (['ended', 'running host', DOWN_HINT] as const)
-const siteOf = ({ place, by }: FaultEffect): string => `${place} ${by}`
+const siteOf = ({ place, by }: SimFaultEffect): string => `${place} ${by}`
 
 function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
   const groups = new Map<string, T[]>()
@@ -85,7 +85,7 @@ function varyingSites(runs: readonly SummedRun[]): Set<string> {
 /** A call whose targets depend on the seed has one sum for each kind, since a rare target may well meet nothing. */
 function sumsOf(runs: readonly SummedRun[], varying: ReadonlySet<string>): FaultSum[] {
   const all = runs.flatMap(({ faults }, run) => faults.map(effect => ({ effect, run })))
-  const keyOf = (one: FaultEffect): string =>
+  const keyOf = (one: SimFaultEffect): string =>
     `${siteOf(one)} ${one.kind} ${varying.has(siteOf(one)) ? '' : one.target}`
   return [...groupBy(all, ({ effect }) => keyOf(effect)).values()].map(group => {
     const first = group[0]!.effect
@@ -103,7 +103,7 @@ function sumsOf(runs: readonly SummedRun[], varying: ReadonlySet<string>): Fault
   })
 }
 
-function nameOf({ kind, target, by, place }: FaultEffect, name = kind): string {
+function nameOf({ kind, target, by, place }: SimFaultEffect, name = kind): string {
   const isOfLink = by === 'option' && !['loseUnsynced', 'workTime'].includes(kind)
   const link = kind === 'impair' ? 'the option link' : `${kind} of the option link`
   const text = by === 'random' ? `random ${name}` : isOfLink ? link : `${name} ${target}`.trimEnd()
@@ -171,7 +171,7 @@ export function summaryText(runs: readonly SummedRun[], place: string): string {
   const sums = sumsOf(runs, varyingSites(runs))
   const packets = runs.reduce((sum, run) => sum + run.packets, 0)
   const outcomes = counted(new Set(runs.map(outcomeOf)).size, 'different outcome')
-  const traces = counted(new Set(runs.map(({ hash }) => hash)).size, 'different packet trace')
+  const traces = counted(new Set(runs.map(({ hash }) => hash)).size, 'different trace')
   const more = sums.length - LISTED_MAX
   return [
     `${place || 'simulate'}: ${counted(runs.length, 'seed')}, ${outcomes}, ${traces}, ${counted(packets, 'packet')} carried`,

@@ -19,7 +19,7 @@ import { CrashPoints } from './disk/crash-points.ts'
 import { HostDisks } from './disk/disks.ts'
 import { Driver } from './driver.ts'
 import { type HostEnd, hostEnd } from './ending.ts'
-import { type FaultEffect, FaultEffects, type FaultOrigin } from './fault-effects.ts'
+import { FaultEffects, type FaultOrigin, type SimFaultEffect } from './fault-effects.ts'
 import type { HostProgram } from './host.ts'
 import { WORK } from './internals.ts'
 import { currentLife, Life } from './life.ts'
@@ -140,7 +140,7 @@ export class SeedRun {
   }
 
   /** Lists the effects of the run's faults so far, with those of the options for files. */
-  faultEffects(): FaultEffect[] {
+  faultEffects(): SimFaultEffect[] {
     const { place, workTime } = this.settings
     const option = { target: '', by: 'option', place } as const
     return [

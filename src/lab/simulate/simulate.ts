@@ -11,7 +11,7 @@ import { type SeedList, seedsIn, shardOf } from '../sim/seeds.ts'
 import { shrink } from '../sim/shrink.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 import { differenceOf, followCourse, type RunCourse } from './determinism-check.ts'
-import type { FaultEffect } from './fault-effects.ts'
+import type { SimFaultEffect } from './fault-effects.ts'
 import { summaryText, unmatchedTexts } from './fault-summary.ts'
 import { currentLife, outsideLives, stopFollowingLives } from './life.ts'
 import { meshOf } from './mesh.ts'
@@ -79,7 +79,7 @@ export interface SeedResult<T = unknown> {
   /** The ways in which the run deviated from its settings. */
   readonly verdict: Verdict
   /** The effect of each fault that the test asked for in this run. */
-  readonly faults: readonly FaultEffect[]
+  readonly faults: readonly SimFaultEffect[]
 }
 
 type TestBody<T = unknown> = (sim: Sim) => T | Promise<T>
