@@ -77,11 +77,18 @@ export function loadCommands(data: PostgresData, { socket, directory }: ServerPl
   for (const [, { text }] of sources) data.checkText(text)
   // The output of pg_dump --create makes the database itself, and must begin in another one.
   const creation = new RegExp(`^CREATE DATABASE ("?)${database}\\1[\\s;]`, 'im')
-  if (database !== 'postgres' && !sources.some(([, { text }]) => creation.test(text)))
-    sources.unshift(inline('the database', `CREATE DATABASE "${database}";`))
-  const creator = sources.findIndex(([, { text }]) => creation.test(text))
+  const dump = sources.findIndex(([, { text }]) => creation.test(text) && /^\\c(onnect)? /m.test(text))
+  if (database !== 'postgres' && dump < 0)
+    sources.unshift(inline('the database', `CREATE DATABASE "${database}"`))
   return sources.map(([name, source], index) => {
-    const connection = ['-h', dirname(socket), '-U', user, '-d', index <= creator ? 'postgres' : database]
+    const connection = [
+      '-h',
+      dirname(socket),
+      '-U',
+      user,
+      '-d',
+      index <= Math.max(dump, 0) ? 'postgres' : database,
+    ]
     return loadCommand(name, source, resolve(directory, name), connection)
   })
 }

@@ -146,7 +146,7 @@ export class ServerProcess {
 
   /** Returns an error that ends with the server's log. */
   failure(problem: string): Error {
-    return new Error(`${this.start.server.program} ${problem}. ${this.logEnd()}`)
+    return new Error(`${this.start.server.program} ${problem.replace(/\.$/, '')}. ${this.logEnd()}`)
   }
 
   logEnd(): string {
