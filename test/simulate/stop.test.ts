@@ -196,14 +196,14 @@ describe('a signal from run()', () => {
     ['SIGKILL', program("process.on('SIGKILL', () => {})")],
     ['SIGTERM', onTerm("setTimeout(() => process.kill(process.pid, 'SIGTERM'), 100)")],
     ['SIGINT', program("process.on('SIGINT', () => setTimeout(() => process.exit(130), 100))")],
-  ])('may end the program: %s, case %#', (signal, file) =>
-    run(async sim => {
+  ])('may end the program: %s, case %#', async (signal, file) => {
+    await run(async sim => {
       const app = await sim.host('app', file)
       await app.run(() => process.kill(process.pid, signal))
       await sim.sleep('1s')
       expect(app.isRunning).toBe(false)
-    }),
-  )
+    })
+  })
 
   it('may come later, be ignored, or be an exit code, and a supervisor still restarts', () =>
     run(async sim => {

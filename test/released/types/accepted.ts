@@ -8,7 +8,7 @@ export const MADE_BY_PUTNEXT = [
   // Results of the functions that check a file or options. Programs write the input of those functions.
   ...['NodeConfig', 'WireLinkConfig', 'ImpairOptions', 'ImpairSettings', 'CaptureOptions', 'RevocationList'],
   // Arguments of a program's callbacks.
-  ...['BorrowedMblk', 'UniqueMblk', 'ControlContext', 'RpcContext', 'Sim', 'SimHost'],
+  ...['BorrowedMblk', 'UniqueMblk', 'ControlContext', 'RpcContext', 'Sim', 'SimHost', 'SimServer'],
   // The native addon, the state of a driver, and counters.
   ...['Shim', 'WireEnd', 'UdpCounters', 'CopyCounts'],
 ]
