@@ -264,7 +264,7 @@ export class InetStack {
     return this.shared
   }
 
-  /** The protocols' state, for `foreign.ts`. @internal */
+  /** The protocols' state, for `foreign.ts` and simulated hosts. @internal */
   get cores(): { ip: Ip; transport: TcpControl['transport']; udp: UdpControl['udp'] } {
     const { transport } = this.tcpControl.bottom.state as TcpControl
     return { ip: this.ip, transport, udp: (this.udpControl.bottom.state as UdpControl).udp }

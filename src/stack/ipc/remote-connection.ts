@@ -90,6 +90,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   reason: CloseReason | null = null
   error: StackError | null = null
   silent = false
+  peerEnded = false
   /** The program closed the connection with unread data. */
   losesData = false
   /** Settings that the program has changed. */
@@ -165,6 +166,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
         this.sendUp(CONN_CON)
         break
       case END:
+        this.peerEnded = true
         this.stateName = this.stateName === 'ESTABLISHED' ? 'CLOSE-WAIT' : this.stateName
         this.sendUp(ORDREL_IND)
         break

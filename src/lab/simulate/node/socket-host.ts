@@ -3,6 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import dns from 'node:dns'
 import type { LookupFunction } from 'node:net'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { InetStack } from '../../../stack/inet/stack.ts'
 import type { HostedProgram, ProgramHandle, SocketHost } from '../../../stack/socket/host.ts'
 import { outsideCallbacks } from '../../../stack/socket/outside-callbacks.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -21,6 +22,9 @@ export const simulatedLookups = new WeakSet<object>()
 export const socketHostOf = perLife((life): SocketHost => {
   const { node } = life
   if (node === null) refuseNetwork(life, 'the body of a test has no network', 'Call this in host.run().')
+  // Putnext's own TCP delivers the output first. That would hide a program's truncated responses.
+  const { stack } = node.network as { stack?: InetStack }
+  if (stack) stack.cores.transport.tcp.resetsAtOnce = true
   return {
     runtime: node.runtime,
     keepalive: node.keepalive,

@@ -4,6 +4,8 @@ import type { Socket } from 'node:net'
 import { getSystemErrorName } from 'node:util'
 import type { Shim } from '../../../stack/host/shim.ts'
 import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
+import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
+import type { Untyped } from '../patches.ts'
 
 /** Most bytes that wait for a server which does not read. Then the client's window closes. */
 const INPUT_MAX = 256 * 1024
@@ -25,6 +27,8 @@ export class ServerRelay {
   private outputEnd: 'due' | 'passed' | undefined
   /** The server has closed its socket with input unread, or before more input came. */
   private isReset = false
+  /** Some of the client's bytes may wait for the server, here or in its Unix socket. */
+  private hasUnread = false
 
   /** @param wake - called when there is something to pass */
   constructor(socket: Socket, shim: Shim & SocketCalls, path: string, wake: () => void) {
@@ -34,6 +38,7 @@ export class ServerRelay {
     this.wake = wake
     socket.on('data', (bytes: Buffer) => {
       this.input = Buffer.concat([this.input, bytes])
+      this.noteUnread(true)
       if (this.input.length >= INPUT_MAX) socket.pause()
     })
     socket.on('end', () => (this.inputEnd = 'due'))
@@ -91,11 +96,21 @@ export class ServerRelay {
       socket.end()
     }
     if (this.input.length < INPUT_MAX) socket.resume()
+    if (this.hasUnread && this.input.length === 0 && typeof this.fd === 'number')
+      this.noteUnread(this.shim.socketUnsent(this.fd) > 0)
   }
 
   close(): void {
     if (typeof this.fd === 'number') closeSync(this.fd)
     this.fd = 'closed'
+  }
+
+  /** As on Linux, the client gets a reset if the server is killed with input unread. */
+  private noteUnread(hasUnread: boolean): void {
+    this.hasUnread = hasUnread
+    const end: ConnectionEnd | undefined = (this.socket as Untyped)._handle?.tcp?.connection.stream
+      .driverState
+    if (end) end.losesData = hasUnread
   }
 
   private connect(): void {

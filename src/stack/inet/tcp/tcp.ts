@@ -98,6 +98,8 @@ export class Tcp {
   resetsAt = 0
   /** Bytes of blocks queued on connections, counted against `settings.memoryBytes`. */
   memoryUsed = 0
+  /** As on Linux, unread data resets a closed connection without waiting for its output. For simulated hosts. */
+  resetsAtOnce = false
   /** Number of connections that no program holds any more. */
   orphans = 0
   /** Connections scheduled for the next flush, in order. */

@@ -7,6 +7,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import { StackError } from '../../base/errors.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import type { ConnectionEnd } from '../../transport/ends.ts'
 import { type HostedProgram, type Keepalive, keepaliveOf, type SocketHost } from '../host.ts'
 import { outsideCallbacks } from '../outside-callbacks.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
@@ -244,7 +245,7 @@ export class TcpHandle extends AsyncResource {
     const { writeDone } = this
     if (this.reading) {
       this.reading = false
-      if (this.error !== null) this.owner!.readFailed(this.errorCode())
+      if (this.error !== null) this.owner!.readFailed(this.errorCode(this.ended))
       else this.owner!.ended()
     } else if (writeDone !== null) {
       this.writeDone = null
@@ -254,12 +255,14 @@ export class TcpHandle extends AsyncResource {
   }
 
   /** The code that a system call would return: the connection's error once, from then on EPIPE. */
-  private errorCode(): string {
+  private errorCode(
+    peerEnded = this.ended || (this.connection.stream.driverState as ConnectionEnd).peerEnded,
+  ): string {
     const { error, toldReset } = this
     this.toldReset = true
     if (toldReset || error === null) return 'EPIPE'
     // As on Linux, a reset after the peer's FIN is a broken pipe.
-    return this.ended && error.errnoName === 'ECONNRESET' ? 'EPIPE' : error.errnoName
+    return peerEnded && error.errnoName === 'ECONNRESET' ? 'EPIPE' : error.errnoName
   }
 
   // ---- reading

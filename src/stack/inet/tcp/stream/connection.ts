@@ -35,6 +35,7 @@ import { tcpInfo } from '../info.ts'
 import { localName, remoteName } from '../names.ts'
 import { heldBytes } from '../receive/held-bytes.ts'
 import { atEof, programRead, takeUp, windowOpened } from '../receive/receive.ts'
+import { unreadBytes } from '../receive/receive-window.ts'
 import { urgentAhead, urgentOut } from '../receive/urgent.ts'
 import { send, sendRoom } from '../send/send.ts'
 import {
@@ -315,12 +316,18 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     const wq = this.q.other
     this.transport.touch()
     for (let mp = getq(wq); mp !== null; mp = getq(wq)) this.sendNow(tcb, mp)
-    release(this.transport.tcp, tcb, this.losesData)
+    const { tcp } = this.transport
+    if (tcp.resetsAtOnce && (this.losesData || unreadBytes(tcp, tcb) > 0)) this.flush()
+    release(tcp, tcb, this.losesData)
   }
 
   /** The error to report to the program; null if the connection is open or closed normally. */
   get error(): StackError | null {
     return this.reason === null ? null : closeError(this.reason, this.tcb?.softError ?? 0)
+  }
+
+  get peerEnded(): boolean {
+    return this.tcb !== null && (this.tcb.flags & F_FIN_RECEIVED) !== 0
   }
 
   get isOver(): boolean {
