@@ -7,7 +7,7 @@ const CHANGES_MAX = 1_024
 const REPLACED_BYTES_MAX = 32 * 2 ** 20
 
 /** A write or a change of size. */
-export interface FileChange {
+export interface UnsyncedChange {
   /** Orders the changes and syncs of a file. */
   readonly serial: number
   readonly sizeBefore: number
@@ -22,15 +22,15 @@ export interface FileMoment {
   /** The smallest size that a change up to this moment has left. */
   readonly cutAt: number
   /** The changes after this moment, newest first. */
-  readonly later: readonly FileChange[]
+  readonly later: readonly UnsyncedChange[]
 }
 
 /** Returns true if a change skips no size: it is an append, or a write inside the file. */
-const isGradual = ({ sizeBefore, sizeMin, size }: FileChange): boolean =>
+const isGradual = ({ sizeBefore, sizeMin, size }: UnsyncedChange): boolean =>
   size >= sizeBefore && sizeMin <= sizeBefore + 1
 
 export class FileHistory {
-  private changes: FileChange[] = []
+  private changes: UnsyncedChange[] = []
   private replacedBytes = 0
   /** Number of older changes for which the first one stands. */
   private dropped = 0
@@ -39,7 +39,7 @@ export class FileHistory {
     return this.changes.length === 0
   }
 
-  add(change: FileChange): void {
+  add(change: UnsyncedChange): void {
     const { changes } = this
     changes.push(change)
     this.replacedBytes += change.replaced?.bytes.length ?? 0
