@@ -35,6 +35,8 @@ it('finds the double order under vitest, with drawn faults only, and passes once
 
   const [, faulty, mended] = /^```diff\n-(.*)\n\+(.*)/m.exec(GUIDE)!
   edit('src/server.js', faulty!, mended!)
+  const [, plannedRestart] = /^## A planned restart$.*?^```js\n(.*?)^```/ms.exec(GUIDE)!
+  edit('faults.test.js', 'await faults\n', `await faults\n${plannedRestart}`)
   node(0, [...VITEST, '--pool=threads', 'faults'], SEEDS)
 })
 

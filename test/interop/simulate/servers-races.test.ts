@@ -117,6 +117,17 @@ describe.skipIf(reason)(titled('races in PostgreSQL', reason), { timeout: 1_800_
     })
   })
 
+  it('answers 57P03 while it starts after a stop', async () => {
+    await simulate(OPTIONS, async sim => {
+      const db = await sim.server('db', postgres({ sql }))
+      const app = await sim.host('app', './bank.mjs', { env: { DATABASE_URL: db.url } })
+      await db.stop()
+      const restarted = db.restart()
+      await expect(app.run(bank => bank.query('select'))).rejects.toMatchObject({ code: '57P03' })
+      await restarted
+    })
+  })
+
   it('takes its startTime for each start', async () => {
     await simulate(OPTIONS, async sim => {
       const app = await sim.host('app', './bank.mjs', { env: { DATABASE_URL: 'postgres://postgres@db' } })

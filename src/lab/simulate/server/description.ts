@@ -73,7 +73,7 @@ export interface ServerDescription {
    * overlaps, and its commits and starts can take virtual time.
    */
   readonly overlaps?: boolean
-  /** Virtual duration of each start of a server that `overlaps`, in ms. Default: only restarts under `workTime` take time. */
+  /** Virtual duration of each start of a server that `overlaps`, in ms. Default: only a restart under `workTime`, or after `stop`, takes time. */
   readonly startMs?: number | undefined
   /** Returns the commands that create the initial data. They run once per test process. */
   create?(place: ServerPlace): readonly ServerCommand[]

@@ -43,13 +43,13 @@ export class LockStep {
   private readonly signals: NodeJS.Signals[] = []
   private lastRequestUs = Number.NEGATIVE_INFINITY
 
-  constructor(life: Life, parts: LockStepParts, log: (line: string) => void, isRestart: boolean) {
+  constructor(life: Life, parts: LockStepParts, log: (line: string) => void, previous?: LockStep) {
     const seed = `${life.name} ${life.random.below(2 ** 31)}`
     this.life = life
     this.parts = parts
     this.log = log
     this.pacing = new Pacing(life, parts.server.description, this.wake)
-    const pace = this.pacing.forStart(isRestart)
+    const pace = this.pacing.forStart(previous?.life)
     const { mayEnd } = this
     this.process = outsideLives(
       () => new ServerProcess({ ...parts, seed, time: this.time(), pace, log, mayEnd }),

@@ -1,8 +1,9 @@
 /** The virtual time that a server takes, if the work of its processes overlaps. Other servers take none. */
 import { after, microseconds } from '../../../stack/base/time.ts'
+import { endingOf } from '../ending.ts'
 import type { Life } from '../life.ts'
 import type { ServerDescription } from './description.ts'
-import type { ServerPace } from './server-clock.ts'
+import type { ServerPace } from './server-table.ts'
 
 /** A `workTime` that suits slow files must not make a database miss its clients' timeouts. */
 const WORK_US_MAX = 10_000
@@ -23,12 +24,15 @@ export class Pacing {
     this.workUs = description.overlaps ? Math.min(life.owner.workUs ?? 0, WORK_US_MAX) : 0
   }
 
-  forStart(isRestart: boolean): ServerPace | undefined {
+  /** @param previous - the server's life before this one */
+  forStart(previous: Life | undefined): ServerPace | undefined {
     const { overlaps, startMs } = this.description
     if (!overlaps) return undefined
     const { machine, random } = this.life
     const { shortest, longest } = RESTART_US
-    const usualUs = isRestart && this.workUs > 0 ? shortest + random.below(longest - shortest) : 0
+    // Tests without `workTime` may rely on the instant of a restart after a crash.
+    const isSlow = previous !== undefined && (this.workUs > 0 || endingOf(previous).isStopping)
+    const usualUs = isSlow ? shortest + random.below(longest - shortest) : 0
     const startUs = startMs === undefined ? usualUs : startMs * 1_000
     return { commitUs: this.workUs, startedUs: machine.clock.now() + startUs }
   }

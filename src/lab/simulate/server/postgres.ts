@@ -122,6 +122,8 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
         program: 'initdb',
         args: ['-D', data, '-U', user, '--auth=trust', '--locale=C.UTF-8', '--wal-segsize=1', '--no-sync'],
       },
+      // The statistics of initdb depend on its speed, and autovacuum would act on them.
+      { program: '/bin/sh', args: ['-c', 'rm -f pg_stat/*'] },
     ],
     fill: place => loadCommands({ user, database, files, sql, checkText: warnOfTcpSettings }, place),
     checkInput: bytes =>

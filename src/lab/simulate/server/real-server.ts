@@ -36,7 +36,7 @@ export class RealServer {
       if (this.latest) forgetSnapshot(this.parts!)
       return (this.parts ??= await this.install())
     }, life)
-    this.latest = new LockStep(life, parts, log, this.latest !== undefined)
+    this.latest = new LockStep(life, parts, log, this.latest)
     return this.latest.ready
   }
 

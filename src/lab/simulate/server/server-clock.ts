@@ -1,15 +1,12 @@
-/**
- * Node's side of the library that is preloaded into a real server (native-shims/server-clock.h). It sets the server's
- * clocks, and gives its threads their turns, one at a time.
- */
-import { createHash } from 'node:crypto'
+/** Sets the clocks of a real server, and gives its threads their turns, one at a time. */
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { Prng, seedOf } from '../../../stack/base/prng.ts'
 import { findPreloadLibrary } from '../../../stack/host/preload-library.ts'
 import type { ServerOwner } from './description.ts'
+import { type ServerPace, ServerTable, type ThreadSlot } from './server-table.ts'
 import { ServerThreads, unlessEnded } from './server-threads.ts'
-import { type DueThread, Interleaving, oldestFirst } from './turn-order.ts'
+import { Interleaving, oldestFirst } from './turn-order.ts'
 
 /** Saved, since a simulation replaces them. */
 const { setImmediate } = globalThis
@@ -17,43 +14,14 @@ const realNowMs = performance.now.bind(performance)
 
 const LIBRARY = 'server-clock.so'
 
-/** Offsets in `struct shared` and `struct slot`. */
-const HEAD = { wall: 0, monotonic: 8, seed: 16, used: 28, slice: 32, commit: 36, started: 40, bytes: 48 }
-const SLOT = { tid: 0, serial: 4, state: 8, deadline: 16, alarm: 24, period: 32, isNotified: 48, bytes: 64 }
-const SLOT_COUNT = 1024
-const RUNNING = 0
-const READY = 2
-const NEW = 3
-const BUSY = 4
-
 /** Longest time for which the wait for a server blocks the event loop. */
 const BLOCKING_MS = 20
 const NAP_MS = { shortest: 0.01, longest: 1 }
 /** Time in which a client that loads data usually sends its next statement. */
 const NEXT_STATEMENT_MS = 2
 const napCell = new Int32Array(new SharedArrayBuffer(4))
-const TURN = Buffer.alloc(1)
 
-interface Slot extends DueThread {
-  readonly index: number
-  readonly tid: number
-  readonly isParked: boolean
-  /** Monotonic time from which the thread wants a turn, in µs. */
-  readonly dueUs: number
-  readonly alarmUs: number
-  readonly alarmPeriodUs: number
-}
-
-/** The pace of a server whose processes work side by side. Times are in µs. */
-export interface ServerPace {
-  /** Longest commit; 0 if commits take no time. */
-  readonly commitUs: number
-  /** Monotonic time until which the start lasts. */
-  readonly startedUs: number
-}
-
-const offsetOf = (index: number): number => HEAD.bytes + index * SLOT.bytes
-const deadlineOf = (slots: readonly Slot[]): number =>
+const deadlineOf = (slots: readonly ThreadSlot[]): number =>
   Math.min(...slots.map(slot => Math.min(slot.dueUs, slot.alarmUs)))
 
 export class ServerClock {
@@ -61,15 +29,10 @@ export class ServerClock {
   readonly env: Record<string, string>
   /** Monotonic time of the server's next timer after {@link rest}, in µs. */
   nextDeadlineUs = Number.POSITIVE_INFINITY
-  private readonly folder: string
-  private readonly fd: number
-  private readonly table = Buffer.alloc(offsetOf(SLOT_COUNT))
+  private readonly table: ServerTable
   private readonly threads: ServerThreads
-  /** Open FIFOs that give turns, by the index of their slot. */
-  private readonly turns = new Map<number, number>()
   private readonly seed: string
   private interleaving: Interleaving | undefined
-  private slice = 0
   /** Index of the slot of the newest thread, when the server was last at rest. */
   private youngest: number | undefined
   private nowUs = 0
@@ -78,18 +41,14 @@ export class ServerClock {
   /** @param seed - source of the server's random numbers; each start needs another */
   constructor(folder: string, seed: string, owner?: ServerOwner) {
     const library = join(folder, LIBRARY)
-    const file = join(folder, 'clock')
-    this.folder = folder
     this.seed = seed
     this.threads = new ServerThreads(owner)
     this.env = { LD_PRELOAD: library, PUTNEXT_CLOCK: folder }
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
     // The server's user may be unable to read the package.
     fs.copyFileSync(findPreloadLibrary(LIBRARY, 'real servers need'), library)
-    createHash('sha256').update(seed).digest().copy(this.table, HEAD.seed, 0, 8)
-    fs.writeFileSync(file, this.table, { mode: 0o600 })
-    this.fd = fs.openSync(file, 'r+')
-    if (owner) for (const path of [library, file, folder]) fs.chownSync(path, owner.uid, owner.gid)
+    this.table = new ServerTable(folder, seed)
+    if (owner) for (const path of [library, this.table.path, folder]) fs.chownSync(path, owner.uid, owner.gid)
   }
 
   /** Real ids of the server's live processes after {@link rest}. */
@@ -100,14 +59,13 @@ export class ServerClock {
 
   set(wallUs: number, monotonicUs: number): void {
     this.nowUs = Math.floor(monotonicUs)
-    this.write(HEAD.wall, Float64Array.of(Math.floor(wallUs), this.nowUs))
+    this.table.setTime(Math.floor(wallUs), this.nowUs)
   }
 
   /** From now on, processes that are due together interrupt each other. */
-  overlap({ commitUs, startedUs }: ServerPace): void {
+  overlap(pace: ServerPace): void {
     this.interleaving = new Interleaving(new Prng(seedOf(0, this.seed)))
-    this.write(HEAD.commit, Int32Array.of(commitUs))
-    this.write(HEAD.started, Float64Array.of(Math.floor(startedUs)))
+    this.table.setPace(pace)
   }
 
   /** Lets the server whose first process is `pid` run, until it has nothing left to do at this instant. */
@@ -142,15 +100,17 @@ export class ServerClock {
    * needs no proof that all sleep, which costs more than a small statement. @returns the number of turns
    */
   serveYoungest(isInputExpected: boolean): number {
-    const fifo = this.turns.get(this.youngest ?? -1)
-    if (fifo === undefined || this.isClosed) return 0
-    const state = new Int32Array(1)
+    const { table, youngest = -1 } = this
+    if (this.isClosed || !table.hasHadTurn(youngest)) return 0
     const startMs = realNowMs()
     let turns = 0
     for (let nowMs = startMs, activeMs = startMs; nowMs - startMs < BLOCKING_MS; nowMs = realNowMs()) {
-      fs.readSync(this.fd, state, 0, state.byteLength, offsetOf(this.youngest!) + SLOT.state)
-      if (state[0] === READY) turns += fs.writeSync(fifo, TURN)
-      if (state[0] === READY || state[0] === RUNNING) activeMs = nowMs
+      const state = table.stateOf(youngest)
+      if (state === 'ready') {
+        table.giveTurn(youngest, 0)
+        turns++
+      }
+      if (state === 'ready' || state === 'running') activeMs = nowMs
       else if (!isInputExpected || nowMs - activeMs > NEXT_STATEMENT_MS) break
       Atomics.wait(napCell, 0, 0, NAP_MS.shortest)
     }
@@ -161,53 +121,27 @@ export class ServerClock {
     if (this.isClosed) return
     this.isClosed = true
     this.threads.close()
-    for (const fd of [this.fd, ...this.turns.values()]) fs.closeSync(fd)
-  }
-
-  private write(offset: number, values: NodeJS.ArrayBufferView): void {
-    fs.writeSync(this.fd, values, 0, values.byteLength, offset)
+    this.table.close()
   }
 
   /** Frees the slots of ended threads. @returns the others, oldest first; nothing if one was not watched yet */
-  private readSlots(): Slot[] | undefined {
+  private readSlots(): ThreadSlot[] | undefined {
     const { table, threads } = this
-    fs.readSync(this.fd, table, 0, HEAD.bytes, 0)
-    const used = table.readInt32LE(HEAD.used)
-    fs.readSync(this.fd, table, 0, offsetOf(used), 0)
-    const slots: Slot[] = []
-    for (let index = 0; index < used; index++) {
-      const int = (field: number): number => table.readInt32LE(offsetOf(index) + field)
-      const time = (field: number): number => table.readDoubleLE(offsetOf(index) + field)
-      const tid = int(SLOT.tid)
-      if (tid === 0) continue
-      if (!threads.all.has(tid)) {
-        // The child of a parent that has ended is in no list of children.
-        if (threads.add(tid)) return undefined
-        this.free(index)
-      } else if (!threads.all.get(tid)!.isZombie) {
-        const state = int(SLOT.state)
-        const kind = state === NEW ? 'new' : state === BUSY ? 'busy' : 'woken'
-        const isParked = state !== RUNNING
-        const isReady = state === READY || (kind === 'woken' && int(SLOT.isNotified) !== 0)
-        const dueUs = !isParked ? Number.POSITIVE_INFINITY : isReady ? this.nowUs : time(SLOT.deadline)
-        const alarm = { alarmUs: time(SLOT.alarm), alarmPeriodUs: time(SLOT.period) }
-        slots.push({ index, tid, serial: int(SLOT.serial), kind, isParked, dueUs, ...alarm })
-      }
+    const slots: ThreadSlot[] = []
+    for (const slot of table.read(this.nowUs)) {
+      const thread = threads.all.get(slot.tid)
+      // The child of a parent that has ended is in no list of children.
+      if (!thread && threads.add(slot.tid)) return undefined
+      if (!thread) table.free(slot.index)
+      else if (!thread.isZombie) slots.push(slot)
     }
     slots.sort((a, b) => a.serial - b.serial)
     this.youngest = slots.at(-1)?.index
     return slots
   }
 
-  private free(index: number): void {
-    this.write(offsetOf(index), Buffer.alloc(SLOT.bytes))
-    // Closing the FIFO drops a turn that a killed thread left in it.
-    if (this.turns.has(index)) fs.closeSync(this.turns.get(index)!)
-    this.turns.delete(index)
-  }
-
   /** Sends one alarm or gives one turn. @returns false if none is due */
-  private wakeNext(slots: readonly Slot[]): boolean {
+  private wakeNext(slots: readonly ThreadSlot[]): boolean {
     this.nextDeadlineUs = deadlineOf(slots)
     if (this.nextDeadlineUs > this.nowUs) return false
     const alarmed = slots.find(slot => slot.alarmUs <= this.nowUs)
@@ -216,21 +150,17 @@ export class ServerClock {
     return true
   }
 
-  private sendAlarm({ index, tid, alarmPeriodUs }: Slot): void {
+  private sendAlarm({ index, tid, alarmPeriodUs }: ThreadSlot): void {
     const nextUs = alarmPeriodUs > 0 ? this.nowUs + alarmPeriodUs : Number.POSITIVE_INFINITY
-    this.write(offsetOf(index) + SLOT.alarm, Float64Array.of(nextUs))
+    this.table.setAlarm(index, nextUs)
     unlessEnded(() => process.kill(tid, 'SIGALRM'))
     this.threads.expectAwake(tid)
   }
 
-  private giveTurn(due: readonly Slot[]): void {
+  private giveTurn(due: readonly ThreadSlot[]): void {
     const { thread, slice } = this.interleaving?.next(due) ?? oldestFirst(due)
-    const { index, tid } = thread
-    if (slice !== this.slice) this.write(HEAD.slice, Int32Array.of(slice))
-    this.slice = slice
-    if (!this.turns.has(index)) this.turns.set(index, fs.openSync(join(this.folder, `turn-${index}`), 'r+'))
-    fs.writeSync(this.turns.get(index)!, TURN)
-    this.threads.expectAwake(tid)
+    this.table.giveTurn(thread.index, slice)
+    this.threads.expectAwake(thread.tid)
   }
 
   private diagnose(limitMs: number): string {
@@ -248,7 +178,7 @@ export class ServerClock {
   }
 
   /** A process that sleeps elsewhere than in the library may not have it, and would then follow real time. */
-  private checkPreloaded(slots: readonly Slot[]): void {
+  private checkPreloaded(slots: readonly ThreadSlot[]): void {
     for (const pid of this.pids) {
       const slot = slots.find(each => each.tid === pid)
       // A process keeps its slot when it executes a program that ignores the preload.

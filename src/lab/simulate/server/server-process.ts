@@ -3,7 +3,8 @@ import { dirname, join } from 'node:path'
 import type { ExitStatus } from '../ending.ts'
 import { ServerChild } from './child.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
-import { ServerClock, type ServerPace } from './server-clock.ts'
+import { ServerClock } from './server-clock.ts'
+import type { ServerPace } from './server-table.ts'
 import { removeFolder } from './workspace.ts'
 
 /** Longest start or clean stop, in µs of the server's own time. */
