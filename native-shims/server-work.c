@@ -6,9 +6,14 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/auxv.h>
 
 /* The end of the heap, which glibc maintains. */
 extern void *__curbrk;
+/* The program's own memory lies between here and there. Shared memory can be mapped above it or below it. */
+static void *program_start;
+
+__attribute__((constructor)) static void find_program(void) { program_start = (void *)getauxval(AT_PHDR); }
 
 /* Steps until this thread is interrupted. 0 if no other thread competes with it. */
 PER_THREAD int32_t steps_left;
@@ -21,7 +26,7 @@ static void *(*volatile move)(void *, const void *, size_t) = memmove;
  * shared memory do not count: PostgreSQL makes those within sequence locks, whose readers spin.
  */
 EXPORT void *memcpy(void *to, const void *from, size_t length) {
-  if (steps_left > 0 && to < __curbrk && --steps_left == 0) stand_aside(BUSY, 0);
+  if (steps_left > 0 && to >= program_start && to < __curbrk && --steps_left == 0) stand_aside(BUSY, 0);
   return move(to, from, length);
 }
 

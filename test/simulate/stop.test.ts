@@ -48,6 +48,12 @@ describe('stop()', () => {
           console.log('saved')
         })`),
     ],
+    [
+      'work that beforeExit starts',
+      program(`const jobs = [done => require('fs').stat('.', done), setImmediate, setImmediate]
+        process.on('SIGTERM', () => clearInterval(alive))
+        process.on('beforeExit', () => jobs.shift()?.(() => console.log(jobs.length, 'left')))`),
+    ],
   ])('ends a program as Node does: %s', async (_, file) => {
     const child = spawn(process.execPath, [file], { env: {} })
     let printed = ''
@@ -89,6 +95,41 @@ describe('stop()', () => {
       await sim.sleep('1min')
       expect(await get()).toBe('ok')
     }))
+
+  it('ends an idle program while another host spins, but not one that spins itself', () =>
+    run(async sim => {
+      const app = await sim.host('app', onTerm('clearInterval(alive)'))
+      const spin = 'const spin = () => setImmediate(spin); spin()'
+      const poller = await sim.host(
+        'poller',
+        program(`${spin}; process.on('SIGTERM', () => clearInterval(alive))`),
+      )
+      expect(await app.stop({ grace: '20ms' })).toEqual(CLEAN)
+      expect((await poller.stop({ grace: '20ms' })).timedOut).toBe(true)
+    }))
+
+  it('rejects with the code 13 of Node if a top-level await can never end', () =>
+    run(async sim => {
+      const file = join(directory, 'awaits.mjs')
+      writeFileSync(
+        file,
+        "await new Promise(done => process.once('SIGTERM', done)); await new Promise(() => {})",
+      )
+      const started = sim.host('app', file)
+      await sim.sleep(1)
+      await expect(sim.node('app').stop()).rejects.toThrow('exited with code 13')
+      await started
+    }))
+
+  it('warns of an argument of restart(), and refuses a bare signal', async () => {
+    const warning = once(process, 'warning')
+    await run(async sim => {
+      const app = await sim.host('app', PLAIN)
+      await expect(app.stop('SIGINT' as never)).rejects.toThrow("write its options as { signal: 'SIGINT'")
+      await Reflect.apply(app.restart, app, [{ env: { VERSION: '2' } }])
+    })
+    expect(String(await warning)).toContain('restart() ignores its arguments')
+  })
 
   it('kills a program when its grace has run out, and logs that', () =>
     run(async sim => {

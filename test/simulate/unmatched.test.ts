@@ -138,7 +138,7 @@ it('faults of hosts need a host that is up, and a pause needs work to hold up', 
     await a.clock({ wall: '+5s' })
   })
   expect(idle).toEqual([
-    'pause a held up no busy host',
+    'pause a delayed no active host',
     'crash b ended no running host',
     'power-off b ended no running host',
     'clock b met no running host',

@@ -39,8 +39,11 @@ export class Driver implements WorldDriver {
   quietTurns = 0
   /** Work whose result cannot be kept back, with its description. The world takes no step meanwhile. */
   readonly freezes = new Map<unknown, string>()
-  /** Called when nothing is left to do at this instant. A check returns true if it has run some code. */
-  readonly idleChecks = new Set<() => boolean>()
+  /**
+   * Called before the clock moves, for a life that has no job. The world is not idle if another life spins.
+   * A check returns true if it has run some code.
+   */
+  readonly idleChecks = new Map<Life, (isWorldIdle: boolean) => boolean>()
   private readonly world: World
   private readonly limits: typeof LIMITS
   private readonly lives = new Set<Life>()
@@ -108,8 +111,9 @@ export class Driver implements WorldDriver {
 
   /** Notes that the next turn of the event loop has work. */
   noteBusy(life: Life | undefined): void {
-    if (life === undefined) this.isForeignBusy = true
-    else this.busy = life
+    if (life === undefined) return void (this.isForeignBusy = true)
+    this.busy = life
+    life.activity++
   }
 
   queue(life: Life, what: string, begin: RealJob['begin']): void {
@@ -165,12 +169,18 @@ export class Driver implements WorldDriver {
     if (calls.still > 0 || time.isHeld) return 'the start or end of a node'
     if (isRunnerImporting()) return 'an import() of the test'
     if (busy !== undefined) return null
-    for (const check of this.idleChecks) if (check()) return null
+    if (this.checkIdle(true)) return null
     this.spins = 0
     this.jump(time, Number.POSITIVE_INFINITY)
     // Alarms mostly just queue a task, which needs no turn in between.
     if (this.step(time)) this.step(time)
     return null
+  }
+
+  private checkIdle(isWorldIdle: boolean): boolean {
+    for (const [life, check] of this.idleChecks)
+      if (!this.jobs.some(job => job.life === life) && check(isWorldIdle)) return true
+    return false
   }
 
   private step(time: VirtualTime): boolean {
@@ -212,7 +222,7 @@ export class Driver implements WorldDriver {
       )
     if (this.spins % TURNS_PER_MS !== 0) return false
     const isHeld = this.calls.still > 0 || time.isHeld || isRunnerImporting()
-    if (this.spins > FREE_TURNS && !isHeld) this.jump(time, time.now() + 1_000)
+    if (this.spins > FREE_TURNS && !isHeld && !this.checkIdle(false)) this.jump(time, time.now() + 1_000)
     return true
   }
 

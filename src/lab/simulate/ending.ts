@@ -29,6 +29,10 @@ export class LifeEnding {
   /** The error for a status that `stop` did not ask for. */
   stopError: Error | undefined
   isStopping = false
+  /** False while the program's top-level `await` is pending. */
+  isLoaded = false
+  /** Lists the things that keep the process from ending. */
+  listWaits = (): string[] => this.life.waits.flatMap(list => list())
   /** A supervisor cannot see who has sent a signal, so it restarts the program after any end but that of `stop`. */
   isSupervised = false
   /** True if a call of the test's own code, in `run`, has ended the process. */

@@ -36,7 +36,7 @@ const WORDS: Readonly<Record<string, readonly [verb: string, unit: string, hint:
   duplicate: ['duplicated', 'packet', CHANCE_HINT],
   reorder: ['reordered', 'packet', CHANCE_HINT],
   corrupt: ['corrupted', 'packet', CHANCE_HINT],
-  pause: ['held up', 'busy host', 'let a packet, a timer or a call of run() fall into the pause'],
+  pause: ['delayed', 'active host', 'let a packet, a timer or a call of run() fall into the pause'],
   clock: ['met', 'running host', 'let time pass while the clock is wrong and the host is up'],
   disk: [
     'met',

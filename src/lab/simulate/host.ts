@@ -51,7 +51,11 @@ export class HostProgram {
     this.exports = new Promise(resolve => life.machine.soon(() => life.guard(() => resolve(load())), null))
     this.loaded = new Promise(resolve => {
       life.onEnd(resolve)
-      this.exports.then(resolve, error => life.onFatal(error))
+      const onLoad = (exports: unknown): void => {
+        endingOf(life).isLoaded = true
+        resolve(exports)
+      }
+      this.exports.then(onLoad, error => life.onFatal(error))
     })
     this.supervisor?.watch(life, this.exports)
   }
@@ -82,7 +86,7 @@ export class HostProgram {
       life.onEnd(() => {
         const error = ending.stopError
         if (!error) return resolve(end())
-        reject(new Error(`host ${life.name}, after ${signal}: ${error.message}`))
+        reject(new StackError('ERR_HANGUP', `host ${life.name}, after ${signal}: ${error.message}`))
       })
     })
   }
@@ -90,7 +94,7 @@ export class HostProgram {
   /** Kills a life whose grace period has run out, unless it has ended. */
   timeOut(life: Life, reason: string): void {
     if (life.isDead) return
-    const waits = [...new Set(life.waits.flatMap(list => list()))].slice(0, WAITS_SHOWN).join('; ')
+    const waits = [...new Set(endingOf(life).listWaits())].slice(0, WAITS_SHOWN).join('; ')
     this.print(`putnext: killed, since ${reason}${waits && `. It was waiting for ${waits}`}`)
     this.timedOut = true
     life.end('crash')

@@ -53,6 +53,8 @@ export class Life {
   /** Functions that list the things for which the program waits, as "a connection to port 80". */
   readonly waits: (() => string[])[] = [() => (this.workCount > 0 ? ['background work'] : [])]
   isDead = false
+  /** Counts the immediates and the pieces of background work that the program has begun. */
+  activity = 0
   /** Receives errors that the program did not catch. */
   onUncaught = (error: unknown): void => this.onFatal(error)
   /** Receives the error that would end a real process. A supervisor may restart the program. */
@@ -97,6 +99,7 @@ export class Life {
 
   /** Calls back after the time that the seed chooses for a piece of background work, or at once if it takes none. */
   afterWorkTime(callback: () => void): void {
+    this.activity++
     if (!this.hasWorkTime) return void callback()
     this.owner.noteWork?.()
     const us = microseconds(1 + this.random.below(this.owner.workUs!))

@@ -90,7 +90,13 @@ export const stopSchema = v.strictObject({
   /** Default: SIGTERM. */
   signal: v.optional(v.picklist(['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2']), 'SIGTERM'),
   /** Virtual time after which the host is killed. Default: 10 seconds. */
-  grace: v.optional(v.pipe(durationSchema, v.minValue(0, 'must not be negative')), '10s'),
+  grace: v.optional(
+    v.pipe(
+      durationSchema,
+      v.check(ms => !(ms < 0), 'must not be negative'),
+    ),
+    '10s',
+  ),
 })
 
 export const drawSchema = v.strictObject({
@@ -138,6 +144,8 @@ export function refuse(message: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', message)
 }
 
+const YAML_ADVICE = /; write (each entry as "KEY|\[.*\], or begin each entry).*/g
+
 /** Gives a value to a reader of files. Its complaints lose their lines and columns, which only a file has. */
 export function readAsFile<T>(call: string, value: unknown, read: (text: string) => T): T {
   try {
@@ -145,7 +153,8 @@ export function readAsFile<T>(call: string, value: unknown, read: (text: string)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     const lines = error.problems.map(({ where, message }) => `${call}: ${where && `${where}: `}${message}`)
-    return refuse(lines.join('\n').replace(/links\[\d+\](\.impair)?/g, 'link'))
+    const text = lines.join('\n').replace(YAML_ADVICE, '')
+    return refuse(text.replace(/links\[\d+\](\.impair)?/g, 'link'))
   }
 }
 

@@ -45,6 +45,11 @@ export function lastWordsOf(log: readonly string[]): string[] {
 export const asError = (thrown: unknown): Error =>
   thrown instanceof Error || types.isNativeError(thrown) ? thrown : new Error(inspect(thrown))
 
+/** A connection that fails for each address of a name gives an AggregateError without a message. */
+export const messageOf = (error: Error & { errors?: unknown }): string =>
+  error.message ||
+  (Array.isArray(error.errors) ? error.errors.map(one => asError(one).message).join('; ') : '')
+
 /** Two failures count as the same if they have one kind, and one place in the user's code. */
 export function signatureOf(error: Error | undefined): string | undefined {
   const place = error?.stack?.split('\n').find(line => /^\s+at (?!.*(node_modules|node:)).*:\d/.test(line))

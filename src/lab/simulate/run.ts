@@ -33,7 +33,7 @@ import {
   type SimulateSettings,
   stopSchema,
 } from './options.ts'
-import { asError, withMessage } from './report.ts'
+import { asError, messageOf, withMessage } from './report.ts'
 import { callerPlace } from './runner/caller-place.ts'
 
 interface HostSettings {
@@ -132,7 +132,7 @@ export class SeedRun {
   fail(thrown: unknown, { name, node }: Life): void {
     const error = asError(thrown)
     const isNamed = node === null || error.message.startsWith(`${name} `)
-    this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${error.message}`))
+    this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${messageOf(error)}`))
   }
 
   noteWork(): void {
@@ -211,6 +211,8 @@ export class SeedRun {
 
   /** Stops a host as `docker stop` does: it sends a signal, and kills the host after a grace period. */
   async stopHost(name: string, options: HostStopOptions = {}): Promise<HostEnd> {
+    if (typeof options !== 'object')
+      refuse(`${name}.stop: write its options as { signal: 'SIGINT', grace: '30s' }`)
     const { signal, grace } = checked(`${name}.stop`, stopSchema, options)
     const event = readEvent('at 0s', `stop ${name}`, this.stage.topology)
     let ended: Promise<HostEnd> | undefined

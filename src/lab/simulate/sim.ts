@@ -10,6 +10,7 @@ import { type LabAction, nodeOf } from '../topology/topology.ts'
 import type { HostEnd } from './ending.ts'
 import { playFaults } from './faults.ts'
 import { HostProgram } from './host.ts'
+import { warnOnce } from './node/warnings.ts'
 import {
   checked,
   type DrawOptions,
@@ -93,8 +94,18 @@ async function addServer(
   return host
 }
 
+const NO_ARGUMENTS =
+  "For a duration, write sim.happen('pause shop for=2s'). For a signal, call stop(). For another program or env, start another host."
+
 function hostOf<Exports>(run: SeedRun, name: string) {
   const program = run.programs.get(name)
+  /** Arguments are not refused, since a test may pass the method itself to `then`. */
+  const plain =
+    (method: string, action: string): (() => Promise<void>) =>
+    (...args: unknown[]) => {
+      if (args[0] !== undefined) warnOnce(method, `${method}() ignores its arguments. ${NO_ARGUMENTS}`)
+      return run.happen(`${action} ${name}`)
+    }
   return {
     name,
     address: cidrAddress(nodeOf(run.stage.topology, name).addresses[0]!),
@@ -129,15 +140,15 @@ function hostOf<Exports>(run: SeedRun, name: string) {
     stop: (options?: HostStopOptions): Promise<HostEnd> =>
       run.calls.watch(`${name}.stop()`, run.stopHost(name, options)),
     /** Kills the program. Its stack closes the sockets, so peers get a FIN or a reset. */
-    crash: () => run.happen(`kill ${name}`),
+    crash: plain('crash', 'kill'),
     /** Stops the program and its stack without sending any packet to its peers. */
-    powerOff: () => run.happen(`power-off ${name}`),
+    powerOff: plain('powerOff', 'power-off'),
     /** Starts the host again. A host that is still running is crashed first. */
-    restart: () => run.happen(`restart ${name}`),
+    restart: plain('restart', 'restart'),
     /** Freezes the program and its stack until `continue` is called. */
-    pause: () => run.happen(`pause ${name}`),
+    pause: plain('pause', 'pause'),
     /** Resumes a paused host. */
-    continue: () => run.happen(`continue ${name}`),
+    continue: plain('continue', 'continue'),
     /**
      * Gives the host's clock an offset or a drift, such as `{ wall: '-5s', speed: 1.01 }`. Without an argument, it
      * removes the offset and stops the drift, but keeps the error that the drift has accumulated.

@@ -141,6 +141,7 @@ describe.skipIf(noPostgres)(titled('initial data of PostgreSQL', noPostgres), { 
     })
     expect(await failureOf({ files: ['owner.sql'] })).toMatch(/owner.sql:2: .*"shopkeeper".*\n.*--no-owner/)
     expect(await failureOf({ files: ['outer.sql'] })).toMatch(/bytes.sql:3: .*\nSave the file as UTF-8/)
+    expect(await failureOf({ sql: 'begin; create table t ()' })).toMatch(/ends within a transaction/)
   })
 
   it('names the statement that waits for a lock for ever', async () => {
@@ -183,6 +184,7 @@ describe('the options of PostgreSQL', () => {
     '\\set rows `cat rows.json`',
     "\\copy t from program 'cat rows.json'",
     'select 1 \\g \\include rows.json',
+    '\\i none.sql \\i rows.json',
   ])('depend on the file in %s', sql => {
     const versions = ['1', '1', '2'].map(text => write({ 'rows.json': text }) && versionOf(sql))
     expect(versions.map(version => version === versions[0])).toEqual([true, true, false])

@@ -140,6 +140,9 @@ describe.skipIf(reason)(titled('races in PostgreSQL', reason), { timeout: 1_800_
       await db.restart()
       expect(sim.now).toBe(4_000)
       expect(await query()).toEqual([{}])
+      const [restarted, stopped] = [db.restart(), sim.sleep('100ms').then(() => db.stop({ grace: '1s' }))]
+      expect(await stopped).toEqual({ code: 0, signal: null, timedOut: false })
+      await restarted
     })
     expect(() => postgres({ startTime: '5min' })).toThrow('must be at most 4min')
     expect(() => postgres({ startTime: '1s', settings: { fsync: false } })).toThrow(

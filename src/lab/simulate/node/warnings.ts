@@ -1,4 +1,4 @@
-/** Warns when a host reads a real value that cannot be simulated. The call itself works as in Node. */
+/** Warns of what cannot be simulated, such as a real value that a host reads. The call itself works as in Node. */
 import crypto from 'node:crypto'
 import fs from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
@@ -16,9 +16,12 @@ const REAL_ENTRIES = /^(function|http2?|net|dns)$/
 
 /** Emits a warning in the test's process. A host's log stays as the program wrote it. */
 export function warn(life: Life, subject: string, consequence: string): void {
-  if (life.node === null || warned.has(subject)) return
+  if (life.node !== null) warnOnce(subject, `host ${life.name} uses ${subject}. ${consequence}`)
+}
+
+export function warnOnce(subject: string, text: string): void {
+  if (warned.has(subject)) return
   warned.add(subject)
-  const text = `host ${life.name} uses ${subject}. ${consequence}`
   outsideLives(() => process.emitWarning(text, { code: 'PUTNEXT_NOT_SIMULATED' }))
 }
 

@@ -9,6 +9,9 @@ import type { Untyped } from '../patches.ts'
 /** Signals that do not end a process of Node that has no handler. SIGUSR1 would start its inspector. */
 const IGNORED = ['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH', 'SIGXFSZ']
 
+/** Node's exit code for a top-level `await` that nothing can end. */
+const UNSETTLED_AWAIT = 13
+
 const signalOf = (signal: unknown): NodeJS.Signals | undefined =>
   Object.entries(constants.signals).find(pair => pair.includes(signal as string))?.[0] as NodeJS.Signals
 
@@ -20,15 +23,19 @@ function errorOf(status: ExitStatus): Error {
 /** As in Node, the listeners of `beforeExit` can give the program more to wait for. */
 function exitWhenIdle(life: Life, own: Untyped, exit: () => void): void {
   let hasWarned = false
-  const check = (): boolean => {
-    if (life.machine.isPaused) return false
-    if (life.waits.some(list => list().length > 0)) return (hasWarned = false)
+  let seenActivity = -1
+  const check = (isWorldIdle: boolean): boolean => {
+    const wasActive = life.activity !== seenActivity
+    const isWaiting = life.waits.some(list => list().length > 0)
+    seenActivity = life.activity
+    if (wasActive || isWaiting) hasWarned = false
+    if (isWaiting || life.machine.isPaused || (wasActive && !isWorldIdle)) return false
     life.guard(hasWarned ? exit : () => own.emit('beforeExit', Number(own.exitCode ?? 0)))
     return (hasWarned = true)
   }
   const { idleChecks } = activeDriver!
-  idleChecks.add(check)
-  life.onEnd(() => idleChecks.delete(check))
+  idleChecks.set(life, check)
+  life.onEnd(() => idleChecks.delete(life))
 }
 
 /** Gives `own`, the life's process, the calls that end it, and delivers the signals of `stop` to it. */
@@ -53,7 +60,8 @@ export function addExits(life: Life, own: Untyped): void {
     else if (!IGNORED.includes(signal)) end(signal, isByTest)
   }
   ending.onSignal = signal => {
-    if (!isWatched) exitWhenIdle(life, own, () => exit(own.exitCode ?? 0))
+    if (!isWatched)
+      exitWhenIdle(life, own, () => exit(own.exitCode ?? (ending.isLoaded ? 0 : UNSETTLED_AWAIT)))
     isWatched = true
     deliver(signal)
   }

@@ -1,4 +1,5 @@
 /** One life of a host with a real server. The server gets a turn for each input and each of its timers. */
+import { counted } from '../../../stack/base/text/counted.ts'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import type { Shim } from '../../../stack/host/shim.ts'
@@ -65,6 +66,8 @@ export class LockStep {
       this.signals.push(signal)
       this.wake()
     }
+    endingOf(life).listWaits = () =>
+      this.relays.size > 0 ? [counted(this.relays.size, 'open connection')] : []
     life.onEnd(() => void outsideLives(() => this.kill()))
     this.wake()
   }
@@ -136,6 +139,8 @@ export class LockStep {
     for (const signal of this.signals.splice(0)) {
       this.process.signal(signal)
       await this.settle()
+      // A real start ends early on a signal, but the sync that holds this one ignores signals.
+      if (signal !== 'SIGHUP' && this.process.clock.endStart()) await this.settle()
       await this.step()
     }
   }

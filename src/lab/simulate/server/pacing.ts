@@ -33,8 +33,9 @@ export class Pacing {
     // Tests without `workTime` may rely on the instant of a restart after a crash.
     const isSlow = previous !== undefined && (this.workUs > 0 || endingOf(previous).isStopping)
     const usualUs = isSlow ? shortest + random.below(longest - shortest) : 0
+    if (usualUs > 0 && startMs === undefined) this.life.owner.noteWork?.()
     const startUs = startMs === undefined ? usualUs : startMs * 1_000
-    return { commitUs: this.workUs, startedUs: machine.clock.now() + startUs }
+    return { commitUs: this.workUs, startedUs: Math.floor(machine.clock.now() + startUs) }
   }
 
   /** Under `workTime` input waits, so that statements which arrive close together begin together. */

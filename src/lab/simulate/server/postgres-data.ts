@@ -1,5 +1,6 @@
 /** The commands that load the options `files` and `sql` into PostgreSQL, and advice for their usual errors. */
 import { dirname, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { LoadCommand, ServerPlace } from './description.ts'
 import { readScript, readSqlFile, type SqlSource } from './sql-files.ts'
 
@@ -15,7 +16,14 @@ export interface PostgresData {
 /** A notice is no progress, and the log must name a lock that is never released. */
 const SESSION = { PGOPTIONS: '-c client_min_messages=warning -c log_lock_waits=on' }
 
+/** It fails within a transaction, which psql would roll back at its end without a message. */
+const NO_TRANSACTION = 'DISCARD ALL'
+
 const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [
+    /DISCARD ALL cannot run inside/,
+    'The script ends within a transaction, so its changes would be lost. Add COMMIT.',
+  ],
   [
     /role ".*" does not exist/,
     'Create the role in an earlier file, or name it in the option "user". Or write the dump as SQL with --no-owner --no-privileges.',
@@ -49,7 +57,17 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 function loadCommand(name: string, source: SqlSource, path: string, connection: string[]): LoadCommand {
   const { kind, input, version } = source
   // Without -q, psql prints a line for each statement, which shows its progress.
-  const psql = ['-X', '-v', 'ON_ERROR_STOP=1', '-o', '/dev/null', '-f', input ? '-' : path]
+  const psql = [
+    '-X',
+    '-v',
+    'ON_ERROR_STOP=1',
+    '-o',
+    '/dev/null',
+    '-f',
+    input ? '-' : path,
+    '-c',
+    NO_TRANSACTION,
+  ]
   const restore = ['--exit-on-error', ...(input ? [] : [path])]
   const named = (output: string): string => output.replaceAll('psql:<stdin>:', () => `psql:${name}:`)
   return {
@@ -72,7 +90,8 @@ export function loadCommands(data: PostgresData, { socket, directory }: ServerPl
     const input = Buffer.from(text)
     return [name, { ...readScript(input, directory, directory), input }]
   }
-  const sources = files.map((file): [string, SqlSource] => [file, readSqlFile(file, directory)])
+  const paths = files.map(file => (file.startsWith('file:') ? fileURLToPath(file) : file))
+  const sources = paths.map((file): [string, SqlSource] => [file, readSqlFile(file, directory)])
   if (sql !== undefined) sources.push(inline('sql', sql))
   for (const [, { text }] of sources) data.checkText(text)
   // The output of pg_dump --create makes the database itself, and must begin in another one.

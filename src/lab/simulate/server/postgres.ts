@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import * as v from 'valibot'
-import { outsideLives } from '../life.ts'
+import { warnOnce } from '../node/warnings.ts'
 import { checked, durationSchema, refuse } from '../options.ts'
 import { type ServerDescription, START_MS_MAX } from './description.ts'
 import { loadCommands } from './postgres-data.ts'
@@ -47,17 +47,13 @@ const LOG_SETTINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
 const TCP_SETTING =
   /(?:\bset\s+(?:session\s+|local\s+)?"?|set_config\s*\(\s*'|-c\s*|--|\0)(tcp[_-](?:keepalives[_-](?:idle|interval|count)|user[_-]timeout))(?:"?\s*=|"?\s+to\b|'|\0\d)/i
 
-const warned = new Set<string>()
-
 /** The server accepts such a setting and ignores it, since its own socket is not TCP. */
 function warnOfTcpSettings(text: string): void {
   const setting = TCP_SETTING.exec(text)?.[1]?.toLowerCase().replaceAll('-', '_')
-  if (setting === undefined || warned.has(setting)) return
-  warned.add(setting)
+  if (setting === undefined) return
   const advice =
     setting === 'tcp_user_timeout' ? 'It is not simulated.' : 'Put it into the option "settings".'
-  const warning = `postgres: ${setting} has no effect when SQL or a connection sets it. ${advice}`
-  outsideLives(() => process.emitWarning(warning, { code: 'PUTNEXT_NOT_SIMULATED' }))
+  warnOnce(setting, `postgres: ${setting} has no effect when SQL or a connection sets it. ${advice}`)
 }
 
 function checkLogging(settings: Readonly<Record<string, unknown>>): void {

@@ -32,6 +32,7 @@ export class ServerClock {
   private readonly table: ServerTable
   private readonly threads: ServerThreads
   private readonly seed: string
+  private pace: ServerPace | undefined
   private interleaving: Interleaving | undefined
   /** Index of the slot of the newest thread, when the server was last at rest. */
   private youngest: number | undefined
@@ -65,7 +66,19 @@ export class ServerClock {
   /** From now on, processes that are due together interrupt each other. */
   overlap(pace: ServerPace): void {
     this.interleaving = new Interleaving(new Prng(seedOf(0, this.seed)))
+    this.pace = pace
     this.table.setPace(pace)
+  }
+
+  /** Releases the threads that wait for the end of a slow start. @returns false if that has passed */
+  endStart(): boolean {
+    const { pace, table, nowUs } = this
+    if (this.isClosed || pace === undefined || pace.startedUs <= nowUs) return false
+    for (const { index, kind, dueUs } of table.read(nowUs))
+      if (kind === 'busy' && dueUs === pace.startedUs) table.setDeadline(index, nowUs)
+    this.pace = { ...pace, startedUs: nowUs }
+    table.setPace(this.pace)
+    return true
   }
 
   /** Lets the server whose first process is `pid` run, until it has nothing left to do at this instant. */

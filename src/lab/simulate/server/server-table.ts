@@ -55,7 +55,11 @@ export class ServerTable {
 
   setPace({ commitUs, startedUs }: ServerPace): void {
     this.write(HEAD.commit, Int32Array.of(commitUs))
-    this.write(HEAD.started, Float64Array.of(Math.floor(startedUs)))
+    this.write(HEAD.started, Float64Array.of(startedUs))
+  }
+
+  setDeadline(index: number, atUs: number): void {
+    this.write(offsetOf(index) + SLOT.deadline, Float64Array.of(atUs))
   }
 
   setAlarm(index: number, atUs: number): void {

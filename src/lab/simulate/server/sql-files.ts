@@ -9,7 +9,8 @@ import { hashOf } from './workspace.ts'
 const BYTES_MAX = 500e6
 
 /** The commands of psql that can name a file to read, with their arguments. */
-const READING_COMMAND = /(?<!\\)\\(ir?|include(?:_relative)?|copy|set|lo_import|cd|!)[ \t]([^\n]*)/g
+const READING_COMMAND =
+  /(?<!\\)\\(ir?|include(?:_relative)?|copy|set|lo_import|cd|!)[ \t]((?:(?![ \t]\\[a-z])[^\n])*)/g
 const WORD = /'([^']+)'|"([^"]+)"|[^\s'"`;()<|]+/g
 
 export interface SqlSource {

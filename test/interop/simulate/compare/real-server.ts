@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { ServerDescription } from '../../../../src/entry/simulate.ts'
 import {
@@ -40,7 +40,7 @@ function templateOf(server: InstalledServer): ServerPlace {
   const place = makePlace(server)
   templates.set(server.program, place)
   for (const { program, args } of server.description.create?.(place) ?? [])
-    execFileSync(join(server.tools, program), args, { ...server.owner, cwd: place.data, env: {} })
+    execFileSync(resolve(server.tools, program), args, { ...server.owner, cwd: place.data, env: {} })
   return place
 }
 
