@@ -12,6 +12,10 @@ const HOSTS_MAX = 32
 /** Prefix length of the pools from which hosts get their addresses, in both families. */
 const LAN_LENGTH = 16
 
+/** The plain labs of each test, by the names of their hosts. Each seed would otherwise check them again. */
+const plainMeshes = new WeakMap<SimulateSettings, Map<string, Topology>>()
+const KNOWN_MAX = 2 * HOSTS_MAX
+
 /** Lets a node's broadcasts and multicast reach all other hosts, each over its own link. */
 export const joinLan = (node: Node): void => node.network.makeLan?.(SELF_LINK, LAN_LENGTH)
 
@@ -22,15 +26,30 @@ export const shownOnLan = (link: LinkAddresses): LinkAddresses =>
     : link
 
 /** @param nodes - as in a lab file. The links of later nodes come later, so a lab keeps its numbers as it grows. */
-export function meshOf({ link, lab, directory }: SimulateSettings, nodes: object, seed = 1): Topology {
+export function meshOf(settings: SimulateSettings, nodes: object, seed = 1): Topology {
+  if (!isPlain(settings, nodes)) return { ...readMesh(settings, nodes), seed }
+  const key = JSON.stringify(Object.keys(nodes))
+  const known = plainMeshes.get(settings) ?? new Map<string, Topology>()
+  const mesh = known.get(key) ?? readMesh(settings, nodes)
+  if (known.size < KNOWN_MAX) plainMeshes.set(settings, known.set(key, mesh))
+  return { ...mesh, seed }
+}
+
+/** A plain lab names no file that could change between seeds. */
+const isPlain = ({ link, lab }: SimulateSettings, nodes: object): boolean =>
+  [lab, ...Object.values(nodes)].every(keys => Object.keys(keys ?? {}).length === 0) &&
+  !link.modules &&
+  !link.trace
+
+function readMesh({ link, lab, directory }: SimulateSettings, nodes: object): Topology {
   const names = Object.keys(nodes)
-  if (names.length === 0) return { name: 'test', mode: 'sim', seed, nodes: [], links: [] }
+  if (names.length === 0) return { name: 'test', mode: 'sim', seed: 1, nodes: [], links: [] }
   if (names.length > HOSTS_MAX) refuse(`a simulation has at most ${HOSTS_MAX} hosts`)
   if (names.some(name => /^\d/.test(name))) refuse('the name of a host must begin with a letter')
   const { mtu, modules, ...values } = link
   const each = { mtu, modules, impair: overlayImpair<typeof values>({ delay: '1ms' }, values) }
   const links = names.flatMap((b, i) => names.slice(0, i).map(a => ({ endpoints: [a, b], ...each })))
-  const file = { ...lab, version: 1, name: 'test', mode: 'sim', seed, nodes, links }
+  const file = { ...lab, version: 1, name: 'test', mode: 'sim', nodes, links }
   const topology = readAsFile('simulate', file, text => parseLab('simulate', text, { directory }))
   for (const { name, kind, services } of topology.nodes) {
     const real = kind === 'stack' ? notSimulated().find(service => services[service]) : kind
