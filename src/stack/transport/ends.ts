@@ -30,7 +30,7 @@ export interface ConnectionEnd {
    * nothing is queued here.
    */
   losesData?: boolean
-  /** Whether the peer's end has arrived, perhaps behind unread data. Not every driver knows that. */
+  /** True if the peer's end has arrived, perhaps behind unread data. Not every driver knows that. */
   readonly peerEnded?: boolean
   /** Changes settings. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
