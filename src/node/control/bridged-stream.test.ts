@@ -210,3 +210,12 @@ describe('node/bridged-stream', () => {
     expect(asStackError(new Error('?')).code).toBe('ERR_HOST')
   })
 })
+
+it('ignores bytes that follow a reset in the same chunk', async () => {
+  const carrier = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() })
+  const stream = new BridgedStream(carrier)
+  const failed = once(stream, 'error')
+  carrier.emit('data', Buffer.from('\x02\0\0\0\x02{}more', 'latin1'))
+  expect((await failed)[0]).toMatchObject({ code: 'ECONNRESET' })
+  expect(stream.readableLength).toBe(0)
+})

@@ -168,7 +168,7 @@ export class BridgedStream extends Duplex {
   private receive(chunk: Buffer): void {
     this.idle?.refresh()
     let at = 0
-    while (at < chunk.length && !this.destroyed) {
+    while (at < chunk.length && !this.destroyed && !this.hungUp) {
       if (this.left === 0 && this.headBytes < HEADER_BYTES) {
         const size = Math.min(HEADER_BYTES - this.headBytes, chunk.length - at)
         chunk.copy(this.head, this.headBytes, at, at + size)
