@@ -168,9 +168,12 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
 
   it('all pairs ask again over a link that loses pings, and nobody asks a node that does not run', async () => {
     const text = `version: 1\nname: pnt\nseed: 5\nnodes: { a: , b: , c: }
-links: [{ endpoints: [a, b], impair: { loss: 25% } }, b -- c]`
+links: [{ endpoints: [a, b], impair: { loss: 10% } }, b -- c]`
     await bringUp(parseLab('pnt.yaml', text), options())
-    const results = [...(await pingAllPairs(lab())), ...(await pingAllPairs(lab()))]
+    // With more loss, all nine pings of a pair are sometimes lost. With this much, a round may lose none.
+    const results = await pingAllPairs(lab())
+    for (let round = 1; round < 12 && results.every(({ lost }) => lost === 0); round++)
+      results.push(...(await pingAllPairs(lab())))
     expect(results.filter(({ isReached }) => !isReached)).toEqual([])
     expect(results.some(({ lost }) => lost > 0)).toBe(true)
     await killNode(lab(), 'c')
