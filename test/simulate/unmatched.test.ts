@@ -37,7 +37,7 @@ async function send(sim: Sim, from: SimHost, to: SimHost, ms = 100): Promise<voi
 }
 
 describe('faults of links', () => {
-  it('are told apart, and count only the packets of their own time, link and direction', async () => {
+  it('have separate counts, with only the packets of their own time, link and direction', async () => {
     const idle = await idleFaults({}, async (sim, a, b) => {
       const c = await sim.host('c', IDLE)
       await sim.partition(a)
@@ -100,7 +100,7 @@ describe('faults of links', () => {
     ])
   })
 
-  it('of one line are told apart by their targets, unless those depend on the seed', async () => {
+  it('of one line count separately for each target, unless the targets depend on the seed', async () => {
     const idle = await idleFaults({ seeds: 2 }, async (sim, a, b) => {
       const c = await sim.host('c', IDLE)
       for (const other of [b, c]) await sim.cut(a, other)

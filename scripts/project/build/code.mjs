@@ -82,7 +82,7 @@ function nameChunks(graph, inputs, sources) {
   const idsOf = (/** @type {readonly string[]} */ paths) => paths.map(path => join(sources, '..', path))
   return new Map(
     planChunks(graph, inputs, idsOf(URGENT), URGENT_RUNS.map(idsOf)).flatMap(modules => {
-      // Stack traces show the name, so it is that of our own code if the chunk has any.
+      // Stack traces show the name of a chunk, so it comes from our own code if possible.
       const own = modules.filter(id => id.startsWith(sources))
       const largest = (own.length > 0 ? own : modules).reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a))
       const path = packageOf(largest) ? largest.replace(/^.*node_modules./, '') : relative(sources, largest)

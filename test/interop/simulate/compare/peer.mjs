@@ -1,4 +1,4 @@
-/** One end of a connection. It reads nothing until it is told to, so that the scenario decides the order. */
+/** One end of a connection. It reads only on request, so that the scenario decides the order. */
 import { once } from 'node:events'
 import net from 'node:net'
 import { endOf } from './end-of.mjs'
