@@ -1,0 +1,14 @@
+/** A workload, as a lab plays it. */
+
+import type { FlowSchedule, FlowSettings } from '../../node/flows/orders.ts'
+
+export interface WorkloadPlan {
+  readonly senders: readonly string[]
+  readonly receivers: readonly string[]
+  readonly schedule: FlowSchedule
+  readonly settings: FlowSettings
+  /** The port of its sinks; null for one of the lab's choice. */
+  readonly port: number | null
+  /** Time for which flows with a size may go on after the last one has started, in ms. */
+  readonly timeoutMs: number
+}
