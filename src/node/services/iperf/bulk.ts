@@ -84,6 +84,8 @@ export interface BulkSettings {
   readonly maxSegment: number
   readonly windowBytes: number
   readonly congestion?: string | undefined
+  /** The IP header's traffic class: the DSCP times 4. The two bits of ECN are the transport's. */
+  readonly trafficClass?: number | undefined
 }
 
 export interface BulkListener extends EndName {
@@ -108,10 +110,13 @@ export interface BulkNetwork {
   readonly blockBytes: number
   /** @throws StackError */
   connect(address: string, port: number, settings: BulkSettings): BulkConnection
+  /**
+   * @param settings - apply from the handshake on, which {@link apply} comes too late for
+   * @throws StackError
+   */
+  listen(port: number, address?: string, settings?: BulkSettings): Promise<BulkListener>
   /** @throws StackError */
-  listen(port: number, address?: string): Promise<BulkListener>
-  /** @throws StackError */
-  openDatagrams(address: string, port: number): DatagramFlow
+  openDatagrams(address: string, port: number, trafficClass?: number): DatagramFlow
   /** @throws StackError `ERR_ADDR_IN_USE` */
   listenDatagrams(port: number, address?: string): Promise<DatagramListener>
   /** Applies settings to an accepted connection. */

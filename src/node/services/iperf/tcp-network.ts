@@ -156,12 +156,13 @@ export class TcpNetwork implements BulkNetwork {
     )
   }
 
-  async listen(port: number, address?: string): Promise<BulkListener> {
+  async listen(port: number, address?: string, settings?: BulkSettings): Promise<BulkListener> {
     const opened = TcpListener.open(this.runtime, {
       port,
       service: null,
       transport: this.transport,
       ...(address === undefined ? {} : { address }),
+      ...(settings === undefined ? {} : { settings: settingsOf(settings) }),
     })
     const listener: BulkListener = {
       ...opened.local,
@@ -177,8 +178,8 @@ export class TcpNetwork implements BulkNetwork {
     return listener
   }
 
-  openDatagrams(address: string, port: number): DatagramFlow {
-    return openUdpFlow(this.runtime, this.shared(), address, port)
+  openDatagrams(address: string, port: number, trafficClass = 0): DatagramFlow {
+    return openUdpFlow(this.runtime, this.shared(), address, port, trafficClass)
   }
 
   async listenDatagrams(port: number, address?: string): Promise<DatagramListener> {
@@ -202,11 +203,12 @@ export class TcpNetwork implements BulkNetwork {
 }
 
 /** Clamps a peer's requested settings to the range that a connection supports; 0 stays 0, the stack's default. */
-function settingsOf({ noDelay, maxSegment, windowBytes, congestion }: BulkSettings) {
+function settingsOf({ noDelay, maxSegment, windowBytes, congestion, trafficClass }: BulkSettings) {
   const buffer = clamp(windowBytes, WINDOW_BYTES_MIN, WINDOW_BYTES_MAX)
   return {
     noDelay,
     ...(congestion === undefined ? {} : { congestion }),
+    ...(trafficClass === undefined ? {} : { trafficClass }),
     maxSegment: clamp(maxSegment, SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX),
     receiveBytes: buffer,
     sendBytes: buffer,

@@ -100,11 +100,12 @@ export function openUdpFlow(
   block: PreparedBlock,
   address: string,
   port: number,
+  trafficClass: number,
 ): DatagramFlow {
   const family = address.includes(':') ? 6 : 4
   const endpoint = UdpEndpoint.open(
     runtime,
-    { family, bind: { port: 0 }, connect: { address, port }, superDatagrams: true },
+    { family, bind: { port: 0 }, connect: { address, port }, superDatagrams: true, trafficClass },
     'iperf',
   )
   const flow = new UdpFlow(endpoint, block, { address, port }, null, () => endpoint.close())
