@@ -26,14 +26,14 @@ const inOrder = (folders, below) =>
 const STACK = on('stack', 'base streams host machine transport inet packet module driver socket ipc kernel')
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
-  ...on('node', 'given-plugins.ts plugin.ts base loop tasks services dns config modules network links'),
+  ...on('node', 'given-plugins.ts plugin.ts base loop tasks services flows dns config modules network links'),
   ...on('node', 'plumbing status watch guard running processors . control gateway process'),
 ]
 const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
 const LAB = on(
   'lab',
-  'base topology player plugin.ts file state inproc netns cable tunnel machines inspect kinds sim',
+  'base topology player plugin.ts flows/plan.ts file state inproc netns cable tunnel machines inspect kinds flows sim',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
 const LAYER = on('distributed', 'rpc store cluster trust lecture service plugins')
@@ -197,7 +197,8 @@ const INDEX_STATEMENT = /^export\s+(type\s+)?(\*(\s+as\s+\w+)?|\{[^}]*\})\s+from
 function placeOf(path) {
   const parts = path.split('/')
   const [floor = 'src', folder] = parts.slice(1, -1)
-  const inner = `${floor}/${parts[2]}`
+  const file = parts.slice(1).join('/')
+  const inner = file in ALLOWED ? file : `${floor}/${parts[2]}`
   return {
     path,
     folder: inner in ALLOWED || folder !== undefined ? inner : floor,

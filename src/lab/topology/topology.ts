@@ -161,6 +161,7 @@ export interface PartActions {
     | 'ping'
     | 'stop-ping'
     | 'iperf'
+    | 'flows'
     | 'reload'
 }
 
@@ -181,6 +182,10 @@ export interface LabEvent {
   readonly restartsTrace?: true
   /** Folder of the lab file, for an event with the option `file`. */
   readonly directory?: string
+  /** The table that the option `sizes` names: points of a cumulative distribution, in rising order. */
+  readonly sizes?: readonly (readonly [bytes: number, share: number])[]
+  /** Number of earlier events `flows` that differ from this one only in their options. Absent for 0. */
+  readonly twin?: number
 }
 
 /** A route of a node. */

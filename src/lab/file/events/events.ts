@@ -14,6 +14,7 @@ import {
   type Topology,
 } from '../../topology/topology.ts'
 import { labActions, rulesOf } from './actions.ts'
+import { nodesIn } from './workload-pairs.ts'
 
 /** The action that a word of `lab fault` stands for. */
 export const actionWord = (word: string): string => (word === 'down' ? 'cut' : word === 'up' ? 'join' : word)
@@ -93,13 +94,16 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
   const enough = isOpen ? targets.length >= count : targets.length === count
   if (!enough) throw new RangeError(`${action} takes ${count} ${isOpen ? 'or more ' : ''}${kind}`)
   const known = (kind === 'link' ? topology.links : topology.nodes).map(({ name }) => name)
-  for (const name of targets.flatMap(target => (kind === 'groups' ? target.split(',') : [target])))
+  const names = targets.flatMap(target =>
+    kind === 'ranges' ? nodesIn(target) : kind === 'groups' ? target.split(',') : [target],
+  )
+  for (const name of names)
     if (!known.includes(name))
       throw new RangeError(
         (kind === 'link' && linkChoice(topology, name)) ||
           `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
       )
-  const idle = targets.find(name => rules.isProgram && nodeOf(topology, name).kind === 'switch')
+  const idle = names.find(name => rules.isProgram && nodeOf(topology, name).kind === 'switch')
   if (idle !== undefined) throw new RangeError(`${action}: ${idle} is a switch, and no program runs there`)
   rules.checkNodes?.(
     targets.map(name => nodeOf(topology, name)),

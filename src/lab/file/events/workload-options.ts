@@ -3,6 +3,7 @@
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { parseRate, parseTimeMs } from '../../../stack/base/text/units.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../topology/topology.ts'
+import { nodesIn } from './workload-pairs.ts'
 
 /** Range of a connection's buffers, in bytes. */
 const WINDOW_BYTES_MIN = 4_096
@@ -34,7 +35,7 @@ export function checkIperf({ options, targets, forMs }: LabEvent, topology: Topo
       throw new RangeError(`iperf: "${idle}" has no effect on UDP; leave one of them out`)
     if (rate === undefined) throw new RangeError('iperf: UDP needs a sending rate: add "rate=2mbit"')
   }
-  const host = targets.find(name => nodeOf(topology, name).kind === 'linux')
+  const host = targets.flatMap(nodesIn).find(name => nodeOf(topology, name).kind === 'linux')
   if (host !== undefined && transport !== undefined && transport !== 'tcp')
     throw new RangeError(
       `iperf: ${host} is a kernel host, and only a stack runs the transport "${transport}"`,

@@ -23,6 +23,7 @@ import { type GivenNumbers, Numbers, stillNeeded } from '../../topology/numbers.
 import type { LabInput, NodeInput } from '../../topology/schema.ts'
 import {
   FABRIC,
+  type LabEvent,
   type LabMode,
   type LabNode,
   type PortOnHost,
@@ -30,6 +31,7 @@ import {
 } from '../../topology/topology.ts'
 import { dependencyCircle } from '../dependencies.ts'
 import { readEvent } from '../events/events.ts'
+import { withTwinNumber } from '../events/workload-plan.ts'
 import { placeAddresses } from './chosen-addresses.ts'
 import { checkDirections } from './directions.ts'
 import { withDrivers } from './drivers.ts'
@@ -106,11 +108,11 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
   checkNodes(topology, complain)
   checkAddresses(topology, complain)
   for (const [link, place] of places) checkDirections(topology, link, ['links', place], complain)
-  const events = (input.events ?? []).flatMap((event, i) =>
-    Object.entries(event).flatMap(([when, what]) =>
-      attempt(() => [readEvent(when, what, topology)], [], ['events', i, when], complain),
-    ),
-  )
+  const events: LabEvent[] = []
+  for (const [i, written] of (input.events ?? []).entries())
+    for (const [when, what] of Object.entries(written))
+      for (const event of attempt(() => [readEvent(when, what, topology)], [], ['events', i, when], complain))
+        events.push(withTwinNumber(event, events))
   const routed = expandRoutes(input, topology, places, complain)
   return { topology: events.length === 0 ? routed : { ...routed, events }, complaints }
 }
