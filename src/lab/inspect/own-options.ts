@@ -1,7 +1,6 @@
 /** The checks of a lab file that load the user's code, or ask this machine. They run before anything starts. */
 
 import * as v from 'valibot'
-import { eventPlaces } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { checkCongestion } from '../../node/modules/check-modules.ts'
 import { checkOwnServices } from '../../node/running/check-own-services.ts'
@@ -29,7 +28,9 @@ export async function checkOwnOptions(path: string, topology: Topology): Promise
   const unknown = await unknownNames(topology)
   if (complaints.length === 0 && !unknown.some(Boolean) && !namesOwnQueue(topology)) return
   const { input, refuse } = readInput(path, topology.variables)
-  for (const [i, [path]] of eventPlaces(input, 'iperf').entries())
-    if (unknown[i]) complaints.push({ path, message: unknown[i] })
+  const places = (input.events ?? []).flatMap((event, i) =>
+    Object.keys(event).map(when => ['events', i, when]),
+  )
+  for (const [i, path] of places.entries()) if (unknown[i]) complaints.push({ path, message: unknown[i] })
   refuse([...complaints, ...queueComplaints(input, await queuesOfLab(topology))])
 }

@@ -1,9 +1,11 @@
-/** Checks the congestion controls and transports that `iperf` events name, against those of their stacks. */
+/** Checks the congestion controls and transports that `iperf` and `flows` name, against those of their stacks. */
 import { resolve } from 'node:path'
 import { loadModuleFile, trialCode } from '../../../node/modules/module-loader.ts'
 import { CONGESTION_NAMES, congestionNamed } from '../../../stack/transport/congestion/controls.ts'
 import { isProtocol } from '../../../stack/transport/custom.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from '../../topology/topology.ts'
+import { nodesIn } from './workload-pairs.ts'
+import { isWorkload } from './workload-plan.ts'
 
 interface KnownNames {
   readonly controls: string[]
@@ -33,27 +35,32 @@ async function namesOf(
   return known
 }
 
-/** @returns a message if an event names a control that its sender lacks, or a transport that one end lacks; else null */
-async function unknownName({ targets, options }: LabEvent, topology: Topology): Promise<string | null> {
+/** @returns a message if an event names a control that a sender lacks, or a transport that one end lacks; else null */
+async function unknownName(
+  { action, targets, options }: LabEvent,
+  topology: Topology,
+): Promise<string | null> {
   const { congestion = 'cubic', transport = 'tcp' } = options
   if (congestionNamed(congestion) !== undefined && transport === 'tcp') return null
-  for (const node of targets.map(name => nodeOf(topology, name))) {
+  const senders = new Set(nodesIn(targets[0]!))
+  for (const name of new Set(targets.flatMap(nodesIn))) {
+    const node = nodeOf(topology, name)
     const isKernel = topology.mode === 'netns' && node.kind === 'linux'
     if (isKernel || RUN_CODE.some(service => Object.hasOwn(node.services, service))) continue
     const { controls, transports } = await namesOf(node, topology)
     const lacks = (what: string, known: string[]): string =>
-      `iperf: ${node.name} has no ${what}; known: ${known.join(', ')}; list your own file under "modules"`
+      `${action}: ${name} has no ${what}; known: ${known.join(', ')}; list your own file under "modules"`
     if (!transports.includes(transport)) return lacks(`transport named "${transport}"`, transports)
-    if (node.name === targets[0] && congestionNamed(congestion, controls) === undefined)
+    if (senders.has(name) && congestionNamed(congestion, controls) === undefined)
       return lacks(`congestion control named "${congestion}"`, controls)
   }
   return null
 }
 
-/** The results of {@link unknownName} for the `iperf` events, in the order of the file. */
+/** The results of {@link unknownName} for all events, in the order of the file. */
 export async function unknownNames(topology: Topology): Promise<(string | null)[]> {
   const messages = []
   for (const event of topology.events ?? [])
-    if (event.action === 'iperf') messages.push(await unknownName(event, topology))
+    messages.push(isWorkload(event) ? await unknownName(event, topology) : null)
   return messages
 }
