@@ -8,7 +8,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-enum { EVENTS_MAX = 64, NAME_WORDS = 5 };
+enum { EVENTS_MAX = 64, NAME_WORDS = 5, OPTION_BYTES_MAX = 4096 };
 
 union address {
   struct sockaddr any;
@@ -92,6 +92,18 @@ static napi_value call_reset_on_close(napi_env env, napi_callback_info info) {
   return a.failed ? NULL : result_call(&a, setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger));
 }
 
+static napi_value call_option(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a), level = arg_int(&a), option = arg_int(&a);
+  struct region value = arg_bytes(&a);
+  int32_t writes = arg_int(&a);
+  if (a.failed) return NULL;
+  if (value.length > OPTION_BYTES_MAX) return result_int(&a, -EINVAL);
+  socklen_t size = (socklen_t)value.length;
+  int result = writes ? setsockopt(fd, level, option, value.base, size) : getsockopt(fd, level, option, value.base, &size);
+  return result_call(&a, result < 0 ? result : (int)size);
+}
+
 static napi_value call_epoll_open(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   return result_call(&a, epoll_create1(EPOLL_CLOEXEC));
@@ -125,6 +137,7 @@ static const struct method methods[] = {
     {"socketListen", call_listen},  {"socketName", call_name},         {"socketError", call_error},
     {"socketUnsent", call_unsent},  {"socketShutdown", call_shutdown}, {"socketResetOnClose", call_reset_on_close},
     {"epollOpen", call_epoll_open}, {"epollAdd", call_epoll_add},      {"epollTake", call_epoll_take},
+    {"socketOption", call_option},
 };
 
 bool define_socket(napi_env env, napi_value exports, struct shim *shim) {

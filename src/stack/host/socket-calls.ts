@@ -19,6 +19,8 @@ export interface SocketCalls {
   socketShutdown(fd: number): number
   /** Chooses whether a close resets the connection, also the close at the end of the process. */
   socketResetOnClose(fd: number, reset: 0 | 1): number
+  /** Calls setsockopt(2) or getsockopt(2) with at most 4,096 bytes. @returns the size of the value */
+  socketOption(fd: number, level: number, option: number, value: Uint8Array, write: 0 | 1): number
   /** With `fd`, these two use the port's memory for another descriptor. */
   streamWrite(port: PortId, at: number, count: number, fd: number): number
   streamRead(port: PortId, at: number, count: number, fd: number): number
