@@ -106,6 +106,7 @@ function keepInFlight(sender: Stream): void {
 
 export class LabWires extends Wires {
   override closing(stream: Stream): void {
+    for (const { out } of impairsOn(stream)) if (out.rate.meter !== null) out.rate.meter.outlivesSender = true
     keepInFlight(stream)
   }
 }

@@ -20,13 +20,13 @@ export class AnswerTimes {
   private maxMs = 0
   private readonly counts = new Map<number, number>()
 
-  add(ms: number): void {
-    this.count++
-    this.sumMs += ms
+  add(ms: number, times = 1): void {
+    this.count += times
+    this.sumMs += ms * times
     this.minMs = Math.min(this.minMs, ms)
     this.maxMs = Math.max(this.maxMs, ms)
     const rounded = Number(ms.toPrecision(DIGITS))
-    this.counts.set(rounded, (this.counts.get(rounded) ?? 0) + 1)
+    this.counts.set(rounded, (this.counts.get(rounded) ?? 0) + times)
   }
 
   get figures(): RoundTripFigures {

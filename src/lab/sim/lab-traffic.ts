@@ -42,6 +42,7 @@ class Flow {
   readonly to: string
   /** Called for the first result, and for each that differs from the one before. */
   onChange: ((isAnswered: boolean) => void) | null = null
+  onStop: (() => void) | null = null
   isStopped = false
   /** The time at which its `for=` ends, in ms; null without one, and after it. */
   endsMs: number | null = null
@@ -158,13 +159,17 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     if (due !== undefined) due.endsMs = null
     const flows = due === undefined ? all.filter(({ isStopped }) => !isStopped) : [due]
     if (flows.length === 0) throw new StackError('ERR_NOT_FOUND', `${from} does not ${kind} ${to}`)
-    for (const flow of flows) flow.isStopped = true
+    for (const flow of flows) {
+      flow.isStopped = true
+      flow.onStop?.()
+    }
   }
 
   private repeat(flow: Flow, { every = EVERY, name }: LabEvent['options'] = {}): void {
     this.flows.set(flow, this.stage.flowNames.take(flow.from, flow.to, name))
     const everyMs = readTimeMs(every)!
     const beganMs = this.world.nowMs
+    if (flow.kind === 'ping') flow.onStop = this.stage.links.period.open('pings', beganMs * 1_000)
     let count = 0
     const next = (): void => {
       if (this.ended || flow.isStopped) return

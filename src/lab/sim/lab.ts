@@ -30,6 +30,7 @@ import { reserveArenas } from './arenas.ts'
 import { OVERTIME_MS } from './iperf-plan.ts'
 import { LabFindings } from './lab-findings.ts'
 import { LabIperf } from './lab-iperf.ts'
+import { LabLinks } from './lab-links.ts'
 import { diskOfKilled, LabMachines } from './lab-machines.ts'
 import { keepPace } from './lab-pace.ts'
 import { LabTraffic } from './lab-traffic.ts'
@@ -179,6 +180,7 @@ export class Simulation implements LiveLab, WholeStage {
   private findings!: LabFindings
   readonly say: (text: string) => void
   readonly traffic: LabTraffic
+  readonly links: LabLinks
   readonly flowNames = new FlowNames()
   /** In the order of their results. */
   readonly players: readonly Player[]
@@ -218,7 +220,9 @@ export class Simulation implements LiveLab, WholeStage {
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)
     this.traffic = new LabTraffic(this)
-    this.players = [this.traffic, ...players.map(Kind => new Kind(this))].sort((a, b) => a.order - b.order)
+    this.links = new LabLinks(this)
+    const all = [this.traffic, this.links, ...players.map(Kind => new Kind(this))]
+    this.players = all.sort((a, b) => a.order - b.order)
   }
 
   private async startNodes(options: SimulationPlace): Promise<void> {

@@ -86,6 +86,12 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     summary: 'adds the plumbing, with its messages and copies, to the watch ?id=ID',
     run: async context => (await import('./watch.ts')).getWatchPlumbing(context),
   },
+  {
+    method: 'GET',
+    path: '/link-use',
+    summary: "use, drops, marks and queueing delay of a lab's links; ?id=ID, &from=US begins, &end ends",
+    run: async context => (await import('./link-use.ts')).getLinkUse(context),
+  },
   posted('/ping', "echo requests through the node's stack; answers as lines of JSON"),
   posted('/reach', 'one echo request to each of many addresses, and how long the answers took'),
   posted('/capture', 'packets at a joint of the plumbing; the answer is a pcapng file'),

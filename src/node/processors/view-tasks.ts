@@ -2,6 +2,7 @@
 
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
+import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
 import { isStopper } from '../../stack/streams/fallen.ts'
 import type { SiblingStacks } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
@@ -22,6 +23,7 @@ import type {
 import { prepareStreamChange, type StreamChange } from '../plumbing/stream-change.ts'
 import { applySettings } from '../running/apply-settings.ts'
 import { processorTask } from '../tasks/tasks.ts'
+import type { LinkUseRequest } from '../watch/link-use.ts'
 import { JointChanges } from './changes.ts'
 import { JointCaptures } from './joint-captures.ts'
 import { asJson, isCommon, type NodeShare } from './node-share.ts'
@@ -55,6 +57,7 @@ export const TRACE_LINE = processorTask<{ id: number; line: FilterTraceLine }>('
 export const TRACE_STOP = processorTask<number>('view.trace-stop')
 export const SETTINGS = processorTask<ConfigChange>('view.settings')
 export const LINK_NAMES = processorTask<void, string[]>('view.link-names')
+export const LINK_USE = processorTask<LinkUseRequest, StreamUse[] | null>('view.link-use')
 const FALLEN = processorTask<FallenInstance>('view.fallen')
 
 export const streamNamed = ({ node }: NodeShare, name: string): Stream | undefined =>
@@ -83,6 +86,9 @@ export function serveView(share: NodeShare) {
     streamNamed(share, request.stream) ? injectPackets(runtime, request) : null,
   )
   processors.handle(LINK_NAMES, () => [...share.links.keys()])
+  processors.handle(LINK_USE, async request =>
+    (await import('../watch/link-use.ts')).measureLinks(runtime, request),
+  )
   processors.handle(SETTINGS, async ({ config, keys }) => {
     try {
       await applySettings(node, share, config, keys)

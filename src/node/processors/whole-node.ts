@@ -8,6 +8,7 @@ import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
+import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
 import { type FailedModule, type FailureChoice, withFailures } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -31,6 +32,7 @@ import type { NodeStatus, ProcessorStatus } from '../status/node-status.ts'
 import type { PortAccess } from '../status/port-access.ts'
 import type { ProcessorTask } from '../tasks/tasks.ts'
 import type { TapOptions } from '../watch/event-tap.ts'
+import type { LinkUseRequest } from '../watch/link-use.ts'
 import { bounded, type ChangeResults } from './changes.ts'
 import { JointWatch, serveWatches } from './joint-watch.ts'
 import type { NodeShare } from './node-share.ts'
@@ -40,6 +42,7 @@ import {
   FILTER_TALLY,
   INJECT,
   LINK_NAMES,
+  LINK_USE,
   SETTINGS,
   serveView,
   streamNamed,
@@ -192,6 +195,10 @@ export class WholeNode {
 
   filterTallies(link: string | undefined): Promise<FilterTally[]> {
     return this.callOthers(FILTER_TALLY, link)
+  }
+
+  measureLinks(request: LinkUseRequest): Promise<(StreamUse[] | null)[]> {
+    return this.callOthers(LINK_USE, request)
   }
 
   /** @returns a function that ends the trace */

@@ -22,6 +22,7 @@ import { forgetQueueFailure, noteQueueFailure } from './queue-failures.ts'
 import { type QueueLink, QueueRunner } from './queue-runner.ts'
 import { SharedCount } from './shared-count.ts'
 import { Transmitter, US_BITS } from './transmitter.ts'
+import type { UseMeter, UseReading } from './use-meter.ts'
 
 /**
  * Longest time in µs that a super-packet may take on a link in real time. Single packets would cost more CPU time
@@ -56,10 +57,16 @@ export class Bottleneck {
   freeAt = 0 as Instant
   /** The medium of a segment, whose members take turns with one packet each. */
   segment: SharedNumber | null = null
+  /** Null unless the link is measured. */
+  meter: UseMeter | null = null
   private queue: QueueRunner
   private sending: Mblk | null = null
   private sendingPackets = 0
   private sendingBytes = 0
+  /** The bytes of that packet that count against the rate, when it reached the link, and when its first bit is sent. */
+  private countedBytes = 0
+  private queuedUs = 0
+  private startUs = 0
   /** Bytes of a super-packet's later packets. They occupy the link after it has left. */
   private trailingBytes = 0
   /** The exact time behind `freeAt`, which is rounded to µs. */
@@ -111,6 +118,19 @@ export class Bottleneck {
     return this.transmitter.rateAt(now)
   }
 
+  measure(meter: UseMeter, now: Instant): void {
+    this.meter = meter
+    meter.change(this.settings, this.transmitter.traceStart, now)
+  }
+
+  readMeter(now: Instant): UseReading | undefined {
+    if (this.meter === null) return undefined
+    if (!this.isShared) this.serve(now)
+    const isBegun = this.sending !== null && this.settings.rate > 0
+    const begunBytes = isBegun ? this.countedBytes - this.trailingBytes - this.unsent(now) : 0
+    return this.meter.read(now, begunBytes, this.startUs)
+  }
+
   /** Counts the packets of all queues that get the same number against `limit`. */
   shareLimit(fill: SharedNumber): void {
     this.fill = fill
@@ -129,6 +149,7 @@ export class Bottleneck {
     this.settings = settings
     this.isLimited = rate > 0 || traceData !== null
     this.queueBytes = queueBytes + (queueTime * (traceData?.meanRate ?? rate)) / US_BITS
+    this.meter?.change(settings, this.transmitter.traceStart, now)
     if (isNewRate) this.sendRest(toGo, now)
     const chosen = chooseQueue(settings, ownQueuesOf(this.stream.runtime))
     const mustCut = isNewRate && this.queue.hasSuperPackets
@@ -142,6 +163,7 @@ export class Bottleneck {
     this.serve(now)
     const toGo = this.transmitter.bytesToGo(now)
     this.transmitter.rewind(now)
+    this.meter?.change(this.settings, this.transmitter.traceStart, now)
     this.sendRest(toGo, now)
   }
 
@@ -248,7 +270,14 @@ export class Bottleneck {
     const uncounted = this.settings.traceData === null ? 0 : framingBytes(mp)
     const bytes = sendingBytes + repeated - uncounted
     this.trailingBytes = sendingPackets === 1 ? 0 : bytes - headerBytesOf(mp) - mp.gsoSize
-    this.endAt(this.transmitter.send(bytes - this.trailingBytes, this.sentAt))
+    const freeUs = this.sentAt
+    const { rate } = this.settings
+    this.endAt(this.transmitter.send(bytes - this.trailingBytes, freeUs))
+    this.countedBytes = bytes
+    this.queuedUs = this.queue.leftQueuedUs
+    // The packet may still wait for the other members of a segment, or for an opportunity of a trace.
+    const takesUs = rate === 0 ? 0 : ((bytes - this.trailingBytes) * US_BITS) / rate
+    this.startUs = Math.max(freeUs, this.sentAt - takesUs)
   }
 
   /** Gives the packet that is being sent a new time, after the rate or the medium has changed. */
@@ -256,6 +285,7 @@ export class Bottleneck {
     if (this.sending === null) return
     this.sentAt = this.freeAt = now
     if (bytes > 0) this.endAt(this.transmitter.resend(bytes, now))
+    if (this.startUs > now) this.startUs = this.settings.rate > 0 ? now : this.sentAt
   }
 
   private endAt(sentAt: number): void {
@@ -266,6 +296,7 @@ export class Bottleneck {
   private endSending(): void {
     const { sending } = this
     if (sending === null) return
+    this.meter?.sent(this.sendingPackets, this.countedBytes, this.queuedUs, this.startUs, this.sentAt)
     this.hold(null)
     if (this.trailingBytes > 0) this.transmitter.send(this.trailingBytes, this.sentAt)
     this.owner.onSent(sending, this.freeAt)
@@ -281,20 +312,26 @@ export class Bottleneck {
 
   /** The waiting packets enter the new queue in the order of their arrival. */
   private replaceQueue(chosen: ChosenQueue, now: Instant): void {
-    const waiting: Mblk[] = []
-    this.queue.drain(mp => waiting.push(mp))
+    const waiting: [mp: Mblk, queuedUs: number][] = []
+    this.queue.drain(mp => waiting.push([mp, this.queue.leftQueuedUs]))
     this.endQueue()
     this.queue = this.runnerOf(chosen)
-    const enqueue = (mp: Mblk): void => this.queue.enqueue(mp, now)
-    for (const mp of waiting)
+    for (const [mp, queuedUs] of waiting) {
+      const enqueue = (piece: Mblk): void => this.queue.enqueue(piece, now, queuedUs)
       if (packetsIn(mp) === 1 || packetsIn(mp) <= this.piecePackets(mp)) enqueue(mp)
       else this.owner.cut(mp, this.piecePackets(mp), enqueue)
+    }
   }
 
   private runnerOf(chosen: ChosenQueue): QueueRunner {
     const { stream } = this
     return new QueueRunner(chosen, {
       ...this.owner,
+      onDrop: mp => {
+        this.meter?.count('drops', packetsIn(mp), this.queue.nowUs)
+        this.owner.onDrop(mp)
+      },
+      onMark: () => this.meter?.count('marks', 1, this.queue.nowUs),
       rateAt: at => this.transmitter.rateAt(at),
       onFault: text =>
         stream.runtime.event(

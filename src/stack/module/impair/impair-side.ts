@@ -56,6 +56,7 @@ export interface QueueObserver {
 
 export class ImpairSide {
   readonly line: ImpairLine
+  readonly rate: Bottleneck
   readonly counters: Counters<CounterName> = makeCounters(COUNTERS)
   /** Time in µs that a packet spends on the link outside this module. */
   transit = 0
@@ -70,7 +71,6 @@ export class ImpairSide {
   private harmless = true
   private settings: ImpairSettings
   private readonly loss = new LossModel()
-  private readonly rate: Bottleneck
   private readonly spill = new Spill()
   private readonly overflows: Overflows
   /** The arrival of the super-packet that is being split. */
@@ -163,7 +163,9 @@ export class ImpairSide {
    */
   change(settings: ImpairSettings, now: Instant, medium?: SharedNumber | null): void {
     this.rate.serve(now)
-    if (settings.partition) this.counters.partitioned += this.discard()
+    const cutOff = settings.partition ? this.discard() : 0
+    this.counters.partitioned += cutOff
+    this.rate.meter?.count('losses', cutOff, now)
     this.settings = settings
     this.harmless = isHarmless(settings)
     this.timing?.change(settings)
@@ -391,7 +393,9 @@ export class ImpairSide {
     const { q, line } = this
     // A segment's other members must not wait for these packets.
     this.shareRate(null)
+    this.rate.meter?.close(this.now)
     this.emptyQueue()
+    this.rate.meter = null
     this.rate.endQueue()
     while (line.packets > 0 && q.first === null && bcanputnext(q, line.firstBand)) {
       const mp = this.unpark(line.shift())
@@ -407,6 +411,7 @@ export class ImpairSide {
 
   private drop(mp: Mblk, reason: CounterName): void {
     this.counters[reason] += packetsIn(mp)
+    this.rate.meter?.count(reason === 'dropped-limit' ? 'drops' : 'losses', packetsIn(mp), this.now)
     if (reason === 'dropped-limit') this.observer?.drop(mp)
     freemsg(mp)
   }

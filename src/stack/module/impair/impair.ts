@@ -71,6 +71,9 @@ const IOC_IMPAIR = 'impair'
 /** Largest lateness of the timer that counts as the cost of the code, and not as a busy host, in µs. */
 const LATE_US_MAX = 60
 
+/** Each is called when an instance on its stack has opened, or has new options. */
+export const impairListeners = new WeakMap<Runtime, (impair: Impair) => void>()
+
 /** The state of one instance of the `impair` module, including the delayed packets of both directions. */
 export class Impair {
   options: ImpairOptions
@@ -110,6 +113,7 @@ export class Impair {
     }
     this.timer = this.runtime.timer(q, now => this.expire(now))
     for (const { counters } of [this.out, this.in]) this.runtime.drops.watch(q, counters)
+    impairListeners.get(this.runtime)?.(this)
     const { pace } = this.runtime
     if (pace === null) return
     pace.onLink?.()
@@ -188,6 +192,7 @@ export class Impair {
     const now = this.runtime.clock.now()
     this.out.change(options.out, now, medium)
     this.in.change(options.in, now)
+    impairListeners.get(this.runtime)?.(this)
     this.arm()
     if (this.link === null || this.masked === before) return
     const capabilities = this.link.capabilities & ~this.masked

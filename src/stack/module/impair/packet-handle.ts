@@ -19,6 +19,8 @@ export class PacketHandle implements QueuedPacket {
   /** More than 1 for a super-packet, which only drop-tail gets. */
   countedPackets = 1
   arrivedUs = 0
+  /** When it reached the link, even if it has waited in another queue, or the discipline changes `arrivedUs`. */
+  queuedUs = 0
   tag = 0
   next: QueuedPacket | null = null
   /** The queue; null while the handle is unused. */

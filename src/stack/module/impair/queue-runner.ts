@@ -35,6 +35,7 @@ export interface QueueLink {
   rateAt(now: number): number
   /** @param mp - borrowed */
   onDrop(mp: Mblk): void
+  onMark(): void
   onFault(text: string): void
   /** Called at the fault, and for each packet that arrives afterwards. */
   onStopped(failure: QueueFailure): void
@@ -51,6 +52,8 @@ export class QueueRunner implements LinkQueue, Holder {
   options: QueueOptions
   state: unknown
   nowUs = 0
+  /** When the packet that has left last had reached the link. */
+  leftQueuedUs = 0
   /** The reason why the link drops everything; null while the discipline works. */
   fault: string | null = null
   private failure: QueueFailure | null = null
@@ -123,13 +126,14 @@ export class QueueRunner implements LinkQueue, Holder {
   }
 
   /** @param mp - consumed; no super-packet, except for drop-tail */
-  enqueue(mp: Mblk, now: number): void {
+  enqueue(mp: Mblk, now: number, queuedUs = now): void {
     const handle = this.hold(mp, now)
+    handle.queuedUs = queuedUs
+    this.nowUs = now
     if (this.failure !== null) {
       this.link.onStopped(this.failure)
       return this.free(handle)
     }
-    this.nowUs = now
     this.hook = 'enqueue'
     try {
       refusePromise(this.discipline, this.discipline.enqueue(this, handle))
@@ -163,6 +167,7 @@ export class QueueRunner implements LinkQueue, Holder {
         const packet = this.discipline.dequeue(this)
         if (packet === null && this.packets === 0) break
         if (!this.holds(packet)) throw this.wrongResult(packet)
+        this.leftQueuedUs = packet.queuedUs
         mp = this.leave(this.release(packet), packet.isMarked && !this.isDraining)
       }
     } catch (error) {
@@ -175,12 +180,15 @@ export class QueueRunner implements LinkQueue, Holder {
   /** Takes all packets from the discipline, which starts anew. @param each - gets them by arrival, owned */
   drain(each: (mp: Mblk) => void): void {
     if (this.packets === 0) return
-    const waiting = this.handles.byArrival().map(({ message, isMarked }) => ({ message, isMarked }))
+    const waiting = this.handles
+      .byArrival()
+      .map(({ message, isMarked, queuedUs }) => ({ message, isMarked, queuedUs }))
     // A packet that the discipline has lost shows only when it has no others left.
     this.isDraining = true
     while (this.packets > 0) this.dequeue(this.nowUs)
     this.isDraining = false
-    for (const { message, isMarked } of waiting) {
+    for (const { message, isMarked, queuedUs } of waiting) {
+      this.leftQueuedUs = queuedUs
       const mp = this.leave(message, isMarked)
       if (mp !== null) each(mp)
     }
@@ -286,6 +294,7 @@ export class QueueRunner implements LinkQueue, Holder {
     if (!isMarked) return mp
     const marked = markCongestion(mp)
     this.link.counters[marked === null ? 'dropped-no-buffers' : 'marked']++
+    if (marked !== null) this.link.onMark()
     return marked
   }
 }

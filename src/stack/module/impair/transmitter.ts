@@ -50,6 +50,10 @@ export class Transmitter {
     return true
   }
 
+  get traceStart(): number {
+    return this.shared.value[TRACE_START]!
+  }
+
   /** Starts the trace anew. */
   rewind(now: number): void {
     this.shared.value[TRACE_START] = Math.floor(now)

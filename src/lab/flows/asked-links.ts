@@ -1,0 +1,177 @@
+/** Measures the links of a lab in real time, by requests to its stacks and its cable process. */
+
+import { randomUUID } from 'node:crypto'
+import { ControlClient } from '../../node/control/client.ts'
+import { hostNowUs } from '../../node/watch/host-clock.ts'
+import { US_BITS } from '../../stack/module/impair/transmitter.ts'
+import { UseMeter } from '../../stack/module/impair/use-meter.ts'
+import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
+import type { Deviations } from '../../stack/streams/deviations.ts'
+import { isImpairedInCable } from '../file/impairments.ts'
+import { LabDirectory } from '../state/lab-directory.ts'
+import { FABRIC, type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
+import type { LinkReport } from './link-reports.ts'
+import { linkReports, type ProcessUse } from './link-sums.ts'
+import { MeasuredPeriod } from './measured-period.ts'
+
+/** Longest wait for an answer, in ms. */
+const ANSWER_MS = 10_000
+/** After these actions, their node answers no more. */
+const SILENCING = ['kill', 'stop', 'restart', 'power-off', 'pause']
+
+/** The same links, idle for a time. */
+const idle = (uses: readonly StreamUse[], us: number): StreamUse[] =>
+  uses
+    .filter(({ rate }) => rate > 0 && us > 0)
+    .map(({ stream, isInbound, rate }) => {
+      const time = { us, rate, capacityBytes: (us * rate) / US_BITS }
+      return { stream, isInbound, ...new UseMeter(0).read(0), ...time }
+    })
+
+/** One measurement in one process. Its requests take turns. */
+class AskedProcess {
+  private readonly client: ControlClient
+  private readonly id = randomUUID()
+  private readonly fromUs: number
+  private turn: Promise<unknown>
+  private hasBegun = false
+  /** The readings of its earlier runs. */
+  private readonly earlier: StreamUse[][] = []
+  /** The reading before an event ended or paused it; null while it runs. */
+  private saved: { readonly uses: StreamUse[]; readonly us: number } | null = null
+
+  /** @param before - the measurement that this one replaces */
+  constructor(socket: string, fromUs: number, before: AskedProcess | undefined) {
+    this.client = new ControlClient(socket, ANSWER_MS)
+    this.fromUs = fromUs
+    this.turn = before?.turn ?? Promise.resolve()
+  }
+
+  /** @returns null if the process does not have this measurement, and undefined if it does not answer */
+  private async ask(query = ''): Promise<StreamUse[] | null | undefined> {
+    const path = `/link-use?id=${this.id}${query}`
+    return (await this.client.json<{ uses: StreamUse[] | null }>('GET', path).catch(() => {}))?.uses
+  }
+
+  private inTurn<Result>(act: () => Promise<Result>): Promise<Result> {
+    const done = this.turn.then(act)
+    this.turn = done
+    return done
+  }
+
+  /** The saved reading, and the idle time since then. */
+  private get away(): StreamUse[][] {
+    const { saved, fromUs } = this
+    return saved === null ? [] : [saved.uses, idle(saved.uses, hostNowUs() - Math.max(fromUs, saved.us))]
+  }
+
+  /** Begins or goes on, if the process runs by now. */
+  resume(): Promise<void> {
+    return this.inTurn(async () => {
+      if (this.hasBegun && this.saved === null) return
+      if (this.saved === null || !(await this.ask())) {
+        if (!(await this.ask(`&from=${Math.round(this.fromUs)}`))) return
+        this.earlier.push(...this.away)
+      }
+      this.hasBegun = true
+      this.saved = null
+    })
+  }
+
+  save(): Promise<void> {
+    return this.inTurn(async () => {
+      const uses = this.saved === null && (await this.ask())
+      if (uses) this.saved = { uses, us: hostNowUs() }
+    })
+  }
+
+  /** @returns null if a part of the measurement is lost */
+  read(isPaused: boolean): Promise<StreamUse[][] | null> {
+    return this.inTurn(async () => {
+      const uses = isPaused ? undefined : await this.ask()
+      if (uses) return [...this.earlier, uses]
+      const isAway = uses === undefined && (this.saved !== null || !this.hasBegun)
+      return isAway ? [...this.earlier, ...this.away] : null
+    })
+  }
+
+  close(): Promise<unknown> {
+    return this.inTurn(() => this.ask('&end'))
+  }
+}
+
+/** The processes that impair the lab's links. */
+function impairingProcesses(topology: Topology): string[] {
+  const isStack = (node: string): boolean =>
+    topology.mode !== 'netns' || nodeOf(topology, node).kind !== 'linux'
+  const all = topology.links.flatMap(link =>
+    isImpairedInCable(topology, link) ? FABRIC : link.ends.map(({ node }) => node).filter(isStack),
+  )
+  return [...new Set(all)]
+}
+
+export class AskedLinks {
+  /** Its times are those of the host's monotonic clock. */
+  readonly period = new MeasuredPeriod({ begin: fromUs => this.begin(fromUs), read: () => this.read() })
+  /** Resolves when the processes have begun to measure. */
+  ready: Promise<unknown> = Promise.resolve()
+  private readonly topology: Topology
+  private readonly deviations: Deviations
+  private readonly processes = new Map<string, AskedProcess>()
+  private readonly paused = new Set<string>()
+
+  constructor(topology: Topology, deviations: Deviations) {
+    this.topology = topology
+    this.deviations = deviations
+  }
+
+  private begin(fromUs: number): void {
+    const { topology, processes } = this
+    const directory = new LabDirectory(topology.name)
+    for (const name of impairingProcesses(topology))
+      processes.set(name, new AskedProcess(directory.socket(name), fromUs, processes.get(name)))
+    this.ready = this.eachAwake(process => process.resume())
+  }
+
+  private eachAwake(act: (process: AskedProcess) => Promise<unknown>): Promise<unknown> {
+    return Promise.all([...this.processes].map(([name, process]) => this.paused.has(name) || act(process)))
+  }
+
+  private read(): Promise<(readonly [process: string, runs: StreamUse[][] | null])[]> {
+    const { processes, paused } = this
+    return Promise.all(
+      [...processes].map(async ([name, one]) => [name, await one.read(paused.has(name))] as const),
+    )
+  }
+
+  /** Plays a fault, and keeps the figures of a node that it ends. */
+  async around({ action, targets: [node = ''] }: LabEvent, apply: () => Promise<void>): Promise<void> {
+    if (SILENCING.includes(action)) await this.processes.get(node)?.save()
+    try {
+      await apply()
+      if (action === 'reset') this.paused.clear()
+      else if (action === 'pause') this.paused.add(node)
+      else if (action === 'continue' || SILENCING.includes(action)) this.paused.delete(node)
+    } finally {
+      await this.eachAwake(process => process.resume())
+    }
+  }
+
+  async end(): Promise<LinkReport[]> {
+    const readings: ProcessUse[] = []
+    for (const [process, runs] of (await this.period.end()) ?? []) {
+      readings.push(...(runs ?? []).map(uses => ({ process, uses })))
+      if (runs === null)
+        this.deviations.note({
+          kind: 'skipped',
+          place: process === FABRIC ? 'the cable process' : process,
+          count: 1,
+          unit: 'reading',
+          text: 'of links left out, because the process did not answer, or had lost its figures',
+          remedy: 'repeat the run, and let no other command play events or restart nodes meanwhile',
+        })
+    }
+    await this.eachAwake(process => process.close())
+    return linkReports(this.topology, readings)
+  }
+}

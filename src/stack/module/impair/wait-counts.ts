@@ -1,0 +1,49 @@
+/** Counts waiting times in logarithmic steps, so that a packet costs no allocation and the memory is bounded. */
+
+/** Steps in each doubling of the time. A time differs from that of its step by at most 0.14 %. */
+const STEPS = 256
+/** Shortest wait in µs. Shorter ones are rounding errors of the clock's numbers, and count as 0. */
+const LEAST_US = 0.01
+
+export interface CountedWaits {
+  /** These three are exact. */
+  readonly sumUs: number
+  readonly minUs: number
+  readonly maxUs: number
+  /** The steps that have packets. */
+  readonly steps: readonly (readonly [us: number, packets: number])[]
+}
+
+export class WaitCounts {
+  private sumUs = 0
+  private minUs = Number.MAX_SAFE_INTEGER
+  private maxUs = 0
+  private zeros = 0
+  /** One row for each doubling that has occurred. */
+  private readonly rows: (Float64Array | undefined)[] = []
+
+  add(us: number): void {
+    if (us < LEAST_US) {
+      this.zeros++
+      this.minUs = 0
+      return
+    }
+    this.sumUs += us
+    if (us < this.minUs) this.minUs = us
+    if (us > this.maxUs) this.maxUs = us
+    const step = Math.round(STEPS * Math.log2(us / LEAST_US))
+    const doubling = Math.floor(step / STEPS)
+    this.rows[doubling] ??= new Float64Array(STEPS)
+    this.rows[doubling][step % STEPS]!++
+  }
+
+  read(): CountedWaits {
+    const { sumUs, minUs, maxUs, zeros } = this
+    const steps: [number, number][] = zeros > 0 ? [[0, zeros]] : []
+    for (const [doubling, row] of this.rows.entries())
+      row?.forEach((packets, step) => {
+        if (packets > 0) steps.push([LEAST_US * 2 ** (doubling + step / STEPS), packets])
+      })
+    return { sumUs, minUs, maxUs, steps }
+  }
+}
