@@ -10,8 +10,9 @@ import { hasImportedFiles } from '../node/modules/module-loader.ts'
 async function simulate(topology: Topology): Promise<void> {
   // The check calls a user's queue, which may change the variables of its file.
   await checkOwnOptions(workerData as string, topology)
-  const { iperf, traffic, verdict } = await simulateLab(topology, { isStrict: true })
-  parentPort!.once('message', simulate).postMessage({ iperf, traffic, verdict, isSpent: hasImportedFiles() })
+  const { iperf, traffic, flows, total, links, verdict } = await simulateLab(topology, { isStrict: true })
+  const reports = { iperf, traffic, flows, total, links, verdict }
+  parentPort!.once('message', simulate).postMessage({ ...reports, isSpent: hasImportedFiles() })
 }
 
 parentPort!.once('message', simulate)

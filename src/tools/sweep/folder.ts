@@ -1,20 +1,43 @@
-/** The folder of a sweep: its record, and a journal with a line for each finished run, from which it resumes. */
-import { appendFileSync, closeSync, existsSync, ftruncateSync, mkdirSync, openSync, readSync } from 'node:fs'
+/**
+ * The folder of a sweep: its record, and a journal with a line for each finished run, from which it resumes. The single
+ * flows of a run can be many, so they are compressed into a second file, and the line only has their place.
+ */
+import {
+  appendFileSync,
+  closeSync,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  mkdirSync,
+  openSync,
+  readSync,
+} from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { gunzipSync, gzipSync } from 'node:zlib'
 import { StackError } from '../../stack/base/errors.ts'
 import { lockFile } from '../../stack/host/file/lock.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { writeError } from '../../stack/host/file/write-error.ts'
 import { tryShim } from '../../stack/host/shim.ts'
-import type { SweepRun } from './verdicts.ts'
+import type { SingleFlows } from './rows.ts'
+import type { FlowsPlace, SweepRun } from './verdicts.ts'
 
 export const RECORD_VERSION = 1
+const FLOWS_FILE = 'runs-flows.gz'
+/** The versions of the formats that a folder of 0.5.0 does not have. */
+export const FORMATS: Readonly<Record<string, number>> = {
+  'flows.csv': 1,
+  'links.csv': 1,
+  'totals.csv': 1,
+  [FLOWS_FILE]: 1,
+}
 
 /** The content of `sweep.json`: all that decides the results. */
 export interface SweepRecord {
   readonly version: number
+  readonly formats: Readonly<Record<string, number>>
   readonly putnext: string
   readonly node: string
   readonly kernel: string
@@ -28,6 +51,7 @@ export interface SweepRecord {
 const FIELD_NAMES: Readonly<Record<keyof SweepRecord, string>> = {
   version: 'the version of the format',
   putnext: 'the version of Putnext',
+  formats: 'the version of a format',
   node: 'the version of Node',
   kernel: 'the version of the kernel',
   mode: 'the mode',
@@ -62,12 +86,14 @@ function claim(path: string, record: SweepRecord): void {
   }
   const file = join(path, 'sweep.json')
   if (existsSync(file)) {
-    const old = jsonOf<SweepRecord>(readTextFile(file)) ?? refuse('has a damaged sweep.json')
-    const difference = differenceOf(old, record)
+    const old = jsonOf<Partial<SweepRecord>>(readTextFile(file)) ?? refuse('has a damaged sweep.json')
+    const difference = differenceOf({ formats: record.formats, ...old }, record)
     if (difference !== null) refuse(`has the results of another sweep: ${difference} has changed`)
     return
   }
-  const foreign = ['runs.jsonl', 'results.csv', 'index.html'].find(name => existsSync(join(path, name)))
+  const foreign = ['runs.jsonl', 'results.csv', 'index.html', ...Object.keys(FORMATS)].find(name =>
+    existsSync(join(path, name)),
+  )
   if (foreign !== undefined) refuse(`has a file ${foreign}, but no sweep.json`)
   replaceFile(file, `${JSON.stringify(record, null, 2)}\n`)
 }
@@ -82,6 +108,7 @@ export class SweepFolder {
   private readonly offsets: Float64Array
   private readonly lengths: Uint32Array
   private size = 0
+  private flowsFile: number | null = null
 
   /** @throws StackError if the folder has other results, or another sweep is using it */
   static async open(path: string, record: SweepRecord, runs: number): Promise<SweepFolder> {
@@ -139,8 +166,40 @@ export class SweepFolder {
     return this.lengths[run] !== 0
   }
 
-  add(run: number, result: SweepRun): void {
-    const line = Buffer.from(`${JSON.stringify({ run, ...result })}\n`)
+  private openFlows(): number {
+    this.flowsFile ??= openSync(join(this.path, FLOWS_FILE), 'a+')
+    return this.flowsFile
+  }
+
+  /** The bytes that a killed sweep has left stay in the file, where no line refers to them. */
+  private addFlows(flows: readonly SingleFlows[]): FlowsPlace {
+    const bytes = gzipSync(`${JSON.stringify(flows)}\n`, { level: 1 })
+    try {
+      const { size } = fstatSync(this.openFlows())
+      appendFileSync(this.openFlows(), bytes)
+      return [size, bytes.length]
+    } catch (error) {
+      throw writeError(join(this.path, FLOWS_FILE), error)
+    }
+  }
+
+  /** @throws StackError `ERR_BAD_ARGUMENT` if their file was damaged or removed */
+  flowsAt([offset, length]: FlowsPlace): SingleFlows[] {
+    const bytes = Buffer.alloc(length)
+    try {
+      readSync(this.openFlows(), bytes, 0, length, offset)
+      return JSON.parse(gunzipSync(bytes).toString())
+    } catch (cause) {
+      throw new StackError('ERR_BAD_ARGUMENT', `${join(this.path, FLOWS_FILE)} is damaged or missing`, {
+        hint: 'name another folder with -o, or remove this one to start again',
+        cause,
+      })
+    }
+  }
+
+  add(run: number, result: SweepRun, flows: readonly SingleFlows[] = []): void {
+    const flowsAt = flows.length > 0 ? this.addFlows(flows) : undefined
+    const line = Buffer.from(`${JSON.stringify({ run, ...result, flowsAt })}\n`)
     try {
       appendFileSync(this.journal, line)
     } catch (error) {
@@ -161,6 +220,7 @@ export class SweepFolder {
 
   async close(): Promise<void> {
     closeSync(this.journal)
+    if (this.flowsFile !== null) closeSync(this.flowsFile)
     await this.lock.close()
   }
 }

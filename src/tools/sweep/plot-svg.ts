@@ -1,69 +1,80 @@
 /** Draws one plot of a sweep as an SVG file. */
-import { bytesText } from '../../stack/base/text/size.ts'
-import { axesMarks, axisOf, type PlotAxis } from '../plot/axis.ts'
-import {
-  drawing,
-  element,
-  FONT_SIZE,
-  LINE_HEIGHT,
-  SHAPES,
-  TICK_FONT_SIZE,
-  textAt,
-  textWidth,
-  units,
-  wrap,
-} from '../plot/svg.ts'
-import { bitsText, msText } from '../timeline/figures.ts'
-import type { SweepPlot, SweepPlots, SweepSeries } from './plots.ts'
+import { axisOf, type PlotAxis } from '../plot/axis.ts'
+import { element, SHAPES, TICK_FONT_SIZE, textAt, units } from '../plot/svg.ts'
+import { scaledUnit } from './figures.ts'
+import { pointsOf, type SweepPlot, type SweepPlots, type SweepSeries } from './plots.ts'
+import { AREA, COLOURS, legendY, SERIES_MAX, sheetSvg, tickNumber } from './sheet.ts'
 import { type XAxis, xAxisOf } from './x-axis.ts'
 
-const SERIES_MAX = 28
-/** The light colours of the web UI. There are eight shapes, so no two series look alike. */
-export const COLOURS = ['#0b5fc4', '#b81f2d', '#136c3a', '#8a5300', '#6d3fc0', '#086b73', '#a82572']
-const AREA = { left: 90, right: 620, top: 48, bottom: 328, inset: 20 }
-const NOTE_CHARACTERS = 80
 /** Least ratio of the ends of a logarithmic y axis. */
 const LOG_RATIO = 100
-/** Without variables, which programs that convert SVG to PDF do not know. */
-const STYLE = `.plot{font-family:sans-serif;font-size:${FONT_SIZE}px}.tick{font-size:${TICK_FONT_SIZE}px}
-.grid{stroke:#ddd}.axis{stroke:#000}.title,.short{font-weight:bold}.note{fill:#535f6d}`
+/** Distance between the error bars of two series, if there is room for it. */
+const BAR_STEP = 10
+/** Half the width of the ends of an error bar. */
+const CAP = 4
 
-function unitOf({ kind, figure }: SweepPlot): (value: number) => string {
-  if (/bitsPerSecond$/i.test(figure)) return bitsText
-  if (figure.endsWith('Ms')) return msText
-  if (kind === 'iperf' && /\b(sent|received)$/.test(figure)) return bytesText
-  return value => String(Number(value.toPrecision(4)))
+interface YAxis extends PlotAxis {
+  readonly unit: string
+  readonly label: string
 }
 
-function yAxisOf(plot: SweepPlot, series: readonly SweepSeries[]): PlotAxis & { readonly log: boolean } {
+function yAxisOf({ figure, style }: SweepPlot, series: readonly SweepSeries[]): YAxis {
   let [least, most] = [Number.POSITIVE_INFINITY, 0]
-  for (const { figures } of series)
-    for (const { mean, margin } of figures.get(plot.figure)?.values() ?? []) {
+  for (const one of series)
+    for (const { mean, margin } of pointsOf(one, figure).values()) {
       least = Math.min(least, mean)
       most = Math.max(most, mean + (margin ?? 0))
     }
-  const text = unitOf(plot)
-  const isBinary = text === bytesText
+  const [unit, size] = scaledUnit(style.unit, most)
+  const isBinary = style.unit === 'B'
   const log = !isBinary && least > 0 && most / least >= LOG_RATIO
-  return { ...axisOf([least, 1.1 * most], [AREA.bottom, AREA.top], { log, text, isBinary }), log }
+  const text = (value: number): string => tickNumber(value / size)
+  const axis = axisOf([least, 1.1 * most], [AREA.bottom, AREA.top], { log, text, isBinary })
+  return { ...axis, unit, label: `${unit || style.noun}${log ? ' (logarithmic)' : ''}` }
+}
+
+/** The x axis, and the distance by which each series stands aside, so that no error bar hides another. */
+function layOut(
+  own: readonly string[],
+  { figure }: SweepPlot,
+  series: readonly SweepSeries[],
+): { x: XAxis; right: number; shifts: number[]; cap: number } {
+  const others = series.flatMap(({ figures, unknown }) => [
+    ...(figures.get(figure)?.keys() ?? []),
+    ...(unknown.get(figure) ?? []),
+  ])
+  const barred = series.filter(one => [...pointsOf(one, figure).values()].some(({ margin }) => margin))
+  const inset = Math.max(AREA.inset, (barred.length * BAR_STEP) / 4)
+  const x = xAxisOf(own, others, AREA.left + inset, AREA.right - inset, (series.length + 2) * BAR_STEP)
+  const places = [...new Set(own.map(x.place))].sort((a, b) => a - b)
+  const gap = places.reduce((least, at, i) => Math.min(least, at - (places[i - 1] ?? -Infinity)), Infinity)
+  const moved = x.scale === 'categories' ? series : barred
+  const step =
+    x.scale === 'categories'
+      ? Math.max(BAR_STEP, Math.min(24, 60 / moved.length))
+      : Math.min(BAR_STEP, Math.min(0.7 * gap, 2 * inset) / moved.length)
+  const shifts = series.map(one =>
+    moved.includes(one) ? (moved.indexOf(one) - (moved.length - 1) / 2) * step : 0,
+  )
+  return { x, right: x.end + inset, shifts, cap: moved.length > 1 ? Math.min(CAP, 0.4 * step) : CAP }
 }
 
 /** The place of a series in its plot. */
 interface Setting {
   readonly x: XAxis
   readonly y: PlotAxis
-  /** Number of its colour and shape. */
+  /** Number of its colour and shape. There are seven colours and eight shapes, so no two series look alike. */
   readonly style: number
   /** Its line in the legend, and among the counts of missing runs. */
   readonly row: number
-  /** Distance by which it stands aside, so that the intervals of a category do not hide each other. */
   readonly shift: number
-  readonly legendY: number
+  readonly cap: number
 }
 
 function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setting: Setting): string {
-  const { x, y, style, shift, legendY } = setting
-  const points = series.figures.get(plot.figure)
+  const { x, y, style, shift, row, cap } = setting
+  const points = pointsOf(series, plot.figure)
+  const unknown = series.unknown.get(plot.figure) ?? new Set()
   const isOwn = series.beside === null
   const colour = COLOURS[style % COLOURS.length]!
   const up = (value: number): number => Math.min(AREA.bottom, y.place(value))
@@ -73,29 +84,34 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
       transform: `translate(${units(left)},${units(top)})`,
       fill: isOwn ? colour : '#fff',
     })
-  const marks = [shape(AREA.left + 14, legendY)]
+  const marks = [shape(AREA.left + 14, legendY(row))]
   const counts: string[] = []
-  let path = `M${AREA.left} ${legendY}h28`
+  let path = `M${AREA.left} ${legendY(row)}h28`
   let isJoined = false
-  for (const value of [...(isOwn ? all.xValuesOf(plot) : points!.keys())].sort(
+  for (const value of [...(isOwn ? all.xValuesOf(plot) : [...points.keys(), ...unknown])].sort(
     (a, b) => x.place(a) - x.place(b),
   )) {
-    const [point, at] = [points?.get(value), x.place(value) + shift]
+    const [point, at] = [points.get(value), x.place(value) + shift]
     const count = point?.count ?? 0
-    if (isOwn && count < all.seeds) {
-      const top = AREA.bottom - 4 - setting.row * TICK_FONT_SIZE
+    if (unknown.has(value))
+      counts.push(textAt(at, AREA.top - 2 + row * TICK_FONT_SIZE, '↑', 'middle', 'title unknown'))
+    else if (isOwn && count < all.seeds) {
+      const top = AREA.bottom - 4 - row * TICK_FONT_SIZE
       counts.push(textAt(at + 6, top, `${count}/${all.seeds}`, 'start', 'tick short'))
     }
     if (point !== undefined) {
       const { mean, margin } = point
       path += `${isJoined ? 'L' : 'M'}${units(at)} ${units(up(mean))}`
       if (margin !== null) {
-        const d = `M${units(at)} ${units(up(mean - margin))}m-4 0h8m-4 0V${units(up(mean + margin))}m-4 0h8`
+        const end = `m-${units(cap)} 0h${units(2 * cap)}`
+        const d = `M${units(at)} ${units(up(mean - margin))}${end}m-${units(cap)} 0V${units(up(mean + margin))}${end}`
         marks.push(element('path', { d }))
       }
       marks.push(shape(at, up(mean)))
       if (series.deviating.has(value))
         counts.push(textAt(at + 8, up(mean) - 6, '!', 'start', 'title deviating'))
+      if (series.unfinished.has(value))
+        counts.push(textAt(at - 5, up(mean) - 4, '*', 'end', 'title unfinished'))
     }
     // A value without a result leaves a gap.
     isJoined = point !== undefined && x.scale !== 'categories'
@@ -115,22 +131,18 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
 export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly string[]): string {
   const wanted = all.seriesOf(plot)
   const series = wanted.slice(0, SERIES_MAX)
-  const others = series.flatMap(({ figures }) => [...(figures.get(plot.figure)?.keys() ?? [])])
-  const x = xAxisOf(all.xValuesOf(plot), others, AREA.left + AREA.inset, AREA.right - AREA.inset)
+  const { x, right, shifts, cap } = layOut(all.xValuesOf(plot), plot, series)
   const y = yAxisOf(plot, series)
-  const hasFlows = new Set(series.map(({ flow }) => flow).filter(Boolean)).size > 1
+  const hasFlows = plot.kind === 'link' || new Set(series.map(({ flow }) => flow).filter(Boolean)).size > 1
   const names = series.map(({ values, flow }) => `${values} ${hasFlows || values === '' ? flow : ''}`.trim())
   const legend = series.map(
     ({ beside }, row) => [names[row], beside].filter(Boolean).join(', ') || 'measured',
   )
-  const lineY = (row: number): number => AREA.bottom + 60 + row * LINE_HEIGHT
-  const spread = x.scale === 'categories' ? Math.min(24, 60 / series.length) : 0
   const drawn = series.map((one, row) => {
     // A series from another file has the colour of the one that it is compared with, unless an earlier file has.
     const isTaken = series.slice(0, row).some(({ beside }, i) => beside !== null && names[i] === names[row])
     const style = isTaken ? row : names.indexOf(names[row]!)
-    const shift = (row - (series.length - 1) / 2) * spread
-    return seriesMarks(all, plot, one, { x, y, style, row, shift, legendY: lineY(row) })
+    return seriesMarks(all, plot, one, { x, y, style, row, shift: shifts[row]!, cap })
   })
 
   const notes = [...caption]
@@ -140,21 +152,22 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
     notes.push(`A label n/${all.seeds} marks a value at which only n runs measured this figure.`)
   if (drawn.some(marks => marks.includes('title deviating')))
     notes.push('A "!" marks a point with a run that deviated.')
+  if (drawn.some(marks => marks.includes('title unfinished')))
+    notes.push('A "*" marks a point with unfinished flows.')
+  if (drawn.some(marks => marks.includes('title unknown')))
+    notes.push('An arrow replaces a point that is unknown, because it depends on unfinished flows.')
   if (wanted.length > SERIES_MAX) notes.push(`${wanted.length - SERIES_MAX} more series are not plotted.`)
-  const lines = notes.flatMap(note => wrap(note, NOTE_CHARACTERS))
-  const right = x.end + AREA.inset
-  const width = Math.max(right + AREA.inset, ...legend.map(name => AREA.left + 36 + textWidth(name)))
-  const height = lineY(series.length + lines.length) + 8
-  const title = `${plot.kind}: ${plot.figure}${y.log ? ' (logarithmic)' : ''}`
-  const marks = [
-    element('style', {}, STYLE),
-    element('rect', { width, height, fill: '#fff' }),
-    textAt(AREA.left, 24, title, 'start', 'title'),
-    ...axesMarks(x, y, [AREA.left, right, AREA.bottom], x.scale === 'log' ? `${all.x} (logarithmic)` : all.x),
-    ...drawn,
-    ...legend.map((name, row) => textAt(AREA.left + 36, lineY(row) + 4, name)),
-    ...lines.map((text, row) => textAt(AREA.left, lineY(series.length + row) + 10, text, 'start', 'note')),
-  ]
-  const id = `${plot.kind}-${plot.figure}`
-  return `${drawing({ id, title, description: notes.join(' '), width, height, marks, isFixed: true })}\n`
+  const xName = all.x === 'flow' && plot.kind === 'link' ? 'link' : all.x
+  return sheetSvg({
+    id: `${plot.kind}-${plot.figure}`,
+    title: y.unit === '' ? plot.style.title : `${plot.style.title} (${y.unit})`,
+    x,
+    xLabel: x.scale === 'log' ? `${xName} (logarithmic)` : xName,
+    right,
+    y,
+    yLabel: y.label,
+    marks: drawn,
+    legend,
+    notes,
+  })
 }

@@ -4,9 +4,10 @@ import { parseSeeds } from '../../lab/sim/seeds.ts'
 import { csvLine } from '../../stack/base/text/csv.ts'
 import { RunningMean, studentT } from './mean.ts'
 import { planSweep } from './plan.ts'
-import { COLOURS, plotSvg } from './plot-svg.ts'
+import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
 import { flowRows, parseCsv, withRun } from './rows.ts'
+import { COLOURS } from './sheet.ts'
 import { xAxisOf } from './x-axis.ts'
 
 describe('sweep/plan', () => {

@@ -1,8 +1,9 @@
-/** Gathers rows into plots: one for each figure of each kind of flow. */
+/** Gathers rows into plots: one for each figure of each kind of row. */
 import { StackError } from '../../stack/base/errors.ts'
+import { type FigureStyle, figureStyle } from './figures.ts'
 import { RunningMean } from './mean.ts'
 import type { SweepPlan } from './plan.ts'
-import type { SweepRow } from './rows.ts'
+import { fieldOf, type SweepRow } from './rows.ts'
 
 export interface SweepSeries {
   /** Empty for runs that failed as a whole. */
@@ -16,15 +17,29 @@ export interface SweepSeries {
   readonly figures: Map<string, Map<string, RunningMean>>
   /** The values on the x axis at which the verdict of a run has warnings. */
   readonly deviating: Set<string>
+  /** The values on the x axis at which a run has unfinished flows. */
+  readonly unfinished: Set<string>
+  /** The values on the x axis at which unfinished flows left a figure of a run unknown, by figure. */
+  readonly unknown: Map<string, Set<string>>
 }
 
 export interface SweepPlot {
   readonly kind: string
   readonly figure: string
+  readonly style: FigureStyle
 }
 
-/** Figures that only TCP or only UDP has. A flow without any other figure has missed it. */
-const OF_ONE_PROTOCOL = /\b(retransmits|lostPercent|jitterMs)$/
+/** Figures that only some flows have, by their protocol or their end. A flow without any other figure has missed it. */
+const OPTIONAL = /\b(retransmits|lostPercent|jitterMs|jainIndex)$|^(completion|delay)\./
+/** The figures of a workload with sizes that an unfinished flow can leave unknown. */
+const OF_COMPLETION = ['min', 'mean', 'p50', 'p90', 'p99', 'max']
+  .map(name => `completion.${name}Ms`)
+  .concat('jainIndex')
+/** The kinds that results.csv does not have. A row of another file must name them. */
+const OF_OTHER_TABLES = ['link', 'total']
+
+const hasUnfinished = (row: SweepRow): boolean =>
+  ['flows', 'total'].includes(String(row['kind'])) && Number(fieldOf(row, 'unfinished')) > 0
 
 function refuse(message: string, hint: string): never {
   throw new StackError('ERR_BAD_ARGUMENT', message, { hint })
@@ -38,9 +53,11 @@ export class SweepPlots {
   readonly plots: Map<string, SweepPlot> = new Map()
   /** The kinds of requests of which some got no answer. */
   readonly unanswered: Set<string> = new Set()
+  /** The names of the workloads whose flows have sizes. Fill it before their rows are added. */
+  readonly sized: Set<string> = new Set()
   private readonly values: readonly string[] | undefined
-  /** The kind of each flow, by its name. */
-  private readonly kinds = new Map<string, string>()
+  /** The names of the flows of each kind. */
+  private readonly flows = new Map<string, Set<string>>()
   private readonly others: readonly string[]
   private readonly series = new Map<string, SweepSeries>()
 
@@ -55,29 +72,67 @@ export class SweepPlots {
   add(row: SweepRow, isDeviating = false): void {
     const kind = String(row['kind'] ?? '')
     const series = this.seriesFor(kind, row, this.others, null)
-    if (isDeviating) series.deviating.add(String(row[this.x]))
+    const x = String(row[this.x])
+    if (isDeviating) series.deviating.add(x)
     if (Number(row['answered']) < Number(row['sent'])) this.unanswered.add(kind)
-    if ('flow' in row) this.kinds.set(String(row['flow']), kind)
-    for (const [figure, value] of Object.entries(row)) {
-      if (typeof value !== 'number' || figure === 'seed') continue
-      this.plots.set(`${kind}-${figure}`, { kind, figure })
-      addSample(series, figure, String(row[this.x]), value)
-    }
+    if ('flow' in row) addTo(this.flows, kind, String(row['flow']))
+    for (const [figure, value] of Object.entries(row))
+      if (typeof value === 'number' && figure !== 'seed' && this.plan(kind, figure))
+        addSample(series, figure, x, value)
+    if (!hasUnfinished(row)) return
+    series.unfinished.add(x)
+    if (kind !== 'flows' || !this.sized.has(String(row['flow']))) return
+    for (const figure of OF_COMPLETION)
+      if (!(figure in row) && this.plan(kind, figure)) addTo(series.unknown, figure, x)
+  }
+
+  /** @returns false for a figure that gets no plot */
+  private plan(kind: string, figure: string): boolean {
+    const name = `${kind}-${figure}`
+    const style = this.plots.has(name) ? null : figureStyle(kind, figure)
+    if (style !== null) this.plots.set(name, { kind, figure, style })
+    return this.plots.has(name)
+  }
+
+  /** The value of a row's variable on the x axis, and those of its other variables, as `cc=bbr`. */
+  labelsOf(row: SweepRow): [first: string, others: string] {
+    return [valuesText(row, this.values ? [this.x] : []), valuesText(row, this.others)]
   }
 
   /** The sweep's own values on the x axis, also those whose runs failed. */
-  xValuesOf({ kind }: SweepPlot): readonly string[] {
-    return this.values ?? [...this.kinds.keys()].filter(flow => this.kinds.get(flow) === kind)
+  xValuesOf({ kind }: Pick<SweepPlot, 'kind'>): readonly string[] {
+    return this.values ?? [...(this.flows.get(kind) ?? [])]
+  }
+
+  private meansOf(plot: SweepPlot): number[] {
+    return this.seriesOf(plot).flatMap(one =>
+      [...pointsOf(one, plot.figure).values()].map(({ mean }) => mean),
+    )
+  }
+
+  isZero(plot: SweepPlot): boolean {
+    const means = this.meansOf(plot)
+    return means.length > 0 && means.every(mean => mean === 0)
+  }
+
+  /** True if the plot only repeats another one or the lab file: the sum of one event, or the fairness of one flow. */
+  isRedundant(plot: SweepPlot): boolean {
+    const { kind, figure } = plot
+    const events = (this.flows.get('iperf')?.size ?? 0) + (this.flows.get('flows')?.size ?? 0)
+    if (kind === 'total' && events < 2 && this.seriesOf(plot).every(({ beside }) => beside === null))
+      return true
+    if (figure === 'answered') return !this.unanswered.has(kind)
+    return figure === 'jainIndex' && this.meansOf(plot).every(mean => mean === 1)
   }
 
   /** The series with the plot's figure, and those that missed it, so that they are seen to fail. */
-  seriesOf({ kind, figure }: SweepPlot): SweepSeries[] {
+  seriesOf({ kind, figure }: Pick<SweepPlot, 'kind' | 'figure'>): SweepSeries[] {
     const all = [...this.series.values()]
     const started = new Set(all.filter(one => one.kind !== '' && one.beside === null).map(one => one.values))
     return all.filter(one => {
       if (one.kind !== kind) return one.kind === '' && !started.has(one.values)
-      if (one.figures.has(figure)) return true
-      return one.beside === null && (one.figures.size === 0 || !OF_ONE_PROTOCOL.test(figure))
+      if (one.figures.has(figure) || one.unknown.has(figure)) return true
+      return one.beside === null && (one.figures.size === 0 || !OPTIONAL.test(figure))
     })
   }
 
@@ -103,14 +158,21 @@ export class SweepPlots {
     for (const { kind, figure } of this.plots.values())
       for (const row of rows) {
         const cell = row[figure]
-        if (cell === undefined || 'failed' in row || (row['kind'] ?? kind) !== kind) continue
-        if (!Number.isFinite(Number(cell)))
+        const isOfKind = 'kind' in row ? row['kind'] === kind : !OF_OTHER_TABLES.includes(kind)
+        if ('failed' in row || !isOfKind) continue
+        const isUnknown = cell === undefined && hasUnfinished(row) && OF_COMPLETION.includes(figure)
+        if (cell === undefined && !isUnknown) continue
+        if (!isUnknown && !Number.isFinite(Number(cell)))
           refuse(
             `${file}: "${cell}" under ${figure} is not a number`,
             'write it without a unit, and repeat the command: finished runs are kept',
           )
         const series = this.seriesFor(kind, row, [...variables], file)
-        for (const x of levelAt ?? [String(row[this.x])]) addSample(series, figure, x, Number(cell))
+        for (const x of levelAt ?? [String(row[this.x])]) {
+          if (hasUnfinished(row)) series.unfinished.add(x)
+          if (isUnknown) addTo(series.unknown, figure, x)
+          else addSample(series, figure, x, Number(cell))
+        }
         isUsed = true
       }
     return isUsed
@@ -129,13 +191,34 @@ export class SweepPlots {
     variables: readonly string[],
     beside: string | null,
   ): SweepSeries {
-    const values = variables.flatMap(name => (name in row ? `${name}=${row[name]}` : [])).join(' ')
+    const values = valuesText(row, variables)
     const flow = this.x === 'flow' ? '' : String(row['flow'] ?? '')
     const key = JSON.stringify([kind, values, flow, beside])
     if (!this.series.has(key))
-      this.series.set(key, { kind, values, flow, beside, figures: new Map(), deviating: new Set() })
+      this.series.set(key, {
+        kind,
+        values,
+        flow,
+        beside,
+        figures: new Map(),
+        deviating: new Set(),
+        unfinished: new Set(),
+        unknown: new Map(),
+      })
     return this.series.get(key)!
   }
+}
+
+/** A point is left out if one of its runs has no figure because of unfinished flows: the other runs were faster. */
+export function pointsOf({ figures, unknown }: SweepSeries, figure: string): Map<string, RunningMean> {
+  return new Map([...(figures.get(figure) ?? [])].filter(([x]) => !unknown.get(figure)?.has(x)))
+}
+
+const valuesText = (row: SweepRow, variables: readonly string[]): string =>
+  variables.flatMap(name => (name in row ? `${name}=${row[name]}` : [])).join(' ')
+
+function addTo(sets: Map<string, Set<string>>, key: string, member: string): void {
+  sets.set(key, (sets.get(key) ?? new Set<string>()).add(member))
 }
 
 /** The variables that another sweep gave several values. Their columns stand before `seed`. */

@@ -1,26 +1,22 @@
-/** Writes the table, the plots and their page from the runs in a sweep's folder. */
+/** Writes the tables, the plots and their page from the runs in a sweep's folder. */
 
-import { createWriteStream } from 'node:fs'
-import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import { counted } from '../../stack/base/text/counted.ts'
-import { csvLine } from '../../stack/base/text/csv.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { deviationTexts, type VerdictRules } from '../../stack/base/verdict-rules.ts'
-import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
+import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { replaceFile } from '../../stack/host/file/replace-file.ts'
-import { writeError } from '../../stack/host/file/write-error.ts'
-import { escapeText } from '../plot/svg.ts'
+import { CDF_NAME, CompletionCurves, cdfSvg } from './cdf.ts'
+import { SECTIONS } from './figures.ts'
+import { SweepFindings } from './findings.ts'
 import type { SweepFolder, SweepRecord } from './folder.ts'
-import { combinationText, type SweepPlan } from './plan.ts'
+import { type PagePlot, pageOf } from './page.ts'
+import type { SweepPlan } from './plan.ts'
 import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
-import type { SweepRow } from './rows.ts'
-import { judgeRun, type SweepRun } from './verdicts.ts'
-
-/** Most failures that are named outside the table. */
-const FAILURES_SHOWN = 5
+import { columnOf, type SingleFlows, type SweepRow } from './rows.ts'
+import { SeriesNames } from './series-names.ts'
+import { writeFlows, writeTable } from './tables.ts'
+import { type JudgedRun, judgeRun } from './verdicts.ts'
 
 export interface SweepSummary {
   readonly runs: number
@@ -28,6 +24,12 @@ export interface SweepSummary {
   /** Number of runs that failed as a whole or in a flow. */
   readonly failed: number
   readonly failures: readonly string[]
+  /** Number of flows that did not finish, in all runs. */
+  readonly unfinished: number
+  /** The combinations for which all seeds gave the same figures, as `n=8 queue=droptail`. */
+  readonly identical: readonly string[]
+  /** Names of the CSV files. */
+  readonly tables: readonly string[]
   /** Names of the SVG files. */
   readonly plots: readonly string[]
   readonly warnings: readonly string[]
@@ -37,44 +39,11 @@ export interface SweepSummary {
   readonly verdict: Verdict
 }
 
-async function writeTable(
-  folder: SweepFolder,
-  columns: readonly string[],
-  rowsOf: (run: SweepRun) => readonly SweepRow[],
-): Promise<void> {
-  function* lines(): Generator<string> {
-    yield csvLine(columns)
-    for (const run of folder.runs())
-      for (const row of rowsOf(run)) yield csvLine(columns.map(name => row[name]))
-  }
-  const [path, draft] = [join(folder.path, 'results.csv'), join(folder.path, '.results.tmp')]
-  try {
-    await pipeline(lines, createWriteStream(draft))
-    await rename(draft, path)
-  } catch (error) {
-    throw writeError(path, error)
-  }
-}
-
-function pageOf(record: SweepRecord, notes: readonly string[], svgs: ReadonlyMap<string, string>): string {
-  const title = escapeText(`Sweep of ${Object.keys(record.files)[0]}`)
-  const settings = record.values.map(([name, values]) => `--set ${name}=${values.join()} `).join('')
-  const origin = [
-    `${settings}--seeds ${record.seeds} --mode ${record.mode}`,
-    `Putnext ${record.putnext}, Node ${record.node}, ${record.kernel}`,
-  ]
-  const figures = [...svgs].map(([name, svg]) => {
-    const link = `<a download="${name}" href="data:image/svg+xml,${encodeURIComponent(svg)}">Save as SVG</a>`
-    return `<figure>${svg}<figcaption>${link}</figcaption></figure>`
-  })
-  return [
-    `<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>${title}</title>`,
-    '<style>body{font-family:sans-serif;margin:2rem}svg{max-width:100%;height:auto}figure{display:inline-block;margin:1rem;vertical-align:top}</style>',
-    `<h1>${title}</h1>`,
-    ...[...origin, ...notes].map(line => `<p>${escapeText(line)}</p>`),
-    ...figures,
-    '</html>\n',
-  ].join('\n')
+/** Everything that is gathered from the runs for the plots. */
+interface Gathered {
+  readonly names: SeriesNames
+  readonly plots: SweepPlots
+  readonly curves: CompletionCurves
 }
 
 function notesOnBeside(file: string, rows: readonly SweepRow[], ofVerdict: string): string[] {
@@ -86,8 +55,49 @@ function notesOnBeside(file: string, rows: readonly SweepRow[], ofVerdict: strin
   return notes
 }
 
-/** The first plots of the page. */
-const isMain = (name: string): boolean => /-(bitsPerSecond|p50Ms|p99Ms)$/.test(name)
+/** Reads the single flows of each run once, for flows.csv, and adds their completion times to the curves. */
+function* workloadsOf(
+  folder: SweepFolder,
+  runs: Iterable<JudgedRun>,
+  { names, plots, curves }: Gathered,
+): Generator<readonly [SweepRow, SingleFlows]> {
+  for (const { rows, flowsAt } of runs)
+    for (const workload of flowsAt === undefined ? [] : folder.flowsAt(flowsAt)) {
+      const [row, name] = [rows[0]!, names.workload(workload.name)]
+      const timesMs = workload.each.filter(flow => flow.sizeBytes !== null).map(flow => flow.completionMs)
+      if (timesMs.length > 0) {
+        plots.sized.add(name)
+        curves.add(...plots.labelsOf(row), name, timesMs)
+      }
+      yield [row, workload]
+    }
+}
+
+/** @param notes - sentences for every plot @returns the plots in the order of the page */
+function drawPlots(
+  { names, plots, curves }: Gathered,
+  record: SweepRecord,
+  notes: readonly string[],
+): PagePlot[] {
+  const { seeds } = plots
+  const method =
+    seeds > 1
+      ? `Means of ${seeds} runs in mode ${record.mode}, with 95 % confidence intervals.`
+      : `One run for each point in mode ${record.mode}, so no confidence intervals.`
+  const ofLinks = names.omittedLinks > 0 ? ['Only the busiest links are plotted; links.csv has all.'] : []
+  const drawn = [...plots.plots].map(([name, plot]): PagePlot => {
+    const svg = plotSvg(plots, plot, [method, ...notes, ...(plot.kind === 'link' ? ofLinks : [])])
+    const section = plots.isRedundant(plot) ? null : plot.style.section
+    return { ...plot.style, section, file: `${name}.svg`, svg, isZero: plots.isZero(plot) }
+  })
+  if (curves.curves.size > 0) {
+    const pooled = `Each curve has the flows of ${counted(seeds, 'run')} in mode ${record.mode}.`
+    const svg = cdfSvg(curves, [pooled, ...notes])
+    drawn.push({ title: 'CDF', section: SECTIONS[0], rank: 2, file: `${CDF_NAME}.svg`, svg, isZero: false })
+  }
+  const placeOf = ({ section }: PagePlot): number => (section ? SECTIONS.indexOf(section) : SECTIONS.length)
+  return drawn.sort((a, b) => placeOf(a) - placeOf(b) || a.rank - b.rank)
+}
 
 /** @param besides - the rows of other files to draw, by their names */
 export async function writeResults(
@@ -97,75 +107,57 @@ export async function writeResults(
   besides: ReadonlyMap<string, readonly SweepRow[]>,
   rules: VerdictRules,
 ): Promise<SweepSummary> {
-  // A variable keeps its name, as it does beside a field of a flow.
-  const ofVerdict = Object.hasOwn(plan.values, 'verdict') ? 'flow.verdict' : 'verdict'
-  const naming = [...Object.keys(plan.values), 'seed']
-  const columns = new Set([...naming, 'kind', 'flow'])
-  const plots = new SweepPlots(plan)
-  const failures: string[] = []
-  const capped = new Set<unknown>()
-  let [failed, deviating] = [0, 0]
-  let [verdict, warned] = [CLEAN_VERDICT, CLEAN_VERDICT]
-  for (const one of folder.runs()) {
-    const { rows, warnings: deviations } = judgeRun(one, rules, ofVerdict)
-    verdict = uniteVerdicts([verdict, one.verdict ?? {}])
-    warned = uniteVerdicts([warned, { deviations }])
-    if (deviations.length > 0) deviating++
-    for (const row of rows) {
-      for (const column of Object.keys(row))
-        if (column !== 'failed' && column !== ofVerdict) columns.add(column)
-      if (row['isCapped'] === 'true') capped.add(row['flow'])
-      plots.add(row, deviations.length > 0)
-    }
-    const bad = rows.find(row => 'failed' in row)
-    if (bad === undefined || ++failed > FAILURES_SHOWN) continue
-    const run = combinationText(Object.fromEntries(naming.map(name => [name, String(bad[name])])))
-    failures.push([run, bad['flow'], bad['failed']].filter(Boolean).join(': '))
+  const variables = Object.keys(plan.values)
+  const ofVerdict = columnOf('verdict', variables)
+  function* judged(): Generator<JudgedRun> {
+    for (const run of folder.runs()) yield judgeRun(run, rules, ofVerdict)
   }
-  await writeTable(folder, [...columns, ofVerdict, 'failed'], run => judgeRun(run, rules, ofVerdict).rows)
+  const [names, plots, findings] = [new SeriesNames(), new SweepPlots(plan), new SweepFindings(plan)]
+  const gathered = { names, plots, curves: new CompletionCurves() }
+  const tables = new Set(['results.csv'])
+  for (const run of folder.runs()) {
+    const one = judgeRun(run, rules, ofVerdict)
+    findings.add(one, run.verdict)
+    names.see(one.rows, one.links)
+    if (run.flowsAt) tables.add('flows.csv')
+    if (run.links?.length) tables.add('links.csv')
+    if (run.totals?.length) tables.add('totals.csv')
+  }
 
-  const { runs, seeds } = plan
-  const caption = [
-    seeds.length > 1
-      ? `Means of ${seeds.length} runs in mode ${record.mode}, with 95 % confidence intervals.`
-      : `One run for each point in mode ${record.mode}, so no confidence intervals.`,
-  ]
-  if (failed > 0) caption.push(`${failed} of ${counted(runs, 'run')} failed; results.csv has the reasons.`)
-  const warnings = [...capped].map(
-    flow => `The limit of a simulated sender set the throughput of ${flow}: give a link or the event a rate.`,
-  )
-  const kinds = [...new Set(warned.deviations.map(({ kind }) => kind))].join(', ')
-  if (deviating > 0)
-    warnings.push(
-      `${deviating} of ${counted(runs, 'run')} deviated from the lab's settings (${kinds}); see the column verdict of results.csv.`,
-    )
-  caption.push(...warnings)
-  // A capped flow has its warning above.
-  const details = deviationTexts(
-    warned.deviations.filter(({ kind, unit }) => kind !== 'cap' || unit !== 'flow'),
-  )
-  warnings.push(...details)
-  if (folder.finished < runs) caption.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)
+  const write = async (
+    name: string,
+    part: 'rows' | 'links' | 'totals',
+    first: readonly string[],
+  ): Promise<void> => {
+    function* rows(): Generator<SweepRow> {
+      for (const run of judged()) yield* run[part]
+    }
+    const leading = [...variables, 'seed', 'kind', ...first]
+    if (tables.has(name)) await writeTable(folder.path, name, rows, [leading, [ofVerdict, 'failed']])
+  }
+  await write('results.csv', 'rows', ['flow'])
+  await write('links.csv', 'links', [])
+  await write('totals.csv', 'totals', [])
+  if (tables.has('flows.csv'))
+    await writeFlows(folder.path, variables, workloadsOf(folder, judged(), gathered))
+  for (const { rows, links, totals, warnings } of judged())
+    for (const row of names.named([...rows, ...totals, ...links])) plots.add(row, warnings.length > 0)
+
+  const { runs } = plan
+  const { failed, failures, details, unfinished, identical, deviating, verdict } = findings
+  const notes = findings.warnings
+  const warnings = [...notes, ...details]
+  if (failed > 0) notes.unshift(`${failed} of ${counted(runs, 'run')} failed; results.csv has the reasons.`)
+  if (folder.finished < runs) notes.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)
   for (const [file, rows] of besides) {
-    if (!plots.addBeside(file, rows) && plots.plots.size > 0)
+    if (!plots.addBeside(file, names.named(rows)) && plots.plots.size > 0)
       warnings.push(`${file} is not plotted: none of its columns is a figure of results.csv`)
-    caption.push(...notesOnBeside(file, rows, ofVerdict))
+    notes.push(...notesOnBeside(file, rows, ofVerdict))
   }
-  const ordered = [...plots.plots].sort(([a], [b]) => Number(isMain(b)) - Number(isMain(a)))
-  const svgs = new Map(ordered.map(([name, plot]) => [`${name}.svg`, plotSvg(plots, plot, caption)]))
-  for (const [name, svg] of svgs) replaceFile(join(folder.path, name), svg)
-  replaceFile(
-    join(folder.path, 'index.html'),
-    pageOf(record, [...caption.slice(1), ...failures, ...details], svgs),
-  )
-  return {
-    runs,
-    finished: folder.finished,
-    failed,
-    failures,
-    plots: [...svgs.keys()],
-    warnings,
-    deviating,
-    verdict,
-  }
+  const drawn = drawPlots(gathered, record, notes)
+  for (const { file, svg } of drawn) replaceFile(join(folder.path, file), svg)
+  replaceFile(join(folder.path, 'index.html'), pageOf(record, [...notes, ...failures, ...details], drawn))
+  const files = { tables: [...tables], plots: drawn.map(({ file }) => file) }
+  const counts = { runs, finished: folder.finished, failed, failures, unfinished, identical }
+  return { ...counts, ...files, warnings, deviating, verdict }
 }

@@ -1,5 +1,7 @@
-/** The table of results: rows from the reports of a run, and from a CSV file (RFC 4180). */
+/** The tables of results: rows from the reports of a run, and from a CSV file (RFC 4180). */
 
+import type { LinkReport } from '../../lab/flows/link-reports.ts'
+import type { FlowResult, RunTotal, WorkloadReport } from '../../lab/flows/reports.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { csvText } from '../../stack/base/text/csv.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -11,8 +13,33 @@ export type SweepRow = Readonly<Record<string, string | number>>
 export interface FlowReports {
   readonly iperf: readonly object[]
   readonly traffic: readonly object[]
+  readonly flows?: readonly WorkloadReport[]
+  readonly total?: RunTotal | null
+  readonly links?: readonly LinkReport[]
   readonly verdict?: Verdict
 }
+
+/** The flows of one workload in one run. */
+export interface SingleFlows {
+  readonly name: string
+  readonly each: readonly FlowResult[]
+}
+
+/** The columns of flows.csv. */
+export const FLOW_FIELDS: readonly (keyof FlowResult)[] = [
+  'id',
+  'from',
+  'to',
+  'sizeBytes',
+  'startMs',
+  'firstDataMs',
+  'completionMs',
+  'received',
+  'bitsPerSecond',
+  'retransmits',
+  'lostPercent',
+  'unfinished',
+]
 
 function flatten(report: object, prefix = ''): [string, string | number][] {
   return Object.entries(report).flatMap(([key, value]): [string, string | number][] => {
@@ -28,20 +55,43 @@ export const withoutFigures = (row: SweepRow): SweepRow =>
     Object.entries(row).filter(([column, cell]) => typeof cell === 'string' || column === 'seed'),
   )
 
-/** Returns a row for each flow. A failed flow keeps no number, since none was measured to the end. */
-export function flowRows({ iperf, traffic }: FlowReports): SweepRow[] {
-  const rows = [...iperf, ...traffic].map((report): SweepRow => {
+/** Returns a row for each event that measures. A failed one keeps no number, since none was measured to the end. */
+export function flowRows({ iperf, traffic, flows = [] }: FlowReports): SweepRow[] {
+  const workloads = flows.map(report => ({ kind: 'flows', ...report }))
+  const rows = [...iperf, ...traffic, ...workloads].map((report): SweepRow => {
     const { kind = 'iperf', name, ...fields } = Object.fromEntries(flatten(report))
     const kept = 'failed' in fields ? withoutFigures(fields) : fields
     return { kind, flow: name ?? `${fields['from']}->${fields['to']}`, ...kept }
   })
-  return rows.length > 0 ? rows : [{ failed: 'the run measured nothing: it needs an event iperf or ping' }]
+  return rows.length > 0
+    ? rows
+    : [{ failed: 'the run measured nothing: it needs an event flows, iperf or ping' }]
 }
 
-/** Puts a run's values before a flow's. A field with the name of a variable becomes `flow.NAME`. */
+export const linkRows = ({ links = [] }: FlowReports): SweepRow[] =>
+  links.map(({ name, ...fields }) => ({ kind: 'link', link: name, ...Object.fromEntries(flatten(fields)) }))
+
+/** Returns one row, or none for a run without flows. */
+export function totalRows({ total, iperf, flows = [] }: FlowReports): SweepRow[] {
+  if (total) return [{ kind: 'total', ...Object.fromEntries(flatten(total)) }]
+  const hasFailed = [...iperf, ...flows].some(report => 'failed' in report && report.failed !== null)
+  return hasFailed ? [{ kind: 'total', failed: 'a measurement of the run failed' }] : []
+}
+
+export const singleFlows = ({ flows = [] }: FlowReports): SingleFlows[] =>
+  flows.flatMap(({ name, each }) => (each === null ? [] : { name, each }))
+
+/** A field with the name of a variable becomes `flow.NAME`. */
+export const columnOf = (field: string, variables: readonly string[]): string =>
+  variables.includes(field) ? `flow.${field}` : field
+
+export const fieldOf = (row: SweepRow, field: string): string | number | undefined =>
+  row[`flow.${field}`] ?? row[field]
+
+/** Puts a run's values before a flow's. */
 export function withRun(row: SweepRow, combination: Combination, seed: number): SweepRow {
-  const columnOf = (field: string): string => (Object.hasOwn(combination, field) ? `flow.${field}` : field)
-  const fields = Object.entries(row).map(([field, value]) => [columnOf(field), value])
+  const variables = Object.keys(combination)
+  const fields = Object.entries(row).map(([field, value]) => [columnOf(field, variables), value])
   return { ...combination, seed, ...Object.fromEntries(fields) }
 }
 

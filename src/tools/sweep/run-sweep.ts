@@ -3,7 +3,16 @@ import type { VerdictError } from '../../stack/base/verdict-rules.ts'
 import type { SweepFolder } from './folder.ts'
 import type { SweepInputs } from './inputs.ts'
 import { runAt, type SweepPlan } from './plan.ts'
-import { flowRows, withRun } from './rows.ts'
+import {
+  type FlowReports,
+  flowRows,
+  linkRows,
+  type SingleFlows,
+  type SweepRow,
+  singleFlows,
+  totalRows,
+  withRun,
+} from './rows.ts'
 import type { LabRunner } from './sim-runner.ts'
 import type { SweepRun } from './verdicts.ts'
 
@@ -17,8 +26,18 @@ export interface SweepWork {
   onFinished(): void
 }
 
+type Measured = SweepRun & { readonly flows?: readonly SingleFlows[] }
+
+const measuredRun = (reports: FlowReports): Measured => ({
+  rows: flowRows(reports),
+  links: linkRows(reports),
+  totals: totalRows(reports),
+  flows: singleFlows(reports),
+  verdict: reports.verdict,
+})
+
 /** An error from a thread keeps its fields, but not its class. */
-const failedRun = (error: unknown): SweepRun => ({
+const failedRun = (error: unknown): Measured => ({
   rows: [{ failed: (error instanceof Error && error.message) || String(error) }],
   verdict: (error as Partial<VerdictError> | null)?.verdict,
 })
@@ -36,13 +55,15 @@ export async function runSweep(work: SweepWork): Promise<void> {
         if (folder.has(run)) continue
         const [combination, seed] = runAt(plan, run)
         const lab = { ...inputs.labOf(combination), seed }
-        const { rows: flows, verdict } = await runner
+        const { rows, links, totals, flows, verdict } = await runner
           .run(lab, signal)
-          .then(reports => ({ rows: flowRows(reports), verdict: reports.verdict }), failedRun)
+          .then(measuredRun, failedRun)
         if (signal.aborted) return
         inputs.checkFiles()
-        const rows = flows.map(row => withRun(row, combination, seed))
-        folder.add(run, { rows, verdict, expect: lab.expect })
+        const named = (some: readonly SweepRow[] = []): SweepRow[] =>
+          some.map(row => withRun(row, combination, seed))
+        const tables = { rows: named(rows), links: named(links), totals: named(totals) }
+        folder.add(run, { ...tables, verdict, expect: lab.expect }, flows)
         work.onFinished()
       }
     } catch (error) {

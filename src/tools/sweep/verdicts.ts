@@ -12,9 +12,15 @@ import { type SweepRow, withoutFigures } from './rows.ts'
 /** Most deviations in a cell of the table. */
 const CELL_MAX = 4
 
+/** The place of a run's single flows in their file, in bytes. */
+export type FlowsPlace = readonly [offset: number, length: number]
+
 /** A finished run, as the journal has it. Runs of 0.5.0 have only rows. */
 export interface SweepRun {
   readonly rows: readonly SweepRow[]
+  readonly links?: readonly SweepRow[]
+  readonly totals?: readonly SweepRow[]
+  readonly flowsAt?: FlowsPlace | undefined
   readonly verdict?: Verdict | undefined
   /** The kinds that the run's lab asks for. */
   readonly expect?: readonly DeviationKind[] | undefined
@@ -22,6 +28,10 @@ export interface SweepRun {
 
 export interface JudgedRun {
   readonly rows: readonly SweepRow[]
+  readonly links: readonly SweepRow[]
+  readonly totals: readonly SweepRow[]
+  /** Undefined if the run has no single flows, or its verdict has failed it. */
+  readonly flowsAt: FlowsPlace | undefined
   /** Empty for a run that has failed as a whole. */
   readonly warnings: readonly Deviation[]
 }
@@ -34,17 +44,27 @@ function cellOf(deviations: readonly Deviation[]): string {
 
 /** The rules apply when the table is written, so that a finished sweep can be judged again with other ones. */
 export function judgeRun(
-  { rows, verdict, expect = [] }: SweepRun,
+  { rows, links = [], totals = [], flowsAt, verdict, expect = [] }: SweepRun,
   rules: VerdictRules,
   column: string,
 ): JudgedRun {
-  if (verdict === undefined) return { rows, warnings: [] }
+  if (verdict === undefined) return { rows, links, totals, flowsAt, warnings: [] }
   const { failures, warnings } = judgeVerdict(verdict, {
     ...rules,
     expect: [...expect, ...(rules.expect ?? [])],
   })
   const cell = { [column]: cellOf([...failures, ...warnings]) }
   const failed = failures.length > 0 && verdictError(failures, verdict).message
-  const judged = rows.map(row => ({ ...(failed ? { failed, ...withoutFigures(row) } : row), ...cell }))
-  return { rows: judged, warnings: judged.every(row => 'failed' in row) ? [] : warnings }
+  const judge = (row: SweepRow): SweepRow => ({
+    ...(failed ? { failed, ...withoutFigures(row) } : row),
+    ...cell,
+  })
+  const judged = rows.map(judge)
+  return {
+    rows: judged,
+    links: links.map(judge),
+    totals: totals.map(judge),
+    flowsAt: failed ? undefined : flowsAt,
+    warnings: judged.every(row => 'failed' in row) ? [] : warnings,
+  }
 }

@@ -26,18 +26,29 @@ function readerOf(values: readonly string[]): ((text: string) => number) | null 
   return readers.find(read => values.every(value => Number.isFinite(read(value)))) ?? null
 }
 
-function categories(values: readonly string[], from: number, to: number): XAxis {
-  const step = values.reduce((most, value) => Math.max(most, textWidth(value)), (to - from) / values.length)
+function categories(values: readonly string[], from: number, to: number, room: number): XAxis {
+  const least = Math.max(room, (to - from) / values.length)
+  const step = values.reduce((most, value) => Math.max(most, textWidth(value)), least)
   const place = (value: string): number => from + (values.indexOf(value) + 0.5) * step
   const ticks = values.map(text => ({ at: place(text), text }))
   return { scale: 'categories', end: from + values.length * step, place, ticks }
 }
 
-/** @param own - the values that get ticks @param others - further values that need a place */
-export function xAxisOf(own: readonly string[], others: readonly string[], from: number, to: number): XAxis {
+/**
+ * @param own - the values that get ticks
+ * @param others - further values that need a place
+ * @param room - least width of a category
+ */
+export function xAxisOf(
+  own: readonly string[],
+  others: readonly string[],
+  from: number,
+  to: number,
+  room = 0,
+): XAxis {
   const values = [...new Set([...own, ...others])]
   const read = readerOf(values)
-  if (read === null) return categories(values, from, to)
+  if (read === null) return categories(values, from, to, room)
   const numbers = values.map(read).sort((a, b) => a - b)
   const [low, high] = [numbers[0]!, numbers.at(-1)!]
   const least = numbers.find(number => number > 0) ?? high

@@ -180,7 +180,7 @@ const sweep: CommandSpec = {
   name: 'lab sweep',
   summary: 'run a lab with every combination of parameters, and plot the results',
   description:
-    'Writes a CSV file with one row for each flow of each run, and an HTML page of plots with ' +
+    'Writes CSV files with the flows, links and totals of each run, and an HTML page of plots with ' +
     'confidence intervals. If you interrupt the sweep with Ctrl-C, run the same command again to ' +
     'resume it.\n\n' +
     'The exit code is 3 if a run failed. See docs/reference/sweep.md.',
@@ -188,7 +188,7 @@ const sweep: CommandSpec = {
     {
       name: 'FILE',
       summary:
-        'lab file to run. It must define variables, and schedule the iperf or ping events that make the ' +
+        'lab file to run. It must define variables, and schedule the flows, iperf or ping events that make the ' +
         'measurements',
     },
   ],

@@ -14,7 +14,7 @@ import { VERSION } from '../../../node/node.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { grantedCpus } from '../../../stack/host/process/granted.ts'
-import { RECORD_VERSION, SweepFolder, type SweepRecord } from '../../sweep/folder.ts'
+import { FORMATS, RECORD_VERSION, SweepFolder, type SweepRecord } from '../../sweep/folder.ts'
 import { SweepInputs } from '../../sweep/inputs.ts'
 import { combinationText, planSweep, type SweepPlan } from '../../sweep/plan.ts'
 import { SweepPlots } from '../../sweep/plots.ts'
@@ -58,6 +58,7 @@ export const labSweep: CommandRun = async invocation => {
   const values = Object.entries(plan.values)
   const record: SweepRecord = {
     version: RECORD_VERSION,
+    formats: FORMATS,
     ...versions,
     mode,
     seeds,
@@ -136,7 +137,9 @@ function report(summary: SweepSummary, path: string, out: Output): number {
   out.progressDone()
   for (const text of [...failures, ...warnings]) out.warn(text)
   const count = `${finished} of ${counted(runs, 'run')} finished${failed > 0 ? `, ${failed} failed` : ''}`
-  out.report({ ...summary, table, page }, `${count}\ntable: ${table}\nplots: ${page}`)
+  const more = summary.tables.filter(name => name !== 'results.csv').map(name => join(path, name))
+  const lines = [count, `table: ${table}`, ...(more.length > 0 ? [`more tables: ${more.join(' ')}`] : [])]
+  out.report({ ...summary, table, page }, [...lines, `plots: ${page}`].join('\n'))
   if (finished === runs) return failed > 0 ? EXIT_CHECK_FAILED : EXIT_DONE
   out.note('repeat the command to continue')
   return EXIT_INTERRUPTED

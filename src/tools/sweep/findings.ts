@@ -1,0 +1,107 @@
+/** The facts that a sweep reports beside its figures: failures, deviations, unfinished flows, and equal runs. */
+import { counted } from '../../stack/base/text/counted.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { deviationTexts } from '../../stack/base/verdict-rules.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
+import { combinationText, type SweepPlan } from './plan.ts'
+import { fieldOf, type SweepRow } from './rows.ts'
+import type { JudgedRun } from './verdicts.ts'
+
+/** Most failures that are named outside the table. */
+const FAILURES_SHOWN = 5
+const COMBINATIONS_SHOWN = 3
+/** Significant digits in which the figures of equal runs agree. The others depend on the order of additions. */
+const DIGITS = 9
+
+const figuresText = (rows: readonly SweepRow[]): string =>
+  JSON.stringify(rows, (key, cell) => {
+    if (typeof cell !== 'number') return cell
+    return key === 'seed' ? undefined : cell.toPrecision(DIGITS)
+  })
+
+/** As ` with n=1; n=2`. Empty for the only combination of a sweep without variables. */
+function withText(combinations: Iterable<string>): string {
+  const all = [...combinations].filter(Boolean)
+  const more = all.length - COMBINATIONS_SHOWN
+  const named = all.slice(0, COMBINATIONS_SHOWN).join('; ')
+  return named && ` with ${named}${more > 0 ? ` and ${counted(more, 'more combination')}` : ''}`
+}
+
+export class SweepFindings {
+  failed = 0
+  deviating = 0
+  unfinished = 0
+  verdict: Verdict = CLEAN_VERDICT
+  readonly failures: string[] = []
+  /** The combinations for which all seeds gave the same figures. */
+  readonly identical: string[] = []
+  private readonly plan: SweepPlan
+  private readonly capped = new Set<unknown>()
+  private readonly withUnfinished = new Set<string>()
+  private flows = 0
+  private warned = CLEAN_VERDICT
+  /** The latest figures, and the number of runs in a row that had them. They include the values of the variables. */
+  private streak = { figures: '', runs: 0 }
+
+  constructor(plan: SweepPlan) {
+    this.plan = plan
+  }
+
+  /** The runs must come in the order of the plan. */
+  add({ rows, warnings: deviations }: JudgedRun, verdict: Verdict | undefined): void {
+    const textOf = (names: readonly string[]): string =>
+      combinationText(Object.fromEntries(names.map(name => [name, String(rows[0]![name])])))
+    const variables = Object.keys(this.plan.values)
+    this.verdict = uniteVerdicts([this.verdict, verdict ?? {}])
+    this.warned = uniteVerdicts([this.warned, { deviations }])
+    if (deviations.length > 0) this.deviating++
+    for (const row of rows) {
+      if (row['isCapped'] === 'true') this.capped.add(row['flow'])
+      if (row['kind'] !== 'flows' || 'failed' in row) continue
+      const unfinished = Number(fieldOf(row, 'unfinished'))
+      this.flows += Number(fieldOf(row, 'flows'))
+      this.unfinished += unfinished
+      if (unfinished > 0) this.withUnfinished.add(textOf(variables))
+    }
+    const bad = rows.find(row => 'failed' in row)
+    if (bad !== undefined && ++this.failed <= FAILURES_SHOWN)
+      this.failures.push(
+        [textOf([...variables, 'seed']), bad['flow'], bad['failed']].filter(Boolean).join(': '),
+      )
+    if (rows.every(row => 'failed' in row)) return
+    const figures = figuresText(rows)
+    const runs = figures === this.streak.figures ? this.streak.runs + 1 : 1
+    this.streak = { figures, runs }
+    if (runs > 1 && runs === this.plan.seeds.length) this.identical.push(textOf(variables))
+  }
+
+  /** The warnings that every plot repeats. */
+  get warnings(): string[] {
+    const warnings = [...this.capped].map(
+      flow =>
+        `The limit of a simulated sender set the throughput of ${flow}: give a link or the event a rate.`,
+    )
+    const kinds = [...new Set(this.warned.deviations.map(({ kind }) => kind))].join(', ')
+    if (this.deviating > 0)
+      warnings.push(
+        `${this.deviating} of ${counted(this.plan.runs, 'run')} deviated from the lab's settings (${kinds}); see the column verdict of results.csv.`,
+      )
+    if (this.unfinished > 0)
+      warnings.push(
+        `${this.unfinished} of ${counted(this.flows, 'flow')} did not finish${withText(this.withUnfinished)}; flows.csv has the reasons.`,
+      )
+    if (this.identical.length > 0)
+      warnings.push(
+        `All ${this.plan.seeds.length} seeds gave the same figures${withText(this.identical)}, so they count as one run. ` +
+          'Add jitter or loss to a link, or random arrivals to the flows.',
+      )
+    return warnings
+  }
+
+  /** The deviations in full. A capped flow has its own warning. */
+  get details(): string[] {
+    return deviationTexts(
+      this.warned.deviations.filter(({ kind, unit }) => kind !== 'cap' || unit !== 'flow'),
+    )
+  }
+}
