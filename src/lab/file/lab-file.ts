@@ -71,6 +71,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   const { topology: expanded, complaints: misfits } = expandLab(
     { ...input, links },
     mode,
+    directory,
     running?.(input.name)?.numbers,
   )
   const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)

@@ -15,6 +15,7 @@ import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { eventText, optionTexts, readEvent } from '../file/events/events.ts'
 import { endingEvents } from '../file/events/plain-events.ts'
+import { planOf, withTwinNumber, workloadMs } from '../file/events/workload-plan.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
@@ -189,6 +190,10 @@ export class Simulation implements LiveLab, WholeStage {
   /** Queued commands, which run once the world is idle. */
   private readonly asked: (() => Promise<void>)[] = []
   private readonly commands: string[] = []
+  /** The events `flows` among the commands. */
+  private readonly askedFlows: LabEvent[] = []
+  /** The time at which the last `timeout=` of the flows played so far is over, in ms. */
+  private timeoutsEndMs = 0
   private ending = false
   readonly random: Random
   private readonly mayPlay: (event: LabEvent) => boolean
@@ -266,7 +271,10 @@ export class Simulation implements LiveLab, WholeStage {
 
   /** The time at which the file's last event ends, in ms. */
   get lastMs(): number {
-    const lasts = ({ action, forMs = rulesOf(action).lastsMs ?? 0 }: LabEvent): number => forMs
+    const lasts = (event: LabEvent): number =>
+      event.action === 'flows'
+        ? workloadMs(planOf(event, this.topology))
+        : (event.forMs ?? rulesOf(event.action).lastsMs ?? 0)
     return Math.max(0, ...this.events.map(event => event.atMs + lasts(event)))
   }
 
@@ -305,7 +313,10 @@ export class Simulation implements LiveLab, WholeStage {
     // Round up to a whole millisecond, as in a lab file: the previous command may have advanced the clock.
     await this.runTo(Math.ceil(this.world.nowMs))
     const when = `at ${this.world.nowMs}ms`
-    await this.play(readEvent(when, what, this.topology))
+    const earlier = [...(this.topology.events ?? []), ...this.askedFlows]
+    const event = withTwinNumber(readEvent(when, what, this.topology), earlier)
+    await this.play(event)
+    if (event.action === 'flows') this.askedFlows.push(event)
     this.commands.push(`${when}: ${what.replace(/ traceData=\S+/, '')}`)
   }
 
@@ -327,7 +338,7 @@ export class Simulation implements LiveLab, WholeStage {
   }
 
   /**
-   * Plays all events, and goes on until the workloads have ended, for {@link OVERTIME_MS} at most.
+   * Plays all events, and goes on until the workloads have ended, for {@link OVERTIME_MS} past their time at most.
    * @param runTo - advances the time
    */
   async runToEnd(runTo = (ms: number): Promise<void> => this.runTo(ms)): Promise<void> {
@@ -340,7 +351,7 @@ export class Simulation implements LiveLab, WholeStage {
     }
   }
 
-  /** Goes on until the workloads have ended, for {@link OVERTIME_MS} at most. */
+  /** Goes on until the workloads have ended, for {@link OVERTIME_MS} past their time at most. */
   async runWorkloads(): Promise<void> {
     const { world } = this
     const beganMs = world.nowMs
@@ -350,7 +361,7 @@ export class Simulation implements LiveLab, WholeStage {
   /** Decides if a run goes on at `ms`. It says so if it gives up on a workload. */
   private waitsAt(ms: number, lastMs: number): boolean {
     if (!this.players.some(player => player.isBusy())) return false
-    if (ms < lastMs + OVERTIME_MS) return true
+    if (ms < Math.max(lastMs, this.timeoutsEndMs) + OVERTIME_MS) return true
     this.world.deviations.note({
       kind: 'skipped',
       place: 'workloads',
@@ -385,6 +396,10 @@ export class Simulation implements LiveLab, WholeStage {
     const end =
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
     this.say(timed(this.world, [action, ...targets, ...end].join(' ')))
+    if (action === 'flows') {
+      const plan = planOf(event, this.topology)
+      this.timeoutsEndMs = Math.max(this.timeoutsEndMs, event.atMs + workloadMs(plan) + plan.timeoutMs)
+    }
     await this.lab.perform(event, plain => this.playPlain(plain))
     for (const ending of endingEvents(event, this.topology)) this.plan(ending)
   }

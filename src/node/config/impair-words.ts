@@ -4,18 +4,18 @@ import { type ImpairPlace, type ImpairRemark, idleImpairKeys, impairPlaces } fro
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
-  /(?<=\b(?:for|every|stall|delay|jitter|loss|rate|burst|limit|target|interval)=[\d.]+)\s+(?=(?:[mu\u00b5\u03bc]?s|min|%|[kmg]i?b|[kmg]?(?:bit|b(?:it)?[/p]s))(?:\s|$))/gi
+  /(?<=\b(?:for|every|stall|delay|jitter|loss|rate|burst|limit|target|interval|size|load|window|timeout|warmup)=[\d.]+)\s+(?=(?:[mu\u00b5\u03bc]?s|min|%|[kmg]i?b|[kmg]?(?:bit|b(?:it)?[/p]s))(?:\s|$))/gi
 
 export const splitWords = (text: string): string[] => text.replace(SPACE_BEFORE_UNIT, '').match(/\S+/g) ?? []
 
-/** Finds the events of one action in the content of a lab file, each with its values. */
-export function eventPlaces(content: unknown, wanted = 'impair'): ImpairPlace[] {
+/** Finds the `impair` events in the content of a lab file, each with its values. */
+export function eventPlaces(content: unknown): ImpairPlace[] {
   const { events = [] } = content as { events?: Record<string, string>[] }
   return events.flatMap((event, i) =>
     Object.entries(event).flatMap(([when, what]): ImpairPlace[] => {
       const [action, ...words] = splitWords(what)
       const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s))
-      return action === wanted ? [[['events', i, when], Object.fromEntries(pairs)]] : []
+      return action === 'impair' ? [[['events', i, when], Object.fromEntries(pairs)]] : []
     }),
   )
 }

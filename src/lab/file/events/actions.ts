@@ -6,26 +6,12 @@
 import { fromPlugins } from '../../../node/given-plugins.ts'
 import type { ActionRules, LabActions, LabPlugin } from '../../plugin.ts'
 import type { LabAction, PartActions } from '../../topology/topology.ts'
-import { checkIperf, checkPing } from './workload-options.ts'
+import { ANY, checkPing, checkWorkload, FLOWS_OPTIONS, IPERF_OPTIONS, NAME } from './workload-options.ts'
 import { IPERF_MS } from './workload-plan.ts'
 
 const LINK = ['link', 1] as const
 const NODE = ['node', 1] as const
 const PAIR = ['node', 2] as const
-/** Matches any value. For options that `events.ts` checks itself, with its own message. */
-const ANY = /^/
-/** The name of a flow in the reports, or of a transport. */
-const NAME = /^\w[\w.:%+-]{0,63}$/
-/** The name of a congestion control, and its options. */
-const CONTROL = /^\w[\w.:%+=/-]{0,255}$/
-const IPERF_OPTIONS = {
-  rate: ANY,
-  window: ANY,
-  udp: /^(yes|no)$/,
-  congestion: CONTROL,
-  transport: NAME,
-  name: NAME,
-}
 
 const OWN: LabActions<PartActions['core']> = {
   cut: { targets: LINK, options: { from: ANY }, undo: 'join' },
@@ -77,18 +63,14 @@ const OWN: LabActions<PartActions['core']> = {
     isProgram: true,
     isOnPage: true,
     options: IPERF_OPTIONS,
-    check: checkIperf,
+    check: checkWorkload,
   },
   flows: {
     targets: ['ranges', 2],
     lastsMs: 0,
     isProgram: true,
-    options: {
-      ...IPERF_OPTIONS,
-      ...{ size: ANY, sizes: ANY, count: ANY, pairs: ANY, every: ANY, arrivals: ANY, load: ANY },
-      ...{ timeout: ANY, warmup: ANY, datagram: ANY, spacing: ANY, dscp: ANY, port: ANY },
-    },
-    check: checkIperf,
+    options: FLOWS_OPTIONS,
+    check: checkWorkload,
   },
   reload: {
     targets: NODE,

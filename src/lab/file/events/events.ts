@@ -1,7 +1,9 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 
 import { splitWords } from '../../../node/config/impair-words.ts'
+import type { SizeTable } from '../../../node/flows/orders.ts'
 import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts'
+import { parseBytes } from '../../../stack/base/text/size.ts'
 import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
 import { checkImpairValues, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
@@ -14,7 +16,10 @@ import {
   type Topology,
 } from '../../topology/topology.ts'
 import { labActions, rulesOf } from './actions.ts'
+import { readSizeTable } from './size-table.ts'
+import { checkWorkloadWords } from './workload-options.ts'
 import { nodesIn } from './workload-pairs.ts'
+import { isWorkload } from './workload-plan.ts'
 
 /** The action that a word of `lab fault` stands for. */
 export const actionWord = (word: string): string => (word === 'down' ? 'cut' : word === 'up' ? 'join' : word)
@@ -35,9 +40,10 @@ export function withPresetKey(words: readonly string[]): string[] {
  * Parses one event.
  * @param when - such as `at 5s`
  * @param what - such as `impair n1--n2 delay=20ms`
- * @throws RangeError that says what is wrong
+ * @param directory - the folder of the lab file; without it, an event cannot name a table of sizes
+ * @throws RangeError that says what is wrong; StackError if a table of sizes cannot be read
  */
-export function readEvent(when: string, what: string, topology: Topology): LabEvent {
+export function readEvent(when: string, what: string, topology: Topology, directory?: string): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
   if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
   const [first = '', ...written] = splitWords(what)
@@ -49,9 +55,8 @@ export function readEvent(when: string, what: string, topology: Topology): LabEv
     )
   const named = words.filter(word => !word.includes('='))
   const targets = named.map(name => findLink(topology, name)?.name ?? name)
-  const { for: time, ...options } = Object.fromEntries(
-    words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s).slice(0, 2)),
-  ) as Record<string, string>
+  const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s) as [string, string])
+  const { for: time, ...options } = Object.fromEntries(pairs)
   const event = {
     atMs,
     action,
@@ -59,10 +64,26 @@ export function readEvent(when: string, what: string, topology: Topology): LabEv
     options,
     ...(time === undefined ? {} : { forMs: readDuration(action, time) }),
     ...(action === 'impair' && options['trace'] ? { restartsTrace: true as const } : {}),
+    ...(action === 'flows' && 'sizes' in options ? { sizes: tableOf(options['sizes']!, directory) } : {}),
   }
+  if (isWorkload(event))
+    checkWorkloadWords(
+      event,
+      pairs.map(([key]) => key),
+    )
   checkTargets(event, topology)
   checkOptions(event, topology)
   return event
+}
+
+function tableOf(file: string, directory: string | undefined): SizeTable {
+  if (directory === undefined)
+    throw new RangeError(
+      'flows: only a lab file can name a table of sizes: put the event there, or write "size="',
+    )
+  if (file === '' || parseBytes(file) >= 0)
+    throw new RangeError('flows: "sizes" names a file, as "sizes=web.txt"; for one size, write "size=64KiB"')
+  return readSizeTable(file, directory)
 }
 
 function readDuration(action: LabAction, text: string): number {

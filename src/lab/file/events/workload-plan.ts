@@ -1,6 +1,7 @@
 /** Turns an event `flows` or `iperf` into the workload that a lab plays. */
 
 import { FLOW_BYTES_MIN, type FlowSchedule, type SizeTable } from '../../../node/flows/orders.ts'
+import { plannedFlows } from '../../../node/flows/schedule.ts'
 import { seedOf } from '../../../stack/base/prng.ts'
 import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
 import type { WorkloadPlan } from '../../flows/plan.ts'
@@ -83,4 +84,11 @@ export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
     port: values.port ?? null,
     timeoutMs: (values.timeout ?? TIMEOUT_US) / 1_000,
   }
+}
+
+/** The time from a workload's beginning until `for=` is over, or else until its last flow starts, in ms. */
+export function workloadMs({ schedule }: WorkloadPlan): number {
+  let lastUs = schedule.forUs ?? 0
+  if (schedule.forUs === null) for (const { startUs } of plannedFlows(schedule)) lastUs = startUs
+  return Math.ceil(lastUs / 1_000)
 }

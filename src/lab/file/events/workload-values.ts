@@ -21,7 +21,7 @@ interface ValueForm {
 }
 
 const whole = (text: string): number => (/^(\d+|0x[\da-f]+)$/i.test(text) ? Number(text) : Number.NaN)
-const timeUs = (text: string): number => (text === '0' ? 0 : parseTime(text, 1))
+const timeUs = (text: string): number => (text === '0' ? 0 : Math.round(parseTime(text, 1)))
 const dscp = (text: string): number => DSCP.names!.get(text.toLowerCase()) ?? whole(text)
 
 /** Parses `200/s` or `30/min`. @returns the number in one second */

@@ -52,17 +52,23 @@ interface Expanded {
 
 /**
  * Expands a lab and collects complaints. The topology is valid only if there are none.
+ * @param directory - the folder of the lab file
  * @param before - numbering of the running lab; nodes and links keep their numbers unless that conflicts with the new
  * file
  */
-export function expandLab(input: LabInput, mode: LabMode, before?: GivenNumbers): Expanded {
-  const anew = expand(input, mode, new Numbers())
+export function expandLab(
+  input: LabInput,
+  mode: LabMode,
+  directory: string,
+  before?: GivenNumbers,
+): Expanded {
+  const anew = expand(input, mode, directory, new Numbers())
   if (before === undefined || anew.complaints.length > 0) return anew
-  const alike = expand(input, mode, new Numbers(stillNeeded(before, anew.topology.numbers!)))
+  const alike = expand(input, mode, directory, new Numbers(stillNeeded(before, anew.topology.numbers!)))
   return alike.complaints.length > 0 ? anew : alike
 }
 
-function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
+function expand(input: LabInput, mode: LabMode, directory: string, numbers: Numbers): Expanded {
   const complaints: Complaint[] = []
   const complain = (path: LabKeyPath, message: string): void => {
     complaints.push({ path, message })
@@ -108,13 +114,29 @@ function expand(input: LabInput, mode: LabMode, numbers: Numbers): Expanded {
   checkNodes(topology, complain)
   checkAddresses(topology, complain)
   for (const [link, place] of places) checkDirections(topology, link, ['links', place], complain)
-  const events: LabEvent[] = []
-  for (const [i, written] of (input.events ?? []).entries())
-    for (const [when, what] of Object.entries(written))
-      for (const event of attempt(() => [readEvent(when, what, topology)], [], ['events', i, when], complain))
-        events.push(withTwinNumber(event, events))
+  const events = expandEvents(input, topology, directory, complain)
   const routed = expandRoutes(input, topology, places, complain)
   return { topology: events.length === 0 ? routed : { ...routed, events }, complaints }
+}
+
+function expandEvents(
+  input: LabInput,
+  topology: Topology,
+  directory: string,
+  complain: Complain,
+): LabEvent[] {
+  const events: LabEvent[] = []
+  for (const [i, written] of (input.events ?? []).entries())
+    for (const [when, what] of Object.entries(written)) {
+      const event = attempt(
+        () => readEvent(when, what, topology, directory),
+        null,
+        ['events', i, when],
+        complain,
+      )
+      if (event !== null) events.push(withTwinNumber(event, events))
+    }
+  return events
 }
 
 /** @param number - the node's number, from 1 */

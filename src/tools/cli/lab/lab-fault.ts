@@ -13,6 +13,7 @@ import { withTrace } from '../../../node/config/config.ts'
 import { impairWarnings } from '../../../node/config/impair-words.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
+import { NAME_RANGE } from '../../../stack/base/text/name-range.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -79,7 +80,13 @@ function targetsOf(action: LabAction, args: Arguments): { lab: string; targets: 
     if (target.lab !== lab) throw new UsageError(`${word} is not in the lab ${lab}`)
     return target.name
   }
-  const targets = words.map(word => word.split(',').filter(Boolean).map(nameOf).join())
+  const partOf = (word: string): string => {
+    if (kind !== 'ranges' || !NAME_RANGE.test(word)) return nameOf(word)
+    // The first node of a range decides on the lab, and the event checks the others.
+    nameOf(word.replace(/\.\.\d+/, ''))
+    return word.slice(word.indexOf('/') + 1)
+  }
+  const targets = words.map(word => word.split(',').filter(Boolean).map(partOf).join())
   return { lab: lab ?? onlyLab(), targets }
 }
 
@@ -106,7 +113,7 @@ export const labFault: CommandRun = async invocation => {
   if (!(await handle.accepts(event)))
     throw new UsageError(
       `${event.forMs === undefined ? action : '"for="'} is a fault of simulations only`,
-      'bring the lab up with --mode sim --pace 1; "lab up --play" plays ping, iperf and "for=" from the file',
+      'bring the lab up with --mode sim --pace 1; "lab up --play" plays ping, iperf, flows and "for=" from the file',
     )
   const [first = lab] = event.targets
   const awaited = action.endsWith('start') ? `${first} to be healthy` : `${action} of ${first}`
