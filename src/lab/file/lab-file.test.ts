@@ -338,17 +338,25 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     return `${HEAD}nodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links(names)}]`
   }
 
-  it.each([
-    ['links', (names: string[]) => names.slice(1).map(name => `n0 -- ${name}`)],
-    ['members of a segment', (names: string[]) => [`{segment: lan, members: [${names.join(', ')}]}`]],
-  ])('more %s than a node in one process takes; in namespaces they are well', (_, links) => {
-    const text = star(65, names => links(names).join(', '))
-    expect(parseLab('lab.yaml', text).links.length).toBeGreaterThan(0)
+  it('more links than a node in one process takes; in namespaces they are well', () => {
+    const links = (names: string[]): string => `n0 -- n1..${names.length - 1}`
+    const text = star(511, links).replace('n0: ', 'n0: {kind: linux}')
+    expect(parseLab('lab.yaml', text).links).toHaveLength(510)
     expect(() => parseLab('lab.yaml', text, { mode: 'inproc' })).toThrow(
-      /^lab\.yaml:3:\d+: nodes\.n0: n0 has 64 neighbours, and a node in one process can have at most 63/,
+      /^lab\.yaml:3:\d+: nodes\.n0: n0 has 510 neighbours, and a node in one process can have at most 509/,
     )
-    const fits = star(64, names => links(names).join(', '))
-    expect(parseLab('lab.yaml', fits, { mode: 'inproc' }).nodes).toHaveLength(64)
+    expect(parseLab('lab.yaml', star(510, links), { mode: 'inproc' }).nodes).toHaveLength(510)
+  })
+
+  it('more members of segments than a lab in one process takes', () => {
+    const links = '{segment: x, members: [n0..199]}, {segment: y, members: [n199..398]}'
+    expect(() =>
+      parseLab(
+        'lab.yaml',
+        star(399, () => links),
+        { mode: 'inproc' },
+      ),
+    ).toThrow(/links: 39800 pairs of nodes are neighbours, .* at most 32768/)
   })
 
   it.each([

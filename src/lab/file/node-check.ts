@@ -33,6 +33,12 @@ export function checkNodes(topology: Topology): Complaint[] {
     return stacks.flatMap(node => checkNode(node, () => checkedInNamespace(topology, node)))
   }
   const wires = wiresOf(topology)
+  if (wires.length > LAB_WIRES_MAX) {
+    const message =
+      `${wires.length} pairs of nodes are neighbours, and a lab in one process can have at most ${LAB_WIRES_MAX}: ` +
+      'all members of a segment are neighbours, so put a router or a switch in place of the large segments'
+    return [{ path: ['links'], message }]
+  }
   return topology.nodes.flatMap(node => {
     const tooMany = checkWires(topology, node)
     if (tooMany !== null) return [tooMany]
@@ -57,6 +63,8 @@ export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
 
 /** Maximum wires per node. One link is reserved for the node's own address. */
 const WIRES_MAX = LINKS_MAX - 1
+/** Maximum wires of a lab, which bounds its memory. It is enough for one segment of the largest size. */
+const LAB_WIRES_MAX = 32_768
 
 function checkWires(topology: Topology, node: LabNode): Complaint | null {
   const count = linksOf(topology, node.name).reduce((sum, link) => sum + link.ends.length - 1, 0)

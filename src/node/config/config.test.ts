@@ -153,8 +153,8 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
   ],
   [
     'too many links',
-    `${HEAD}links: [${Array.from({ length: 65 }, (_, i) => `{name: w${i}, driver: wire, wire: w}`).join(', ')}]\n`,
-    ['3:8: links: 65 are too many: the limit is 64'],
+    `${HEAD}links: [${Array.from({ length: 511 }, (_, i) => `{name: w${i}, driver: wire, wire: w}`).join(', ')}]\n`,
+    ['3:8: links: 511 are too many: the limit is 510'],
   ],
   ['prototype keys', `${HEAD}__proto__: {a: 1}\n`, ['3:1: __proto__: unknown key "__proto__"']],
 ]

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
 import { Node } from '../node.ts'
 import { checkNodeConfig, type NodeConfig } from './config.ts'
-import { nodeSchema } from './schema.ts'
+import { LINKS_MAX, nodeSchema } from './schema.ts'
 
 const link = (more: object = {}): object => ({
   name: 'w0',
@@ -31,9 +31,9 @@ const run = async (config: NodeConfig): Promise<unknown> => (await Node.start(co
 
 describe('node/config-network', () => {
   it.each([
-    ['needs 1025 routes', routes(1_022)],
-    ['needs 1025 routes', { ...routes(1_021), links: [link({ ethernet: true })] }],
-    ['too many addresses', addresses(1_023)],
+    ['needs 4097 routes', routes(4_094)],
+    ['needs 4097 routes', { ...routes(4_093), links: [link({ ethernet: true })] }],
+    ['too many addresses', addresses(2_047)],
     ['the broadcast of the subnet', { links: [link({ addresses: ['10.0.0.255/24'] })] }],
     ['loopback addresses belong', { links: [link({ silent: ['127.0.0.2/32'] })] }],
     [
@@ -56,8 +56,15 @@ describe('node/config-network', () => {
   })
 
   it.each([
-    ['as many routes as fit', routes(1_021)],
-    ['as many addresses as fit', addresses(1_022)],
+    ['as many routes as fit', routes(4_093)],
+    ['as many addresses as fit', addresses(2_046)],
+    [
+      'as many links as fit, each with a gateway',
+      {
+        links: many(LINKS_MAX, n => link({ name: `w${n}`, wire: n, addresses: [`10.${n}.1/24`] })),
+        routes: many(LINKS_MAX, n => ({ to: `11.${n}.0/24`, via: `10.${n}.2` })),
+      },
+    ],
     [
       'as many modules as fit',
       { links: [link({ ethernet: true, modules: ['ether', ...many(23, () => 'null')] })] },

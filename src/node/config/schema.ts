@@ -22,7 +22,8 @@ import { tcpSchema } from './tcp.ts'
 
 export { processorsSchema, tcpSchema }
 
-export const LINKS_MAX = 64
+/** As many as IP takes beside its loopback. */
+export const LINKS_MAX = 510
 const HOSTS_MAX = 4_096
 const SERVERS_MAX = 8
 const SEARCH_MAX = 6

@@ -1,6 +1,6 @@
 /**
  * Aggregates routes: adjacent destinations that are reached over the same link share one route. A stack searches its
- * routes one by one and accepts 1,024, while a lab may have thousands of destinations.
+ * routes one by one and accepts 4,096, while a lab may have more destinations.
  * An aggregated route also covers unused addresses between its destinations, but packets to these do not loop. Every
  * node forwards them towards the first destination in the smallest common prefix. The node there has no route that
  * covers its own prefix, so it answers "unreachable".

@@ -47,7 +47,7 @@ const MESSAGE_BYTES = 576
 /** The same metric as for advertised routes, so that manually added routes win. */
 const METRIC = 1_024
 /** Maximum routes per lease, so that a server cannot fill the routing table. */
-const LEASE_ROUTES_MAX = ROUTES_MAX / 2
+const LEASE_ROUTES_MAX = 512
 
 export class Dhcp implements DhcpHost, AddressGiver {
   store: DhcpLeaseStore | null = null

@@ -34,7 +34,7 @@ import { MacTable } from './mac-table.ts'
 import { Port, sendFrame } from './port.ts'
 
 /** Maximum ports per switch. */
-export const PORTS_MAX = 256
+export const PORTS_MAX = 512
 /** Maximum frames flooded per second. A higher rate indicates a loop. */
 export const FLOODS_PER_SECOND = 10_000
 const SECOND = 1_000_000

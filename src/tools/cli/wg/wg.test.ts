@@ -106,12 +106,12 @@ describe('putnext node run FILE.conf', () => {
     expect(await last.network.ping(ping)).toMatchObject({ kind: 'reply' })
   })
 
-  const routes = Array.from({ length: 1_100 }, (_, i) => `11.${i >> 8}.${i & 255}.0/24`)
+  const routes = Array.from({ length: 4_100 }, (_, i) => `11.${i >> 8}.${i & 255}.0/24`)
 
   it.each([
     [confText(1, 'Mtu = x'), 'wg0.conf:4: MTU must be'],
     [confText(1, 'MTU = 1000'), 'an IPv6 Address needs an MTU of 1280'],
-    [confText(1, peerSection(2, `AllowedIPs = ${routes}`)), 'AllowedIPs needs 1100 routes'],
+    [confText(1, peerSection(2, `AllowedIPs = ${routes}`)), 'AllowedIPs needs 4100 routes'],
     [`PrivateKey = ${privateKeyOf(1)}\n`, 'wg0.conf:1: a setting must stand below'],
   ])('refuses bad file %# before it opens anything', async (text, expected) => {
     const { code, stderr } = await runLine(program, ['node', 'run', write('wg0.conf', text), '--dry-run'], {

@@ -25,7 +25,7 @@ export const MEMBERS = ['s1', 's2', 's3']
 export const CENTRES = ['c1', 'c2']
 export const [OLD, NEW] = ['1.0.0', '2.0.0']
 const DESK = 'desk'
-/** A node in a simulation has at most 63 neighbours. */
+/** A large fleet has more nodes than one node can have neighbours. */
 const NODES_PER_HUB = 50
 /** Interval between the calls to each shop, and between the tests of a condition, in ms. */
 const CALL_MS = 1_000

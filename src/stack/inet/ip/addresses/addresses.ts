@@ -28,7 +28,7 @@ import { StackError } from '../../../base/errors.ts'
 import type { IpInterface } from './interfaces.ts'
 
 /** Maximum addresses per stack. */
-export const ADDRESSES_MAX = 1_024
+export const ADDRESSES_MAX = 2_048
 
 /** 127.255.255.255, the broadcast address of the loopback. */
 export const LOOPBACK_BROADCAST = 0x7fff_ffff

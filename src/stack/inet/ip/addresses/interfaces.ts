@@ -15,8 +15,8 @@ import {
 } from '../../../streams/link-info.ts'
 import type { AnyQueue } from '../../../streams/module.ts'
 
-/** Maximum links per IP instance. */
-export const INTERFACES_MAX = 256
+/** Maximum links per IP instance. The filter keeps a link's number in nine bits. */
+export const INTERFACES_MAX = 511
 
 export interface InterfaceOptions {
   /** Interface name of 1 to 15 characters, as in the kernel: letters, digits, `_ . -`. */

@@ -2,30 +2,39 @@
 import type { AddressWords, IpAddress } from '../../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../../base/address/zone.ts'
 
+/** Numbers in a new table. */
+const FIRST_CAPACITY = 64
+
+/** The table grows as needed. The limits of routes and of backends bound it. */
 export class Gateways {
   /** Four words for each number, as on the wire: without zones. Number 0 is not assigned. */
-  readonly words: Int32Array
+  words = new Int32Array(4 * FIRST_CAPACITY)
   /** Number of routes that use each gateway, by gateway number. */
-  private readonly routes: Int32Array
+  private routes = new Int32Array(FIRST_CAPACITY)
   /** The highest number that was ever assigned. */
   private highest = 0
 
-  /** @param capacity - maximum number of distinct gateways */
-  constructor(capacity: number) {
-    this.words = new Int32Array(4 * (capacity + 1))
-    this.routes = new Int32Array(capacity + 1)
-  }
-
-  /** Adds a reference to a gateway. The table must have room. @returns its number, or 0 if `gateway` is null */
+  /** Adds a reference to a gateway. @returns its number, or 0 if `gateway` is null */
   hold(gateway: IpAddress | null): number {
     if (gateway === null) return 0
     const [w0, w1, w2, w3] = gateway.words
     const wire: AddressWords = [w0, w0 === LINK_LOCAL_WORD ? 0 : w1, w2, w3]
-    const number = this.find(wire) || this.routes.indexOf(0, 1)
+    const number = this.find(wire) || this.freeNumber()
     this.routes[number]!++
     this.highest = Math.max(this.highest, number)
     for (let i = 0; i < 4; i++) this.words[4 * number + i] = wire[i]!
     return number
+  }
+
+  private freeNumber(): number {
+    const { routes, words } = this
+    const free = routes.indexOf(0, 1)
+    if (free > 0) return free
+    this.routes = new Int32Array(2 * routes.length)
+    this.routes.set(routes)
+    this.words = new Int32Array(2 * words.length)
+    this.words.set(words)
+    return routes.length
   }
 
   /** @param address - as on the wire @returns the gateway's number, or 0 if the address is not a gateway */

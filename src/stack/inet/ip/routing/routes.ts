@@ -19,7 +19,7 @@ import type { IpInterface } from '../addresses/interfaces.ts'
 import { Gateways } from './gateways.ts'
 
 /** Maximum routes per stack. */
-export const ROUTES_MAX = 1_024
+export const ROUTES_MAX = 4_096
 export const METRIC_MAX = 1_000_000
 
 export interface IpRoute {
@@ -46,8 +46,8 @@ export interface PlacedRoute extends IpRoute {
 
 export class RouteTable {
   private list: PlacedRoute[] = []
-  /** The gateway table, with extra room for a balancer's backends, which are next hops too. */
-  readonly gateways = new Gateways(ROUTES_MAX + HOPS_MAX)
+  /** The gateways of the routes, and a balancer's backends, which are next hops too. */
+  readonly gateways = new Gateways()
 
   /**
    * Cached results of {@link hasFallback} by gateway: 1 for yes, -1 for no, 0 if not computed since the routes changed.

@@ -5,7 +5,7 @@ import { checkNodeConfig } from '../../../../node/config/config.ts'
 import type { NodeConfigInput } from '../../../../node/config/schema.ts'
 import type { Node } from '../../../../node/node.ts'
 
-/** Nodes per switch. A switch is a node, and a node has at most 64 links. */
+/** Nodes per switch. */
 const PER_SWITCH = 60
 
 /** The virtual address. */
