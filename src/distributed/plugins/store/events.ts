@@ -19,7 +19,7 @@ export const STORE_EVENTS: LabActions<PartActions['store']> = {
     targets: ['node', 2],
     options: { as: /^/ },
     isProgram: true,
-    after: 'iperf',
+    after: 'flows',
     check({ options: { as = 'master' } }) {
       if (as !== 'master') throw new RangeError(`"as=${as}" is not a known role; write "as=master"`)
     },

@@ -43,7 +43,7 @@ describe('a table of sizes', () => {
     ['6 1 0\n13 1 1', 'web.txt:1: three columns'],
     ['6,1,0\n13,1,1', 'web.txt:1: three columns'],
     ['size_KB,cdf\n10,1', 'web.txt:1: the header says "KB"'],
-    ['1.000;0,5\n2.000;1', 'web.txt:1: 1.000 may have a separator of thousands'],
+    ['1.000;0,5\n2.000;1', 'web.txt:1: the point in the size may separate thousands'],
     ['10 0.5\nmany 1', 'web.txt:2: not a size and a share'],
     ['-10 1', 'web.txt:1: not a size and a share'],
     ['20 0.5\n10 1', 'web.txt:2: the sizes fall'],

@@ -28,14 +28,14 @@ const contentOf = (line: string): string =>
 
 /** @throws RangeError without a place */
 function pointOf(text: string, before: SizeTable[number] | undefined): [bytes: number, share: number] {
+  if (/^\d{1,3}\.\d{3}\s*;/.test(text))
+    throw new RangeError('the point in the size may separate thousands: write the size with digits only')
   const [, size, part] = POINT.exec(text) ?? COMMA_POINT.exec(text) ?? []
   if (THREE_COLUMNS.test(text) && size === undefined)
     throw new RangeError(
       `three columns, as for ns-2, whose sizes often count packets; convert the table, so that ${FORMAT}`,
     )
   if (size === undefined) throw new RangeError(`not a size and a share: ${FORMAT}`)
-  if (/^\d{1,3}\.\d{3}\s*;/.test(text))
-    throw new RangeError(`${size} may have a separator of thousands: write the size with digits only`)
   const [bytes, share] = [Number(size), Number(part!.replace(',', '.'))]
   if (bytes > FLOW_BYTES_MAX) throw new RangeError(`a flow has at most 1 TiB, not ${size} bytes`)
   if (before !== undefined && bytes < before[0])
