@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { parseLab } from '../file/lab-file.ts'
-import { datagramFigures } from './iperf-plan.ts'
+import { datagramFigures } from '../flows/iperf-plan.ts'
 import { simulateLab } from './lab.ts'
 
 const LAB = 'version: 1\nname: x\nnodes: {a: , b: {services: [iperf]}}\nlinks: [a -- b]\n'
@@ -85,5 +85,6 @@ it('lab/iperf: a run waits for its test, and a test without a result has no figu
   })
   expect((await play(far, [test], undefined, 3)).iperf).toMatchObject([failed('--seconds')])
   expect((await play(far, ['at 0s: kill b', test])).iperf).toMatchObject([failed('no node b runs')])
-  expect((await play(far, [test, 'at 4s: cut a--b'])).iperf).toMatchObject([failed('no results')])
+  expect((await play(far, [test, 'at 4s: kill a'])).iperf).toMatchObject([failed('a has died')])
+  expect((await play(far, ['at 0s: cut a--b', test])).iperf).toMatchObject([failed('')])
 })

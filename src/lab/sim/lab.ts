@@ -16,6 +16,7 @@ import type { FaultState } from '../file/events/differences.ts'
 import { eventText, optionTexts, readEvent } from '../file/events/events.ts'
 import { endingEvents } from '../file/events/plain-events.ts'
 import { planOf, withTwinNumber, workloadMs } from '../file/events/workload-plan.ts'
+import { OVERTIME_MS } from '../flows/iperf-plan.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
@@ -28,9 +29,8 @@ import type { StoredFiles } from '../player/stage.ts'
 import { type InprocCertifier, labPlugins } from '../plugin.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 import { reserveArenas } from './arenas.ts'
-import { OVERTIME_MS } from './iperf-plan.ts'
 import { LabFindings } from './lab-findings.ts'
-import { LabIperf } from './lab-iperf.ts'
+import { LabFlows } from './lab-flows.ts'
 import { LabLinks } from './lab-links.ts'
 import { diskOfKilled, LabMachines } from './lab-machines.ts'
 import { keepPace } from './lab-pace.ts'
@@ -202,7 +202,7 @@ export class Simulation implements LiveLab, WholeStage {
   /** @throws StackError of a node that cannot be started */
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
     const brought = await Promise.all(labPlugins().map(plugin => plugin.players?.() ?? []))
-    const simulation = new Simulation(topology, options, [LabIperf, LabMachines, ...brought.flat()])
+    const simulation = new Simulation(topology, options, [LabFlows, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
     await simulation.startNodes(options)
     if (!options.isSilent && !simulation.events.some(({ action }) => rulesOf(action).isProgram))

@@ -34,8 +34,8 @@ export interface PlannedFlow {
   readonly bytes: number | null
 }
 
-/** The first bytes of a flow's data hold its id, so no flow is shorter. */
-export const FLOW_BYTES_MIN = 4
+/** The first bytes of a flow's data hold its id and its size, so no flow is shorter. */
+export const FLOW_BYTES_MIN = 8
 /** A datagram holds its flow's id, its own number, and the time at which it was sent. */
 export const FLOW_DATAGRAM_BYTES_MIN = 16
 /** Most flows of one workload. */
@@ -47,7 +47,7 @@ export interface FlowSettings {
   readonly transport: string
   /** Rate of each flow's payload; 0 for as fast as the transport allows. */
   readonly bitsPerSecond: number
-  /** Payload of a datagram; 0 for the most that fits into a packet of 1,500 bytes. */
+  /** Payload of a datagram; in a plan, 0 for that of a full TCP segment on the path. */
   readonly datagramBytes: number
   /** If true, the gaps between datagrams are exponential, and else even. */
   readonly isPoisson: boolean

@@ -3,12 +3,24 @@
 import { Prng } from '../../stack/base/prng.ts'
 import { FLOW_BYTES_MIN, type FlowSchedule, type PlannedFlow, type SizeTable } from './orders.ts'
 
-const HALF_STEP = 2 ** -33
+const HALF_STEP = 1 / 2 ** 33
 
 /** A number above 0 and below 1. */
 const fraction = (random: Prng): number => random.unit() + HALF_STEP
 
-export const exponential = (random: Prng, mean: number): number => -mean * Math.log(fraction(random))
+/** The natural logarithm of a number up to 1. Node's versions round `Math.log` differently, and a seed has to repeat. */
+function logarithm(x: number): number {
+  let halvings = 0
+  let scaled = x
+  for (; scaled < Math.SQRT1_2; scaled *= 2) halvings++
+  // The series of 2 artanh z. Here |z| is below 0.18, so these terms reach a double's precision.
+  const z = (scaled - 1) / (scaled + 1)
+  let sum = 0
+  for (let n = 21; n >= 1; n -= 2) sum = 1 / n + z * z * sum
+  return 2 * z * sum - halvings * Math.LN2
+}
+
+export const exponential = (random: Prng, mean: number): number => -mean * logarithm(fraction(random))
 
 /** Interpolates between the points, as the traffic generators do for which published tables were made. */
 function sizeAt(table: SizeTable, share: number): number {

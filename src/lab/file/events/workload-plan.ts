@@ -22,7 +22,8 @@ export function meanBytes(sizes: number | SizeTable): number {
   let mean = 0
   for (const [i, [to, upTo]] of sizes.entries()) {
     const [from, before] = sizes[i - 1] ?? [to, 0]
-    const raised = from < FLOW_BYTES_MIN ? (FLOW_BYTES_MIN - from) ** 2 / (2 * (to - from)) : 0
+    const short = FLOW_BYTES_MIN - from
+    const raised = from < FLOW_BYTES_MIN ? (short * short) / (2 * (to - from)) : 0
     mean += (upTo - before) * (to <= FLOW_BYTES_MIN ? FLOW_BYTES_MIN : (from + to) / 2 + raised)
   }
   return mean

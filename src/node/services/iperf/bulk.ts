@@ -16,6 +16,12 @@ export interface SenderFigures {
   readonly rttUs: number
 }
 
+/** Written bytes that a connection still holds. */
+export interface PendingBytes {
+  readonly unsent: number
+  readonly unacked: number
+}
+
 /** One connection. Callbacks are called by the stack, never synchronously from a method of this interface. */
 export interface BulkConnection {
   readonly local: EndName
@@ -41,6 +47,8 @@ export interface BulkConnection {
   sendShared(size: number): boolean
   /** null if unknown. */
   figures(): SenderFigures | null
+  /** null if unknown. */
+  pending?(): PendingBytes | null
   /** Payload bytes of a full segment on this path; null if unknown. */
   segmentBytes?(): number | null
   /** Name of the congestion control in use. */
@@ -75,6 +83,8 @@ export interface DatagramListener {
    * @returns whether the flow is accepted; if so, that datagram is delivered by `onDatagram`
    */
   onFlow: ((flow: DatagramFlow) => boolean) | null
+  /** If set, it gets the datagrams of all senders, as {@link DatagramFlow.onDatagram} does, and there are no flows. */
+  onDatagram?: (head: Uint8Array, size: number) => void
   close(): void
 }
 
@@ -90,6 +100,8 @@ export interface BulkSettings {
 
 export interface BulkListener extends EndName {
   onConnection: ((connection: BulkConnection) => void) | null
+  /** If the listener is lent: takes back a connection that is not the borrower's. */
+  refuse?(connection: BulkConnection): void
   close(): void
 }
 

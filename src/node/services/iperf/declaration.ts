@@ -44,7 +44,7 @@ export const iperf = declareService({
       )
       return {}
     }
-    const { IperfServer } = await import('./server.ts')
+    const { IperfServer, iperfServices } = await import('./server.ts')
     const { TcpNetwork } = await import('./tcp-network.ts')
     const network = new TcpNetwork(host.runtime)
     const server = await IperfServer.start({
@@ -59,11 +59,13 @@ export const iperf = declareService({
       network.close()
       throw error
     })
+    iperfServices.set(host.runtime, server)
     return {
       get counters() {
         return server.counters
       },
       release() {
+        if (iperfServices.get(host.runtime) === server) iperfServices.delete(host.runtime)
         server.close()
         network.close()
       },

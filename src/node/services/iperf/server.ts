@@ -1,6 +1,7 @@
 /** Serves tests to any client, one at a time. */
 
 import { after, type Instant, milliseconds, seconds } from '../../../stack/base/time.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { type LimitReporter, ServiceLimit } from '../service-limit.ts'
 import type {
   BulkConnection,
@@ -43,6 +44,9 @@ export interface IperfServerOptions {
   readonly onClosed?: () => void
 }
 
+/** The server of each stack that runs the service `iperf`. */
+export const iperfServices = new WeakMap<Runtime, IperfServer>()
+
 export class IperfServer {
   readonly address: string
   readonly port: number
@@ -54,6 +58,7 @@ export class IperfServer {
   private tests = 0
   private busy = 0
   private test: ServedTest | null = null
+  private borrower: BulkListener | null = null
   private closed = false
 
   private constructor(options: IperfServerOptions, listener: BulkListener) {
@@ -69,7 +74,10 @@ export class IperfServer {
       text,
       () => time.now() / 1_000,
     )
-    listener.onConnection = connection => this.greet(connection)
+    listener.onConnection = connection => {
+      if (this.borrower?.onConnection) this.borrower.onConnection(connection)
+      else this.greet(connection)
+    }
     options.report({ kind: 'listening', address: this.address, port: this.port })
   }
 
@@ -87,6 +95,26 @@ export class IperfServer {
       'iperf-refused-busy': this.busy,
       'iperf-refused-full': this.limit.refused,
     }
+  }
+
+  /**
+   * Lends the port to a lab's sink until the result is closed. That counts as a test, and the server is busy meanwhile.
+   * @returns null if it is busy already
+   */
+  lend(): BulkListener | null {
+    if (this.test !== null || this.borrower !== null) return null
+    const lent: BulkListener = {
+      address: this.address,
+      port: this.port,
+      onConnection: null,
+      refuse: connection => this.refuseBusy(connection),
+      close: () => {
+        if (this.borrower === lent) this.borrower = null
+      },
+    }
+    this.tests++
+    this.borrower = lent
+    return lent
   }
 
   private greet(connection: BulkConnection): void {
@@ -125,7 +153,7 @@ export class IperfServer {
    */
   private introduced(connection: BulkConnection, cookie: Uint8Array): void {
     if (this.test?.join(connection, cookie) === true) return
-    if (this.test === null && !this.closed) {
+    if (this.test === null && this.borrower === null && !this.closed) {
       this.tests++
       this.test = new ServedTest(this.options, connection, cookie, () => {
         this.test = null
@@ -133,7 +161,12 @@ export class IperfServer {
       })
       return
     }
+    this.refuseBusy(connection)
+  }
+
+  private refuseBusy(connection: BulkConnection): void {
     this.busy++
+    connection.drain()
     try {
       connection.write(Uint8Array.of(ACCESS_DENIED))
     } catch {

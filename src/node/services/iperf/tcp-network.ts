@@ -6,6 +6,7 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { congestionNamed, congestionNamesOf } from '../../../stack/transport/congestion/controls.ts'
+import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {
   BulkConnection,
@@ -16,6 +17,7 @@ import type {
   DatagramFlow,
   DatagramListener,
   EndName,
+  PendingBytes,
   SenderFigures,
 } from './bulk.ts'
 import { stackTime } from './stack-time.ts'
@@ -23,6 +25,8 @@ import { listenForUdpFlows, openUdpFlow } from './udp-network.ts'
 
 const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 64 * 1024 * 1024
+/** The most that a stack allows: the flows of an incast all connect at once. */
+const BACKLOG = 4_096
 const SEGMENT_BYTES_MIN = 48
 const SEGMENT_BYTES_MAX = 65_495
 
@@ -87,8 +91,12 @@ class TcpBulk implements BulkConnection {
   sendShared(size: number): boolean {
     if (this.connection.closeReason !== null) return false
     const mp = this.network.shared().share(size)
-    // Too many messages share blocks. Acknowledgments will free some and make room.
-    if (mp === null) return false
+    if (mp === null) {
+      // Too many messages share blocks, perhaps all of other connections.
+      const { stream } = this.connection
+      ;(stream.driverState as ConnectionEnd).retryLater(stream.topNow.other)
+      return false
+    }
     if (this.connection.putmsg(mp)) return true
     freemsg(mp)
     return false
@@ -105,6 +113,13 @@ class TcpBulk implements BulkConnection {
   congestion(): string {
     this.figures()
     return this.control ?? this.connection.settings.congestion
+  }
+
+  pending(): PendingBytes | null {
+    const { connection } = this
+    const info = connection.info()
+    if (info === null) return null
+    return { unsent: info.notSentBytes + connection.stream.bottomNow.other.count, unacked: info.unackedBytes }
   }
 
   segmentBytes(): number | null {
@@ -160,6 +175,7 @@ export class TcpNetwork implements BulkNetwork {
     const opened = TcpListener.open(this.runtime, {
       port,
       service: null,
+      backlog: BACKLOG,
       transport: this.transport,
       ...(address === undefined ? {} : { address }),
       ...(settings === undefined ? {} : { settings: settingsOf(settings) }),

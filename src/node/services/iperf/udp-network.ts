@@ -145,6 +145,7 @@ export function listenForUdpFlows(
     return null
   }
   endpoint.onMessage = mp => {
+    if (listener.onDatagram !== undefined) return eachDatagram(mp, head, listener.onDatagram)
     const flow = flowOf(mp)
     if (flow === null) freemsg(mp)
     else eachDatagram(mp, head, (bytes, size) => flow.onDatagram?.(bytes, size))

@@ -2,8 +2,6 @@
 
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
-import { kernelName, missingInKernel, withoutPacingOfBbr } from '../../../lab/netns/host-congestion.ts'
-import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import {
   datagramFigures,
   declaredPort,
@@ -13,7 +11,9 @@ import {
   iperfFigures,
   iperfParameters,
   OVERTIME_MS,
-} from '../../../lab/sim/iperf-plan.ts'
+} from '../../../lab/flows/iperf-plan.ts'
+import { kernelName, missingInKernel, withoutPacingOfBbr } from '../../../lab/netns/host-congestion.ts'
+import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
@@ -160,5 +160,7 @@ function iperf3Figures(output: string, isUdp: boolean): IperfFigures {
     retransmits,
     ...datagramFigures(isUdp ? { packets, lost, jitterMs } : null, { seconds, sent, received }),
     isCapped: false,
+    startMs: null,
+    firstDataMs: null,
   }
 }

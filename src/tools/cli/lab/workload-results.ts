@@ -1,7 +1,8 @@
 /** The results of a lab's pings and throughput tests, as a command shows them. */
 
+import { type IperfReport, iperfRemarks } from '../../../lab/flows/iperf-plan.ts'
+import { totalLines, workloadLine } from '../../../lab/flows/lines.ts'
 import { flowTitle } from '../../../lab/player/flow-names.ts'
-import { type IperfReport, iperfRemarks } from '../../../lab/sim/iperf-plan.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
@@ -9,9 +10,10 @@ import type { Output } from '../output.ts'
 import { bytesText, rateText } from '../traffic/iperf-text.ts'
 import type { WorkloadReports } from './workloads.ts'
 
-export const workloadLines = ({ traffic, iperf }: WorkloadReports): string[] => [
+export const workloadLines = ({ traffic, iperf, flows = [], total = null }: WorkloadReports): string[] => [
   ...traffic.map(one => trafficLine(one).text),
   ...iperf.map(one => `${flowTitle('iperf', one)}: ${iperfText(one)}`),
+  ...[...flows.map(workloadLine), ...totalLines(total, iperf.length + flows.length)].map(({ text }) => text),
 ]
 
 function iperfText(report: IperfReport): string {
@@ -22,10 +24,12 @@ function iperfText(report: IperfReport): string {
 }
 
 /** Warns of each measurement that has no result. */
-export function workloadExitCode({ traffic, iperf }: WorkloadReports, out: Output): number {
-  const failures = [...traffic, ...iperf.map(one => ({ ...one, kind: 'iperf' }))].filter(
-    one => one.failed !== null,
-  )
+export function workloadExitCode({ traffic, iperf, flows = [] }: WorkloadReports, out: Output): number {
+  const failures = [
+    ...traffic,
+    ...iperf.map(one => ({ ...one, kind: 'iperf' })),
+    ...flows.map(one => ({ ...one, kind: 'flows' })),
+  ].filter(one => one.failed !== null)
   for (const one of failures) out.warn(`${flowTitle(one.kind, one)} has no result: ${one.failed}`)
   return failures.length === 0 ? EXIT_DONE : EXIT_FAILED
 }

@@ -1,13 +1,13 @@
 /** The events `ping` and `iperf` in real time. A stack runs them for its control port, a kernel host in its namespace. */
 
 import { readTimeMs } from '../../../lab/file/events/events.ts'
+import { type IperfReport, iperfReport } from '../../../lab/flows/iperf-plan.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { FlowNames } from '../../../lab/player/flow-names.ts'
 import type { PlayerReports } from '../../../lab/player/player.ts'
 import { timeoutOf, trafficReport } from '../../../lab/player/requests.ts'
 import { AnswerTimes } from '../../../lab/player/round-trips.ts'
-import { type IperfReport, iperfReport } from '../../../lab/sim/iperf-plan.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
@@ -23,7 +23,8 @@ export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
   return setInterval(() => ++step % steps === 0 && act(), everyMs / steps)
 }
 
-export type WorkloadReports = Pick<PlayerReports, 'traffic' | 'iperf'>
+export type WorkloadReports = Pick<PlayerReports, 'traffic' | 'iperf'> &
+  Partial<Pick<PlayerReports, 'flows' | 'total'>>
 
 /** Most pings that wait for an answer. No further one is sent meanwhile. */
 const PENDING_MAX = 256

@@ -26,6 +26,9 @@ export interface IperfFigures {
   readonly jitterMs: number | null
   /** True if the simulation's limit for a sender without `rate=` set the throughput, and not the network. */
   readonly isCapped: boolean
+  /** When it sent its SYN or its first datagram, and when its first data arrived, in ms; null if iperf3 ran it. */
+  readonly startMs: number | null
+  readonly firstDataMs: number | null
 }
 
 /** A test has either its figures, or the reason why it failed. */
@@ -34,6 +37,12 @@ export type IperfReport = LabFlow &
     | (IperfFigures & { readonly failed: null })
     | (Readonly<Record<keyof IperfFigures, null>> & { readonly failed: string })
   )
+
+declare module '../player/player.ts' {
+  interface PlayerReports {
+    readonly iperf: readonly IperfReport[]
+  }
+}
 
 const NO_FIGURES = {
   seconds: null,
@@ -44,6 +53,8 @@ const NO_FIGURES = {
   lostPercent: null,
   jitterMs: null,
   isCapped: null,
+  startMs: null,
+  firstDataMs: null,
 }
 
 /** Timeout for the server's reply in each step, in ms. The last one waits behind a full queue. */
@@ -97,6 +108,8 @@ export function iperfFigures(end: EndLine, { congestion }: TestParameters): Iper
     retransmits,
     ...datagramFigures(datagrams, { seconds, sent, received }),
     isCapped: false,
+    startMs: null,
+    firstDataMs: null,
   }
 }
 
@@ -121,7 +134,11 @@ export function iperfReport(flow: LabFlow, test: Promise<IperfFigures>): Promise
 }
 
 /** The end of a result's line, behind the throughput. */
-export function iperfRemarks({ lostPercent, jitterMs, isCapped }: IperfFigures): string {
+export function iperfRemarks({
+  lostPercent,
+  jitterMs,
+  isCapped,
+}: Pick<IperfFigures, 'lostPercent' | 'jitterMs' | 'isCapped'>): string {
   const lost = lostPercent === null ? '' : `, ${lostPercent.toFixed(2)} % lost`
   const jitter = jitterMs === null ? '' : `, jitter ${jitterMs.toFixed(3)} ms`
   const cap = isCapped ? ' (the limit of a simulated sender: give a link or the event a rate)' : ''

@@ -1,0 +1,55 @@
+/** The results of workloads, as lines of text. */
+
+import { counted } from '../../stack/base/text/counted.ts'
+import { flowTitle } from '../player/flow-names.ts'
+import type { ResultLine } from '../player/player.ts'
+import type { RoundTripFigures } from '../player/round-trips.ts'
+import { iperfRemarks } from './iperf-plan.ts'
+import type { FlowResult, RunTotal, WorkloadReport } from './reports.ts'
+
+const rateText = (bitsPerSecond: number): string => `${Number((bitsPerSecond / 1e6).toPrecision(3))} Mbit/s`
+
+const fairness = (index: number | null, flows: number): string[] =>
+  index === null || flows < 2 ? [] : [`Jain's index ${index.toFixed(3)}`]
+
+function timesText(what: string, times: RoundTripFigures | null): string[] {
+  if (times === null || times.minMs === null) return []
+  const shown = (ms: number | null): string => (ms === null ? 'unknown' : `${Number(ms.toPrecision(4))} ms`)
+  const { meanMs, p50Ms, p99Ms, maxMs } = times
+  return [`${what}: mean ${shown(meanMs)}, p50 ${shown(p50Ms)}, p99 ${shown(p99Ms)}, max ${shown(maxMs)}`]
+}
+
+/** Counts the unfinished flows, and gives their most frequent reason. */
+function unfinishedText(each: readonly FlowResult[]): string[] {
+  const reasons = new Map<string, number>()
+  for (const { unfinished } of each)
+    if (unfinished !== null) reasons.set(unfinished, (reasons.get(unfinished) ?? 0) + 1)
+  const [most] = [...reasons].sort(([, a], [, b]) => b - a)
+  if (most === undefined) return []
+  const all = [...reasons.values()].reduce((sum, count) => sum + count)
+  return [`${all} unfinished (${most[1] === all ? '' : `${most[1]} of them: `}${most[0]})`]
+}
+
+export function workloadLine(report: WorkloadReport): ResultLine {
+  const title = flowTitle('flows', report)
+  if (report.failed !== null) return { text: `${title}: ${report.failed}`, isProblem: true }
+  const { flows, each, bitsPerSecond, jainIndex, retransmits, completion, delay } = report
+  const head = [
+    counted(flows, 'flow'),
+    ...unfinishedText(each),
+    rateText(bitsPerSecond),
+    ...(completion === null ? fairness(jainIndex, flows) : []),
+    ...(retransmits === null ? [] : [`${retransmits} sent again`]),
+  ].join(', ')
+  const times = [...timesText('completion', completion), ...timesText('delay', delay)]
+  const text = `${title}: ${[head + iperfRemarks(report), ...times].join('; ')}`
+  return { text, isProblem: report.unfinished > 0 }
+}
+
+/** @returns no line unless the run has several events with flows */
+export function totalLines(total: RunTotal | null, events: number): ResultLine[] {
+  if (total === null || events < 2) return []
+  const { flows, seconds, bitsPerSecond, jainIndex } = total
+  const parts = [`${rateText(bitsPerSecond)} over ${seconds.toFixed(3)} s`, ...fairness(jainIndex, flows)]
+  return [{ text: `all ${flows} flows: ${parts.join(', ')}`, isProblem: false }]
+}

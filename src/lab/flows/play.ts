@@ -1,0 +1,133 @@
+/** Plays one workload on any nodes: opens the sinks, starts the sources, and collects what both have seen. */
+
+import type { FlowNode, OpenSink, OpenSource, ReceivedFlow, SentFlow } from '../../node/flows/orders.ts'
+import { ARRIVAL_US_MAX } from '../../node/flows/place.ts'
+import { plannedFlows } from '../../node/flows/schedule.ts'
+import type { WorkloadPlan } from './plan.ts'
+
+/** The lab in which workloads are played. */
+export interface FlowStage {
+  /** @throws Error if the node does not run */
+  node(name: string): FlowNode
+  addressOf(name: string): string
+  /** Reads the lab's clock. */
+  nowUs(): number
+  /** Calls back at a time of the lab's clock, in µs. @returns a function that cancels that */
+  at(us: number, callback: () => void): () => void
+  /** Aborted when the lab ends. Its reason is the error of each workload that is then still running. */
+  readonly signal: AbortSignal
+}
+
+export interface WorkloadPlace {
+  readonly beginUs: number
+  readonly port: number
+  /** The receivers whose service `iperf` lends the port. */
+  readonly lenders: readonly string[]
+  /** As in a source's order, by sender. */
+  capOf(sender: string): number
+}
+
+/** The records of a workload, by flow. */
+export interface WorkloadRecords {
+  readonly beginUs: number
+  readonly sent: readonly (SentFlow | undefined)[]
+  readonly received: readonly (ReceivedFlow | undefined)[]
+  /** The reasons why nodes did not play to the end, by name. */
+  readonly lost: ReadonlyMap<string, string>
+  /** True if the lab ended first. */
+  readonly isCutShort: boolean
+}
+
+/** Time since its beginning after which a workload's open flows are given up, in µs. */
+function deadlineUs({ schedule, timeoutMs }: WorkloadPlan): number {
+  if (schedule.sizes === null) return schedule.forUs! + 3 * ARRIVAL_US_MAX
+  let lastUs = 0
+  for (const { startUs } of plannedFlows(schedule)) lastUs = startUs
+  return lastUs + timeoutMs * 1_000
+}
+
+/** The flows, or over UDP the datagrams, that each receiver should get. */
+function expectedAt(
+  { schedule, settings, receivers }: WorkloadPlan,
+  sent: WorkloadRecords['sent'],
+): number[] {
+  const expected = receivers.map(() => 0)
+  for (const { id, receiver } of plannedFlows(schedule))
+    expected[receiver]! +=
+      settings.transport === 'udp' ? (sent[id]?.datagrams ?? 0) : Number(!!sent[id]?.isWhole)
+  return expected
+}
+
+/** True if the datagrams that a sink still waited for are overdue by twice the longest delay. */
+function hasLanded(
+  { schedule }: WorkloadPlan,
+  { beginUs, sent, received }: Omit<WorkloadRecords, 'isCutShort'>,
+  nowUs: number,
+): boolean {
+  const delays = received.flatMap(flow => flow?.datagrams?.delays ?? [])
+  const longestUs = delays.reduce((most, [us]) => Math.max(most, us), 0)
+  const isOverdue = delays.length > 0 && nowUs >= beginUs + schedule.forUs! + 2 * longestUs
+  return isOverdue && sent.every(flow => flow!.isWhole)
+}
+
+/** @throws Error if a sink cannot be opened */
+export async function playWorkload(
+  stage: FlowStage,
+  plan: WorkloadPlan,
+  { beginUs, port, lenders, capOf }: WorkloadPlace,
+): Promise<WorkloadRecords> {
+  const { senders, receivers, schedule, settings } = plan
+  const [sent, received]: [SentFlow[], ReceivedFlow[]] = [[], []]
+  const lost = new Map<string, string>()
+  const ends: (OpenSink | OpenSource)[] = []
+  const lose = (name: string) => (error: Error) => void lost.set(name, error.message)
+  const openSink = async (name: string): Promise<OpenSink> => {
+    const forUs = schedule.sizes === null ? schedule.forUs : null
+    const order = { settings, beginUs, port, forUs, isBorrowed: lenders.includes(name) }
+    const sink = await stage.node(name).openSink(order, flow => (received[flow.id] ??= flow))
+    ends.push(sink)
+    sink.done.catch(lose(name))
+    return sink
+  }
+  const addresses = receivers.map(name => stage.addressOf(name))
+  const playSource = async (name: string, sender: number): Promise<void> => {
+    const order = { settings, beginUs, port, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
+    const source = await stage.node(name).openSource(order, flow => (sent[flow.id] = flow))
+    ends.push(source)
+    if (isOver) await source.close()
+    await source.done
+  }
+  let [isOver, isCutShort] = [false, false]
+  let giveUp!: () => void
+  const givenUp = new Promise<void>(resolve => (giveUp = resolve))
+  const cutShort = (): void => {
+    isCutShort = true
+    giveUp()
+  }
+  stage.signal.throwIfAborted()
+  // Node warns of a signal with many listeners, and a lab may have many workloads.
+  const signal = AbortSignal.any([stage.signal])
+  signal.addEventListener('abort', cutShort)
+  const cancel = stage.at(beginUs + deadlineUs(plan), giveUp)
+  try {
+    const opening = receivers.map(openSink)
+    await Promise.allSettled(opening)
+    const sinks = await Promise.all(opening)
+    const played = async (): Promise<void> => {
+      await Promise.all(senders.map((name, i) => playSource(name, i).catch(lose(name))))
+      if (isOver) return
+      const expected = expectedAt(plan, sent)
+      await Promise.all(sinks.map((sink, i) => sink.drain(expected[i]!).catch(lose(receivers[i]!))))
+    }
+    await Promise.race([played(), givenUp])
+  } finally {
+    isOver = true
+    cancel()
+    signal.removeEventListener('abort', cutShort)
+    // The sources close first, so that none of them reports a sink's reset.
+    await Promise.allSettled(ends.filter(end => !('drain' in end)).map(end => end.close()))
+    await Promise.allSettled(ends.filter(end => 'drain' in end).map(end => end.close()))
+  }
+  const records = { beginUs, sent, received, lost }
+  return { ...records, isCutShort: isCutShort && !hasLanded(plan, records, stage.nowUs()) }
+}

@@ -1,0 +1,118 @@
+/** The events `iperf` and `flows` in a simulated lab. */
+
+import { stackFlowNode } from '../../node/flows/stack-ends.ts'
+import { TIMELESS_BITS_PER_SECOND } from '../../node/services/iperf/traffic.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { unknownNames } from '../file/events/workload-names.ts'
+import { type IperfReport, iperfRemarks } from '../flows/iperf-plan.ts'
+import { workloadLine } from '../flows/lines.ts'
+import type { WorkloadPlan } from '../flows/plan.ts'
+import { PlayedWorkloads, type WorkloadStage } from '../flows/played-workloads.ts'
+import type { WorkloadReport } from '../flows/reports.ts'
+import { flowTitle } from '../player/flow-names.ts'
+import { Player, type PlayerReports, type Plays, type ResultLine } from '../player/player.ts'
+import type { LabEvent } from '../topology/topology.ts'
+import { pathRate } from './path-rate.ts'
+import type { WholeStage } from './whole-stage.ts'
+
+/** The reason of a workload that was still running at the end of the simulation. */
+const CUT_SHORT = 'the lab ended before it; let the lab run longer (--seconds), or shorten "for="'
+
+export class LabFlows extends Player<WholeStage> {
+  override readonly order = 20
+  override readonly endingTurn = 1
+  readonly plays: Plays = {
+    iperf: event => this.follow(event, this.played.iperf(event, this.nowUs()), iperfLine),
+    flows: event => this.follow(event, this.played.flows(event, this.nowUs()), workloadLine),
+  }
+  private readonly over = new AbortController()
+  private readonly nowUs = (): number => Math.round(this.world.nowMs * 1_000)
+  private readonly played = new PlayedWorkloads(this.workloadStage())
+  private begun = 0
+  /** The reports of the workloads that have ended, each with its line. */
+  private readonly ended: (readonly [unknown, ResultLine])[] = []
+  private reports: Pick<PlayerReports, 'iperf' | 'flows' | 'total'> = { iperf: [], flows: [], total: null }
+
+  override async prepare(): Promise<void> {
+    const message = (await unknownNames(this.stage.topology)).find(Boolean)
+    if (message) throw new StackError('ERR_BAD_CONFIG', message)
+  }
+
+  private workloadStage(): WorkloadStage {
+    const { stage, world } = this
+    return {
+      get topology() {
+        return stage.topology
+      },
+      flowNames: stage.flowNames,
+      nowUs: this.nowUs,
+      signal: this.over.signal,
+      node: name => stackFlowNode(name, this.lab.node(name).runtime, this.nowUs),
+      addressOf: name => this.addressOf(name),
+      at(us, callback) {
+        let isWanted = true
+        world.at(us / 1_000, () => isWanted && callback())
+        return () => (isWanted = false)
+      },
+      capOf: (plan, sender) => this.capOf(plan, sender),
+    }
+  }
+
+  /** Computing takes no virtual time, so a sender needs a limit. It must be well above the rate of its paths. */
+  private capOf({ schedule, settings, senders, receivers }: WorkloadPlan, sender: string): number {
+    if (schedule.sizes !== null || settings.bitsPerSecond > 0) return 0
+    const { links } = this.lab.faultState()
+    const rates = schedule.pairs
+      .filter(([from]) => senders[from] === sender)
+      .map(([, to]) => pathRate(this.stage.topology, links, sender, receivers[to]!))
+    return Math.max(TIMELESS_BITS_PER_SECOND, 2 * Math.max(...rates))
+  }
+
+  private follow<Report extends IperfReport | WorkloadReport>(
+    { action, targets }: LabEvent,
+    run: Promise<Report>,
+    lineOf: (report: Report) => ResultLine,
+  ): void {
+    const place = [action, ...targets].join(' ')
+    this.begun++
+    void run.then(report => {
+      this.ended.push([report, lineOf(report)])
+      if (report.failed !== null) this.say(`${place}: ${report.failed}`)
+      if (report.isCapped)
+        this.stage.world.deviations.note({
+          kind: 'cap',
+          place,
+          count: 1,
+          unit: 'flow',
+          text: 'held back by the limit of a simulated sender',
+          remedy: 'give a link or the event a rate',
+        })
+    })
+  }
+
+  override isBusy(): boolean {
+    return this.ended.length < this.begun
+  }
+
+  override findings(): (readonly [unknown, ResultLine])[] {
+    return this.ended
+  }
+
+  /** Aborts the workloads that are still running. */
+  override async end(): Promise<void> {
+    this.over.abort(new Error(CUT_SHORT))
+    this.reports = await this.played.reports()
+  }
+
+  override report(): Partial<PlayerReports> {
+    return this.reports
+  }
+}
+
+function iperfLine(report: IperfReport): ResultLine {
+  const title = flowTitle('iperf', report)
+  if (report.failed !== null) return { text: `${title}: ${report.failed}`, isProblem: true }
+  const again = report.retransmits === null ? '' : `, ${report.retransmits} sent again`
+  const rate = `${(report.bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
+  return { text: `${title}: ${rate}${again}${iperfRemarks(report)}`, isProblem: false }
+}

@@ -1,0 +1,95 @@
+/** A sink for flows of datagrams. It counts those that were sent after the warm-up, whenever they arrive. */
+
+import type { DatagramListener } from '../services/iperf/bulk.ts'
+import { ArrivalMeter } from './arrival-meter.ts'
+import { datagramNumberOf, datagramTimeOf, idOf } from './headers.ts'
+import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
+import { ARRIVAL_US_MAX, type FlowAlarm, type FlowPlace } from './place.ts'
+
+/** The missing datagrams count as lost after this time without an arrival, plus the longest delay; in µs. */
+const SILENCE_US = 1_000_000
+
+export class DatagramSink implements OpenSink {
+  readonly done: Promise<void>
+  private readonly place: FlowPlace
+  private readonly order: SinkOrder
+  private readonly onFlow: (flow: ReceivedFlow) => void
+  private readonly meters = new Map<number, ArrivalMeter>()
+  private listener: DatagramListener | null = null
+  private head: Uint8Array | null = null
+  private view!: DataView
+  private counted = 0
+  /** -1 until a datagram has arrived. */
+  private lastUs = -1
+  private longestUs = 0
+  private resolve!: () => void
+  private waiting: { readonly expected: number; readonly alarm: FlowAlarm; readonly end: () => void } | null =
+    null
+
+  constructor(place: FlowPlace, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
+    this.place = place
+    this.order = order
+    this.onFlow = onFlow
+    this.done = new Promise(resolve => (this.resolve = resolve))
+  }
+
+  async listen(): Promise<this> {
+    this.listener = await this.place.network.listenDatagrams(this.order.port)
+    this.listener.onDatagram = (head, size) => this.take(head, size)
+    return this
+  }
+
+  private take(head: Uint8Array, size: number): void {
+    const { beginUs, settings } = this.order
+    const id = idOf(head)
+    if (size !== settings.datagramBytes || id < 0) return
+    if (head !== this.head) this.view = new DataView(head.buffer, head.byteOffset, head.byteLength)
+    this.head = head
+    const nowUs = this.place.clock.nowUs()
+    const sentUs = datagramTimeOf(this.view)
+    // An earlier workload may have used this port.
+    if (!(sentUs >= beginUs && sentUs <= nowUs)) return
+    const meter = this.meters.get(id) ?? this.addMeter(id, nowUs)
+    if (!meter.isNew(datagramNumberOf(this.view))) return
+    this.lastUs = nowUs
+    this.longestUs = Math.max(this.longestUs, nowUs - sentUs)
+    if (sentUs < beginUs + settings.warmupUs) return
+    meter.add(size, nowUs - sentUs, nowUs)
+    if (++this.counted === this.waiting?.expected) this.waiting.end()
+  }
+
+  private addMeter(id: number, nowUs: number): ArrivalMeter {
+    const meter = new ArrivalMeter(id, nowUs)
+    this.meters.set(id, meter)
+    return meter
+  }
+
+  async drain(expected: number): Promise<void> {
+    if (this.counted >= expected || this.listener === null) return
+    const { clock } = this.place
+    const sinceUs = clock.nowUs()
+    await new Promise<void>(end => {
+      const check = (): void => {
+        const { lastUs, longestUs } = this
+        const limitUs =
+          lastUs < 0 ? sinceUs + ARRIVAL_US_MAX : Math.max(sinceUs, lastUs) + longestUs + SILENCE_US
+        if (clock.nowUs() >= limitUs) end()
+        else alarm.set(Math.min(limitUs, clock.nowUs() + SILENCE_US))
+      }
+      const alarm = clock.alarm(check)
+      this.waiting = { expected, alarm, end }
+      check()
+    })
+    this.waiting!.alarm.cancel()
+  }
+
+  async close(): Promise<void> {
+    this.listener?.close()
+    this.listener = null
+    for (const { record } of this.meters.values()) if (record !== null) this.onFlow(record)
+    this.meters.clear()
+    this.waiting?.alarm.cancel()
+    this.waiting?.end()
+    this.resolve()
+  }
+}

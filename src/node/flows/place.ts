@@ -1,0 +1,39 @@
+/** The network and the clock on which a source or a sink runs. */
+
+import type { BulkNetwork, BulkSettings } from '../services/iperf/bulk.ts'
+import type { FlowSettings } from './orders.ts'
+
+/** A timer that can be set again and again. It never rings before its time, nor from within `set`. */
+export interface FlowAlarm {
+  set(atUs: number): void
+  cancel(): void
+}
+
+/** The lab's clock. A fault that changes a node's own clocks changes no measurement. */
+export interface FlowClock {
+  nowUs(): number
+  alarm(ring: () => void): FlowAlarm
+}
+
+export interface FlowPlace {
+  readonly network: Pick<
+    BulkNetwork,
+    'blockBytes' | 'connect' | 'listen' | 'apply' | 'openDatagrams' | 'listenDatagrams'
+  >
+  readonly clock: FlowClock
+}
+
+/** Longest wait for a handshake that a duration counts from, and for the first of a sink's datagrams, in µs. */
+export const ARRIVAL_US_MAX = 30_000_000
+
+/** @param hasSize - Nagle's rule would hold back the last bytes of such a flow for a round trip */
+export function connectionSettings(settings: FlowSettings, hasSize: boolean): BulkSettings {
+  const { windowBytes, congestion, dscp } = settings
+  return {
+    noDelay: hasSize,
+    maxSegment: 0,
+    windowBytes,
+    congestion: congestion ?? undefined,
+    trafficClass: dscp === 0 ? undefined : dscp << 2,
+  }
+}

@@ -1,0 +1,63 @@
+/** The part of a sending flow that is the same for connections and for datagrams. */
+
+import type { PlannedFlow, SentFlow, SourceOrder } from './orders.ts'
+import type { FlowAlarm, FlowPlace } from './place.ts'
+
+export type SenderCounts = Pick<SentFlow, 'bytes' | 'datagrams' | 'retransmits' | 'isCapped' | 'failed'>
+
+export abstract class FlowSender {
+  protected readonly place: FlowPlace
+  protected readonly order: SourceOrder
+  protected readonly flow: PlannedFlow
+  protected readonly startUs: number
+  protected lateUs: number
+  protected isOver = false
+  /** Rings when more may be sent. */
+  protected readonly pacer: FlowAlarm
+  private readonly onOver: (flow: SentFlow) => void
+
+  constructor(place: FlowPlace, order: SourceOrder, flow: PlannedFlow, onOver: (flow: SentFlow) => void) {
+    this.place = place
+    this.order = order
+    this.flow = flow
+    this.onOver = onOver
+    this.startUs = place.clock.nowUs()
+    this.lateUs = this.startUs - order.beginUs - flow.startUs
+    this.pacer = place.clock.alarm(() => this.send())
+  }
+
+  /** @throws Error if the network refuses the flow */
+  protected abstract open(address: string): void
+  /** Sends what is due. @throws Error if the flow cannot go on */
+  protected abstract sendDue(): void
+  /** Takes the last counts, and frees the socket. */
+  protected abstract release(isWhole: boolean): SenderCounts
+
+  start(): void {
+    try {
+      this.open(this.order.addresses[this.flow.receiver]!)
+    } catch (error) {
+      return this.end(false, (error as Error).message)
+    }
+    this.send()
+  }
+
+  protected send(): void {
+    try {
+      if (!this.isOver) this.sendDue()
+    } catch (error) {
+      this.end(false, (error as Error).message)
+    }
+  }
+
+  /** Gives the flow's record. Idempotent. */
+  end(isWhole: boolean, reason: string | null = null): void {
+    if (this.isOver) return
+    this.isOver = true
+    this.pacer.cancel()
+    const { flow, startUs, lateUs } = this
+    const counts = this.release(isWhole)
+    const failed = reason ?? counts.failed
+    this.onOver({ id: flow.id, startUs, lateUs, ...counts, isWhole: isWhole && failed === null, failed })
+  }
+}

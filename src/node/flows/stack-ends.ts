@@ -1,0 +1,103 @@
+/** Sources and sinks on a node's own stack. */
+
+import { after, microseconds } from '../../stack/base/time.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import { admitsPlainText } from '../../stack/socket/trusted.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { BulkListener } from '../services/iperf/bulk.ts'
+import { iperfServices } from '../services/iperf/server.ts'
+import { TcpNetwork } from '../services/iperf/tcp-network.ts'
+import type { FlowNode, FlowSettings, OpenSource } from './orders.ts'
+import type { FlowClock } from './place.ts'
+import { openFlowSink } from './sink.ts'
+import { FlowSource } from './source.ts'
+
+/** A fault may slow the node's clock down. So a longer wait than this, in µs, is halved again and again. */
+const ALARM_STEP_US = 10_000
+
+/** The alarms are timers of the stack, so that a paused node sends nothing. */
+function stackClock({ clock, timers }: Runtime, nowUs: () => number): FlowClock {
+  return {
+    nowUs,
+    alarm(ring) {
+      let dueUs = 0
+      const timer = new Timer(() => (nowUs() >= dueUs ? ring() : set(dueUs)))
+      const set = (atUs: number): void => {
+        dueUs = atUs
+        const leftUs = Math.max(0, Math.ceil(atUs - nowUs()))
+        timers.arm(
+          timer,
+          after(clock.now(), microseconds(leftUs > ALARM_STEP_US ? Math.ceil(leftUs / 2) : leftUs)),
+        )
+      }
+      return { set, cancel: () => timers.cancel(timer) }
+    },
+  }
+}
+
+/**
+ * @param name - of the node, for messages
+ * @param nowUs - reads the lab's clock
+ */
+export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => number): FlowNode {
+  const clock = stackClock(runtime, nowUs)
+  const networkOf = ({ transport }: FlowSettings) =>
+    new TcpNetwork(runtime, transport === 'udp' ? 'tcp' : transport)
+
+  /** Makes an end close with its node at the latest. @param release - called once, after the end has closed */
+  const bound = (end: OpenSource, release: () => void): OpenSource => {
+    let die!: () => void
+    const close = (): Promise<void> => {
+      const closed = end.close()
+      if (runtime.ends.delete(die)) release()
+      return closed
+    }
+    const done = new Promise<void>((resolve, reject) => {
+      die = () => {
+        reject(new Error(`${name} has died`))
+        void close()
+      }
+      void end.done.then(resolve)
+    })
+    runtime.ends.add(die)
+    return { done, close }
+  }
+
+  return {
+    async openSource(order, onFlow) {
+      const network = networkOf(order.settings)
+      const { schedule, settings } = order
+      // Precise timers cost CPU time, which flows that only fill a path should not pay.
+      const precise = Number(settings.transport === 'udp' || schedule.sizes !== null || schedule.gapUs > 0)
+      runtime.timers.precise += precise
+      return bound(new FlowSource({ network, clock }, order, onFlow), () => {
+        runtime.timers.precise -= precise
+        network.close()
+      })
+    },
+    async openSink(order, onFlow) {
+      // A sink admits anyone. Where callers need a certificate, only the lab file may allow that.
+      if (!admitsPlainText(runtime, 'iperf'))
+        throw new Error(`${name} has trust, so it needs the service iperf, allowed for anyone`)
+      const network = networkOf(order.settings)
+      const lent = order.isBorrowed ? borrowPort(name, runtime) : null
+      const release = (): void => {
+        lent?.close()
+        network.close()
+      }
+      const sink = await openFlowSink({ network, clock }, order, onFlow, lent).catch(error => {
+        release()
+        throw error
+      })
+      return { ...bound(sink, release), drain: expected => sink.drain(expected) }
+    },
+  }
+}
+
+function borrowPort(name: string, runtime: Runtime): BulkListener {
+  const server = iperfServices.get(runtime)
+  if (server === undefined) throw new Error(`the service iperf of ${name} does not listen on its stack`)
+  const lent = server.lend()
+  if (lent === null) throw new Error(`the service iperf of ${name} is busy with another test`)
+  return lent
+}

@@ -1,0 +1,131 @@
+/** A sink for flows over TCP or a user's transport. It counts the bytes of each, and frees them without a copy. */
+
+import type { BulkConnection, BulkListener } from '../services/iperf/bulk.ts'
+import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
+import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
+import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm, type FlowPlace } from './place.ts'
+
+interface Arriving {
+  readonly connection: BulkConnection
+  readonly header: Uint8Array
+  /** The time in which its bytes count. */
+  readonly fromUs: number
+  readonly toUs: number
+  /** -1 until the header has arrived. */
+  id: number
+  size: number
+  all: number
+  counted: number
+  firstUs: number
+  lastUs: number
+}
+
+export class StreamSink implements OpenSink {
+  readonly done: Promise<void>
+  private readonly place: FlowPlace
+  private readonly order: SinkOrder
+  private readonly onFlow: (flow: ReceivedFlow) => void
+  private readonly open = new Set<Arriving>()
+  private listener: BulkListener | null = null
+  private reported = 0
+  private resolve!: () => void
+  private waiting: { readonly expected: number; readonly alarm: FlowAlarm; readonly end: () => void } | null =
+    null
+
+  constructor(place: FlowPlace, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
+    this.place = place
+    this.order = order
+    this.onFlow = onFlow
+    this.done = new Promise(resolve => (this.resolve = resolve))
+  }
+
+  async listen(lent: BulkListener | null): Promise<this> {
+    const { port, settings, forUs } = this.order
+    const wanted = connectionSettings(settings, forUs === null)
+    this.listener = lent ?? (await this.place.network.listen(port, undefined, wanted))
+    this.listener.onConnection = connection => {
+      this.place.network.apply(connection, wanted)
+      this.accept(connection)
+    }
+    return this
+  }
+
+  private accept(connection: BulkConnection): void {
+    const { beginUs, forUs, settings } = this.order
+    const nowUs = this.place.clock.nowUs()
+    const originUs = settings.countsFromHandshake ? nowUs : beginUs
+    const flow: Arriving = {
+      connection,
+      header: new Uint8Array(STREAM_HEADER_BYTES),
+      fromUs: forUs === null ? nowUs : originUs + settings.warmupUs,
+      toUs: forUs === null ? Number.POSITIVE_INFINITY : originUs + forUs,
+      ...{ id: -1, size: 0, all: 0, counted: 0, firstUs: nowUs, lastUs: nowUs },
+    }
+    this.open.add(flow)
+    connection.onEnd = () => this.end(flow, false)
+    connection.onClosed = () => this.end(flow, false)
+    connection.onReadable = () => this.read(flow)
+    if (settings.countsFromHandshake) this.waiting?.alarm.set(flow.toUs)
+  }
+
+  private read(flow: Arriving): void {
+    const { connection, header } = flow
+    const nowUs = this.place.clock.nowUs()
+    let bytes = 0
+    if (flow.id < 0) {
+      if (flow.all === 0) flow.firstUs = nowUs
+      bytes = connection.fill(header, flow.all, STREAM_HEADER_BYTES - flow.all)
+      if (flow.all + bytes === STREAM_HEADER_BYTES) {
+        flow.id = idOf(header)
+        flow.size = streamSizeOf(new DataView(header.buffer))
+        if (flow.id < 0) return this.refuse(flow)
+      }
+    }
+    if (flow.id >= 0) bytes += connection.drain()
+    if (bytes === 0) return
+    flow.all += bytes
+    flow.lastUs = nowUs
+    if (nowUs >= flow.fromUs && nowUs < flow.toUs) flow.counted += bytes
+    if (flow.size > 0 && flow.all >= flow.size) this.end(flow, true)
+  }
+
+  private refuse(flow: Arriving): void {
+    this.open.delete(flow)
+    const { listener } = this
+    if (listener?.refuse === undefined) flow.connection.abort()
+    else listener.refuse(flow.connection)
+  }
+
+  private end(flow: Arriving, isWhole: boolean): void {
+    if (!this.open.delete(flow)) return
+    if (isWhole) flow.connection.close()
+    else flow.connection.abort()
+    const { id, firstUs, lastUs, fromUs, toUs, counted } = flow
+    if (id < 0) return
+    const untilUs = this.order.forUs === null ? lastUs : toUs
+    this.onFlow({ id, firstUs, lastUs, fromUs, toUs: untilUs, bytes: counted, datagrams: null })
+    if (++this.reported === this.waiting?.expected) this.waiting.end()
+  }
+
+  /** Only a duration that counts from the handshake ends later at the sink than at the source. */
+  async drain(expected: number): Promise<void> {
+    if (!this.order.settings.countsFromHandshake || this.reported >= expected || this.listener === null)
+      return
+    const { clock } = this.place
+    const ends = [...this.open].map(({ toUs }) => toUs)
+    await new Promise<void>(end => {
+      this.waiting = { expected, end, alarm: clock.alarm(end) }
+      this.waiting.alarm.set(ends.length === 0 ? clock.nowUs() + ARRIVAL_US_MAX : Math.max(...ends))
+    })
+    this.waiting!.alarm.cancel()
+  }
+
+  async close(): Promise<void> {
+    this.listener?.close()
+    this.listener = null
+    for (const flow of [...this.open]) this.end(flow, false)
+    this.waiting?.alarm.cancel()
+    this.waiting?.end()
+    this.resolve()
+  }
+}
