@@ -1,4 +1,5 @@
 /** Programs that have the sockets of a node through its port, plain and mapped: the same scenarios on both. */
+import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, statSync } from 'node:fs'
@@ -15,6 +16,7 @@ import { dupb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../../src/stack/streams/mblk/pullup.ts'
+import { newreno, registerCongestionControl } from '../../src/stack/transport/congestion/index.ts'
 import { until } from '../support/until.ts'
 import { echo, echoOn, exchange, FAR, NEAR, noise, Pair, sha } from './programs.ts'
 
@@ -142,6 +144,28 @@ describe.skipIf(reason !== '').each(HOWS)(titled('ipc, $port', reason), how => {
     })
     expect(connection.settings).toMatchObject({ ttl: 9, noDelay: true })
     expect(await connection.stream.ioctl('tcp.set', {})).toMatchObject({ ttl: 9, noDelay: true })
+    connection.close()
+    listener.close()
+  })
+
+  it("a control's options are checked at the call, and a value that only the node refuses ends the connection", async () => {
+    registerCongestionControl(pair.near.runtime, {
+      ...newreno,
+      name: 'mine',
+      options: { gain: 1 },
+      checkOptions: ({ gain }: { gain: number }) => assert(gain > 0, 'gain is too low'),
+    })
+    const listener = echo(pair.far.runtime)
+    const client = await pair.attach(how)
+    const to = { address: FAR, port: listener.local.port, settings: { congestion: 'mine:gain=2' } }
+    const connection = TcpConnection.connect(client.runtime, to)
+    await new Promise<void>(resolve => (connection.onConnect = resolve))
+    expect(await connection.stream.ioctl('tcp.info')).toMatchObject({ congestion: 'mine:gain=2' })
+    expect(() => connection.set({ congestion: 'mine:loss=2' })).toThrow('known: gain')
+    expect(() => connection.set({ congestion: 'cubic:beta=2' })).toThrow('below 1')
+    const closed = new Promise(resolve => (connection.onClosed = (_, error) => resolve(error?.message)))
+    connection.set({ congestion: 'mine:gain=0' })
+    expect(await closed).toContain('gain is too low')
     connection.close()
     listener.close()
   })

@@ -6,7 +6,7 @@ mode: sim
 variables: { queue: droptail, congestion: cubic }
 modules: [../modules/red.ts, ../modules/dctcp.ts]
 defaults:
-  # Both ends get the control, because DCTCP also changes the receiver. "ecn: 2" asks for ECN.
+  # Both ends get the control, because DCTCP also changes the receiver. With "ecn: 2", CUBIC uses ECN too.
   node: { tcp: { congestion: $congestion, ecn: 2 } }
 nodes: { client: {}, server: {} }
 links:

@@ -1,6 +1,7 @@
 /** The part of a node's configuration that sets TCP: the same names and ranges as `putnext plumb NODE set tcp`. */
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
+import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import {
   CONGESTION_TEXT,
   problemWith,
@@ -55,8 +56,10 @@ export const tcpSchema = v.pipe(
   v.strictObject({ ...entries, congestion }) as unknown as v.GenericSchema<TcpInput>,
   v.rawTransform(({ dataset, addIssue, NEVER }): Partial<TcpSettings> => {
     try {
-      // Any name passes here: the node's files are not loaded yet.
-      return readTcpSettings(dataset.value, TCP_SETTINGS, [String(dataset.value.congestion)])
+      // Any control passes here: the node's files are not loaded yet.
+      const { congestion: name, ...amounts } = dataset.value
+      const read = readTcpSettings(amounts)
+      return name === undefined ? read : { congestion: congestionNamed(name) ?? String(name), ...read }
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       addIssue({ message: error.message.replace('tcp: ', '') })

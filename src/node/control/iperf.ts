@@ -16,6 +16,7 @@ import {
 import { IperfServer } from '../services/iperf/server.ts'
 import { TcpNetwork } from '../services/iperf/tcp-network.ts'
 import type { ControlContext } from './context.ts'
+import { watchEcn } from './iperf-warnings.ts'
 import type { IperfRequest } from './requests.ts'
 
 export async function postIperf({ node, body, response, signal }: ControlContext): Promise<void> {
@@ -30,7 +31,13 @@ export async function postIperf({ node, body, response, signal }: ControlContext
     if (request.role === 'client') {
       const { address, port, intervalSeconds, timeoutMs } = request
       const parameters = parametersOf(request)
-      await runClient({ network, address, port, parameters, intervalSeconds, timeoutMs, report }, signal)
+      const warningsOf = watchEcn(node.runtime)
+      const withWarnings = (line: IperfLine): void =>
+        report(line.kind === 'end' ? { ...line, warnings: warningsOf(line) } : line)
+      await runClient(
+        { network, address, port, parameters, intervalSeconds, timeoutMs, report: withWarnings },
+        signal,
+      )
     } else await serve(network, request, signal, report)
   } catch (error) {
     throw request.role === 'server' ? portInUse(error, 'tcp', request.port, node.config.services) : error

@@ -114,7 +114,7 @@ export const iperfRequest = v.variant('role', [
     blockBytes: v.optional(whole(1, BLOCK_BYTES_MAX)),
     /** Rate limit per connection, 0 for none; the default for UDP is 1 Mbit/s. */
     bitsPerSecond: v.optional(whole(0, Number.MAX_SAFE_INTEGER)),
-    congestion: v.optional(v.pipe(v.string(), v.maxLength(64))),
+    congestion: v.optional(v.pipe(v.string(), v.maxLength(256))),
     noDelay: v.optional(v.boolean(), false),
     maxSegment: v.optional(whole(0, 65_535), 0),
     windowBytes: v.optional(whole(0, 512 * 1024 * 1024), 0),

@@ -1,6 +1,7 @@
 /** Checks a node's pushed modules in a dry run. Their names are known only after their files are loaded. */
 
 import { StackError } from '../../stack/base/errors.ts'
+import { withoutOptions } from '../../stack/base/named-options.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { textOf } from '../../stack/base/user-code.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
@@ -8,7 +9,13 @@ import { checkQueues } from '../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { OUTBOUND } from '../../stack/module/outbound.ts'
 import { type PushSpec, Registry } from '../../stack/streams/registry.ts'
-import { CONGESTION_NAMES, congestionNamed } from '../../stack/transport/congestion/controls.ts'
+import {
+  congestionNamed,
+  controlOf,
+  controlTable,
+  needsEcn,
+  optionsProblem,
+} from '../../stack/transport/congestion/controls.ts'
 import { isProtocol, needsOneProcessor } from '../../stack/transport/custom.ts'
 import type { SigningConfig } from '../base/code-source.ts'
 import type { Contradiction } from '../config/meaning.ts'
@@ -80,18 +87,36 @@ export async function checkModules(
         })
 }
 
-/** Checks that a node's congestion control is built in, or in one of `files`. @returns the mistake, with its path */
+/**
+ * Checks that a node's congestion control is built in or in one of `files`, and can run with the node's settings.
+ * @returns the mistake, with its path
+ */
 export async function checkCongestion(
-  { tcp, signing }: { readonly tcp?: { readonly congestion?: unknown }; readonly signing?: SigningConfig },
+  {
+    tcp,
+    signing,
+  }: {
+    readonly tcp?: { readonly congestion?: unknown; readonly ecn?: unknown }
+    readonly signing?: SigningConfig
+  },
   files: readonly string[],
   directory: string,
 ): Promise<Contradiction[]> {
-  const name = tcp?.congestion
-  if (name === undefined || congestionNamed(name) !== undefined) return []
-  const known = [...CONGESTION_NAMES]
+  if (tcp?.congestion === undefined || congestionNamed(tcp.congestion) !== undefined) return []
+  const text = String(tcp.congestion)
+  const own = []
   const code = await trialCode(signing, directory)
-  for (const file of files)
-    for (const control of (await loadModuleFile(file, directory, code)).controls) known.push(control.name)
-  const message = `no congestion control is named "${name}"; known: ${known.join(', ')}; list a control's file under "modules"`
-  return congestionNamed(name, known) === undefined ? [{ path: ['tcp', 'congestion'], message }] : []
+  for (const file of files) own.push(...(await loadModuleFile(file, directory, code)).controls)
+  const controls = controlTable(own)
+  const control = controlOf(text, controls)
+  const message =
+    control === undefined
+      ? `no congestion control is named "${withoutOptions(text)}"; known: ${[...controls.keys()].join(', ')}; list a control's file under "modules"`
+      : needsEcn(control) && refusesEcn(tcp)
+        ? `the congestion control ${control.name} needs ECN; remove "ecn: 0"`
+        : optionsProblem(text, controls)
+  return message === null ? [] : [{ path: ['tcp', 'congestion'], message }]
 }
+
+/** @param tcp - a node's settings, as its file has them */
+export const refusesEcn = (tcp?: { readonly ecn?: unknown }): boolean => Number(tcp?.ecn) === 0

@@ -10,7 +10,7 @@ import { StackError } from '../base/errors.ts'
 import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/wire.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
-import { congestionNamesOf } from '../transport/congestion/controls.ts'
+import { congestionControlsOf } from '../transport/congestion/controls.ts'
 import { type InstalledProtocol, type OwingConnections, protocolHosts } from '../transport/custom.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
@@ -115,7 +115,7 @@ export class InetStack {
    */
   constructor(runtime: Runtime, options: InetStackOptions = {}) {
     this.runtime = runtime
-    const tcp = readTcpSettings(options.tcp ?? {}, undefined, congestionNamesOf(runtime))
+    const tcp = readTcpSettings(options.tcp ?? {}, undefined, congestionControlsOf(runtime))
     const { ip, control, loopback } = plumbIp(runtime, options.ip)
     this.ip = ip
     this.ipControl = control

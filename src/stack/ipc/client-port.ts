@@ -2,6 +2,7 @@
  * A client's end of the port. Dispatches frames to streams, assigns stream numbers, and tracks streams blocked on
  * memory or room.
  */
+
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -11,6 +12,7 @@ import type { AnyQueue } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { CloseReason } from '../transport/close-reason.ts'
+import { CONGESTION_CONTROLS, type KnownControls } from '../transport/congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
 import type { Channel, ChannelEnd, ChannelUser } from './channel.ts'
 import { CreditBudget } from './credit.ts'
@@ -50,6 +52,8 @@ export interface Welcome {
   readonly settings: ConnectionSettings
   /** Names of the node's congestion controls. Nodes of earlier releases send none. */
   readonly controls?: readonly string[]
+  /** The defaults of the options of each of them. Nodes of earlier releases send none. */
+  readonly controlOptions?: readonly object[]
   /** Layout of the memory, for a mapped client. */
   readonly mapped: MappedText | null
   /** Whether the node resolves names. Absent if it does not. */
@@ -62,13 +66,21 @@ export interface Welcome {
 
 const RETRY = milliseconds(10)
 
+/** The controls of a node that names none. */
+const FIRST_CONTROLS = ['cubic', 'newreno']
+
+const outlines = (names: readonly string[], options: readonly object[]): KnownControls =>
+  new Map(
+    names.map((name, i) => [name, { ...CONGESTION_CONTROLS.get(name), name, options: options[i] ?? {} }]),
+  )
+
 export class ClientPort implements ChannelUser {
   readonly runtime: Runtime
   channel: Channel | null = null
   /** Initial settings of connections. */
   settings: ConnectionSettings = CONNECTION_SETTINGS
-  /** Names of the congestion controls that the node had at the welcome. */
-  controls: readonly string[] = ['cubic', 'newreno']
+  /** The congestion controls that the node had at the welcome. */
+  controls: KnownControls = outlines(FIRST_CONTROLS, [])
   /** Called with the node's welcome, or with the error that ended the port. */
   onAnswer: ((answer: Welcome | StackError) => void) | null = null
   onDown: ((error: StackError) => void) | null = null
@@ -172,9 +184,9 @@ export class ClientPort implements ChannelUser {
     return kind === WELCOME || kind === REFUSED
   }
 
-  welcomed({ settings, controls = this.controls }: Welcome): void {
+  welcomed({ settings, controls = FIRST_CONTROLS, controlOptions = [] }: Welcome): void {
     this.settings = settings
-    this.controls = controls
+    this.controls = outlines(controls, controlOptions)
   }
 
   drained(): void {

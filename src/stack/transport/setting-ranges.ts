@@ -4,7 +4,7 @@ import { type ErrorCode, StackError } from '../base/errors.ts'
 import { checkKnownKeys } from '../base/known-keys.ts'
 import { parseBytes } from '../base/text/size.ts'
 import { parseTimeMs } from '../base/text/units.ts'
-import { CONGESTION_NAMES, congestionNamed } from './congestion/controls.ts'
+import { CONGESTION_CONTROLS, type KnownControls, readCongestion } from './congestion/controls.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from './settings.ts'
 
 export type SettingUnit = 'bytes' | 'ms' | 'count'
@@ -37,7 +37,7 @@ const onOff = (text: string): SettingRange => choice(1, text, '0 off, 1 on')
 export type TcpAmount = Exclude<keyof TcpSettings, 'congestion'>
 
 export const CONGESTION_TEXT =
-  'Congestion control of new connections: cubic, newreno, bbr, or one from a file'
+  'Congestion control of new connections: cubic, newreno, bbr, or one from a file. Options follow the name, as in cubic:beta=0.8'
 
 export const TCP_SETTING_RANGES: Readonly<Record<TcpAmount, SettingRange>> = {
   memoryBytes: bytes(MIB, 2 * GIB - 1, 'Maximum memory for all connections together'),
@@ -49,7 +49,11 @@ export const TCP_SETTING_RANGES: Readonly<Record<TcpAmount, SettingRange>> = {
   timestamps: onOff('Timestamps (RFC 7323)'),
   sack: onOff('Selective acknowledgments (RFC 2018)'),
   windowScaling: onOff('Windows above 64 KiB (RFC 7323)'),
-  ecn: choice(2, 'ECN (RFC 3168)', '0 never, 1 if the peer requests it, 2 always request it'),
+  ecn: choice(
+    2,
+    'ECN (RFC 3168)',
+    '0 never, 1 if the peer requests it or the congestion control needs it, 2 always request it',
+  ),
   synCookies: choice(2, 'SYN cookies', '0 never, 1 when too many connections are half open, 2 always'),
   synBacklog: count(1, 1_048_576, 'Maximum number of half-open connections for all listeners together'),
   synRetries: count(0, 127, 'Number of SYN retransmissions'),
@@ -147,15 +151,15 @@ function asFields(what: string, value: unknown, known: readonly string[], code: 
 export function readTcpSettings(
   value: unknown,
   before: Readonly<TcpSettings> = TCP_SETTINGS,
-  controls: readonly string[] = CONGESTION_NAMES,
+  controls: KnownControls = CONGESTION_CONTROLS,
 ): Partial<TcpSettings> {
   const names = Object.keys(TCP_SETTING_RANGES) as TcpAmount[]
   const given = asFields('tcp', value, [...names, 'congestion'], 'ERR_BAD_CONFIG')
   const read: Partial<TcpSettings> = {}
   if (given['congestion'] !== undefined) {
-    const name = congestionNamed(given['congestion'], controls)
+    const name = readCongestion(given['congestion'], controls, 'ERR_BAD_CONFIG')
     if (name === undefined)
-      throw new StackError('ERR_BAD_CONFIG', `tcp: congestion has to be ${controls.join(' or ')}`)
+      throw new StackError('ERR_BAD_CONFIG', `tcp: congestion has to be ${[...controls.keys()].join(' or ')}`)
     read.congestion = name
   }
   for (const name of names) {
@@ -178,13 +182,13 @@ export function readTcpSettings(
 
 /**
  * Validates connection settings from outside, and applies them on top of `before`.
- * @param controls - names of the stack's congestion controls
+ * @param controls - the stack's congestion controls
  * @throws StackError `ERR_BAD_ARGUMENT`, naming the setting and its range
  */
 export function readConnectionSettings(
   value: unknown,
   before: ConnectionSettings,
-  controls = CONGESTION_NAMES,
+  controls: KnownControls = CONGESTION_CONTROLS,
 ): ConnectionSettings {
   const names = Object.keys(CONNECTION_SETTINGS)
   const given = asFields('connection', value, names, 'ERR_BAD_ARGUMENT')
@@ -194,7 +198,7 @@ export function readConnectionSettings(
   return read as unknown as ConnectionSettings
 }
 
-function checked(name: string, value: unknown, controls: readonly string[]): unknown {
+function checked(name: string, value: unknown, controls: KnownControls): unknown {
   const refuse = (what: string): never => {
     throw new StackError('ERR_BAD_ARGUMENT', `connection: ${name} ${what}`)
   }
@@ -206,8 +210,8 @@ function checked(name: string, value: unknown, controls: readonly string[]): unk
   }
   if (name === 'congestion')
     return (
-      congestionNamed(value, controls) ??
-      refuse(`has to be ${controls.join(' or ').replace('newreno', 'newreno (reno)')}`)
+      readCongestion(value, controls) ??
+      refuse(`has to be ${[...controls.keys()].join(' or ').replace('newreno', 'newreno (reno)')}`)
     )
   return typeof value === 'boolean' ? value : refuse('has to be true or false')
 }

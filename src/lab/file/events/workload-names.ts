@@ -1,24 +1,27 @@
 /** Checks the congestion controls and transports that `iperf` and `flows` name, against those of their stacks. */
 import { resolve } from 'node:path'
 import { loadModuleFile, trialCode } from '../../../node/modules/module-loader.ts'
-import { CONGESTION_NAMES, congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
+import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
 import { isProtocol } from '../../../stack/transport/custom.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from '../../topology/topology.ts'
-import { nodesIn } from './workload-pairs.ts'
+import { type ControlEnd, controlProblem } from './workload-controls.ts'
+import { nodesIn, pairsOf } from './workload-pairs.ts'
 import { isWorkload } from './workload-plan.ts'
 
-interface KnownNames {
-  readonly controls: string[]
-  readonly transports: string[]
+interface KnownNames extends ControlEnd {
+  /** Null if the node's transports are not known before it runs. */
+  readonly transports: readonly string[] | null
 }
 
 /** Services whose code may install a control or a transport that no file exports. */
 const RUN_CODE = ['own', 'app']
 
-async function namesOf(
-  { name, load = [], signing }: LabNode,
-  { events = [] }: Topology,
-): Promise<KnownNames> {
+async function namesOf(node: LabNode, { events = [], mode }: Topology): Promise<KnownNames> {
+  const { name, load = [], signing, kind, services } = node
+  if (mode === 'netns' && kind === 'linux') return { node, own: 'kernel', transports: null }
+  if (RUN_CODE.some(service => Object.hasOwn(services, service)))
+    return { node, own: 'unknown', transports: null }
   const gate = await trialCode(signing, '/')
   const files = []
   for (const file of load) files.push(await loadModuleFile(file, '/', gate))
@@ -26,33 +29,37 @@ async function namesOf(
   for (const { action, targets, options, directory = '.' } of events)
     if (action === 'reload' && targets[0] === name)
       files.push(await loadModuleFile(resolve(directory, options['file']!), '/', gate).catch(() => null))
-  const known = { controls: [...CONGESTION_NAMES], transports: ['tcp'] }
+  const known = { node, own: [] as CongestionControl[], transports: ['tcp'] }
   for (const { controls, modules } of files.filter(file => file !== null)) {
-    known.controls.push(...controls.map(control => control.name))
+    known.own.push(...controls)
     for (const info of modules)
       if (isProtocol(info) && info.definition.headerBytes !== undefined) known.transports.push(info.name)
   }
   return known
 }
 
-/** @returns a message if an event names a control that a sender lacks, or a transport that one end lacks; else null */
-async function unknownName(
-  { action, targets, options }: LabEvent,
-  topology: Topology,
-): Promise<string | null> {
-  const { congestion = 'cubic', transport = 'tcp' } = options
-  if (congestionNamed(congestion) !== undefined && transport === 'tcp') return null
-  const senders = new Set(nodesIn(targets[0]!))
-  for (const name of new Set(targets.flatMap(nodesIn))) {
-    const node = nodeOf(topology, name)
-    const isKernel = topology.mode === 'netns' && node.kind === 'linux'
-    if (isKernel || RUN_CODE.some(service => Object.hasOwn(node.services, service))) continue
-    const { controls, transports } = await namesOf(node, topology)
-    const lacks = (what: string, known: string[]): string =>
-      `${action}: ${name} has no ${what}; known: ${known.join(', ')}; list your own file under "modules"`
-    if (!transports.includes(transport)) return lacks(`transport named "${transport}"`, transports)
-    if (senders.has(name) && congestionNamed(congestion, controls) === undefined)
-      return lacks(`congestion control named "${congestion}"`, controls)
+/** @returns a message if an end lacks the event's transport, or a pair cannot run its control; else null */
+async function unknownName(event: LabEvent, topology: Topology): Promise<string | null> {
+  const { action, targets, options } = event
+  const { congestion, transport = 'tcp', udp } = options
+  const senders = nodesIn(targets[0]!)
+  const receivers = nodesIn(targets[1]!)
+  const isPlain = (node: LabNode): boolean =>
+    congestionNamed(congestion ?? node.tcp?.congestion ?? node.congestion ?? 'cubic') !== undefined
+  if (udp === 'yes' || (transport === 'tcp' && senders.every(name => isPlain(nodeOf(topology, name)))))
+    return null
+  const ends = new Map<string, KnownNames>()
+  for (const name of new Set([...senders, ...receivers])) {
+    const end = await namesOf(nodeOf(topology, name), topology)
+    if (end.transports?.includes(transport) === false)
+      return `${action}: ${name} has no transport named "${transport}"; known: ${end.transports.join(', ')}; list your own file under "modules"`
+    ends.set(name, end)
+  }
+  // A user's transport does not use the node's control.
+  if (transport !== 'tcp' && congestion === undefined) return null
+  for (const [from, to] of pairsOf(senders, receivers, options['pairs'] === 'all')) {
+    const problem = controlProblem(ends.get(senders[from]!)!, ends.get(receivers[to]!)!, congestion)
+    if (problem !== null) return `${action}: ${problem}`
   }
   return null
 }

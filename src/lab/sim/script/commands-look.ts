@@ -65,7 +65,7 @@ function setLink(session: Session, mtu: number | null, offload: boolean | null):
 function setTcp(session: Session, given: Readonly<Record<string, unknown>>): void {
   const { options } = session
   try {
-    const settings = readTcpSettings(given, { ...TCP_SETTINGS, ...options.tcp }, session.controlNames)
+    const settings = readTcpSettings(given, { ...TCP_SETTINGS, ...options.tcp }, session.knownControls)
     session.options = { ...options, tcp: { ...options.tcp, ...settings } }
     if (session.begun) session.stack.stack.setTcp(settings)
   } catch (error) {

@@ -115,7 +115,7 @@ const setsockopt: Command = args => {
       own.read(socket, value)
       return { value: 0 }
     }
-    const settings = readOption(name, value, session.controlNames)
+    const settings = readOption(name, value, session.knownControls)
     if (settings === null) throw refuse(name)
     socket.set(settings)
     session.rest()

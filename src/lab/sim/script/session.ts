@@ -5,7 +5,7 @@
 
 import { parseJson } from '../../../stack/base/text/json.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
-import { CONGESTION_NAMES } from '../../../stack/transport/congestion/controls.ts'
+import { controlTable, type KnownControls } from '../../../stack/transport/congestion/controls.ts'
 import { ScriptArguments } from './arguments.ts'
 import { BlockingCall, type CallResult, type Outcome, SOCKETS_MAX } from './call.ts'
 import { Errno, Misuse } from './errno.ts'
@@ -62,8 +62,8 @@ export class Session {
     return this.world
   }
 
-  get controlNames(): string[] {
-    return [...CONGESTION_NAMES, ...this.controls.map(({ name }) => name)]
+  get knownControls(): KnownControls {
+    return controlTable(this.controls)
   }
 
   get now(): number {

@@ -1,5 +1,9 @@
 /** Socket options by their Linux names: which setting of a connection each one is, and what values it takes. */
-import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import {
+  type KnownControls,
+  optionsProblem,
+  readCongestion,
+} from '../../../stack/transport/congestion/controls.ts'
 import type { ConnectionSettings } from '../../../stack/transport/settings.ts'
 import { Errno, Misuse } from './errno.ts'
 
@@ -14,7 +18,7 @@ type FlagSetting = {
 /** An option that is a setting of the connection. */
 interface Option {
   /** @throws Errno EINVAL */
-  read(value: unknown, controls: readonly string[]): Settings
+  read(value: unknown, controls: KnownControls): Settings
   show(settings: ConnectionSettings): unknown
 }
 
@@ -45,11 +49,13 @@ const number = (name: string, setting: NumberSetting, least: number, most: numbe
 
 const congestion: Option = {
   read: (value, controls) => {
-    const name = congestionNamed(value, controls)
+    const problem = optionsProblem(String(value), controls)
+    if (problem !== null) throw new Errno('EINVAL', `TCP_CONGESTION: ${problem}`)
+    const name = readCongestion(value, controls)
     if (name !== undefined) return { congestion: name }
     throw new Errno(
       'ENOENT',
-      `TCP_CONGESTION: there is no ${JSON.stringify(value)}; known: ${controls.join(', ')}`,
+      `TCP_CONGESTION: there is no ${JSON.stringify(value)}; known: ${[...controls.keys()].join(', ')}`,
     )
   },
   // Report NewReno under Linux's name.
@@ -83,7 +89,7 @@ const OPTIONS: Readonly<Record<string, Option>> = {
 export const SETTING_OPTIONS: readonly string[] = Object.keys(OPTIONS)
 
 /** @returns the settings that the option changes; null if the option is not in this table @throws Errno EINVAL */
-export function readOption(name: string, value: unknown, controls: readonly string[]): Settings | null {
+export function readOption(name: string, value: unknown, controls: KnownControls): Settings | null {
   return Object.hasOwn(OPTIONS, name) ? OPTIONS[name]!.read(value, controls) : null
 }
 

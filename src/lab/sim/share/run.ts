@@ -2,6 +2,8 @@
  * Measures how flows between two stacks share one bottleneck, in virtual time. The event loop runs at irregular
  * intervals, as in a real process; otherwise phase effects would decide the shares.
  */
+import { StackError } from '../../../stack/base/errors.ts'
+import { withOptions } from '../../../stack/base/named-options.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
@@ -10,7 +12,6 @@ import { LINK_CSUM } from '../../../stack/streams/link-info.ts'
 import { allocb, dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
-import { congestionControlsOf } from '../../../stack/transport/congestion/controls.ts'
 import { registerCongestionControl } from '../../../stack/transport/congestion/define.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
 import { Stacks } from '../stacks.ts'
@@ -29,11 +30,20 @@ export interface SharePlan {
 
 type SharedLink = Pick<SharePlan, 'seed' | 'link' | 'delay' | 'turnUs'>
 
-/** The name of a built-in congestion control, or a definition. */
-export type ControlChoice = string | CongestionControl
+/** The name of a built-in congestion control with any options (`cubic:beta=0.8`), or a definition, or one with options. */
+export type ControlChoice =
+  | string
+  | CongestionControl
+  | { readonly control: CongestionControl; readonly options: object }
 
-export const controlName = (control: ControlChoice): string =>
-  typeof control === 'string' ? control : control.name
+/** The setting `congestion` that selects the control. */
+export function controlName(choice: ControlChoice): string {
+  if (typeof choice === 'string') return choice
+  return 'control' in choice ? withOptions(choice.control.name, choice.options) : choice.name
+}
+
+const definitionOf = (choice: ControlChoice): CongestionControl | null =>
+  typeof choice === 'string' ? null : 'control' in choice ? choice.control : choice
 
 /** Jain's fairness index: 1 if all shares are equal, 1/n if one flow gets everything. */
 export const jainIndex = (shares: readonly number[]): number =>
@@ -50,6 +60,7 @@ export class SharedRun {
   private readonly random: Prng
   private readonly stacks: Stacks
   private readonly chunk: Mblk
+  private readonly defined = new Map<string, CongestionControl>()
 
   constructor(plan: SharedLink, tcp: Partial<TcpSettings> = {}, queues: readonly AnyDiscipline[] = []) {
     this.plan = plan
@@ -85,22 +96,32 @@ export class SharedRun {
   }
 
   /** A control with `exactEcn` needs a receiver that has it too. @returns the port */
-  private receiverFor(control: ControlChoice): number {
-    if (typeof control === 'string' || !control.exactEcn) return PORT
+  private receiverFor(control: CongestionControl | null, congestion: string): number {
+    if (!control?.exactEcn) return PORT
     const port = PORT + 1 + this.connections.length
     registerCongestionControl(this.stacks.server.runtime, control)
-    this.discard({ port, settings: { congestion: control.name } })
+    this.discard({ port, settings: { congestion } })
     return port
   }
 
-  connect(control: ControlChoice): void {
+  private register(control: CongestionControl): void {
+    // A stack has one control of each name, so both flows would run the later definition.
+    if ((this.defined.get(control.name) ?? control) !== control)
+      throw new StackError('ERR_BAD_ARGUMENT', `two congestion controls are named ${control.name}`, {
+        hint: 'rename one, or give one definition twice, as { control, options }',
+      })
+    this.defined.set(control.name, control)
+    registerCongestionControl(this.stacks.client.runtime, control)
+  }
+
+  connect(choice: ControlChoice): void {
     const { runtime } = this.stacks.client
-    const congestion = controlName(control)
-    if (typeof control !== 'string' && congestionControlsOf(runtime).get(congestion) !== control)
-      registerCongestionControl(runtime, control)
+    const congestion = controlName(choice)
+    const control = definitionOf(choice)
+    if (control !== null) this.register(control)
     const connection = TcpConnection.connect(runtime, {
       address: this.stacks.server.address,
-      port: this.receiverFor(control),
+      port: this.receiverFor(control, congestion),
       settings: { congestion },
     })
     const more = (): void => {
@@ -116,10 +137,14 @@ export class SharedRun {
   /** The reasons why figures would not be those of the chosen controls. */
   faults(): string[] {
     const fallbacks = this.stacks.client.events.filter(({ name }) => name === 'tcp.congestion-fault')
+    const withoutEcn = this.stacks.client.runtime.deviations
+      .read()
+      .deviations.filter(({ kind, place }) => kind === 'skipped' && place.startsWith('tcp/'))
     const ends = this.connections.flatMap(({ closeReason }) => closeReason ?? [])
     return [
       ...fallbacks.map(({ text }) => text),
       ...this.stacks.errors,
+      ...withoutEcn.map(({ text }) => `a connection ${text}`),
       ...ends.map(reason => `a connection ended: ${reason}`),
     ]
   }

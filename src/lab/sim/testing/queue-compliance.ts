@@ -1,5 +1,7 @@
 /** The rules of queues: under each kind of traffic nothing is leaked, sent twice or stuck, and the counts are true. */
+
 import { fold, sumBytes } from '../../../stack/base/checksum.ts'
+import { withOptions } from '../../../stack/base/named-options.ts'
 import { atOnce, type Steps } from '../../../stack/base/steps.ts'
 import { milliseconds } from '../../../stack/base/time.ts'
 import { ECN_CE, IPPROTO_UDP } from '../../../stack/base/wire.ts'
@@ -141,7 +143,7 @@ export function queueCompliance(
   discipline: AnyDiscipline,
   options: object = {},
 ): { readonly name: string; run(): void }[] {
-  const queue = [discipline.name, ...Object.entries(options).map(pair => pair.join('='))].join(':')
+  const queue = withOptions(discipline.name, options)
   const accounting = Object.entries(TRAFFIC).map(([name, traffic]) => ({
     name: `accounts for every packet ${name}`,
     run: () => void atOnce(runTraffic(discipline, queue, traffic)),

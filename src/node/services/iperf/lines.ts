@@ -51,6 +51,8 @@ export interface EndLine {
   readonly streams: readonly EndStream[]
   readonly cpu: { readonly own: CpuUse; readonly remote: CpuUse }
   readonly congestion: { readonly own: string; readonly remote: string }
+  /** Reasons to doubt the figures, which a node adds for its client. */
+  readonly warnings?: readonly string[]
 }
 
 export interface StartLine {

@@ -1,5 +1,6 @@
 /** The parameters that client and server agree on before a test, and their wire format. */
 import * as v from 'valibot'
+import { withoutOptions } from '../../../stack/base/named-options.ts'
 import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
 import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from './limits.ts'
 
@@ -79,6 +80,8 @@ const wireSchema = v.looseObject({
   bandwidth: integer(0, Number.MAX_SAFE_INTEGER),
   nodelay: flag,
   congestion: v.optional(v.string()),
+  /** The control with its options. iperf3 ignores this key, and would pass options in `congestion` to its kernel. */
+  putnext_congestion: v.optional(v.pipe(v.string(), v.maxLength(256))),
   MSS: integer(0, 65_535),
   window: integer(0, WINDOW_BYTES_MAX),
   udp_counters_64bit: flag,
@@ -120,7 +123,7 @@ export function readParameters(value: unknown): ReadParameters {
       blockBytes: wire.len,
       bitsPerSecond: wire.bandwidth,
       noDelay: wire.nodelay,
-      congestion: wire.congestion,
+      congestion: wire.putnext_congestion ?? wire.congestion,
       maxSegment: wire.MSS,
       windowBytes: wire.window,
       wideCounters: wire.udp_counters_64bit,
@@ -147,7 +150,8 @@ export function wireParameters(parameters: TestParameters): Record<string, unkno
     len: parameters.blockBytes,
     ...(bitsPerSecond === 0 ? {} : { bandwidth: bitsPerSecond }),
     pacing_timer: 1_000,
-    ...(parameters.congestion === undefined ? {} : { congestion: parameters.congestion }),
+    ...(parameters.congestion === undefined ? {} : { congestion: withoutOptions(parameters.congestion) }),
+    ...(parameters.congestion?.includes(':') ? { putnext_congestion: parameters.congestion } : {}),
     ...(wideCounters ? { udp_counters_64bit: 1 } : {}),
     client_version: '3.12',
   }

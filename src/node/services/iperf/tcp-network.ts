@@ -5,7 +5,11 @@ import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { congestionNamed, congestionNamesOf } from '../../../stack/transport/congestion/controls.ts'
+import {
+  congestionControlsOf,
+  optionsProblem,
+  readCongestion,
+} from '../../../stack/transport/congestion/controls.ts'
 import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {
@@ -204,7 +208,9 @@ export class TcpNetwork implements BulkNetwork {
 
   apply(connection: BulkConnection, settings: BulkSettings): void {
     // As in iperf3, a server that lacks the congestion control keeps its own, and names it in its results.
-    const congestion = congestionNamed(settings.congestion, congestionNamesOf(this.runtime))
+    const controls = congestionControlsOf(this.runtime)
+    const isRefused = optionsProblem(settings.congestion ?? '', controls) !== null
+    const congestion = isRefused ? undefined : readCongestion(settings.congestion, controls)
     if (connection instanceof TcpBulk) connection.connection.set(settingsOf({ ...settings, congestion }))
   }
 

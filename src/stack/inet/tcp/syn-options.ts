@@ -35,13 +35,19 @@ export const ownShiftOf = (options: number): number => (options >> OWN_SHIFT_AT)
  * The options that we offer in a SYN, or accept in a SYN-ACK.
  * @param shift - our window scale shift
  * @param isActive - we send the first SYN
+ * @param wantsEcn - the connection's congestion control needs ECN
  */
-export function ownOptions(settings: TcpSettings, shift: number, isActive: boolean): number {
+export function ownOptions(
+  settings: TcpSettings,
+  shift: number,
+  isActive: boolean,
+  wantsEcn = false,
+): number {
   let options = 0
   if (settings.timestamps !== 0) options |= O_TIMESTAMPS
   if (settings.sack !== 0) options |= O_SACK
   if (settings.windowScaling !== 0) options |= scaling(0, shift)
-  if (isActive ? settings.ecn === 2 : settings.ecn !== 0) options |= O_ECN
+  if (isActive && !wantsEcn ? settings.ecn === 2 : settings.ecn !== 0) options |= O_ECN
   return options
 }
 

@@ -7,8 +7,7 @@
 
 import type { Random } from '../../base/prng.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
-import type { CongestionControl } from '../../transport/congestion/control.ts'
-import { CONGESTION_CONTROLS } from '../../transport/congestion/controls.ts'
+import { controlTable } from '../../transport/congestion/controls.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
 import {
   CONNECTION_SETTINGS,
@@ -43,9 +42,11 @@ export class Tcp {
   readonly settings: TcpSettings
   /** Settings of connections that specify none. */
   connectionDefaults: ConnectionSettings = CONNECTION_SETTINGS
-  controls = new Map<string, CongestionControl>(Object.entries(CONGESTION_CONTROLS))
+  controls = controlTable()
   /** Controllers that outlive a flight record. A field of the control block would cost every connection 8 bytes. */
   readonly controllers = new WeakMap<Tcb, FlightController>()
+  /** Connections that were reported for lacking the ECN that their control needs. */
+  readonly withoutEcn = new WeakSet<Tcb>()
   /** When a control's fault may be logged again, on `clockUs`. */
   faultEventUs = 0
   readonly counters: TcpCounters = makeTcpCounters()

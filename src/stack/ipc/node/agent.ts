@@ -9,7 +9,7 @@ import { NO_MEMORY } from '../../streams/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { congestionNamesOf } from '../../transport/congestion/controls.ts'
+import { congestionControlsOf } from '../../transport/congestion/controls.ts'
 import { openAs, type PortOwner } from '../../transport/port-claims.ts'
 import { rpcTransports } from '../../transport/rpc-transport.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
@@ -308,7 +308,10 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       nodeVersion,
       pid: process.pid,
       settings: CONNECTION_SETTINGS,
-      controls: congestionNamesOf(this.home.runtime),
+      controls: [...congestionControlsOf(this.home.runtime).keys()],
+      controlOptions: [...congestionControlsOf(this.home.runtime).values()].map(
+        ({ options = {} }) => options,
+      ),
       mapped: side?.text ?? null,
       findsNames: this.home.findName !== undefined,
       rpcTransport: rpcTransports.get(this.home.runtime),

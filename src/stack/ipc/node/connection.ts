@@ -3,6 +3,7 @@
  * allows; the rest stays in the stream and closes the window. The client's data queues here, within its credit, while
  * TCP is full.
  */
+
 import { StackError } from '../../base/errors.ts'
 import type { TcpConnection } from '../../socket/tcp/connection.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -39,6 +40,7 @@ import {
   URGENT_DATA,
 } from '../protocol.ts'
 import { ANY_MEMORY, bodyCost, Cutter } from '../send-data.ts'
+import { isNodeRefusal } from './refused-settings.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
 /** Most data that a client may have in flight: its credit, and one message more. */
@@ -274,8 +276,8 @@ export class IpcConnection implements IpcStream {
     try {
       this.connection.set(settings as object)
     } catch (error) {
-      // Our client validates the settings with the same code, but cannot know which ones a user's transport lacks.
-      if ((error as StackError).code !== 'ERR_NOT_SUPPORTED') return
+      // Our client validates the settings with the same code, but cannot know what a user's code refuses.
+      if (!isNodeRefusal(error, settings)) return
       this.say(OVER, 0, { reason: 'aborted', error: errorText(error as StackError) })
       this.abort()
     }

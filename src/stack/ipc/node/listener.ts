@@ -15,6 +15,7 @@ import {
   takeText,
 } from '../protocol.ts'
 import { IpcConnection } from './connection.ts'
+import { isNodeRefusal } from './refused-settings.ts'
 import type { ListenerMember, SharedListener } from './shared-listener.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
@@ -66,7 +67,7 @@ export class IpcListener implements IpcStream, ListenerMember {
           this.shared.listener.set(text as Partial<ConnectionSettings>)
         } catch (error) {
           // Our client validates the settings, so invalid ones mean a protocol violation.
-          if ((error as { code?: string }).code !== 'ERR_NOT_SUPPORTED') return false
+          if (!isNodeRefusal(error, text)) return false
           this.down(error as Error)
         }
         return true

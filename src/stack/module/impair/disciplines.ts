@@ -1,5 +1,6 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
+import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
 import { copySite, hasSite, placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
 import { errorLocators } from '../../streams/open-error.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -18,10 +19,9 @@ export function ownQueuesOf(runtime: Runtime): Map<string, AnyDiscipline> {
 }
 
 const HOOKS = ['init', 'enqueue', 'dequeue', 'shed']
-const OPTION_TYPES = ['number', 'boolean', 'string']
 
 function problemOf(discipline: AnyDiscipline): string | null {
-  const { name, options = {}, init, enqueue, dequeue } = discipline
+  const { name, options, init, enqueue, dequeue } = discipline
   if (typeof name !== 'string' || !/^[a-z][a-z0-9-]{0,31}$/.test(name))
     return 'needs a name of 1 to 32 lower-case letters, digits and dashes'
   if (isBuiltinQueue(name)) return 'is built in: give yours another name'
@@ -30,10 +30,8 @@ function problemOf(discipline: AnyDiscipline): string | null {
     if (!HOOKS.includes(key)) return `has an unknown key "${key}"; known: options, ${HOOKS.join(', ')}`
     if (typeof value !== 'function') return `needs a function for ${key}`
   }
-  for (const [key, value] of Object.entries(options))
-    if (!OPTION_TYPES.includes(typeof value))
-      return `needs a number, a boolean or a string as the default of the option ${key}`
-  return [init, enqueue, dequeue].includes(undefined as never) ? 'needs init, enqueue and dequeue' : null
+  if ([init, enqueue, dequeue].includes(undefined as never)) return 'needs init, enqueue and dequeue'
+  return defaultsProblem(options)
 }
 
 /** @returns a frozen copy, marked as a queue. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
@@ -53,31 +51,6 @@ export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void
   ownQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))
 }
 
-/** @returns undefined if the text is not of the default's type */
-function optionValue(text: string, usual: unknown): QueueOptions[string] | undefined {
-  if (typeof usual === 'string') return text
-  if (typeof usual === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
-  return text !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined
-}
-
-function readOptions({ name, options: defaults = {} }: AnyDiscipline, words: string[]): QueueOptions {
-  const options = { ...defaults }
-  for (const word of words) {
-    const [key = '', text = ''] = word.split('=')
-    if (!Object.hasOwn(defaults, key))
-      throw new StackError('ERR_BAD_CONFIG', `impair: the queue ${name} has no option "${key}"`, {
-        hint: `known: ${Object.keys(defaults).join(', ') || 'none'}`,
-      })
-    options[key] = optionValue(text, defaults[key])
-    if (options[key] === undefined)
-      throw new StackError(
-        'ERR_BAD_CONFIG',
-        `impair: the queue ${name} needs a ${typeof defaults[key]} for ${key}, as in ${key}=${defaults[key]}`,
-      )
-  }
-  return Object.freeze(options)
-}
-
 export interface ChosenQueue {
   readonly discipline: AnyDiscipline
   readonly options: QueueOptions
@@ -87,9 +60,12 @@ export interface ChosenQueue {
 export function chooseQueue({ queue, target, interval, ecn }: ImpairSettings, own: OwnQueues): ChosenQueue {
   if (queue === dropTail.name) return { discipline: dropTail, options: {} }
   if (queue === fqCodel.name) return { discipline: fqCodel, options: { target, interval, ecn } }
-  const [name = '', ...words] = queue.split(':')
+  const name = withoutOptions(queue)
   const discipline = own.get(name)
-  if (discipline !== undefined) return { discipline, options: readOptions(discipline, words) }
+  if (discipline !== undefined) {
+    const owner = `impair: the queue ${name}`
+    return { discipline, options: readNamedOptions(queue, discipline.options ?? {}, owner, 'ERR_BAD_CONFIG') }
+  }
   const known = [dropTail.name, fqCodel.name, ...own.keys()].join(' or ')
   throw new StackError('ERR_BAD_CONFIG', `impair: queue: "${name}" is not ${known}`, {
     hint: 'the file of a queue of your own belongs under "modules" at the top of a lab file or node file',

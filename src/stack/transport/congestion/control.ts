@@ -1,9 +1,11 @@
 /** The interface of a congestion control (docs/reference/congestion.md). Amounts are in bytes, times in µs. */
 
 /** A control's view of one connection. TCP fills it in before each call, and checks and applies it afterwards. */
-export interface CongestionFlow<State = unknown> {
+export interface CongestionFlow<State = unknown, Options = object> {
   /** The result of `init`. */
   state: State
+  /** The control's options, with the values that this connection's setting gives. */
+  readonly options: Readonly<Options>
   /** Congestion window. */
   cwnd: number
   /** Slow start threshold; 0x7fffffff until it is first set. */
@@ -89,23 +91,34 @@ export type CongestionEvent =
 export type CongestionCause = 'ecn' | 'loss' | 'timeout'
 
 /** A control has `grow` and `ssthresh` and keeps TCP's slow start and recovery, or has `ownsWindow` and `ack`. */
-export interface CongestionControl<State = unknown> {
+export interface CongestionControl<State = unknown, Options = object> {
   readonly name: string
+  /** The options with their defaults: numbers, booleans and strings. A setting changes them as `name:key=value`. */
+  readonly options?: Options
   /** TCP never changes the window: no slow start, no reduction in recovery, at a timeout or after a pause. */
   readonly ownsWindow?: boolean
   /** `init` waits for the first `grow` or `ssthresh`, and an idle connection drops the state. */
   readonly lazy?: boolean
   /** As a receiver, echoes ECN marks for exactly the marked segments (RFC 8257 §3.2). */
   readonly exactEcn?: boolean
+  /**
+   * Connections request ECN, and one that sends without it is reported in the verdict. Default: true with `exactEcn` or
+   * `ect1`.
+   */
+  readonly needsEcn?: boolean
+  /** Sends data as ECT(1), which identifies L4S (RFC 9331), in place of ECT(0). */
+  readonly ect1?: boolean
+  /** Called when a setting names the control, before any connection uses it. Throw an error to refuse the options. */
+  checkOptions?(options: Readonly<Options>): void
   /** Makes the state of one connection, before it first sends with this control. */
-  init?(flow: CongestionFlow): State
+  init?(flow: CongestionFlow<unknown, Options>): State
   /** Grows the window after slow start, outside fast recovery, while it limits the sender. */
-  grow?(flow: CongestionFlow<State>, ackedBytes: number): void
+  grow?(flow: CongestionFlow<State, Options>, ackedBytes: number): void
   /** Returns the window to shrink to, after a loss or an ECN mark. */
-  ssthresh?(flow: CongestionFlow<State>, flightBytes: number, cause: CongestionCause): number
+  ssthresh?(flow: CongestionFlow<State, Options>, flightBytes: number, cause: CongestionCause): number
   /** Called last for each ACK that delivers data, also in recovery. */
-  ack?(flow: CongestionFlow<State>, sample: AckSample): void
+  ack?(flow: CongestionFlow<State, Options>, sample: AckSample): void
   /** Called for each piece that TCP marks as lost. */
-  lost?(flow: CongestionFlow<State>, sample: LossSample): void
-  event?(flow: CongestionFlow<State>, event: CongestionEvent): void
+  lost?(flow: CongestionFlow<State, Options>, sample: LossSample): void
+  event?(flow: CongestionFlow<State, Options>, event: CongestionEvent): void
 }

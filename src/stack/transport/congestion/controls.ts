@@ -1,27 +1,99 @@
-/** Congestion controls by the names that settings use: those built in, and those of one stack. */
+/** Congestion controls by the names that settings use, such as `cubic:beta=0.8`: those built in, and those of one stack. */
+import { type ErrorCode, StackError } from '../../base/errors.ts'
+import { readNamedOptions, withoutOptions } from '../../base/named-options.ts'
+import { textOf } from '../../base/user-code.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { bbr } from './bbr.ts'
 import type { CongestionControl } from './control.ts'
-import { cubic } from './cubic.ts'
+import { tunableCubic } from './cubic.ts'
 import { newreno } from './newreno.ts'
 
-export const CONGESTION_CONTROLS: Readonly<Record<string, CongestionControl>> = { cubic, newreno, bbr }
+/** The part of a control that is needed to check a setting. */
+export type ControlOutline = Pick<CongestionControl, 'name' | 'options' | 'checkOptions'>
 
+export type KnownControls<Control = ControlOutline> = ReadonlyMap<string, Control>
+
+/** The built-in controls, and `own`. */
+export const controlTable = (own: readonly CongestionControl[] = []): Map<string, CongestionControl> =>
+  new Map([tunableCubic, newreno, bbr, ...own].map(control => [control.name, control]))
+
+export const CONGESTION_CONTROLS: KnownControls<CongestionControl> = controlTable()
+
+/** A control's name, and any options behind it. */
 export type CongestionName = string
 
-export const CONGESTION_NAMES: readonly CongestionName[] = Object.keys(CONGESTION_CONTROLS)
+export const CONGESTION_NAMES: readonly CongestionName[] = [...CONGESTION_CONTROLS.keys()]
 
-/** Looks up a congestion control by name. Also accepts `reno`, Linux's name for NewReno. */
-export const congestionNamed = (name: unknown, names = CONGESTION_NAMES): CongestionName | undefined =>
-  name === 'reno' ? 'newreno' : names.find(known => known === name)
+/** Looks up a built-in control by its bare name. Also accepts `reno`, Linux's name for NewReno. */
+export const congestionNamed = (name: unknown): CongestionName | undefined =>
+  name === 'reno' ? 'newreno' : CONGESTION_NAMES.find(known => known === name)
+
+/** Finds the control that a setting names, whatever its options. */
+export function controlOf<Control>(text: string, controls: KnownControls<Control>): Control | undefined {
+  const name = controls.has(text) ? text : withoutOptions(text)
+  return controls.get(name === 'reno' ? 'newreno' : name)
+}
+
+/** @throws StackError `code` if the control lacks an option that `text` sets, or refuses a value */
+export function optionsOf(
+  control: ControlOutline,
+  text: string,
+  code: ErrorCode = 'ERR_BAD_ARGUMENT',
+): object {
+  const owner = `the congestion control ${control.name}`
+  let options: object
+  try {
+    options = readNamedOptions(text, control.options ?? {}, owner, code)
+  } catch (error) {
+    // Programs and the checks of files show only the message.
+    const { message, hint } = error as StackError
+    throw new StackError(code, hint ? `${message}; ${hint}` : message)
+  }
+  try {
+    const result: unknown = control.checkOptions?.(options)
+    if (result instanceof Promise) result.catch(() => {})
+    if (result !== undefined)
+      throw new Error('checkOptions has to throw or return nothing, and cannot be async')
+  } catch (cause) {
+    throw new StackError(code, `${owner} refuses its options: ${textOf(cause)}`, { cause })
+  }
+  return options
+}
+
+/**
+ * Checks a setting from outside.
+ * @returns the setting to store; undefined if it names no control
+ * @throws StackError as {@link optionsOf} does
+ */
+export function readCongestion(
+  value: unknown,
+  controls: KnownControls,
+  code?: ErrorCode,
+): CongestionName | undefined {
+  if (typeof value !== 'string') return undefined
+  const control = controlOf(value, controls)
+  if (control === undefined) return undefined
+  optionsOf(control, value, code)
+  return congestionNamed(value) ?? value
+}
+
+/** @returns the reason why {@link readCongestion} refuses the options of `text`; null if it does not */
+export function optionsProblem(text: string, controls: KnownControls): string | null {
+  try {
+    readCongestion(text, controls)
+    return null
+  } catch (error) {
+    return textOf(error)
+  }
+}
+
+/** Exact echoes and ECT(1) make no sense without ECN, so each implies the need. */
+export const needsEcn = (control: CongestionControl | undefined): boolean =>
+  control?.needsEcn ?? (control?.exactEcn === true || control?.ect1 === true)
 
 const tables = new WeakMap<Runtime, Map<string, CongestionControl>>()
 
 export function congestionControlsOf(runtime: Runtime): Map<string, CongestionControl> {
-  if (!tables.has(runtime)) tables.set(runtime, new Map(Object.entries(CONGESTION_CONTROLS)))
+  if (!tables.has(runtime)) tables.set(runtime, controlTable())
   return tables.get(runtime)!
 }
-
-export const congestionNamesOf = (runtime: Runtime): CongestionName[] => [
-  ...congestionControlsOf(runtime).keys(),
-]

@@ -1,20 +1,22 @@
 /** Checks a congestion control from outside, and makes it known to a stack. */
 import { StackError } from '../../base/errors.ts'
+import { defaultsProblem } from '../../base/named-options.ts'
 import { copySite, noteSite } from '../../base/user-code.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CongestionControl } from './control.ts'
 import { congestionControlsOf, congestionNamed } from './controls.ts'
 
-const HOOKS = ['init', 'grow', 'ssthresh', 'ack', 'lost', 'event']
-const SWITCHES = ['ownsWindow', 'lazy', 'exactEcn']
+const HOOKS = ['checkOptions', 'init', 'grow', 'ssthresh', 'ack', 'lost', 'event']
+const SWITCHES = ['ownsWindow', 'lazy', 'exactEcn', 'needsEcn', 'ect1']
 
 function problemOf(control: CongestionControl): string | null {
   if (typeof control.name !== 'string' || !/^[a-z][a-z0-9-]{0,31}$/.test(control.name))
     return 'needs a name of 1 to 32 lower-case letters, digits and dashes'
   for (const [key, value] of Object.entries(control)) {
-    if (key === 'name' || key === 'kind' || value === undefined) continue
+    if (['name', 'kind', 'options'].includes(key) || value === undefined) continue
     const type = HOOKS.includes(key) ? 'function' : SWITCHES.includes(key) ? 'boolean' : null
-    if (type === null) return `has an unknown key "${key}"; known: ${[...HOOKS, ...SWITCHES].join(', ')}`
+    if (type === null)
+      return `has an unknown key "${key}"; known: ${['options', ...HOOKS, ...SWITCHES].join(', ')}`
     if (typeof value !== type) return `needs a ${type} for ${key}`
   }
   const { ownsWindow, lazy, grow, ssthresh, ack, lost } = control
@@ -25,14 +27,18 @@ function problemOf(control: CongestionControl): string | null {
 }
 
 /** Returns a frozen copy that a node can load. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
-export function defineCongestionControl<State>(control: CongestionControl<State>): CongestionControl<State> {
+export function defineCongestionControl<State, Options extends object = object>(
+  control: CongestionControl<State, Options>,
+): CongestionControl<State, Options> {
   return noteSite(checkedControl(control), defineCongestionControl)
 }
 
 /** As {@link defineCongestionControl}, for a control that was defined elsewhere. */
-export function checkedControl<State>(control: CongestionControl<State>): CongestionControl<State> {
+export function checkedControl<State, Options extends object>(
+  control: CongestionControl<State, Options>,
+): CongestionControl<State, Options> {
   const copy = copySite(control, Object.freeze({ ...control, kind: 'congestion' }))
-  const problem = problemOf(copy)
+  const problem = problemOf(copy as CongestionControl) ?? defaultsProblem(copy.options)
   if (problem === null) return copy
   throw new StackError('ERR_BAD_ARGUMENT', `the congestion control "${String(copy.name ?? '')}" ${problem}`)
 }

@@ -9,6 +9,7 @@ import { transportCompliance } from '../../../lab/sim/testing/transport-complian
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
 import { controlsOf, loadModuleFile, modulesOf, queuesOf } from '../../../node/modules/module-loader.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { withOptions } from '../../../stack/base/named-options.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
@@ -20,6 +21,7 @@ import { connectionRules } from '../../../stack/streams/testing/compliance-conne
 import { packetRules } from '../../../stack/streams/testing/compliance-packets.ts'
 import { connectionDefinition } from '../../../stack/streams/testing/compliance-peer.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
+import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import { isProtocol } from '../../../stack/transport/custom.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
@@ -75,6 +77,20 @@ export const hasRules = (exported: Readonly<Record<string, unknown>>): boolean =
   controlsOf(exported).length + queuesOf(exported).length > 0 ||
   modulesOf(exported).some(info => isTransport(info) || !isProtocol(info))
 
+interface HasOptions {
+  readonly options?: object
+}
+
+/** The given options of one queue or control: all but those that belong only to another export of its file. */
+function shareOf(one: HasOptions, given: object, exported: Readonly<Record<string, unknown>>): object {
+  const has = ({ options = {} }: HasOptions, key: string): boolean => Object.hasOwn(options, key)
+  // A module does not declare its options, so any key may be one of them.
+  const isTaken = (key: string): boolean =>
+    modulesOf(exported).length > 0 ||
+    [...controlsOf(exported), ...queuesOf(exported)].some(other => has(other, key))
+  return Object.fromEntries(Object.entries(given).filter(([key]) => has(one, key) || !isTaken(key)))
+}
+
 /** Runs the suite on each module that a file exports, and prints the results. */
 export function checkExports(
   invocation: Invocation,
@@ -91,6 +107,9 @@ export function checkExports(
   for (const key of Object.keys(options))
     if (!KNOWN.includes(key)) out.warn(`"compliance" has no "${key}"; ${didYouMean(key, KNOWN)}`)
   for (const text of incompleteModules(exported)) out.warn(`not checked: ${text}`)
+  const optionsFor = (one: HasOptions): object => shareOf(one, options.open ?? {}, exported)
+  for (const control of controlsOf(exported))
+    optionsOf(control, withOptions(control.name, optionsFor(control)), 'ERR_BAD_CONFIG')
   return [
     ...modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options))),
     ...modulesOf(exported)
@@ -99,9 +118,11 @@ export function checkExports(
     ...modulesOf(exported).flatMap(info =>
       isDriver(info) && !isProtocol(info) ? checkDriver(invocation, info, options) : [],
     ),
-    ...controlsOf(exported).flatMap(one => checkRules(invocation, one.name, congestionCompliance(one))),
+    ...controlsOf(exported).flatMap(control =>
+      checkRules(invocation, control.name, congestionCompliance({ control, options: optionsFor(control) })),
+    ),
     ...queuesOf(exported).flatMap(one =>
-      checkRules(invocation, one.name, queueCompliance(one, options.open ?? {})),
+      checkRules(invocation, one.name, queueCompliance(one, optionsFor(one))),
     ),
   ]
 }

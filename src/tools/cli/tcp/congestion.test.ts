@@ -54,6 +54,7 @@ describe('cli: congestion controls in virtual time', () => {
     ['bbr --link delay=1ms', 'has no bottleneck'],
     ['bbr --link rat=1mbit', 'unknown key "rat"'],
     ['bbr --picture a.png', 'writes SVG'],
+    ['cubic:b=1', 'no option "b"; known: beta'],
   ])('refuses sim congestion %s', async (words, text) => {
     expect((await run(`sim congestion ${words}`)).stderr).toContain(text)
   })
@@ -64,6 +65,27 @@ describe('cli: congestion controls in virtual time', () => {
       stdout: expect.stringContaining('NaN'),
     })
     expect(await run(`module check ${MINE}`)).toMatchObject({ code: 0 })
+  })
+
+  it('sim congestion and module check give options to a control, beside a queue with its own', async () => {
+    const file = write(
+      'both.mjs',
+      `export const sized = { kind: 'congestion', name: 'sized', options: { segments: 0 }, ownsWindow: true,
+        ack(flow) { flow.cwnd = flow.options.segments * flow.mss } }
+      export const fifo = { kind: 'queue', name: 'fifo', options: { k: 1 }, init: () => [],
+        enqueue: (queue, packet) => void queue.state.push(packet), dequeue: queue => queue.state.shift() ?? null }`,
+    )
+    const words = `sim congestion ${file}:segments=2 ${file}:segments=4 --seconds 1 --json --link`.split(' ')
+    const { results } = JSON.parse((await run([...words, 'rate=2mbit delay=20ms'])).stdout).result.links[0]
+    expect(results.slice(1)).toMatchObject([
+      { control: 'sized:segments=2', windowBytes: expect.arrayContaining([2 * 1_448]) },
+      { control: 'sized:segments=4', windowBytes: expect.arrayContaining([4 * 1_448]) },
+    ])
+    expect(await run(['module', 'check', file, '--options', '{"segments":2,"k":2}'])).toMatchObject({
+      code: 0,
+    })
+    const { stderr } = await run(['module', 'check', file, '--options', '{"segment":2}'])
+    expect(stderr).toContain('no option "segment"; known: segments')
   })
 
   it('a simulated node runs it, and a listener keeps its own choice when that of the node changes', async () => {

@@ -14,7 +14,15 @@ import { type ControlChoice, controlName } from '../../../lab/sim/share/run.ts'
 import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
-import { CONGESTION_NAMES, congestionNamed } from '../../../stack/transport/congestion/controls.ts'
+import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
+import {
+  CONGESTION_CONTROLS,
+  CONGESTION_NAMES,
+  congestionNamed,
+  controlTable,
+  type KnownControls,
+  optionsProblem,
+} from '../../../stack/transport/congestion/controls.ts'
 import { congestionPlot } from '../../bench/report/congestion-plot.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
@@ -74,16 +82,33 @@ function withoutLoop<T>(run: () => T): T {
   }
 }
 
+/** @returns `text`. @throws UsageError if its options are wrong */
+function checked(text: string, controls: KnownControls): string {
+  const problem = optionsProblem(text, controls)
+  if (problem !== null) throw new UsageError(problem)
+  return text
+}
+
+/** @param written - the options behind the name of the control's file, such as `:g=0.5` */
+function withWritten(control: CongestionControl, written: string): ControlChoice {
+  checked(control.name + written, controlTable([control]))
+  const pairs = written.split(':').slice(1)
+  return { control, options: Object.fromEntries(pairs.map(pair => pair.split(/=(.*)/))) }
+}
+
 /** CUBIC always takes part, as the yardstick. */
 async function controlsOf(words: readonly string[]): Promise<ControlChoice[]> {
   const controls: ControlChoice[] = []
+  const files = new Map<string, readonly CongestionControl[]>()
   for (const word of new Set(['cubic', ...words])) {
-    if (congestionNamed(word) !== undefined) controls.push(word)
-    else if (isModulePath(word) || findModuleFile(word, '.') !== null)
-      controls.push(...(await loadControls(word)))
-    else
+    const name = word.replace(/(:\w+=[^:]*)+$/, '')
+    if (congestionNamed(name) !== undefined) controls.push(checked(word, CONGESTION_CONTROLS))
+    else if (isModulePath(name) || findModuleFile(name, '.') !== null) {
+      if (!files.has(name)) files.set(name, await loadControls(name))
+      for (const control of files.get(name)!) controls.push(withWritten(control, word.slice(name.length)))
+    } else
       throw new UsageError(
-        `no congestion control is named "${word}"`,
+        `no congestion control is named "${name}"`,
         `give a file, or one of ${CONGESTION_NAMES.join(', ')}`,
       )
   }

@@ -46,7 +46,8 @@ const simCongestion: CommandSpec = {
   arguments: [
     {
       name: 'CONTROL',
-      summary: 'name of a built-in algorithm, or a file that exports algorithms',
+      summary:
+        'name of a built-in algorithm, or a file that exports algorithms. Options follow it, as in cubic:beta=0.8',
       repeat: true,
       values: async () => (await import('../../../stack/transport/congestion/controls.ts')).CONGESTION_NAMES,
       orFile: true,

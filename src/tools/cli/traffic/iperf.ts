@@ -189,6 +189,7 @@ class ShownTest {
       case 'end':
         say(endText(line))
         this.warnOfOtherControl(line)
+        for (const text of line.warnings ?? []) out.warn(text)
         return this.finish(line)
       case 'failed':
         out.warn(line.reason)

@@ -295,7 +295,7 @@ const iperf: CommandSpec = {
       type: 'string',
       short: 'C',
       value: 'NAME',
-      summary: 'TCP congestion control algorithm to use',
+      summary: 'TCP congestion control algorithm to use, with any options, as in cubic:beta=0.8',
       values: async () => (await import('../../../stack/transport/congestion/controls.ts')).CONGESTION_NAMES,
     },
     'no-delay': { type: 'flag', short: 'N', summary: "disable Nagle's algorithm" },

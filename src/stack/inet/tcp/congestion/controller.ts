@@ -1,5 +1,6 @@
 /** Runs the congestion control of one connection. The control sees only copies, and CUBIC replaces it if it fails. */
 
+import { withoutOptions } from '../../../base/named-options.ts'
 import { placeIn, resultError, textOf, withPlace } from '../../../base/user-code.ts'
 import type {
   AckSample,
@@ -8,6 +9,7 @@ import type {
   CongestionEvent,
   CongestionFlow,
 } from '../../../transport/congestion/control.ts'
+import { controlOf, needsEcn, optionsOf } from '../../../transport/congestion/controls.ts'
 import { isCongestionControl } from '../../../transport/congestion/define.ts'
 import { nameText } from '../../../transport/names.ts'
 import { localName, remoteName } from '../names.ts'
@@ -43,13 +45,14 @@ class Controller implements FlightController {
   protected readonly flow: { -readonly [Key in keyof CongestionFlow]: CongestionFlow[Key] }
   private isRecovering = false
 
-  constructor(tcp: Tcp, tcb: Tcb, control: CongestionControl) {
+  constructor(tcp: Tcp, tcb: Tcb, control: CongestionControl, options: object) {
     this.tcp = tcp
     this.tcb = tcb
     this.control = control
     this.rate = control.ack || control.lost ? new RateSampler() : null
     this.flow = {
       state: undefined,
+      options,
       cwnd: 0,
       ssthresh: 0,
       pacingRate: 0,
@@ -231,6 +234,12 @@ function setController(flight: Flight, controller: FlightController | null): voi
   flight.controller = controller
   flight.ownsWindow = controller?.control.ownsWindow === true
   flight.board.rate = controller?.rate ?? null
+  setEcnUse(flight, controller?.control)
+}
+
+function setEcnUse(flight: Flight, control: CongestionControl | undefined): void {
+  flight.needsEcn = needsEcn(control)
+  flight.ect1 = control?.ect1 === true
 }
 
 /** Gives a flight record the connection's controller. @param isNeeded - starts a lazy control too */
@@ -239,10 +248,22 @@ export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: bool
   if (tcb.cwnd === 0 && !isNeeded) return
   const kept = tcp.controllers.get(tcb)
   if (kept !== undefined) return setController(flight, kept)
-  const control = tcp.controls.get(tcb.settings.congestion)
+  const control = controlOf(tcb.settings.congestion, tcp.controls)
   if (control === undefined) return fallBack(tcp, tcb, 'is not loaded', null)
-  if (control.lazy && !isNeeded) return
-  const controller = new (isCongestionControl(control) ? UserController : Controller)(tcp, tcb, control)
+  if (control.lazy && !isNeeded) return setEcnUse(flight, control)
+  let options: object
+  try {
+    options = optionsOf(control, tcb.settings.congestion)
+  } catch (error) {
+    // The setting was checked against an earlier version of the control.
+    return fallBack(tcp, tcb, `was reloaded, and ${textOf(error)}`, placeIn(control, null))
+  }
+  const controller = new (isCongestionControl(control) ? UserController : Controller)(
+    tcp,
+    tcb,
+    control,
+    options,
+  )
   if (!control.lazy) tcp.controllers.set(tcb, controller)
   setController(flight, controller)
   const { board } = flight
@@ -281,7 +302,7 @@ function fallBack(tcp: Tcp, tcb: Tcb, reason: string, place: string | null): voi
   tcp.counters['congestion-faults']++
   tcb.settings = { ...tcb.settings, congestion: 'cubic' }
   changeControl(tcp, tcb)
-  tcp.host.controlFailed?.(congestion, `${reason}; the connection went on with cubic`, place)
+  tcp.host.controlFailed?.(withoutOptions(congestion), `${reason}; the connection went on with cubic`, place)
   if (tcp.clockUs < tcp.faultEventUs) return
   tcp.faultEventUs = tcp.clockUs + FAULT_EVENT_US
   const name = `${nameText(localName(tcb))}-${nameText(remoteName(tcb))}`

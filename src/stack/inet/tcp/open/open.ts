@@ -12,6 +12,7 @@ import { StackError } from '../../../base/errors.ts'
 import type { ConnectionSettings } from '../../../transport/settings.ts'
 import { SYN_SENT } from '../../../transport/states.ts'
 import { makeRoomForOne } from '../close/orphans.ts'
+import { wantsEcn } from '../congestion/ecn-need.ts'
 import { withinPatience } from '../recover/user-timeout.ts'
 import { emitSyn } from '../send/emit.ts'
 import { ownOptions } from '../syn-options.ts'
@@ -68,7 +69,7 @@ export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
     ports,
   )
   tcb.sndNxt = (tcb.sndUna + 1) | 0
-  tcb.options = ownOptions(tcp.settings, scaleToOffer(tcp.settings, tcb.settings), true)
+  tcb.options = ownOptions(tcp.settings, scaleToOffer(tcp.settings, tcb.settings), true, wantsEcn(tcp, tcb))
   // Until the peer's window is known, `sndWl2` holds the SYN's send time, for the first RTT sample.
   tcb.sndWl2 = tcp.nowUs
   if (!tcp.connections.add(tcb)) inUse(request, tcb.localPort)

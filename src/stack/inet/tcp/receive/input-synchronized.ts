@@ -4,6 +4,7 @@
  */
 
 import { ACK, CWR, ECN_CE, FIN, PSH, RST, SYN } from '../../../base/wire.ts'
+import { controlOf } from '../../../transport/congestion/controls.ts'
 import {
   CLOSED,
   CLOSING,
@@ -225,7 +226,10 @@ function allAcknowledged(tcp: Tcp, tcb: Tcb): boolean {
  */
 function congestionMarks(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   const marked = seg.ecn === ECN_CE
-  if (marked !== ((tcb.flags & F_ECE_OUT) !== 0) && tcp.controls.get(tcb.settings.congestion)?.exactEcn) {
+  if (
+    marked !== ((tcb.flags & F_ECE_OUT) !== 0) &&
+    controlOf(tcb.settings.congestion, tcp.controls)?.exactEcn
+  ) {
     if (tcb.lastAckSent !== tcb.rcvNxt && tcp.host.hasRoom()) emitAck(tcp, tcb)
     tcb.flags &= ~F_ECE_OUT
   }

@@ -1,7 +1,9 @@
 /** Handles expiry of the retransmission and RACK timers (RFC 6298 §5, RFC 9293 §3.8.1 to §3.8.3, RFC 8985 §6.3). */
+
 import { ESTABLISHED, SYN_RECEIVED, SYN_SENT } from '../../../transport/states.ts'
 import { finish } from '../close/close.ts'
 import { orphanMustEnd } from '../close/orphans.ts'
+import { wantsEcn } from '../congestion/ecn-need.ts'
 import { emitSyn, emitTcbReset } from '../send/emit.ts'
 import { CA_RECOVERY, type Flight } from '../send/flight.ts'
 import { output } from '../send/output.ts'
@@ -61,6 +63,9 @@ function hasGivenUp(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   return tcp.clockMs - tcb.troubleAt >= limit
 }
 
+/** Repeated SYNs that still request ECN for a control that needs it. A full queue is the likelier cause of a loss. */
+const ECN_SYN_RETRIES = 3
+
 /** Handles a SYN timeout, for an active or simultaneous open (RFC 9293 §3.8.3). */
 function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   const { synRetries, rtoMaxMs } = tcp.settings
@@ -69,7 +74,7 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   tcb.backoff++
   tcb.flags |= F_SYN_RETRANSMITTED
   // RFC 3168 §6.1.1.1: a device on the path may be rejecting the ECN bits.
-  tcb.flags &= ~F_ECN
+  if (tcb.backoff > ECN_SYN_RETRIES || !wantsEcn(tcp, tcb)) tcb.flags &= ~F_ECN
   tcp.counters['retransmitted-segments']++
   // MUST-22: report SYN retransmissions like those of any other segment.
   sentInVain(tcp, tcb, tcb.backoff)

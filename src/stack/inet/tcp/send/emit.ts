@@ -49,8 +49,9 @@ import type { Tcp } from '../tcp.ts'
 /**
  * Pseudo-flag in `control` of {@link emitSegment}, not a header bit. Marks new data as ECN-capable (RFC 3168 §6.1.2).
  */
-export const ECT = 0x100
-const ECN_ECT0 = 2
+export const ECT = 2 << 8
+/** The same with the codepoint ECT(1), for L4S (RFC 9331 §4.1). */
+export const ECT1 = 1 << 8
 const ECN_BITS = 3
 
 const blocks = new Int32Array(8)
@@ -58,7 +59,7 @@ const blocks = new Int32Array(8)
 /**
  * Sends one segment, or a super-segment if `length` is more than `sndMss`. Carries the acknowledgment, the window and,
  * where they fit, SACK blocks; calls `ackSent`.
- * @param control - header bits, and {@link ECT}
+ * @param control - header bits, and {@link ECT} or {@link ECT1}
  * @param payload - consumed; exactly `length` bytes
  * @returns false if no block was left: nothing went out
  */
@@ -110,7 +111,7 @@ export function emitSegment(
 }
 
 const trafficClassOf = ({ settings }: Tcb, control: number): number =>
-  (settings.trafficClass & ~ECN_BITS) | ((control & ECT) !== 0 ? ECN_ECT0 : 0)
+  (settings.trafficClass & ~ECN_BITS) | (control >> 8)
 
 function count(tcp: Tcp, tcb: Tcb, length: number, gsoSize: number, control: number): void {
   const { counters } = tcp

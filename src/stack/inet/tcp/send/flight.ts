@@ -142,6 +142,9 @@ export class Flight {
   controller: FlightController | null = null
   /** Only the control changes the window. */
   ownsWindow = false
+  /** The control needs ECN, and a lack of it is still to be reported. */
+  needsEcn = false
+  ect1 = false
   /** Sequence number that ends the current HyStart++ round (RFC 9406). */
   roundEnd = 0
   roundMinUs = 0
@@ -201,6 +204,8 @@ export class Flight {
     this.probing = false
     this.sendFirst = false
     this.ownsWindow = false
+    this.needsEcn = false
+    this.ect1 = false
     this.roundEnd = seq
     this.roundMinUs = 0
     this.lastRoundMinUs = 0

@@ -1,11 +1,12 @@
 /** Sends new data as one segment or super-segment. */
 
 import { ACK, CWR, FIN, PSH } from '../../../base/wire.ts'
+import { reportMissingEcn } from '../congestion/ecn-need.ts'
 import { pipe } from '../recover/pipe.ts'
 import { F_CWR_OUT, F_ECN, F_FIN_SENT, F_WINDOW_LIMITED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { corkMoved } from './cork.ts'
-import { ECT, emitSegment } from './emit.ts'
+import { ECT, ECT1, emitSegment } from './emit.ts'
 import { CA_CWR, CA_RECOVERY, type Flight } from './flight.ts'
 import { pace } from './pacing.ts'
 
@@ -31,9 +32,9 @@ export function sendPiece(tcp: Tcp, tcb: Tcb, flight: Flight, length: number, fi
     queue.moveCursor()
     if (((seq + length - queue.endSeq) | 0) === 0) control |= PSH
     if ((tcb.flags & F_ECN) !== 0) {
-      control |= ECT
+      control |= flight.ect1 ? ECT1 : ECT
       if ((tcb.flags & F_CWR_OUT) !== 0) control |= CWR
-    }
+    } else if (flight.needsEcn) reportMissingEcn(tcp, tcb, flight)
   }
   // Update the state first: a link within the process may answer during this call.
   const end = (seq + length + (fin ? 1 : 0)) | 0

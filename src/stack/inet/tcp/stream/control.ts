@@ -90,7 +90,7 @@ export function connectionRequest(c: ConnectionEnd, command: string, argument: u
 /** Changes the stack's TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */
 export function setTcp(transport: TcpTransport, given: unknown): Readonly<TcpSettings> {
   const { tcp } = transport
-  Object.assign(tcp.settings, readTcpSettings(given, tcp.settings, [...tcp.controls.keys()]))
+  Object.assign(tcp.settings, readTcpSettings(given, tcp.settings, tcp.controls))
   transport.applyCongestion()
   tcp.halfOpen.limit = tcp.settings.synBacklog
   tcp.timeWait.limit = tcp.settings.timeWaitMax

@@ -133,6 +133,20 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     this.runtime.failures.note({ ...failure, isStopped: false })
   }
 
+  ecnMissing(control: string): void {
+    this.runtime.deviations.note({
+      kind: 'skipped',
+      place: `tcp/${control}`,
+      count: 1,
+      unit: 'connection',
+      text: `sent without ECN, which the congestion control ${control} needs`,
+      remedy:
+        this.tcp.settings.ecn === 0
+          ? 'remove the TCP setting "ecn: 0" from this node'
+          : 'set "tcp: {ecn: 2}" on both ends, or net.ipv4.tcp_ecn=1 on Linux; a handshake that loses its SYNs also gives up ECN',
+    })
+  }
+
   faulted(tcb: Tcb, error: unknown): void {
     const q = streamOf(tcb)?.q
     if (q !== undefined) q.stream.moduleFault(q, error)
@@ -262,7 +276,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
 
   /** Checks settings from outside, and interns them, so that connections with equal settings share one object. */
   readSettings(given: unknown, before: ConnectionSettings): ConnectionSettings {
-    const settings = readConnectionSettings(given, before, [...this.tcp.controls.keys()])
+    const settings = readConnectionSettings(given, before, this.tcp.controls)
     const key = Object.values(settings).join()
     const known = this.shared.get(key)
     if (known !== undefined) return known

@@ -1,0 +1,55 @@
+/** Options that follow the name of a queue or a congestion control, as in `red:min=5:max=15`. */
+import { type ErrorCode, StackError } from './errors.ts'
+
+type OptionValue = number | boolean | string
+
+export type NamedOptions = Readonly<Record<string, OptionValue>>
+
+const OPTION_TYPES = ['number', 'boolean', 'string']
+
+export const withoutOptions = (text: string): string => text.split(':', 1)[0]!
+
+export const withOptions = (name: string, options: object): string =>
+  [name, ...Object.entries(options).map(pair => pair.join('='))].join(':')
+
+/** @returns the end of a sentence about the definition, if its `options` cannot serve as defaults; else null */
+export function defaultsProblem(defaults: unknown = {}): string | null {
+  if (typeof defaults !== 'object' || defaults === null || Array.isArray(defaults))
+    return 'needs an object with the defaults for options'
+  const wrong = Object.entries(defaults).find(([, value]) => !OPTION_TYPES.includes(typeof value))
+  return wrong ? `needs a number, a boolean or a string as the default of the option ${wrong[0]}` : null
+}
+
+/** @returns undefined if the text is not of the default's type */
+function optionValue(text: string, usual: unknown): OptionValue | undefined {
+  if (typeof usual === 'string') return text
+  if (typeof usual === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
+  return text.trim() !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined
+}
+
+/**
+ * Returns the defaults, with the values that `text` has behind its name.
+ * @param owner - begins the message of an error
+ * @throws StackError `code` for an unknown option, or a value of the wrong type
+ */
+export function readNamedOptions(
+  text: string,
+  defaults: object,
+  owner: string,
+  code: ErrorCode,
+): NamedOptions {
+  const options: Record<string, OptionValue> = { ...defaults }
+  for (const word of text.split(':').slice(1)) {
+    const [key = '', written = ''] = word.split(/=(.*)/)
+    if (!Object.hasOwn(options, key))
+      throw new StackError(code, `${owner} has no option "${key}"`, {
+        hint: `known: ${Object.keys(options).join(', ') || 'none'}`,
+      })
+    const usual = options[key]
+    const value = optionValue(written, usual)
+    if (value === undefined)
+      throw new StackError(code, `${owner} needs a ${typeof usual} for ${key}, as in ${key}=${usual}`)
+    options[key] = value
+  }
+  return Object.freeze(options)
+}
