@@ -144,6 +144,18 @@ describe('tcp: losses on a path that changes', () => {
     expect(client.flight!.rttSinceLossUs).toBeLessThan(20_000)
   })
 
+  // Linux resends about 250 segments on this path.
+  it.each([3, 4])('a rate that falls tenfold after %i s costs a few windows, and no timeout', seconds => {
+    const path = new Bottleneck({ delayMs: 50, queueBytes: 125_000 }).add(cubic)
+    const { counters } = path.pair.a.tcp
+    path.run(seconds)
+    const before = counters['retransmitted-segments']
+    Object.assign(path.link, { bitsPerSecond: 1e6, queueBytes: 12_500 })
+    path.run(15)
+    expect(counters['retransmitted-segments'] - before).toBeLessThan(500)
+    expect(counters['retransmission-timeouts']).toBe(0)
+  })
+
   it('reordering is forgotten once it has stopped', () => {
     const path = new Bottleneck({ bitsPerSecond: 2e6, queueBytes: 10_000, reorder: 0.05, reorderMs: 15 })
     const { client } = path.add(cubic).flows[0]!

@@ -66,7 +66,7 @@ const sum = (values: number[]): number => values.reduce((a, b) => a + b, 0)
 describe('the built-in controls', () => {
   it.each([
     ['cubic', 1, '4f19fa6053d1'],
-    ['cubic', 3, '3ff67317d0d1'],
+    ['cubic', 3, '9db54adceeeb'],
     ['cubic', 14, '86d2451acbe3'],
     ['cubic', 2, '8b146e608f96'],
     ['newreno', 7, '844b531a462c'],

@@ -146,6 +146,18 @@ describe('inet/tcp in synchronized states', () => {
     t.finish()
   })
 
+  it.each([
+    [1, 0],
+    [2, 1],
+  ])('data beyond a gap whose timestamp is %i ticks too old: %i rejected', (ticks, rejected) => {
+    const t = makeTcpTest()
+    const peer = established(t, { timestamps: true })
+    peer.send('PA', { data: 'hello' })
+    peer.send('PA', { seq: (peer.next + 5) | 0, data: 'world', timestamps: [(peer.tsNow - ticks) | 0, 0] })
+    expect([t.counters['paws-rejected'], t.counters['out-of-order-in']]).toEqual([rejected, 1 - rejected])
+    t.finish()
+  })
+
   it('RFC 7323 §5.5: after 24 days of silence an older timestamp is taken', () => {
     const t = makeTcpTest()
     const peer = established(t, { timestamps: true })

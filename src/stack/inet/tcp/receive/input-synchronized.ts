@@ -110,7 +110,7 @@ function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     return true
   }
   if (((seg.tsValue - tcb.tsRecent) | 0) >= 0 || isTimestampStale(tcp, tcb)) return true
-  if (isOvertakenAck(tcb, seg)) return true
+  if (isOvertakenAck(tcb, seg) || isOvertakenData(tcb, seg)) return true
   tcp.counters['paws-rejected']++
   // This is an original segment that arrived after its retransmission. Report the duplicate to the sender (RFC 2883 §4,
   // as Linux does).
@@ -139,6 +139,14 @@ function isOvertakenAck(tcb: Tcb, seg: Segment): boolean {
     seg.seq === tcb.rcvNxt &&
     ((tcb.tsRecent - seg.tsValue) | 0) <= tcb.rtoMs
   )
+}
+
+/**
+ * Whether a segment lies beyond a gap and is one tick too old: a retransmission has overtaken it. Linux accepts it too.
+ * Dropping it would turn slight reordering during a recovery into further losses.
+ */
+function isOvertakenData(tcb: Tcb, seg: Segment): boolean {
+  return ((tcb.tsRecent - seg.tsValue) | 0) === 1 && ((seg.seq - tcb.rcvNxt) | 0) > 0
 }
 
 /** RFC 7323 §4.3: saves a segment's timestamp if it starts at or before the last ACK sent. */

@@ -41,12 +41,15 @@ export function rackDelivered(
     if (((end - result.fackBefore) | 0) < 0) rackReordered(tcb, flight)
   } else {
     result.retransmittedAcked = true
-    if (result.hasTimestamps) {
+    // The echo is that of the last segment that came in order (RFC 7323 §4.3), so it is too old for all SACKed data.
+    // Skipping that data would leave lost retransmissions to the timeout. SACKs are taken after the cumulative ACK.
+    const isEchoed = result.hasTimestamps && result.sacked === 0
+    if (isEchoed) {
       const sentAt = (tcp.nowMs + tcb.tsOffset - Math.ceil(rtt / 1_000)) | 0
       if (((result.tsEcho - sentAt) | 0) < 0) result.ambiguous = true
     }
     // Step 2: the ACK is for an earlier transmission.
-    if (rtt < tcb.minRtt || result.ambiguous) return
+    if (rtt < tcb.minRtt || (isEchoed && result.ambiguous)) return
   }
   if (((end - flight.fack) | 0) > 0) flight.fack = end
   if (flight.rackKnown && !sentAfter(xmitUs, end, flight.rackXmitUs, flight.rackEnd)) return

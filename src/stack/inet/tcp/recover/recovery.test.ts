@@ -153,6 +153,17 @@ describe('tcp/recovery: with SACK', () => {
     expect(t.counters['retransmission-timeouts']).toBe(0)
   })
 
+  it('a lost retransmission is also seen by later ones, whose SACKs echo an old timestamp', () => {
+    const [peer, at] = inFlight(20, { timestamps: true, more: 0 })
+    const original = (t.tcp.nowMs - RTT_MS + peer.tcb.tsOffset) | 0
+    peer.send('A', { ack: at(0), sack: [[at(4), at(20)]], timestamps: [peer.tsNow, original] })
+    expect(numbers(peer, at)).toEqual([0, 1, 2, 3])
+    t.advance(RTT_MS)
+    peer.send('A', { ack: at(0), sack: [[at(1), at(20)]], timestamps: [peer.tsNow, original] })
+    expect(numbers(peer, at)).toEqual([0])
+    expect(t.counters['retransmission-timeouts']).toBe(0)
+  })
+
   it('a hole of many segments is sent again in one super-segment, bounded by the window', () => {
     const [peer, at] = inFlight(40, { more: 0 })
     t.tcp.offload = true
@@ -438,6 +449,17 @@ describe('tcp/recovery: timeouts', () => {
     const [peer] = inFlight(20, { sack: false, congestion: 'cubic' })
     t.advance(300)
     expect([peer.tcb.ssthresh, peer.tcb.wMax]).toEqual([14 * MSS, 0])
+  })
+
+  it('RFC 5681 §3.1: slow start after a timeout grows with cumulative ACKs, and not with SACKs', () => {
+    const [peer, at] = inFlight(20, { more: 0 })
+    peer.send('A', { ack: at(0), sack: [[at(16), at(20)]] })
+    t.advance(300)
+    expect([peer.tcb.flight!.caState, peer.tcb.cwnd]).toEqual([CA_LOSS, MSS])
+    for (const end of [2, 3, 4]) peer.send('A', { ack: at(0), sack: [[at(1), at(end)]] })
+    expect(peer.tcb.cwnd).toBe(MSS)
+    peer.send('A', { ack: at(4) })
+    expect(peer.tcb.cwnd).toBe(2 * MSS)
   })
 
   it('everything is sent again in slow start, in order, and recovery ends where the timeout found it', () => {

@@ -292,9 +292,10 @@ function adjustWindow(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckResult): vo
     reduce(tcb, flight, result)
     return
   }
-  // In disorder, only cumulative progress grows the window. RFC 3042 allows just one segment per duplicate ACK.
+  // In disorder and after a timeout, only cumulative progress grows the window (RFC 5681 §3.1). RFC 3042 allows just one
+  // segment per duplicate ACK, and slow start on SACKs would overrun a queue that already drops the retransmissions.
   const bytes =
-    caState === CA_DISORDER && (tcb.flags & F_REORDERING) === 0
+    caState !== CA_OPEN && (tcb.flags & F_REORDERING) === 0
       ? Math.min(result.advanced, result.delivered)
       : result.delivered
   if (bytes > 0) congestionAcked(tcp, tcb, flight, bytes, result.newestUs)
