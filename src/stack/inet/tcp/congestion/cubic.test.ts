@@ -92,6 +92,34 @@ describe('tcp/congestion/cubic', () => {
     expect((flow.cwnd - before) / MSS).toBeLessThan(22)
   })
 
+  it.each([
+    [1e-2, 12],
+    [1e-3, 38],
+    [1e-4, 187],
+    [1e-5, 1_054],
+    [1e-6, 5_926],
+  ])(
+    'RFC 9438 §5.1, table 1: with a periodic loss of %d at 100 ms, the mean window is %i',
+    (loss, expected) => {
+      const [cycles, acks] = [1_000, Math.min(1 / loss, 1_000)]
+      const flow = connection(10, 100_000)
+      let [nowUs, lastLossUs] = [0, 0]
+      for (let cycle = 0; cycle < cycles; cycle++) {
+        lastLossUs = nowUs
+        for (let ack = 0; ack < acks; ack++) {
+          const bytes = MSS / loss / acks
+          nowUs += (flow.srttUs * bytes) / flow.cwnd
+          acked(flow, bytes, nowUs)
+        }
+        // The table assumes no fast convergence.
+        flow.wMax = 0
+        flow.cwnd = cubic.ssthresh(flow, flow.cwnd)
+      }
+      const window = flow.srttUs / loss / (nowUs - lastLossUs)
+      expect(Math.abs(window / expected - 1)).toBeLessThan(0.06)
+    },
+  )
+
   it('RFC 9438 §4.4: however late an ACK comes, the window grows by half at most', () => {
     const flow = connection(100, 100_000)
     acked(flow, MSS, 0)
