@@ -188,7 +188,66 @@ describe('the limit on several machines', () => {
   })
 })
 
+describe('the limit behind a queue of tc, which has no samples', () => {
+  /** The causes of several spans. The link's rate and queue are hidden, and its other settings are known. */
+  const causesOf = (transfer: Transfer, known: Record<string, string>, changed?: Record<string, string>) => {
+    const { stacks, run, evidence } = begin({
+      delay: '10ms',
+      ...transfer,
+      link: { rate: '3mbit', limit: 24, ...known, ...transfer.link },
+    })
+    run(1)
+    if (changed) stacks.client.link!.push(impairModule, changed)
+    run(7)
+    const links = outlineOf('a--b').links.map(link => ({ ...link, impair: known }))
+    const outline: Outline = { ...outlineOf(), mode: 'netns', links }
+    const faults = changed
+      ? [{ type: 'fault', us: 1e6, action: 'impair', targets: ['a--b'], options: changed } as const]
+      : []
+    return new Set([2, 4, 6].map(from => limitOf({ ...evidence(from), queues: [], faults, outline }).cause))
+  }
+
+  it.each<[string, Transfer, Record<string, string>]>([
+    ['NewReno', { sender: { congestion: 'newreno' } }, {}],
+    ['CUBIC', {}, {}],
+    ['BBR', { sender: { congestion: 'bbr' } }, {}],
+    ['a short queue', { link: { limit: 5 } }, {}],
+    ['a queue that holds the whole window', { link: { limit: 1_000 }, window: 65_536 }, {}],
+    ['a little loss and jitter', {}, { loss: '0.1%', jitter: '1ms' }],
+  ])('is the rate with %s', (_, transfer, known) => {
+    expect(causesOf(transfer, known)).toEqual(new Set(['rate']))
+  })
+
+  it.each<[string, Transfer, Record<string, string>, Record<string, string>?]>([
+    ['the queue stays short', {}, { loss: '6%' }],
+    ['jitter lengthens the round trip', { link: { rate: '100mbit' } }, { loss: '1%', jitter: '10ms' }],
+    ['a fault has raised the delay', { link: { rate: '100mbit' } }, {}, { loss: '1%', delay: '50ms' }],
+    ['the kernel drops the packets', { link: { rate: '100mbit', loss: '3%' } }, {}],
+  ])('is still random loss if %s', (_, transfer, known, changed) => {
+    expect(causesOf(transfer, known, changed)).toEqual(new Set(['loss']))
+  })
+})
+
 describe('the limit', () => {
+  it('is not the rate of a link that is hardly used, if its queue holds two packets', () => {
+    const { run, evidence } = begin({ link: { rate: '100mbit', limit: 2 } })
+    run(5)
+    expect(limitOf(evidence(2))).toMatchObject({
+      cause: 'unknown',
+      links: [],
+      text: expect.stringContaining('a longer queue'),
+    })
+  })
+
+  it('may be the CPU, but not in a simulation', () => {
+    const { run, evidence } = begin({ window: 16_384 })
+    run(2)
+    const own = evidence(1).own.map(one => ({ ...one, peerWindow: 1e6, cwnd: 1e6, isBufferFull: false }))
+    const textOf = (mode: Outline['mode']) => limitOf({ own, outline: { ...outlineOf('a--b'), mode } }).text
+    expect(textOf('inproc')).toMatch(/^No link, loss or window .* the CPU/)
+    expect(textOf('sim')).toMatch(/^No link, loss or window [^:]*$/)
+  })
+
   it.each<[LimitCause, Transfer, number]>([
     ['idle', { writes: 0 }, 0],
     ['slow-start', { delay: '400ms', link: { rate: '100mbit', limit: 1_000 } }, 0],

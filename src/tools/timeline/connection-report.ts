@@ -106,7 +106,7 @@ export class ConnectionReport {
       receiver: receiver.name,
       bytes: sender.bytes,
       phase: us < firstUs ? 'not begun' : hasEnded && us >= lastUs ? 'ended' : 'open',
-      limit: limitOf({ own, peer, outline, queues, tunnels }),
+      limit: limitOf({ own, peer, outline, queues, tunnels, faults: faults.samples.slice(0, fault + 1) }),
       judged: [clock.secondsOf(fromUs), clock.secondsOf(untilUs)],
     }
   }

@@ -2,6 +2,7 @@
 
 import type {
   ConnectionEntry,
+  FaultEntry,
   Outline,
   OutlineLink,
   RateQueueEntry,
@@ -10,6 +11,7 @@ import type {
 import { bytesText } from '../../stack/base/text/size.ts'
 import { FULL, meanOf, type QueueLoad, queuesOnWay } from './bottleneck.ts'
 import { bitsText, usText } from './figures.ts'
+import { type UnsampledQueue, unsampledQueueOf } from './unsampled-queue.ts'
 
 export type LimitCause =
   | 'rate'
@@ -33,6 +35,8 @@ export interface LimitEvidence {
   readonly queues?: readonly RateQueueEntry[]
   /** Losses of all the lab's tunnels, up to {@link TUNNEL_REPORT_US} after the span. */
   readonly tunnels?: readonly TunnelEntry[]
+  /** The faults until the end of the span, also those from before it. */
+  readonly faults?: readonly FaultEntry[]
   readonly outline?: Outline
 }
 
@@ -54,6 +58,9 @@ export const TUNNEL_REPORT_US = 1_000_000
 /** The least estimated gain of a remedy whose cause is named, as a factor. It is 20 %, and a margin for errors. */
 const GAIN_MIN = 1.3
 
+/** The load below which a link's rate is not blamed for the overflows of its queue. */
+const LOAD_MIN = 0.25
+
 /** The busier direction of a connection. Either end may have no samples. */
 interface DataFlow {
   readonly sender: readonly ConnectionEntry[]
@@ -66,6 +73,8 @@ interface DataFlow {
   readonly hasEnded: boolean
   /** True if a queue on the way would have samples: in a lab, unless it is too busy to report them. */
   readonly seesQueues: boolean
+  readonly unsampledQueue: UnsampledQueue
+  readonly isSimulated: boolean
   /** State of the tunnels between a lab's machines; null if the flow passes none. */
   readonly tunnel: 'loses' | 'delivers' | null
 }
@@ -83,7 +92,8 @@ const limits = (what: string, { rate }: DataFlow): string => `${what} limits it 
 const perTrip = ({ sender }: DataFlow, read: (one: ConnectionEntry) => number): string =>
   `${bytesText(meanOf(sender, read))} in each round trip of ${usText(meanOf(sender, one => one.rttUs))}`
 
-export function limitOf({ own, peer = [], queues = [], tunnels = [], outline }: LimitEvidence): TcpLimit {
+export function limitOf(evidence: LimitEvidence): TcpLimit {
+  const { own, peer = [], queues = [], tunnels = [], faults = [], outline } = evidence
   const isSender =
     growthOf(own, 'acked') + pendingOf(own.at(-1)) >= growthOf(own, 'received') + pendingOf(peer.at(-1))
   const [sender, receiver] = isSender ? [whileSending(own), peer] : [whileSending(peer), own]
@@ -118,7 +128,9 @@ export function limitOf({ own, peer = [], queues = [], tunnels = [], outline }: 
   const seesQueues = way.length > 0 || ((outline?.mode ?? 'node') !== 'node' && (!hasRates || isReported))
   const tunnelState = tunnels.length > 0 ? 'loses' : 'delivers'
   const tunnel = mayPassTunnel(outline, own[0]?.node, peer[0]?.node) ? tunnelState : null
-  const flow: DataFlow = { sender, receiver, rate, way, ackQueue, hasEnded, seesQueues, tunnel }
+  const unsampledQueue = unsampledQueueOf(sender, rate, [...way, ackQueue ?? []].flat(), faults, outline)
+  const lab = { seesQueues, unsampledQueue, isSimulated: outline?.mode === 'sim', tunnel } as const
+  const flow: DataFlow = { sender, receiver, rate, way, ackQueue, hasEnded, ...lab }
   const isMeasured = toUs > fromUs || !lacksSamples(own, peer)
   const [cause, text, blamed = []] = isMeasured
     ? (standstill(flow) ??
@@ -221,7 +233,7 @@ function atSender(flow: DataFlow): LimitFinding {
   if (keepsUp(flow) && roomOf(flow) >= GAIN_MIN)
     return ['unknown', `It lags at times, but its ${bitsText(rate)} are nearly all that the program writes`]
   const hasQueue = meanOf(sender, one => one.rttUs > 1.25 * one.minRttUs + 3_000) > 0.6
-  if (hasQueue && !flow.seesQueues) return unknownRate(flow)
+  if ((hasQueue && !flow.seesQueues) || flow.unsampledQueue === 'long') return unknownRate(flow)
   // A sender that paces leaves a part of the window unused, even if that is the smaller of the two.
   const fillsWindow = (one: ConnectionEntry): boolean =>
     one.unsent > 0 &&
@@ -237,7 +249,9 @@ function atSender(flow: DataFlow): LimitFinding {
       'send-buffer',
       `${limits('The send buffer', flow)}: it holds ${perTrip(flow, pendingOf)}`,
     ])
-  const unknown = `No link, loss or window explains its ${bitsText(rate)}: the CPU may be the limit`
+  if (flow.unsampledQueue === 'short') return unknownRate(flow)
+  const suspect = flow.isSimulated ? '' : ': the CPU may be the limit'
+  const unknown = `No link, loss or window explains its ${bitsText(rate)}${suspect}`
   return (
     randomLoss(flow) ??
     (hasQueue && isFull(flow.ackQueue) && !isFull(way[0]) ? ackRate(flow) : congestion(flow)) ??
@@ -439,6 +453,11 @@ function linkRate(flow: DataFlow): LimitFinding {
   const holds = (one: QueueLoad): boolean => isFull(one) || one.dropsUs.length > 0
   const queue = way.find(holds) ?? way[0]!
   const { name, samples, carried, load, waitUs } = queue
+  if (load < LOAD_MIN)
+    return [
+      'unknown',
+      `The queue of ${name} overflows in bursts, but the link is only ${percent(load)} used: a longer queue may gain more than a higher rate`,
+    ]
   const [first, last] = [samples[0]!, samples.at(-1)!]
   const shared = flow.rate < 0.7 * carried ? ' with other traffic' : ''
   const dropped =

@@ -22,7 +22,7 @@ const [EXTRA_MS, EXTRA_STEP_MS] = [5_000, 500]
 /** Number of samples at which the watch ends early. */
 const SAMPLES_MAX = 200_000
 
-const KEPT: readonly TimelineEntry['type'][] = ['connection', 'queue', 'tunnel']
+const KEPT: readonly TimelineEntry['type'][] = ['connection', 'queue', 'tunnel', 'fault']
 
 interface ListedConnection extends Omit<ConnectionEntry, 'type' | 'node' | 'us' | 'isPartial'> {
   readonly rate: number | null
@@ -37,10 +37,12 @@ export async function connections(invocation: Invocation): Promise<number | unde
   const verdict = verdictBetween(...(await Promise.all([before, feed.verdict!()])))
   const queues = entries.filter(entry => entry.type === 'queue')
   const tunnels = entries.filter(entry => entry.type === 'tunnel')
+  const faults = entries.filter(entry => entry.type === 'fault')
+  const { outline } = feed
   const ends = endsAt(node, entries)
   const listed = ends.map(({ own, peer }): ListedConnection => {
     const { type, node, us, isPartial, ...last } = own.at(-1)!
-    const { rate, cause, text, links } = limitOf({ own, peer, queues, tunnels, outline: feed.outline })
+    const { rate, cause, text, links } = limitOf({ own, peer, queues, tunnels, faults, outline })
     return { ...last, rate, limit: { cause, text, link: links[0] ?? null, links } }
   })
   listed.sort((one, other) => (other.rate ?? 0) - (one.rate ?? 0))
