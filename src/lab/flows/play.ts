@@ -25,6 +25,9 @@ export interface WorkloadPlace {
   readonly lenders: readonly string[]
   /** As in a source's order, by sender. */
   capOf(sender: string): number
+  readonly name: string
+  /** Called when the last flow has ended, before the wait for what is still on its way. It may be called again. */
+  onEnded(): void
 }
 
 /** The records of a workload, by flow. */
@@ -44,6 +47,13 @@ function deadlineUs({ schedule, timeoutMs }: WorkloadPlan): number {
   let lastUs = 0
   for (const { startUs } of plannedFlows(schedule)) lastUs = startUs
   return lastUs + timeoutMs * 1_000
+}
+
+/** @returns a function to call for each flow that has arrived. It calls back at the last one with a size. */
+function countArrivals({ schedule }: WorkloadPlan, onLast: () => void): () => void {
+  let missing = 0
+  if (schedule.sizes !== null) for (const _ of plannedFlows(schedule)) missing++
+  return () => void (--missing === 0 && onLast())
 }
 
 /** The flows, or over UDP the datagrams, that each receiver should get. */
@@ -74,24 +84,30 @@ function hasLanded(
 export async function playWorkload(
   stage: FlowStage,
   plan: WorkloadPlan,
-  { beginUs, port, lenders, capOf }: WorkloadPlace,
+  { beginUs, port, lenders, capOf, name, onEnded }: WorkloadPlace,
 ): Promise<WorkloadRecords> {
   const { senders, receivers, schedule, settings } = plan
   const [sent, received]: [SentFlow[], ReceivedFlow[]] = [[], []]
   const lost = new Map<string, string>()
   const ends: (OpenSink | OpenSource)[] = []
   const lose = (name: string) => (error: Error) => void lost.set(name, error.message)
+  const common = { settings, beginUs, port, naming: { name, isNumbered: schedule.count !== 1 } }
+  const arrived = countArrivals(plan, onEnded)
+  const receive = (flow: ReceivedFlow): void => {
+    if (received[flow.id] === undefined) arrived()
+    received[flow.id] ??= flow
+  }
   const openSink = async (name: string): Promise<OpenSink> => {
     const forUs = schedule.sizes === null ? schedule.forUs : null
-    const order = { settings, beginUs, port, forUs, isBorrowed: lenders.includes(name) }
-    const sink = await stage.node(name).openSink(order, flow => (received[flow.id] ??= flow))
+    const order = { ...common, forUs, isBorrowed: lenders.includes(name) }
+    const sink = await stage.node(name).openSink(order, receive)
     ends.push(sink)
     sink.done.catch(lose(name))
     return sink
   }
   const addresses = receivers.map(name => stage.addressOf(name))
   const playSource = async (name: string, sender: number): Promise<void> => {
-    const order = { settings, beginUs, port, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
+    const order = { ...common, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
     const source = await stage.node(name).openSource(order, flow => (sent[flow.id] = flow))
     ends.push(source)
     if (isOver) await source.close()
@@ -115,6 +131,7 @@ export async function playWorkload(
     const sinks = await Promise.all(opening)
     const played = async (): Promise<void> => {
       await Promise.all(senders.map((name, i) => playSource(name, i).catch(lose(name))))
+      onEnded()
       if (isOver) return
       const expected = expectedAt(plan, sent)
       await Promise.all(sinks.map((sink, i) => sink.drain(expected[i]!).catch(lose(receivers[i]!))))

@@ -6,6 +6,7 @@ import type { FlowNames } from '../player/flow-names.ts'
 import type { PlayerReports } from '../player/player.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 import { type IperfFigures, type IperfReport, iperfReport } from './iperf-plan.ts'
+import type { MeasuredPeriod } from './measured-period.ts'
 import type { WorkloadPlan } from './plan.ts'
 import { type FlowStage, playWorkload, type WorkloadRecords } from './play.ts'
 import type { WorkloadFigures, WorkloadReport } from './reports.ts'
@@ -15,6 +16,8 @@ import { type MeasuredSpan, runTotal, WorkloadTally } from './tally.ts'
 export interface WorkloadStage extends FlowStage {
   readonly topology: Topology
   readonly flowNames: FlowNames
+  /** The period of the links' results, on the lab's clock. */
+  readonly period?: Pick<MeasuredPeriod<unknown>, 'open'>
   /** The limit of a sender whose flows have neither a size nor a rate; omitted where computing takes time. */
   capOf?(plan: WorkloadPlan, sender: string): number
   /** Called when a workload has its records, also if it then fails. */
@@ -22,7 +25,7 @@ export interface WorkloadStage extends FlowStage {
 }
 
 /** Runs an event `iperf` by other means. @param isOwn - true if it has to start a server on the port */
-export type ForeignIperf = (port: number, isOwn: boolean) => Promise<IperfFigures>
+export type ForeignIperf = (port: number, isOwn: boolean, name: string) => Promise<IperfFigures>
 
 /** The headers of a TCP segment with timestamps, over IPv4 and IPv6. */
 const HEADER_BYTES = { 4: 52, 6: 72 }
@@ -47,9 +50,13 @@ export class PlayedWorkloads {
 
   /** @param beginUs - on the lab's clock; it may lie ahead */
   iperf(event: LabEvent, beginUs: number, foreign?: ForeignIperf): Promise<IperfReport> {
+    const flow = this.flowOf(event)
+    const { name } = flow
     const figures =
-      foreign === undefined ? this.ownIperf(event, beginUs) : this.foreign(event, beginUs, foreign)
-    const report = iperfReport(this.flowOf(event), figures)
+      foreign === undefined
+        ? this.ownIperf(event, beginUs, name)
+        : this.foreign(event, beginUs, name, foreign)
+    const report = iperfReport(flow, figures)
     this.tests.push(report)
     return report
   }
@@ -57,7 +64,7 @@ export class PlayedWorkloads {
   /** @param beginUs - on the lab's clock; it may lie ahead */
   flows(event: LabEvent, beginUs: number): Promise<WorkloadReport> {
     const flow = this.flowOf(event)
-    const report = this.measure(event, beginUs).then(
+    const report = this.measure(event, beginUs, flow.name).then(
       (figures): WorkloadReport => ({ ...flow, ...figures, failed: null }),
       (error: Error): WorkloadReport => ({ ...flow, ...NO_FIGURES, failed: error.message }),
     )
@@ -77,12 +84,14 @@ export class PlayedWorkloads {
   }
 
   /** @throws Error if the workload has no result */
-  private async measure(event: LabEvent, beginUs: number): Promise<WorkloadFigures> {
+  private async measure(event: LabEvent, beginUs: number, name: string): Promise<WorkloadFigures> {
     const { stage } = this
     const plan = this.fitted(planOf(event, stage.topology))
     const { port, lenders, release } = this.ports.take(event, plan, stage.topology)
     const capOf = (sender: string): number => stage.capOf?.(plan, sender) ?? 0
-    const records = await playWorkload(stage, plan, { beginUs, port, lenders, capOf }).finally(release)
+    const onEnded = stage.period?.open('flows', beginUs, plan.settings.warmupUs) ?? (() => {})
+    const place = { beginUs, port, lenders, capOf, name, onEnded }
+    const records = await playWorkload(stage, plan, place).finally(onEnded).finally(release)
     stage.onRecords?.(event, records)
     if (records.isCutShort) throw stage.signal.reason
     const { figures, span } = new WorkloadTally(plan, records)
@@ -94,8 +103,8 @@ export class PlayedWorkloads {
     return figures
   }
 
-  private async ownIperf(event: LabEvent, beginUs: number): Promise<IperfFigures> {
-    const { each, ...figures } = await this.measure(event, beginUs)
+  private async ownIperf(event: LabEvent, beginUs: number, name: string): Promise<IperfFigures> {
+    const { each, ...figures } = await this.measure(event, beginUs, name)
     const { seconds, sent, received, bitsPerSecond, retransmits, lostPercent, jitterMs, isCapped } = figures
     const { startMs, firstDataMs } = each[0]!
     return {
@@ -104,11 +113,18 @@ export class PlayedWorkloads {
     }
   }
 
-  private async foreign(event: LabEvent, beginUs: number, test: ForeignIperf): Promise<IperfFigures> {
+  private async foreign(
+    event: LabEvent,
+    beginUs: number,
+    name: string,
+    test: ForeignIperf,
+  ): Promise<IperfFigures> {
     const { topology } = this.stage
     const { port, lenders, release } = this.ports.take(event, planOf(event, topology), topology)
     // After a failure the server counts as busy for good: it may still wait for that client.
-    const figures = await test(port, lenders.length === 0)
+    const figures = await test(port, lenders.length === 0, name).finally(
+      this.stage.period?.open('flows', beginUs),
+    )
     release()
     const { seconds, received, bitsPerSecond } = figures
     const toUs = beginUs + seconds * 1e6

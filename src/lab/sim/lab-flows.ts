@@ -45,6 +45,7 @@ export class LabFlows extends Player<WholeStage> {
         return stage.topology
       },
       flowNames: stage.flowNames,
+      period: stage.links.period,
       nowUs: this.nowUs,
       signal: this.over.signal,
       node: name => stackFlowNode(name, this.lab.node(name).runtime, this.nowUs),

@@ -68,6 +68,8 @@ interface EndOrder {
   readonly beginUs: number
   /** The port of the sinks. */
   readonly port: number
+  /** The workload's name, which time series give its connections. If it has several flows, their ids are added. */
+  readonly naming?: { readonly name: string; readonly isNumbered: boolean }
 }
 
 export interface SourceOrder extends EndOrder {

@@ -1,7 +1,8 @@
 /** The network and the clock on which a source or a sink runs. */
 
+import type { NamedEnd } from '../base/connection-names.ts'
 import type { BulkNetwork, BulkSettings } from '../services/iperf/bulk.ts'
-import type { FlowSettings } from './orders.ts'
+import type { FlowSettings, SinkOrder, SourceOrder } from './orders.ts'
 
 /** A timer that can be set again and again. It never rings before its time, nor from within `set`. */
 export interface FlowAlarm {
@@ -21,6 +22,15 @@ export interface FlowPlace {
     'blockBytes' | 'connect' | 'listen' | 'apply' | 'openDatagrams' | 'listenDatagrams'
   >
   readonly clock: FlowClock
+  /** Gives a TCP connection the name of its flow, for time series. */
+  nameConnection?(end: NamedEnd, name: string, hasSize: boolean): void
+}
+
+export function nameFlow(place: FlowPlace, order: SourceOrder | SinkOrder, id: number, end: NamedEnd): void {
+  const { naming, settings } = order
+  if (naming === undefined || settings.transport !== 'tcp' || end.includes(0)) return
+  const hasSize = 'schedule' in order ? order.schedule.sizes !== null : order.forUs === null
+  place.nameConnection?.(end, naming.isNumbered ? `${naming.name}[${id}]` : naming.name, hasSize)
 }
 
 /** Longest wait for a handshake that a duration counts from, and for the first of a sink's datagrams, in µs. */

@@ -4,6 +4,7 @@ import { after, microseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { admitsPlainText } from '../../stack/socket/trusted.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { connectionNamesOf } from '../base/connection-names.ts'
 import type { BulkListener } from '../services/iperf/bulk.ts'
 import { iperfServices } from '../services/iperf/server.ts'
 import { TcpNetwork } from '../services/iperf/tcp-network.ts'
@@ -41,6 +42,8 @@ function stackClock({ clock, timers }: Runtime, nowUs: () => number): FlowClock 
  */
 export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => number): FlowNode {
   const clock = stackClock(runtime, nowUs)
+  const names = connectionNamesOf(runtime)
+  const nameConnection = names.set.bind(names)
   const networkOf = ({ transport }: FlowSettings) =>
     new TcpNetwork(runtime, transport === 'udp' ? 'tcp' : transport)
 
@@ -70,7 +73,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
       // Precise timers cost CPU time, which flows that only fill a path should not pay.
       const precise = Number(settings.transport === 'udp' || schedule.sizes !== null || schedule.gapUs > 0)
       runtime.timers.precise += precise
-      return bound(new FlowSource({ network, clock }, order, onFlow), () => {
+      return bound(new FlowSource({ network, clock, nameConnection }, order, onFlow), () => {
         runtime.timers.precise -= precise
         network.close()
       })
@@ -85,10 +88,12 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
         lent?.close()
         network.close()
       }
-      const sink = await openFlowSink({ network, clock }, order, onFlow, lent).catch(error => {
-        release()
-        throw error
-      })
+      const sink = await openFlowSink({ network, clock, nameConnection }, order, onFlow, lent).catch(
+        error => {
+          release()
+          throw error
+        },
+      )
       return { ...bound(sink, release), drain: expected => sink.drain(expected) }
     },
   }

@@ -5,7 +5,7 @@
 
 import type { BulkConnection } from '../services/iperf/bulk.ts'
 import { STREAM_HEADER_BYTES, writeStreamHeader } from './headers.ts'
-import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm } from './place.ts'
+import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm, nameFlow } from './place.ts'
 import { FlowSender, type SenderCounts } from './sender.ts'
 import { CapWatch } from './sender-cap.ts'
 
@@ -40,6 +40,7 @@ export class StreamSender extends FlowSender {
     const hasSize = this.flow.bytes !== null
     const connection = network.connect(address, port, connectionSettings(settings, hasSize))
     this.connection = connection
+    nameFlow(this.place, this.order, this.flow.id, [connection.local.port, address, port])
     connection.onConnect = () => this.connected()
     connection.onWritable = () => this.send()
     connection.onReadable = () => void connection.drain()

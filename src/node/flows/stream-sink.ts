@@ -3,7 +3,7 @@
 import type { BulkConnection, BulkListener } from '../services/iperf/bulk.ts'
 import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
 import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
-import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm, type FlowPlace } from './place.ts'
+import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm, type FlowPlace, nameFlow } from './place.ts'
 
 interface Arriving {
   readonly connection: BulkConnection
@@ -79,6 +79,8 @@ export class StreamSink implements OpenSink {
         flow.id = idOf(header)
         flow.size = streamSizeOf(new DataView(header.buffer))
         if (flow.id < 0) return this.refuse(flow)
+        const { address, port } = connection.remote
+        nameFlow(this.place, this.order, flow.id, [this.order.port, address, port])
       }
     }
     if (flow.id >= 0) bytes += connection.drain()

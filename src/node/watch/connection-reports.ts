@@ -1,5 +1,6 @@
 /** Chooses the samples of connections that become entries. */
 import type { TcpSample, TcpSamples } from '../../stack/base/tcp-sample.ts'
+import type { ConnectionNames } from '../base/connection-names.ts'
 import type { ConnectionEntry } from './entries.ts'
 
 /** Most samples of open connections in one report. Half go to the busiest, half to those that have waited longest. */
@@ -16,10 +17,12 @@ const totalOf = ({ sent, acked, received }: TcpSample): number => sent + acked +
 export class ConnectionReports {
   private readonly node: string
   private readonly hidden: string
+  private readonly names: ConnectionNames | undefined
   private readonly reported = new Map<string, ConnectionEntry>()
 
   /** @param hiddenPort - connections from or to this port are left out */
-  constructor(node: string, hiddenPort: number) {
+  constructor(node: string, hiddenPort: number, names?: ConnectionNames) {
+    this.names = names
     this.node = node
     this.hidden = `:${hiddenPort}`
   }
@@ -40,15 +43,17 @@ export class ConnectionReports {
     const isCrowded = isPartial || due.length > 4 * REPORTED_MAX
     const busiest = due.sort((one, other) => other.moved - one.moved).splice(0, REPORTED_MAX / 2)
     const oldest = due.sort((one, other) => one.lastUs - other.lastUs).slice(0, REPORTED_MAX / 2)
-    const entries = [...busiest, ...oldest].map(
-      ({ sample }): ConnectionEntry => ({
+    const entries = [...busiest, ...oldest].map(({ sample }): ConnectionEntry => {
+      const flow = this.names?.of(sample) ?? reported.get(keyOf(sample))?.flow
+      return {
         type: 'connection',
         node,
         us,
         ...sample,
         ...(isCrowded && { isPartial: true }),
-      }),
-    )
+        ...(flow && { flow }),
+      }
+    })
     for (const entry of entries) reported.set(keyOf(entry), entry)
     const states = new Map(samples.map(sample => [keyOf(sample), sample.state]))
     for (const [key, last] of reported) {

@@ -77,6 +77,8 @@ export interface ConnectionEntry extends NodeEntry, TcpSample {
   readonly type: 'connection'
   /** True if the node has more connections than are sampled. */
   readonly isPartial?: boolean
+  /** The name of its flow, if an event `iperf` or `flows` has made the connection. */
+  readonly flow?: string
 }
 
 /** The queue in front of a rate, in the direction in which `node` sends. It is sent when it has changed. */

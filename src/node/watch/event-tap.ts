@@ -4,6 +4,7 @@ import { TcpSampler } from '../../stack/inet/tcp/sampler.ts'
 import { PacketCursor } from '../../stack/packet/reader.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { connectionNamesOf } from '../base/connection-names.ts'
 import { ConnectionReports } from './connection-reports.ts'
 import type { ConnectionEntry, EntrySink, EventEntry, MarkEntry } from './entries.ts'
 import { type BudgetSize, FairBudget } from './fair-budget.ts'
@@ -67,7 +68,7 @@ export class EventTap {
     this.packetBudget = share(packets, PACKET_FLOWS)
     this.markBudget = share(marks, ROLE_FLOW + 1)
     this.sampler = TcpSampler.of(runtime)
-    this.reports = new ConnectionReports(options.node, options.hiddenPort)
+    this.reports = new ConnectionReports(options.node, options.hiddenPort, connectionNamesOf(runtime))
     this.ring = new PacketRing(promptSink === null ? packets.burst : 1, runtime.arena.memory)
   }
 

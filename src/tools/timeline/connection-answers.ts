@@ -6,6 +6,8 @@ export type SecondsSpan = readonly [from: number, until: number]
 export interface ListedConnection {
   /** The name that its packets have on the timeline: "tcp n1:40222 n2:7400". */
   readonly name: string
+  /** The name of its flow, if an event `iperf` or `flows` has made the connection. */
+  readonly flow?: string
   /** The end that has sent more, and the other one. */
   readonly sender: string
   readonly receiver: string

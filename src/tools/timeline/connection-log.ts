@@ -21,6 +21,8 @@ export interface SampledEnd {
 
 export interface SampledConnection {
   readonly name: string
+  /** The name of its flow, once an end has reported one. */
+  flow?: string
   /** The end that has delivered more comes first. */
   readonly ends: [SampledEnd, SampledEnd]
 }
@@ -45,7 +47,9 @@ export class ConnectionLog {
       this.lanes.endName(entry.node, entry.remote),
     ]
     const name = nameOf(local, remote)
-    const { ends } = this.connections.get(name) ?? this.open(name, local, remote)
+    const connection = this.connections.get(name) ?? this.open(name, local, remote)
+    if (entry.flow !== undefined) connection.flow = entry.flow
+    const { ends } = connection
     const [own, other] = ends[0].name === local ? ends : [ends[1], ends[0]]
     own.series.samples.push(entry)
     own.bytes = Math.max(own.bytes, entry.acked)

@@ -102,6 +102,7 @@ export class ConnectionReport {
     const tunnels = this.log.tunnelLosses.between(fromUs, untilUs + TUNNEL_REPORT_US)
     return {
       name: connection.name,
+      ...(connection.flow !== undefined && { flow: connection.flow }),
       sender: sender.name,
       receiver: receiver.name,
       bytes: sender.bytes,

@@ -132,6 +132,7 @@ const ENTRY_FIELDS: ReadonlyMap<unknown, Readonly<Record<string, Guard>>> = new 
       ...counts('mss', 'cwnd', 'ssthresh', 'peerWindow', 'ownWindow', 'rttUs', 'minRttUs', 'backoff'),
       ...counts('sent', 'acked', 'received', 'retransmits', 'sacked', 'unsent', 'unread'),
       isPartial: optional(flag),
+      flow: optional(text),
       pacingRate: optional(count),
       sinceSentUs: optional(count),
       sacks: optional(listOf(range, SACKS_MAX)),

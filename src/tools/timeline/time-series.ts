@@ -4,7 +4,7 @@ import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { csvLine } from '../../stack/base/text/csv.ts'
 import { Lanes } from './lanes.ts'
 
-export const SERIES_HEADER = csvLine(['seconds', 'kind', 'name', 'node', 'metric', 'value'])
+export const SERIES_HEADER = csvLine(['seconds', 'kind', 'name', 'node', 'metric', 'value', 'flow'])
 /** Most series whose last total is kept. One that was displaced lacks the rate of its next sample. */
 const SERIES_MAX = 16_384
 
@@ -17,6 +17,8 @@ export class TimeSeries {
   private readonly totals = new BoundedMap<string, { readonly us: number; readonly bytes: number }>(
     SERIES_MAX,
   )
+  /** The flows of connections, for an end that does not know its own. */
+  private readonly flows = new BoundedMap<string, string>(SERIES_MAX)
   private startUs: number | undefined
 
   /** @param startUs - time of the first entry, if that is not given to {@link linesOf} */
@@ -33,7 +35,9 @@ export class TimeSeries {
     if (entry.type === 'queue') return this.rows(entry, 'queue', this.linkOf(entry), this.ofQueue(entry))
     if (entry.type !== 'connection') return ''
     const ends = [entry.local, entry.remote].map(end => this.lanes.endName(entry.node, end))
-    return this.rows(entry, 'tcp', ends.join('->'), this.ofConnection(entry))
+    const connection = ends.toSorted().join(' ')
+    if (entry.flow !== undefined) this.flows.setNewest(connection, entry.flow)
+    return this.rows(entry, 'tcp', ends.join('->'), this.ofConnection(entry), this.flows.get(connection))
   }
 
   private rows(
@@ -41,10 +45,13 @@ export class TimeSeries {
     kind: string,
     name: string,
     metrics: SeriesMetrics,
+    flow?: string,
   ): string {
     const seconds = Math.round(us - this.startUs!) / 1e6
     return Object.entries(metrics)
-      .map(([metric, value]) => (value === null ? '' : csvLine([seconds, kind, name, node, metric, value])))
+      .map(([metric, value]) =>
+        value === null ? '' : csvLine([seconds, kind, name, node, metric, value, flow]),
+      )
       .join('')
   }
 

@@ -1,6 +1,7 @@
 /** The TCP connections of a lab's kernels: those of kernel hosts, and of programs beside a stack. */
 import { existsSync } from 'node:fs'
 import type { RunningLab } from '../../lab/netns/running-lab.ts'
+import { FlowNameReader } from '../../lab/state/flow-name-file.ts'
 import { nodesHere } from '../../lab/topology/placement.ts'
 import { ConnectionReports } from '../../node/watch/connection-reports.ts'
 import type { TimelineEntry } from '../../node/watch/entries.ts'
@@ -16,9 +17,10 @@ const FAILURES_REPORTED = 5
 
 /** @returns a function that gives the entries that are due */
 export function kernelSampler(lab: RunningLab, hiddenPort: number): () => TimelineEntry[] {
+  const flowNames = new FlowNameReader(lab.directory)
   const hosts = nodesHere(lab.topology).map(({ name }) => ({
     name,
-    reports: new ConnectionReports(name, hiddenPort),
+    reports: new ConnectionReports(name, hiddenPort, flowNames.at(name)),
     failures: 0,
     rests: 0,
   }))
@@ -46,6 +48,7 @@ export function kernelSampler(lab: RunningLab, hiddenPort: number): () => Timeli
   return () => {
     if (hostNowUs() < nextUs) return []
     const before = process.cpuUsage()
+    flowNames.update()
     const entries = hosts.flatMap(sample)
     const { user, system } = process.cpuUsage(before)
     nextUs = hostNowUs() + PAUSE_FACTOR * (user + system)

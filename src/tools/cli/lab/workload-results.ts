@@ -2,6 +2,7 @@
 
 import { type IperfReport, iperfRemarks } from '../../../lab/flows/iperf-plan.ts'
 import { totalLines, workloadLine } from '../../../lab/flows/lines.ts'
+import { linkLines } from '../../../lab/flows/link-sums.ts'
 import { flowTitle } from '../../../lab/player/flow-names.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -10,10 +11,17 @@ import type { Output } from '../output.ts'
 import { bytesText, rateText } from '../traffic/iperf-text.ts'
 import type { WorkloadReports } from './workloads.ts'
 
-export const workloadLines = ({ traffic, iperf, flows = [], total = null }: WorkloadReports): string[] => [
+export const workloadLines = ({
+  traffic,
+  iperf,
+  flows = [],
+  total = null,
+  links = [],
+}: WorkloadReports): string[] => [
   ...traffic.map(one => trafficLine(one).text),
   ...iperf.map(one => `${flowTitle('iperf', one)}: ${iperfText(one)}`),
   ...[...flows.map(workloadLine), ...totalLines(total, iperf.length + flows.length)].map(({ text }) => text),
+  ...(flows.length > 0 ? linkLines(links) : []),
 ]
 
 function iperfText(report: IperfReport): string {

@@ -24,7 +24,7 @@ export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
 }
 
 export type WorkloadReports = Pick<PlayerReports, 'traffic' | 'iperf'> &
-  Partial<Pick<PlayerReports, 'flows' | 'total'>>
+  Partial<Pick<PlayerReports, 'flows' | 'total' | 'links'>>
 
 /** Most pings that wait for an answer. No further one is sent meanwhile. */
 const PENDING_MAX = 256

@@ -10,6 +10,7 @@ import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { readJournal, summarize } from '../../../lab/state/journal.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 import type { LabAnswer, NowAnswer } from '../../timeline/answers.ts'
+import type { ConnectionsAnswer } from '../../timeline/connection-answers.ts'
 import type { CommandHost } from '../command-host.ts'
 import { openerOf } from './open-browser.ts'
 
@@ -118,24 +119,28 @@ describe('lab record', () => {
       file!,
       `version: 1\nname: flow\nmode: sim\nnodes: {a: , b: {services: [iperf]}}
 links: [{name: dsl, endpoints: [a, b], impair: {rate: 1mbit, delay: 20ms, limit: 5}}]
-events: [at 0s: iperf a b for=3s]`,
+events: [at 0s: iperf a b for=3s name=upload]`,
     )
     for (const path of [csv, recording])
       expect(await runLine(PROGRAM, `lab record ${file} -o ${path}`, { env })).toMatchObject({ code: 0 })
     const [header, ...rows] = readFileSync(csv!, 'utf8').trimEnd().split('\n')
-    expect(header).toBe('seconds,kind,name,node,metric,value')
+    expect(header).toBe('seconds,kind,name,node,metric,value,flow')
     const valuesOf = (pattern: RegExp): number[] =>
       rows.filter(row => pattern.test(row)).map(row => Number(row.split(',')[5]))
     const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1]!
     expect(median(valuesOf(/^[12].*,tcp,a:\d+->b:5201,a,bits_per_second/)) / 1e6).toBeCloseTo(0.95, 1)
     expect(median(valuesOf(/^[12].*,queue,dsl,a,bits_per_second/)) / 1e6).toBeCloseTo(1, 1)
     expect(median(valuesOf(/^[12].*,a,rtt_ms/))).toSatisfy((ms: number) => ms > 52 && ms < 115)
+    const flowsOf = (kind: string) =>
+      new Set(rows.filter(row => row.includes(kind)).map(row => row.split(',')[6]))
+    expect([flowsOf(',tcp,'), flowsOf(',queue,')]).toEqual([new Set(['upload']), new Set([''])])
     const drops = Math.max(...valuesOf(/,dsl,a,drops/))
     expect(drops).toBeGreaterThan(0)
     expect(Math.max(...valuesOf(/,a,retransmits/))).toBe(drops)
 
     const page = await show(`view ${recording}`)
     await page.when(({ extent }) => extent.seconds >= Number.parseFloat(rows.at(-1)!))
+    expect((await page.ask<ConnectionsAnswer>('connections')).connections).toMatchObject([{ flow: 'upload' }])
     const exported = await (await fetch(`http://127.0.0.1:${page.port}/api/series`)).text()
     expect(exported.trimEnd().split('\n').sort()).toEqual([header, ...rows].sort())
 

@@ -4,12 +4,16 @@ import type { ListedConnection } from '../../timeline/connection-answers.ts'
 import { bitsText, bytesText, counted } from '../format.ts'
 import { listing, plot, plotted } from './state.ts'
 
-function Row({ name, sender, receiver, bytes, phase, limit }: ListedConnection): VNode {
+export const connectionTitle = ({ flow, sender, receiver }: ListedConnection): string =>
+  `${sender} → ${receiver}${flow === undefined ? '' : ` (${flow})`}`
+
+function Row(connection: ListedConnection): VNode {
+  const { name, bytes, phase, limit } = connection
   return (
     <tr>
       <th scope="row">
         <button type="button" aria-pressed={name === plotted.value} onClick={() => plot(name)}>
-          {`${sender} → ${receiver}`}
+          {connectionTitle(connection)}
         </button>
       </th>
       <td>{bytesText(bytes)}</td>

@@ -7,6 +7,7 @@ import { isPlaying, seekTime } from '../timeline/steps.ts'
 import { Chart } from './chart.tsx'
 import { chartsOf } from './charts.ts'
 import { MARGINS } from './drawing.ts'
+import { connectionTitle } from './list.tsx'
 import { listing, plots, showConnections, zoom, zoomTo } from './state.ts'
 
 /** Presses of an arrow key that cross the plots. */
@@ -92,7 +93,7 @@ function absenceText(): string {
 export function Plots(): VNode {
   const answer = plots.value
   if (answer === null) return <p class="empty">{absenceText()}</p>
-  const { name, sender, receiver, limit, judged, span } = answer
+  const { name, limit, judged, span } = answer
   const showPackets = (): void => {
     filter.value = { connection: name }
     showConnections(false)
@@ -100,7 +101,7 @@ export function Plots(): VNode {
   return (
     <div class="plots">
       <div class="bar">
-        <h3>{`${sender} → ${receiver}`}</h3>
+        <h3>{connectionTitle(answer)}</h3>
         <span class="origin">{`judged from ${judged[0].toFixed(1)} to ${judged[1].toFixed(1)} s`}</span>
         <span class="group last">
           <button type="button" title="Or drag across a plot" onClick={() => zoomIn(span)}>

@@ -1,0 +1,90 @@
+/**
+ * The names of the flows on kernel hosts. The command that plays them writes this file, and those that watch the lab
+ * read it, since the kernel has no place for a name.
+ */
+import { appendFileSync, closeSync, fstatSync, openSync, readSync, renameSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { ConnectionNames, type NamedEnd } from '../../node/base/connection-names.ts'
+import type { LabDirectory } from './lab-directory.ts'
+
+/** A larger file is replaced by an empty one. */
+const FILE_BYTES_MAX = 8 * 1024 * 1024
+
+type NameLine = readonly [node: string, end: NamedEnd, name: string, hasSize: boolean]
+
+const fileOf = ({ path }: LabDirectory): string => join(path, 'flow-names')
+
+/** @returns a function that adds a name. Those of one turn of the event loop are written together. */
+export function flowNameWriter(directory: LabDirectory): (...line: NameLine) => void {
+  const path = fileOf(directory)
+  let text = ''
+  const write = (): void => {
+    try {
+      appendFileSync(path, text)
+      if (statSync(path).size > FILE_BYTES_MAX) renameSync(path, `${path}.old`)
+    } catch (error) {
+      // Another command may have removed the lab.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+    text = ''
+  }
+  return (...line) => {
+    if (text === '') setImmediate(write)
+    text += `${JSON.stringify(line)}\n`
+  }
+}
+
+export class FlowNameReader {
+  private readonly path: string
+  private readonly nodes = new Map<string, ConnectionNames>()
+  /** The inode of the file that is being read, and the end of its last whole line. */
+  private inode = 0
+  private offset = 0
+
+  constructor(directory: LabDirectory) {
+    this.path = fileOf(directory)
+  }
+
+  at(node: string): ConnectionNames {
+    if (!this.nodes.has(node)) this.nodes.set(node, new ConnectionNames())
+    return this.nodes.get(node)!
+  }
+
+  /** Reads the new lines. */
+  update(): void {
+    const inode = statSync(this.path, { throwIfNoEntry: false })?.ino ?? 0
+    if (inode !== this.inode) {
+      this.readRest(`${this.path}.old`)
+      this.inode = inode
+      this.offset = 0
+    }
+    this.readRest(this.path)
+  }
+
+  private readRest(path: string): void {
+    for (const line of this.newText(path).split('\n').slice(0, -1)) {
+      const [node, ...named] = JSON.parse(line) as NameLine
+      this.at(node).set(...named)
+    }
+  }
+
+  private newText(path: string): string {
+    if (this.inode === 0) return ''
+    let fd: number
+    try {
+      fd = openSync(path, 'r')
+    } catch {
+      // It was replaced a moment ago, or the lab has gone down.
+      return ''
+    }
+    try {
+      const { ino, size } = fstatSync(fd)
+      const bytes = Buffer.alloc(ino === this.inode ? Math.max(0, size - this.offset) : 0)
+      const whole = bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, this.offset)).lastIndexOf('\n') + 1
+      this.offset += whole
+      return bytes.toString('utf8', 0, whole)
+    } finally {
+      closeSync(fd)
+    }
+  }
+}
