@@ -145,6 +145,7 @@ describe('audit log of a node', () => {
       if (method === 'POST' && path !== '/ping' && path !== '/reach')
         await expect(client.json(method, path, bodies[path] ?? {}), path).rejects.toThrow(refused)
     await expect(client.datagrams({})).rejects.toThrow(refused)
+    await expect(client.upgrade('/flows', {}, 'putnext-flows')).rejects.toThrow(refused)
     await expect(client.openStream({ accept: 1 })).rejects.toThrow(refused)
     // Even a signed request opens no inspector, whose commands would have no signature.
     expect((await alice('node inspect n1 --port 0')).stderr).toContain('opens no inspector')

@@ -28,6 +28,7 @@ export const PROGRAMS = {
   'lab/agent': 'src/entry/agent.ts',
   'lab/launcher': 'src/entry/launcher.ts',
   'lab/cable': 'src/entry/cable.ts',
+  'lab/kernel-flows': 'src/lab/netns/flows/main.ts',
   'lab/relay': 'src/entry/relay.ts',
   'lab/router': 'src/entry/router.ts',
   'lab/uplink': 'src/entry/uplink.ts',

@@ -1,6 +1,5 @@
 /** The parameters, the server and the report of an `iperf` event. They are the same in virtual and in real time. */
 
-import { IPERF_PORT } from '../../node/services/iperf/declaration.ts'
 import type { EndLine } from '../../node/services/iperf/lines.ts'
 import { TCP_BLOCK_BYTES, type TestParameters } from '../../node/services/iperf/parameters.ts'
 import { datagramSum, endSum } from '../../node/services/iperf/report.ts'
@@ -9,8 +8,7 @@ import { parseRate } from '../../stack/base/text/units.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { LabFlow } from '../player/flow-names.ts'
-import { labCertifier } from '../plugin.ts'
-import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
+import type { LabEvent } from '../topology/topology.ts'
 
 export interface IperfFigures {
   /** Time in which the receiver got `received` bytes. */
@@ -63,9 +61,6 @@ export const IPERF_STEP_MS = 30_000
 export const OVERTIME_MS = 120_000
 /** Fewest writes of a sender with a rate. Whole blocks would leave in bursts. */
 const WRITES_PER_SECOND = 50
-/** The ports of servers that events start, used in turn. */
-const FIRST_OWN_PORT = 15_201
-const OWN_PORTS = 10_000
 /** The last datagrams of a test, for this many seconds, may arrive after the message that ends it. */
 const OVERTAKEN_SECONDS = 0.1
 
@@ -143,40 +138,4 @@ export function iperfRemarks({
   const jitter = jitterMs === null ? '' : `, jitter ${jitterMs.toFixed(3)} ms`
   const cap = isCapped ? ' (the limit of a simulated sender: give a link or the event a rate)' : ''
   return lost + jitter + cap
-}
-
-/** @returns the port of the server that the lab file gives the event's target; null if it has none for the event */
-export function declaredPort({ targets, options }: LabEvent, topology: Topology): number | null {
-  const { services, exec } = nodeOf(topology, targets[1]!)
-  if ((options['transport'] ?? 'tcp') !== 'tcp') return null
-  if (services['iperf']) return (services['iperf'] as { port?: number }).port ?? IPERF_PORT
-  const startsServer = exec.some(command => /\biperf3\b.* (-[1D]*s|--server)/.test(command))
-  return topology.mode === 'netns' && startsServer ? IPERF_PORT : null
-}
-
-/** A server takes one test at a time. So a test that finds the file's server missing or busy starts its own. */
-export class IperfServers {
-  /** The nodes whose declared server has a test. */
-  private readonly busy = new Set<string>()
-  private started = 0
-
-  /** @param test - starts a server on the port if `isOwn`, and measures */
-  async use(
-    event: LabEvent,
-    topology: Topology,
-    test: (port: number, isOwn: boolean) => Promise<IperfFigures>,
-  ): Promise<IperfFigures> {
-    const node = event.targets[1]!
-    const target = nodeOf(topology, node)
-    // A server admits anyone. Where callers need a certificate, only the lab file may allow that.
-    if (labCertifier()?.certifies(target) && target.kind === 'stack' && !target.services['iperf'])
-      throw new Error(`${node} has trust, so it needs the service iperf, allowed for anyone`)
-    const port = declaredPort(event, topology)
-    if (port === null || this.busy.has(node)) return test(FIRST_OWN_PORT + (this.started++ % OWN_PORTS), true)
-    this.busy.add(node)
-    // After a failure the server counts as busy for good: it may still wait for that client.
-    const figures = await test(port, false)
-    this.busy.delete(node)
-    return figures
-  }
 }

@@ -81,6 +81,7 @@ export type PostedPath = keyof typeof POSTS
 export const UPGRADES = new Map<string, (node: Node, url: URL, socket: Duplex) => Promise<void>>([
   ['/udp', upgradeToDatagrams],
   ['/tcp', async (node, url, carrier) => (await import('./tcp.ts')).upgradeToStream(node, url, carrier)],
+  ['/flows', async (node, _url, carrier) => (await import('./flows.ts')).upgradeToFlows(node, carrier)],
 ])
 
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {

@@ -347,7 +347,8 @@ export class ControlClient {
     return headers
   }
 
-  private async upgrade(
+  /** Turns a request into a channel of another protocol. @internal */
+  async upgrade(
     path: string,
     query: Readonly<Record<string, string | number>>,
     protocol: string,

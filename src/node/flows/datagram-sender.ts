@@ -11,6 +11,8 @@ import { FlowSender, type SenderCounts } from './sender.ts'
 const RETRY_US = 1_000
 /** Most datagrams that a late sender sends before it lets the rest of the node run. */
 const BURST_MAX = 1_024
+/** A datagram is late after its flow's mean gap, but not within this time, which a link may be late too; in µs. */
+const ON_TIME_US = 1_000
 
 export class DatagramSender extends FlowSender {
   private socket: DatagramFlow | null = null
@@ -46,7 +48,10 @@ export class DatagramSender extends FlowSender {
       if (!this.socket!.send(this.head, settings.datagramBytes)) return this.pacer.set(nowUs + RETRY_US)
       if (this.isOver) return
       this.number++
-      if (nowUs >= beginUs + settings.warmupUs) this.counted++
+      if (nowUs >= beginUs + settings.warmupUs) {
+        this.counted++
+        if (nowUs - dueUs > Math.max(ON_TIME_US, this.gapUs)) this.lateDatagrams++
+      }
       this.dueUs = settings.isPoisson
         ? this.dueUs + exponential(this.random, this.gapUs)
         : this.flow.startUs + this.number * this.gapUs

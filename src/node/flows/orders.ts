@@ -100,6 +100,8 @@ export interface SentFlow {
   readonly retransmits: number | null
   /** The longest time by which its start, or one of its datagrams, came after its time. */
   readonly lateUs: number
+  /** Datagrams that left too late to keep their spacing. */
+  readonly lateDatagrams: number
   /** True if {@link SourceOrder.capBitsPerSecond} held it back. */
   readonly isCapped: boolean
   /** False if the source was closed first, or the flow failed. */

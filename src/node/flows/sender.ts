@@ -11,6 +11,7 @@ export abstract class FlowSender {
   protected readonly flow: PlannedFlow
   protected readonly startUs: number
   protected lateUs: number
+  protected lateDatagrams = 0
   protected isOver = false
   /** Rings when more may be sent. */
   protected readonly pacer: FlowAlarm
@@ -55,9 +56,17 @@ export abstract class FlowSender {
     if (this.isOver) return
     this.isOver = true
     this.pacer.cancel()
-    const { flow, startUs, lateUs } = this
+    const { flow, startUs, lateUs, lateDatagrams } = this
     const counts = this.release(isWhole)
     const failed = reason ?? counts.failed
-    this.onOver({ id: flow.id, startUs, lateUs, ...counts, isWhole: isWhole && failed === null, failed })
+    this.onOver({
+      id: flow.id,
+      startUs,
+      lateUs,
+      lateDatagrams,
+      ...counts,
+      isWhole: isWhole && failed === null,
+      failed,
+    })
   }
 }

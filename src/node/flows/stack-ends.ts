@@ -17,7 +17,7 @@ import { FlowSource } from './source.ts'
 const ALARM_STEP_US = 10_000
 
 /** The alarms are timers of the stack, so that a paused node sends nothing. */
-function stackClock({ clock, timers }: Runtime, nowUs: () => number): FlowClock {
+export function stackClock({ clock, timers }: Runtime, nowUs: () => number): FlowClock {
   return {
     nowUs,
     alarm(ring) {

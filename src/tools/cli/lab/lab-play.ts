@@ -1,12 +1,13 @@
 /** `lab up --play`: the events of a lab file in real time. */
 
-import { setTimeout as delay } from 'node:timers/promises'
 import { eventText, eventWords } from '../../../lab/file/events/events.ts'
 import { endingEvents, traceRestarts } from '../../../lab/file/events/plain-events.ts'
+import { isWorkload, planOf } from '../../../lab/file/events/workload-plan.ts'
 import { askInprocVerdict } from '../../../lab/inproc/lab-client.ts'
 import { askFailedModules, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { askQueueFaults } from '../../../lab/inspect/queue-faults.ts'
 import { canApply } from '../../../lab/netns/apply-event.ts'
+import { kernelObstacle } from '../../../lab/netns/flows/obstacles.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { askVerdict } from '../../../lab/netns/verdicts.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
@@ -18,14 +19,14 @@ import { checkVerdict, unreadVerdict, VerdictError } from '../../../stack/base/v
 import { uniteVerdicts, verdictBetween } from '../../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
 import { Deviations } from '../../../stack/streams/deviations.ts'
-import { iperfObstacle } from './played-iperf.ts'
-import { type WorkloadReports, Workloads } from './workloads.ts'
+import { PlayClock } from './play-clock.ts'
+import { iperf3Obstacle, usesIperf3 } from './played-iperf.ts'
+import { measures, type WorkloadReports, Workloads } from './workloads.ts'
 
 /** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
 const PINGS_GO_ON_MS = 5_000
 /** Interval between checks that no other command has removed the lab, in ms. */
 const CHECK_MS = 1_000
-const WORKLOADS = ['ping', 'stop-ping', 'iperf']
 
 export interface PlayedLab {
   /** Null for a lab in this process. */
@@ -42,18 +43,24 @@ export interface PlayedReports extends WorkloadReports {
 
 const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
 
-const isPlayable = ({ action }: LabEvent, { mode }: Topology): boolean =>
-  WORKLOADS.includes(action) || canApply(action, mode)
+const isPlayable = (event: LabEvent, { mode }: Topology): boolean =>
+  measures(event) || canApply(event.action, mode)
+
+function obstacleOf(event: LabEvent, topology: Topology): string | null {
+  if (!isWorkload(event)) return null
+  const obstacle = kernelObstacle(planOf(event, topology), topology)
+  return obstacle ?? (usesIperf3(event, topology) ? iperf3Obstacle(event, topology) : null)
+}
 
 /**
  * Picks the events that the lab's mode can play, and names the others.
- * @throws StackError `ERR_NOT_SUPPORTED` for a throughput test that it cannot play
+ * @throws StackError `ERR_NOT_SUPPORTED` for a workload that it cannot play
  */
 export function playableEvents(topology: Topology, warn: (text: string) => void): LabEvent[] {
   if (topology.events === undefined) warn(`${topology.name} has no events to play`)
   return (topology.events ?? []).filter(event => {
     const words = `"at ${event.atMs / 1_000}s: ${shown(event)}"`
-    const obstacle = event.action === 'iperf' ? iperfObstacle(event, topology) : null
+    const obstacle = obstacleOf(event, topology)
     if (obstacle !== null) throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
     if (!isPlayable(event, topology)) warn(`${words} is left out: it needs --mode sim`)
     return isPlayable(event, topology)
@@ -70,33 +77,36 @@ export async function playEvents(
   say: (text: string) => void,
   signal: AbortSignal,
 ): Promise<PlayedReports> {
-  const workloads = new Workloads(topology, lab.running, signal)
   const { events = [] } = topology
   const due = events.filter(event => isPlayable(event, topology))
-  const skipped = new Deviations(Date.now)
+  const noted = new Deviations(Date.now)
   const skip = (event: LabEvent, why: string): void =>
-    skipped.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
+    noted.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
   for (const event of events) if (!isPlayable(event, topology)) skip(event, 'it needs --mode sim')
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
   const readVerdict = (): Promise<Verdict> =>
     lab.running ? askVerdict(lab.running) : askInprocVerdict(directory)
   const before = lab.wasUp ? await readVerdict() : withoutStart(await readVerdict())
-  // The traces have run while the nodes started.
-  for (const restart of traceRestarts(topology)) await lab.apply(restart)
-  const beganMs = performance.now()
-  const nowMs = (): number => performance.now() - beganMs
   const id = lab.running?.summary().id
-  const goesOn = (): boolean => !signal.aborted && lab.running?.summary().id === id
+  const clock = new PlayClock()
   const reach = async (ms: number): Promise<boolean> => {
-    while (goesOn() && nowMs() < ms)
-      await delay(Math.max(0, Math.min(ms - nowMs(), CHECK_MS)), null, { signal }).catch(() => {})
+    const goesOn = (): boolean => !signal.aborted && lab.running?.summary().id === id
+    while (goesOn() && clock.nowMs() < ms)
+      await clock.reach(Math.ceil(1_000 * Math.min(ms, clock.nowMs() + CHECK_MS)), signal)
     return goesOn()
   }
-  while (due.sort((a, b) => a.atMs - b.atMs).length > 0 && (await reach(due[0]!.atMs))) {
-    const event = due.shift()!
-    say(`${(nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
+  const workloads = new Workloads({
+    topology,
+    running: lab.running,
+    clock,
+    note: one => noted.note(one),
+    signal,
+  })
+  const play = async (event: LabEvent): Promise<void> => {
+    say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
-      if (!workloads.play(event)) await lab.apply(event)
+      if (measures(event)) workloads.play(event)
+      else await lab.apply(event)
       due.push(...endingEvents(event, topology))
     } catch (error) {
       if (error instanceof StackError) {
@@ -105,20 +115,50 @@ export async function playEvents(
       } else if (!signal.aborted) throw error
     }
   }
-  if (workloads.isPinging) await reach(nowMs() + PINGS_GO_ON_MS)
-  const reports = await workloads.end()
+  // The traces have run while the nodes started.
+  const begin = async (): Promise<void> => {
+    for (const restart of traceRestarts(topology)) await lab.apply(restart)
+  }
+  const reports = await playInTurn(due, workloads, { clock, reach, begin, play }).finally(() =>
+    workloads.close(),
+  )
   const isGone = lab.running?.summary().id !== id
   const after = isGone ? unreadVerdict(Date.now()) : await readVerdict()
-  const verdict = uniteVerdicts([verdictBetween(before, after), skipped.read()])
+  const verdict = uniteVerdicts([verdictBetween(before, after), noted.read()])
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
   const fault = topology.expect?.includes('code')
     ? undefined
-    : await askFault(directory, topology, Date.now() - nowMs())
+    : await askFault(directory, topology, Date.now() - clock.nowMs())
   const hint = verdict.deviations.find(({ kind }) => kind === 'code')?.remedy
   if (fault !== undefined)
     throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault, hint === undefined ? {} : { hint })
   checkVerdict(verdict, { measures: 'real', expect: topology.expect })
   return { ...reports, verdict }
+}
+
+interface PlaySteps {
+  readonly clock: PlayClock
+  /** Waits for a time, in ms. @returns false if the play is over */
+  reach(ms: number): Promise<boolean>
+  /** Called at 0 s, before the first event. */
+  begin(): Promise<void>
+  play(event: LabEvent): Promise<void>
+}
+
+/** @param due - the events; playing one may add its end to them */
+async function playInTurn(due: LabEvent[], workloads: Workloads, steps: PlaySteps): Promise<WorkloadReports> {
+  const sorted = (): LabEvent[] => due.sort((a, b) => a.atMs - b.atMs)
+  await workloads.start(sorted())
+  await workloads.openAhead(due)
+  if (await steps.reach(0)) await steps.begin()
+  while (sorted().length > 0) {
+    const opensAtMs = await workloads.openAhead(due)
+    const { atMs } = due[0]!
+    if (!(await steps.reach(Math.min(opensAtMs, atMs)))) break
+    if (atMs < opensAtMs) await steps.play(due.shift()!)
+  }
+  if (workloads.isPinging) await steps.reach(steps.clock.nowMs() + PINGS_GO_ON_MS)
+  return await workloads.end()
 }
 
 async function askFault(

@@ -1,18 +1,18 @@
-/** The event `iperf` in real time. A stack runs its end for its control port, and a kernel host runs iperf3. */
+/** The event `iperf` with a kernel host at an end. That host runs iperf3, and a stack speaks its protocol. */
 
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
 import {
   datagramFigures,
-  declaredPort,
   IPERF_STEP_MS,
   type IperfFigures,
-  IperfServers,
   iperfFigures,
   iperfParameters,
   OVERTIME_MS,
 } from '../../../lab/flows/iperf-plan.ts'
-import { kernelName, missingInKernel, withoutPacingOfBbr } from '../../../lab/netns/host-congestion.ts'
+import { declaredPort } from '../../../lab/flows/sink-ports.ts'
+import { isKernelHost } from '../../../lab/netns/flows/obstacles.ts'
+import { kernelName, withoutPacingOfBbr } from '../../../lab/netns/host-congestion.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
@@ -24,19 +24,16 @@ import { findProgram } from '../../../stack/host/privilege.ts'
 
 const NO_RESULT = 'it ended without a result'
 
-const isKernel = (topology: Topology, node: string): boolean =>
-  topology.mode === 'netns' && nodeOf(topology, node).kind === 'linux'
+export const usesIperf3 = ({ action, targets }: LabEvent, topology: Topology): boolean =>
+  action === 'iperf' && targets.some(node => isKernelHost(topology, node))
 
-/** @returns the remedy if this test cannot run in real time; null if it can */
-export function iperfObstacle(event: LabEvent, topology: Topology): string | null {
-  const { targets, options, forMs = 1_000 } = event
+/** @returns the remedy if iperf3 cannot run this test; null if it can */
+export function iperf3Obstacle(event: LabEvent, topology: Topology): string | null {
+  const { targets, forMs = 1_000 } = event
   if (forMs % 1_000 !== 0)
-    return 'in real time, iperf counts in whole seconds: change "for=", or use --mode sim'
-  const { congestion } = options
-  const missing = congestion && isKernel(topology, targets[0]!) && missingInKernel(congestion)
-  if (missing) return missing
+    return 'with a kernel host, iperf counts in whole seconds: change "for=", or use the event flows'
   const started = declaredPort(event, topology) === null ? targets : targets.slice(0, 1)
-  const needsProgram = started.some(node => isKernel(topology, node))
+  const needsProgram = started.some(node => isKernelHost(topology, node))
   return needsProgram && findProgram(['iperf3']) === null ? 'install iperf3 for kernel hosts' : null
 }
 
@@ -44,7 +41,6 @@ export class PlayedIperf {
   private readonly topology: Topology
   private readonly running: RunningLab | null
   private readonly signal: AbortSignal
-  private readonly servers = new IperfServers()
 
   constructor(topology: Topology, running: RunningLab | null, signal: AbortSignal) {
     this.topology = topology
@@ -52,23 +48,22 @@ export class PlayedIperf {
     this.signal = signal
   }
 
-  measure(event: LabEvent): Promise<IperfFigures> {
-    return this.servers.use(event, this.topology, async (port, isOwn) => {
-      const over = new AbortController()
-      const late = AbortSignal.timeout(iperfParameters(event).seconds * 1_000 + OVERTIME_MS)
-      const signal = AbortSignal.any([this.signal, over.signal, late])
-      try {
-        if (isOwn) await this.serve(event, port, signal)
-        return await this.send(event, port, signal)
-      } catch (error) {
-        if (this.signal.aborted) throw new Error('it was interrupted')
-        if (late.aborted)
-          throw new Error(`it had no result ${OVERTIME_MS / 1_000} s after its time: check the path`)
-        throw error
-      } finally {
-        over.abort()
-      }
-    })
+  /** @param isOwn - true if it has to start a server on the port */
+  async measure(event: LabEvent, port: number, isOwn: boolean): Promise<IperfFigures> {
+    const over = new AbortController()
+    const late = AbortSignal.timeout(iperfParameters(event).seconds * 1_000 + OVERTIME_MS)
+    const signal = AbortSignal.any([this.signal, over.signal, late])
+    try {
+      if (isOwn) await this.serve(event, port, signal)
+      return await this.send(event, port, signal)
+    } catch (error) {
+      this.signal.throwIfAborted()
+      if (late.aborted)
+        throw new Error(`it had no result ${OVERTIME_MS / 1_000} s after its time: check the path`)
+      throw error
+    } finally {
+      over.abort()
+    }
   }
 
   private controlOf(node: string): ControlClient {
@@ -80,10 +75,10 @@ export class PlayedIperf {
   }
 
   /** Resolves when the server listens. It ends after one test, or with the signal. */
-  private async serve({ targets, options }: LabEvent, port: number, signal: AbortSignal): Promise<void> {
+  private async serve({ targets }: LabEvent, port: number, signal: AbortSignal): Promise<void> {
     const node = targets[1]!
-    if (isKernel(this.topology, node)) return this.inside(node, () => iperf3Server(port, signal))
-    const request = { role: 'server', port, once: true, transport: options['transport'] } as const
+    if (isKernelHost(this.topology, node)) return this.inside(node, () => iperf3Server(port, signal))
+    const request = { role: 'server', port, once: true } as const
     const lines = this.controlOf(node).iperf(request, signal)
     await lines.next()
     const drain = async (): Promise<void> => {
@@ -98,7 +93,7 @@ export class PlayedIperf {
     const address = cidrAddress(nodeOf(this.topology, to).addresses[0]!)
     const parameters = iperfParameters(event)
     const { protocol, seconds, bitsPerSecond, blockBytes, congestion, windowBytes } = parameters
-    if (isKernel(this.topology, from)) {
+    if (isKernelHost(this.topology, from)) {
       const start = () => this.inside(from, () => iperf3Client(address, port, parameters, signal))
       const output = await withoutPacingOfBbr(this.running!, { host: from, address, port, congestion }, start)
       return iperf3Figures(output, protocol === 'udp')
@@ -107,7 +102,6 @@ export class PlayedIperf {
       ...({ role: 'client', address, port, timeoutMs: IPERF_STEP_MS } as const),
       ...{ protocol, seconds, bitsPerSecond, congestion, windowBytes },
       blockBytes: blockBytes || undefined,
-      transport: event.options['transport'],
     }
     for await (const line of this.controlOf(from).iperf(request, signal))
       if (line.kind === 'end') return iperfFigures(line, parameters)

@@ -1,6 +1,7 @@
 /** The runs of a sweep in real time: each brings the lab up, plays its events, and removes it. */
 import { createHash } from 'node:crypto'
 import { realpathSync } from 'node:fs'
+import { isWorkload } from '../../../lab/file/events/workload-plan.ts'
 import { runInForeground } from '../../../lab/inproc/inproc-foreground.ts'
 import { applyEvent } from '../../../lab/netns/apply-event.ts'
 import { isInside } from '../../../lab/netns/privileges.ts'
@@ -23,8 +24,8 @@ export function checkPlayable(topology: Topology): void {
   const refuse = (text: string): never => {
     throw new StackError('ERR_BAD_CONFIG', text, { hint: 'change the events, or use --mode sim' })
   }
-  if (!playableEvents(topology, refuse).some(({ action }) => action === 'iperf' || action === 'ping'))
-    refuse('the lab measures nothing: it has no event iperf or ping')
+  if (!playableEvents(topology, refuse).some(event => isWorkload(event) || event.action === 'ping'))
+    refuse('the lab measures nothing: it has no event flows, iperf or ping')
 }
 
 /** @throws the error of the first event that could not be played */

@@ -1,10 +1,10 @@
-/** The events `ping` and `iperf` in real time. A stack runs them for its control port, a kernel host in its namespace. */
+/** The events that measure, in real time. A stack pings for its control port, and a kernel host in its namespace. */
 
 import { readTimeMs } from '../../../lab/file/events/events.ts'
-import { type IperfReport, iperfReport } from '../../../lab/flows/iperf-plan.ts'
+import { isWorkload } from '../../../lab/file/events/workload-plan.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
-import { FlowNames } from '../../../lab/player/flow-names.ts'
+import { FlowNames, type LabFlow } from '../../../lab/player/flow-names.ts'
 import type { PlayerReports } from '../../../lab/player/player.ts'
 import { timeoutOf, trafficReport } from '../../../lab/player/requests.ts'
 import { AnswerTimes } from '../../../lab/player/round-trips.ts'
@@ -14,7 +14,8 @@ import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topo
 import { ControlClient } from '../../../node/control/client.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { TIMER_MS_MAX } from '../command.ts'
-import { PlayedIperf } from './played-iperf.ts'
+import type { PlayClock } from './play-clock.ts'
+import { type FlowsPlace, PlayedFlows } from './played-flows.ts'
 
 /** As `setInterval`, also for periods that one of Node's timers cannot hold. */
 export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
@@ -26,49 +27,98 @@ export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
 export type WorkloadReports = Pick<PlayerReports, 'traffic' | 'iperf'> &
   Partial<Pick<PlayerReports, 'flows' | 'total' | 'links'>>
 
+export const measures = (event: LabEvent): boolean =>
+  isWorkload(event) || event.action === 'ping' || event.action === 'stop-ping'
+
 /** Most pings that wait for an answer. No further one is sent meanwhile. */
 const PENDING_MAX = 256
 
 export class Workloads {
   private readonly topology: Topology
   private readonly running: RunningLab | null
-  private readonly iperf: PlayedIperf
+  private readonly clock: PlayClock
+  private readonly flows: PlayedFlows
   private readonly names = new FlowNames()
   /** For each ping event, a function that makes its report. */
   private readonly traffic: (() => WorkloadReports['traffic'][number])[] = []
-  private readonly tests: Promise<IperfReport>[] = []
+  /** The workloads that are open, or have been. */
+  private readonly opened = new Set<LabEvent>()
+  private readonly pingNames = new Map<LabEvent, LabFlow>()
   /** The timers of the events that ping now. */
   private readonly pings = new Map<LabEvent, NodeJS.Timeout>()
   private readonly pending = new Set<Promise<unknown>>()
 
-  constructor(topology: Topology, running: RunningLab | null, signal: AbortSignal) {
-    this.topology = topology
-    this.running = running
-    this.iperf = new PlayedIperf(topology, running, signal)
+  constructor(place: FlowsPlace) {
+    this.topology = place.topology
+    this.running = place.running
+    this.clock = place.clock
+    this.flows = new PlayedFlows(place, this.names)
   }
 
   get isPinging(): boolean {
     return this.pings.size > 0
   }
 
-  /** @returns false if the event is no workload */
-  play(event: LabEvent): boolean {
-    const [from = '', to = ''] = event.targets
-    if (event.action === 'ping') this.ping(from, to, event)
+  /** Prepares the nodes, and sets the clock so that the first workloads can be opened before their time. */
+  async start(due: readonly LabEvent[]): Promise<void> {
+    await this.flows.connect(due.filter(isWorkload))
+    const first = this.nextGroup(due).filter(isWorkload)
+    this.clock.start(Math.max(0, this.flows.leadMs(first) - (first[0]?.atMs ?? 0)))
+  }
+
+  /** Opens the workloads that begin soon. @returns the time at which the next ones are to be opened, in ms */
+  async openAhead(due: readonly LabEvent[]): Promise<number> {
+    for (;;) {
+      const group = this.nextGroup(due)
+      const workloads = group.filter(isWorkload)
+      const atMs = workloads.length === 0 ? Number.POSITIVE_INFINITY : this.flows.opensAtMs(workloads)
+      if (atMs > this.clock.nowMs()) return atMs
+      await this.flows.connect(workloads)
+      const beginUs = this.flows.beginUs(workloads)
+      // Names are numbered in the order of the events, as in a simulation.
+      for (const event of group)
+        if (isWorkload(event)) this.flows.open(event, beginUs)
+        else this.nameOf(event)
+      for (const event of workloads) this.opened.add(event)
+    }
+  }
+
+  /** The next workloads that begin together, with the pings among and before them. None overtakes a fault. */
+  private nextGroup(due: readonly LabEvent[]): LabEvent[] {
+    const group: LabEvent[] = []
+    let atMs = Number.POSITIVE_INFINITY
+    for (const event of due) {
+      if (!measures(event) || event.atMs > atMs) break
+      if (event.action === 'stop-ping' || this.opened.has(event)) continue
+      if (isWorkload(event)) atMs = event.atMs
+      group.push(event)
+    }
+    return group
+  }
+
+  /** Plays an event that {@link measures}. A workload is open by now, and starts by itself. */
+  play(event: LabEvent): void {
+    if (event.action === 'ping') this.ping(event)
     else if (event.action === 'stop-ping') this.stopPings(event)
-    else if (event.action === 'iperf')
-      this.tests.push(
-        iperfReport(this.names.take(from, to, event.options['name']), this.iperf.measure(event)),
-      )
-    else return false
-    return true
   }
 
   async end(): Promise<WorkloadReports> {
-    const iperf = await Promise.all(this.tests)
-    for (const timer of this.pings.values()) clearInterval(timer)
+    const reports = await this.flows.reports()
+    this.close()
     await Promise.all(this.pending)
-    return { traffic: this.traffic.map(report => report()), iperf }
+    return { traffic: this.traffic.map(report => report()), ...reports }
+  }
+
+  /** Ends all that still runs. Idempotent. */
+  close(): void {
+    for (const timer of this.pings.values()) clearInterval(timer)
+    this.flows.close()
+  }
+
+  private nameOf(ping: LabEvent): LabFlow {
+    const [from = '', to = ''] = ping.targets
+    if (!this.pingNames.has(ping)) this.pingNames.set(ping, this.names.take(from, to, ping.options['name']))
+    return this.pingNames.get(ping)!
   }
 
   private endsOf(from: string, to: string): { client: ControlClient | null; address: string } {
@@ -77,10 +127,11 @@ export class Workloads {
     return { client, address: cidrAddress(nodeOf(this.topology, to).addresses[0]!) }
   }
 
-  private ping(from: string, to: string, event: LabEvent): void {
+  private ping(event: LabEvent): void {
+    const flow = this.nameOf(event)
+    const { from, to } = flow
     const { client, address } = this.endsOf(from, to)
     const ofHost = client === null ? hostEcho(this.running!, from) : null
-    const flow = this.names.take(from, to, event.options['name'])
     const timeoutMs = timeoutOf(event.options)
     const times = new AnswerTimes()
     let [tried, sent] = [0, 0]

@@ -1,0 +1,33 @@
+/**
+ * A program that plays sources or sinks on any number of kernel hosts. Descriptor 3 is its channel to the lab, and it
+ * ends with that channel.
+ */
+
+import { Socket } from 'node:net'
+import { ChannelServer } from '../../../node/flows/channel-server.ts'
+import { openFlowSink } from '../../../node/flows/sink.ts'
+import { FlowSource } from '../../../node/flows/source.ts'
+import { stackClock } from '../../../node/flows/stack-ends.ts'
+import { NodeLoop } from '../../../node/loop/loop.ts'
+import { loadShim } from '../../../stack/host/shim.ts'
+import { shortenSlice } from '../../../stack/machine/precise-alarm.ts'
+import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import { KernelNetwork } from './kernel-network.ts'
+import { KernelSockets } from './kernel-sockets.ts'
+
+const shim = loadShim()
+// The loop has no protocols. It provides the timers, and the memory through which the sockets read and write.
+const loop = new NodeLoop({ shim, arena: new Arena({ sizeBytes: 2 ** 20 }), spinUs: 0 })
+loop.runtime.timers.precise++
+shortenSlice(shim)
+const sockets = new KernelSockets(loop)
+const carrier = new Socket({ fd: 3 })
+const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace }) => {
+  const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
+  const place = { network, clock: stackClock(loop.runtime, nowUs) }
+  return {
+    openSink: (order, onFlow) => openFlowSink(place, order, onFlow),
+    openSource: async (order, onFlow) => new FlowSource(place, order, onFlow),
+  }
+})
+carrier.on('close', () => process.exit())

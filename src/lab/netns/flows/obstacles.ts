@@ -1,0 +1,31 @@
+/** The workloads that a kernel host cannot play. They are refused before the lab starts. */
+
+import { existsSync, readFileSync } from 'node:fs'
+import type { WorkloadPlan } from '../../flows/plan.ts'
+import { nodeOf, type Topology } from '../../topology/topology.ts'
+import { missingInKernel } from '../host-congestion.ts'
+
+export const isKernelHost = (topology: Topology, node: string): boolean =>
+  topology.mode === 'netns' && nodeOf(topology, node).kind === 'linux'
+
+/** @returns the reason with its remedy; null if all kernel hosts can play their parts */
+export function kernelObstacle(plan: WorkloadPlan, topology: Topology): string | null {
+  const { congestion, windowBytes } = plan.settings
+  const sender = plan.senders.find(node => isKernelHost(topology, node))
+  if (sender === undefined && !plan.receivers.some(node => isKernelHost(topology, node))) return null
+  if (sender !== undefined && congestion?.includes(':'))
+    return `${sender} is a kernel host, whose congestion controls take no options: make it a stack, or remove them`
+  const missing = sender !== undefined && congestion !== null ? missingInKernel(congestion) : null
+  return missing ?? windowObstacle(windowBytes)
+}
+
+/** The kernel would cut a larger buffer without an error. */
+function windowObstacle(windowBytes: number): string | null {
+  for (const name of ['wmem_max', 'rmem_max']) {
+    const path = `/proc/sys/net/core/${name}`
+    const most = existsSync(path) ? Number(readFileSync(path, 'utf8')) : windowBytes
+    if (windowBytes > most)
+      return `a kernel host allows a window of ${most} bytes: lower "window=", or raise net.core.${name} with sysctl`
+  }
+  return null
+}

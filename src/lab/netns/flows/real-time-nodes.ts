@@ -1,0 +1,116 @@
+/**
+ * The nodes of a lab in real time, as ends of workloads. A stack has a channel on its control port. All kernel hosts
+ * share two processes, one for sources and one for sinks, so that a burst of starts delays no time of arrival.
+ */
+
+import { spawn } from 'node:child_process'
+import { setMaxListeners } from 'node:events'
+import type { Duplex } from 'node:stream'
+import { ControlClient } from '../../../node/control/client.ts'
+import { FLOWS_PROTOCOL, failureText } from '../../../node/flows/channel.ts'
+import {
+  CHANNEL_ANSWER_MS,
+  ChannelClient,
+  type NoteDeviation,
+  silence,
+} from '../../../node/flows/channel-client.ts'
+import type { FlowNode } from '../../../node/flows/orders.ts'
+import { compiledFile } from '../../base/compiled-file.ts'
+import { LabDirectory } from '../../state/lab-directory.ts'
+import { MARK_VARIABLE } from '../../state/marks.ts'
+import type { Topology } from '../../topology/topology.ts'
+import type { RunningLab } from '../running-lab.ts'
+import { isKernelHost } from './obstacles.ts'
+
+type EndRole = 'source' | 'sink'
+
+export class RealTimeNodes {
+  private readonly topology: Topology
+  private readonly running: RunningLab | null
+  private readonly note: NoteDeviation
+  /** By the name of a stack, or by the title of a process for kernel hosts. */
+  private readonly channels = new Map<string, Promise<ChannelClient>>()
+  private readonly closing = new AbortController()
+
+  /** @param running - null for a lab in this process */
+  constructor(topology: Topology, running: RunningLab | null, note: NoteDeviation) {
+    this.topology = topology
+    this.running = running
+    this.note = note
+    setMaxListeners(0, this.closing.signal)
+  }
+
+  /** @param zeroUs - the lab's 0 s on the clock of `sharedNowUs` */
+  node(name: string, zeroUs: number): FlowNode {
+    const namespace = isKernelHost(this.topology, name) ? this.running!.namespacePath(name) : undefined
+    return {
+      openSink: async (order, onFlow) =>
+        (await this.channel(name, 'sink')).open({ op: 'sink', zeroUs, namespace, order }, onFlow),
+      openSource: async (order, onFlow) =>
+        (await this.channel(name, 'source')).open({ op: 'source', zeroUs, namespace, order }, onFlow),
+    }
+  }
+
+  /** Opens a node's channel unless it is open. A node that has restarted gets a new one. */
+  async channel(name: string, role: EndRole): Promise<ChannelClient> {
+    const isKernel = isKernelHost(this.topology, name)
+    const owner = isKernel ? `the process for the ${role}s of kernel hosts` : name
+    const known = this.channels.get(owner)
+    const open = await known?.catch(() => null)
+    if (open?.ended === null) return open
+    // Another caller may have begun to connect meanwhile.
+    if (this.channels.get(owner) === known) this.channels.set(owner, this.connect(owner, isKernel))
+    return await this.channels.get(owner)!
+  }
+
+  /** Closes all sources and sinks, and fails the workloads that still run. */
+  close(reason: string): void {
+    this.closing.abort(new Error(reason))
+    const end = (channel: ChannelClient): void => channel.end(reason)
+    for (const channel of this.channels.values()) channel.then(end, () => {})
+  }
+
+  private async connect(owner: string, isKernel: boolean): Promise<ChannelClient> {
+    this.closing.signal.throwIfAborted()
+    if (!isKernel) return new ChannelClient(await this.upgrade(owner), owner, this.note)
+    const channel = new ChannelClient(this.startProcess(), owner, this.note)
+    await channel.ready()
+    return channel
+  }
+
+  private async upgrade(name: string): Promise<Duplex> {
+    const control = new ControlClient(new LabDirectory(this.topology.name).socket(name))
+    const over = new AbortController()
+    const giveUp = (): void => over.abort()
+    const timer = setTimeout(giveUp, CHANNEL_ANSWER_MS)
+    this.closing.signal.addEventListener('abort', giveUp)
+    try {
+      return (await control.upgrade('/flows', {}, FLOWS_PROTOCOL, over.signal)).socket
+    } catch (error) {
+      this.closing.signal.throwIfAborted()
+      if (over.signal.aborted) throw new Error(silence(name))
+      const { code, message } = error as { code?: string; message: string }
+      if (code !== 'ERR_NOT_FOUND') throw new Error(`${name}: ${failureText(error)}`)
+      if (!message.includes('upgrade')) throw new Error(`${name} does not run`)
+      throw new Error(
+        `an earlier version of Putnext started ${name}: take the lab down, and bring it up again`,
+      )
+    } finally {
+      clearTimeout(timer)
+      this.closing.signal.removeEventListener('abort', giveUp)
+    }
+  }
+
+  /** The process ends with its channel. With the lab's mark, it also ends with the lab. */
+  private startProcess(): Duplex {
+    const child = spawn(process.execPath, [compiledFile('lab/kernel-flows.js')], {
+      stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
+      env: { ...process.env, [MARK_VARIABLE]: this.running!.site.mark },
+      // Ctrl-C is for the command, which then reports an interruption and no crash.
+      detached: true,
+    })
+    const carrier = child.stdio[3] as Duplex
+    child.on('error', () => carrier.destroy())
+    return carrier
+  }
+}

@@ -1,0 +1,85 @@
+/** The lab's side of a channel to sources and sinks in another process. */
+
+import type { Duplex } from 'node:stream'
+import type { Deviation } from '../../stack/base/verdict.ts'
+import { type ChannelLine, type EndCommand, type OpenCommand, readLines } from './channel.ts'
+import type { OpenSink, ReceivedFlow, SentFlow } from './orders.ts'
+
+/** Longest wait for an end to open or close, in ms. Only a process that is paused or hangs needs as long. */
+export const CHANNEL_ANSWER_MS = 30_000
+
+export const silence = (owner: string): string =>
+  `${owner} has not answered for ${CHANNEL_ANSWER_MS / 1_000} s: is it paused?`
+
+export type NoteDeviation = (deviation: Omit<Deviation, 'lastMs'>) => void
+
+export class ChannelClient {
+  private readonly carrier: Duplex
+  private readonly owner: string
+  private readonly waiting = new Map<number, (error: string | undefined) => void>()
+  private readonly readers = new Map<number, (flow: never) => void>()
+  private numbers = 0
+  /** The reason why the channel has ended; null while it is open. */
+  ended: string | null = null
+
+  /** @param owner - names the other side in messages */
+  constructor(carrier: Duplex, owner: string, note: NoteDeviation) {
+    this.carrier = carrier
+    this.owner = owner
+    readLines(carrier, text => {
+      const line = JSON.parse(text) as ChannelLine
+      if ('flow' in line) this.readers.get(line.end)?.(line.flow as never)
+      else if ('deviation' in line) note(line.deviation)
+      else if (line.call !== null) this.waiting.get(line.call)?.(line.error)
+    })
+    carrier.on('close', () => this.end(`${owner} has gone: it was stopped, or it crashed`))
+  }
+
+  /** Resolves when the other side answers calls. */
+  ready(): Promise<void> {
+    return this.promptly(++this.numbers, { op: 'close' })
+  }
+
+  /** A source has the same members as a sink, but cannot be drained. */
+  async open<Flow extends SentFlow | ReceivedFlow>(
+    command: OpenCommand,
+    onFlow: (flow: Flow) => void,
+  ): Promise<OpenSink> {
+    const end = ++this.numbers
+    this.readers.set(end, onFlow)
+    await this.promptly(end, command)
+    const done = this.call(end, { op: 'done' })
+    done.catch(() => {})
+    let closed: Promise<void> | undefined
+    return {
+      done,
+      drain: expected => this.call(end, { op: 'drain', expected }),
+      close: () => (closed ??= this.promptly(end, { op: 'close' }).finally(() => this.readers.delete(end))),
+    }
+  }
+
+  /** Fails the calls that wait. The other side closes its ends. */
+  end(reason: string): void {
+    this.ended ??= reason
+    this.carrier.destroy()
+    for (const settle of this.waiting.values()) settle(this.ended)
+  }
+
+  private async promptly(end: number, command: OpenCommand | EndCommand): Promise<void> {
+    const timer = setTimeout(() => this.end(silence(this.owner)), CHANNEL_ANSWER_MS)
+    await this.call(end, command).finally(() => clearTimeout(timer))
+  }
+
+  private call(end: number, command: OpenCommand | EndCommand): Promise<void> {
+    if (this.ended !== null) return Promise.reject(new Error(this.ended))
+    const call = ++this.numbers
+    return new Promise((resolve, reject) => {
+      this.waiting.set(call, error => {
+        this.waiting.delete(call)
+        if (error === undefined) resolve()
+        else reject(new Error(error))
+      })
+      this.carrier.write(`${JSON.stringify({ call, end, ...command })}\n`)
+    })
+  }
+}

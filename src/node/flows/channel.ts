@@ -1,0 +1,61 @@
+/**
+ * The channel by which a lab in real time drives the ends of its workloads in another process. Both directions carry
+ * lines of JSON; see docs/reference/control-port.md.
+ */
+
+import type { Duplex } from 'node:stream'
+import { StringDecoder } from 'node:string_decoder'
+import type { Deviation } from '../../stack/base/verdict.ts'
+import type { ReceivedFlow, SentFlow, SinkOrder, SourceOrder } from './orders.ts'
+
+export const FLOWS_PROTOCOL = 'putnext-flows'
+
+interface EndPlace {
+  /** The lab's 0 s on the clock of `sharedNowUs`. */
+  readonly zeroUs: number
+  /** The path of a kernel host's network namespace. A stack needs none. */
+  readonly namespace?: string | undefined
+}
+
+export type OpenCommand = EndPlace &
+  (
+    | { readonly op: 'sink'; readonly order: SinkOrder }
+    | { readonly op: 'source'; readonly order: SourceOrder }
+  )
+
+/** `done`, `drain` and `close` are the members of an open source or sink. */
+export type EndCommand =
+  | { readonly op: 'done' | 'close' }
+  | { readonly op: 'drain'; readonly expected: number }
+
+/** The lab chooses both numbers: one for each call, and one for each end. */
+export type ChannelCall = { readonly call: number; readonly end: number } & (OpenCommand | EndCommand)
+
+export type ChannelLine =
+  | { readonly call: number | null; readonly error?: string }
+  | { readonly end: number; readonly flow: SentFlow | ReceivedFlow }
+  | { readonly deviation: Omit<Deviation, 'lastMs'> }
+
+/** Longest line, in characters. An order lists all pairs of its workload. */
+const LINE_LENGTH_MAX = 16 * 1024 * 1024
+
+/** Calls `take` for each line. Ends the channel at a line that is too long, or when the peer has ended its direction. */
+export function readLines(carrier: Duplex, take: (line: string) => void): void {
+  let rest = ''
+  // The socket of an HTTP server refuses `setEncoding`.
+  const decoder = new StringDecoder('utf8')
+  carrier.on('data', (chunk: Buffer) => {
+    const lines = decoder.write(chunk).split('\n')
+    lines[0] = rest + lines[0]
+    rest = lines.pop()!
+    if (rest.length > LINE_LENGTH_MAX) carrier.destroy()
+    for (const line of lines) if (!carrier.destroyed) take(line)
+  })
+  for (const event of ['end', 'error']) carrier.on(event, () => carrier.destroy())
+}
+
+/** A result has only a text for its failure, so that text includes the remedy. */
+export function failureText(error: unknown): string {
+  const { message = String(error), hint } = error as { message?: string; hint?: string }
+  return hint === undefined ? message : `${message}; ${hint}`
+}

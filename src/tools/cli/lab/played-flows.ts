@@ -1,0 +1,159 @@
+/** The events `flows` and `iperf` in real time. Their ends are opened ahead, so that each flow starts at its time. */
+
+import { setMaxListeners } from 'node:events'
+import { setTimeout as delay } from 'node:timers/promises'
+import { eventText } from '../../../lab/file/events/events.ts'
+import { planOf } from '../../../lab/file/events/workload-plan.ts'
+import { lateBeginning, lateFlows } from '../../../lab/flows/lateness.ts'
+import type { WorkloadPlan } from '../../../lab/flows/plan.ts'
+import type { WorkloadRecords } from '../../../lab/flows/play.ts'
+import { PlayedWorkloads } from '../../../lab/flows/played-workloads.ts'
+import { declaredPort } from '../../../lab/flows/sink-ports.ts'
+import { RealTimeNodes } from '../../../lab/netns/flows/real-time-nodes.ts'
+import type { RunningLab } from '../../../lab/netns/running-lab.ts'
+import type { FlowNames } from '../../../lab/player/flow-names.ts'
+import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
+import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
+import type { NoteDeviation } from '../../../node/flows/channel-client.ts'
+import type { PlayClock } from './play-clock.ts'
+import { PlayedIperf, usesIperf3 } from './played-iperf.ts'
+
+/** Time that the ends of workloads need to open on an idle machine, in ms: a fixed part, and one for each end. */
+const [OPENING_MS, OPENING_END_MS] = [25, 2]
+/** Further time by which ends are opened ahead where the events allow it, in ms. */
+const SPARE_MS = 250
+/** Longest time for which the events wait for new channels, in ms. A paused node must not hold them up for long. */
+const CONNECT_MS = 5_000
+const INTERRUPTED = 'it was interrupted'
+
+export interface FlowsPlace {
+  readonly topology: Topology
+  /** Null for a lab in this process. */
+  readonly running: RunningLab | null
+  readonly clock: PlayClock
+  readonly note: NoteDeviation
+  readonly signal: AbortSignal
+}
+
+export class PlayedFlows {
+  private readonly place: FlowsPlace
+  private readonly nodes: RealTimeNodes
+  private readonly played: PlayedWorkloads
+  private readonly iperf3: PlayedIperf
+  private readonly over = new AbortController()
+  private readonly plans = new Map<LabEvent, WorkloadPlan>()
+  /** For each port that the file fixes on a node: the planned end of its last workload, in ms. */
+  private readonly portsFreeMs = new Map<string, number>()
+
+  constructor(place: FlowsPlace, flowNames: FlowNames) {
+    const { topology, running, clock, note, signal } = place
+    this.place = place
+    this.nodes = new RealTimeNodes(topology, running, note)
+    this.iperf3 = new PlayedIperf(topology, running, this.over.signal)
+    setMaxListeners(0, this.over.signal)
+    this.played = new PlayedWorkloads({
+      ...{ topology, flowNames, signal: this.over.signal },
+      node: name => this.nodes.node(name, clock.zeroUs),
+      addressOf: name => cidrAddress(nodeOf(topology, name).addresses[0]!),
+      nowUs: () => clock.nowUs(),
+      at: (us, callback) => clock.at(us, callback),
+      onRecords: (event, records) => this.judge(event, records),
+    })
+    if (signal.aborted) this.close()
+    else signal.addEventListener('abort', this.close)
+  }
+
+  /** Fails the workloads that still run, and closes their ends. Idempotent. */
+  readonly close = (): void => {
+    this.place.signal.removeEventListener('abort', this.close)
+    this.over.abort(new Error(INTERRUPTED))
+    this.nodes.close(INTERRUPTED)
+  }
+
+  /** Opens the channels that are not open. A node that does not answer fails its workloads later. */
+  async connect(events: readonly LabEvent[]): Promise<void> {
+    const connecting = events.flatMap(event => this.endsOf(event)).map(end => this.nodes.channel(...end))
+    const waited = new AbortController()
+    const late = delay(CONNECT_MS, null, { signal: waited.signal }).catch(() => {})
+    await Promise.race([Promise.allSettled(connecting), late])
+    waited.abort()
+  }
+
+  /** The time before their beginning at which these workloads are best opened, in ms. */
+  leadMs(events: readonly LabEvent[]): number {
+    const openingMs = this.openingMs(events)
+    return openingMs === 0 ? 0 : SPARE_MS + 2 * openingMs
+  }
+
+  /** The time at which to open workloads that begin together, in ms. A port first has to serve its last workload. */
+  opensAtMs(events: readonly LabEvent[]): number {
+    const { atMs } = events[0]!
+    const frees = events.flatMap(event => this.portsOf(event)).map(port => this.portsFreeMs.get(port))
+    const lastMs = frees.reduce((ms: number, free) => (free! <= atMs ? Math.max(ms, free!) : ms), -Infinity)
+    return Math.max(atMs - this.leadMs(events), (lastMs + atMs) / 2)
+  }
+
+  /** The beginning of workloads that are opened now, in µs on the lab's clock. */
+  beginUs(events: readonly LabEvent[]): number {
+    const soonestUs = this.place.clock.nowUs() + 1_000 * this.openingMs(events)
+    return Math.round(Math.max(events[0]!.atMs * 1_000, soonestUs))
+  }
+
+  open(event: LabEvent, beginUs: number): void {
+    const { topology, clock } = this.place
+    const { forUs } = this.planOf(event).schedule
+    for (const port of this.portsOf(event)) this.portsFreeMs.set(port, event.atMs + (forUs ?? 0) / 1_000)
+    this.report(event, lateBeginning(beginUs - event.atMs * 1_000, forUs))
+    if (event.action === 'flows') void this.played.flows(event, beginUs)
+    else if (!usesIperf3(event, topology)) void this.played.iperf(event, beginUs)
+    else
+      void this.played.iperf(event, beginUs, async (port, isOwn) => {
+        await clock.reach(beginUs, this.over.signal)
+        return await this.iperf3.measure(event, port, isOwn)
+      })
+  }
+
+  /** Resolves when all workloads have ended. */
+  reports(): ReturnType<PlayedWorkloads['reports']> {
+    return this.played.reports()
+  }
+
+  private planOf(event: LabEvent): WorkloadPlan {
+    if (!this.plans.has(event)) this.plans.set(event, planOf(event, this.place.topology))
+    return this.plans.get(event)!
+  }
+
+  private endsOf(event: LabEvent): (readonly [name: string, role: 'source' | 'sink'])[] {
+    if (usesIperf3(event, this.place.topology)) return []
+    const { senders, receivers } = this.planOf(event)
+    return [
+      ...senders.map(name => [name, 'source'] as const),
+      ...receivers.map(name => [name, 'sink'] as const),
+    ]
+  }
+
+  private openingMs(events: readonly LabEvent[]): number {
+    const ends = events.flatMap(event => this.endsOf(event)).length
+    return ends === 0 ? 0 : OPENING_MS + OPENING_END_MS * ends
+  }
+
+  private portsOf(event: LabEvent): string[] {
+    const { port, receivers } = this.planOf(event)
+    const fixed = event.action === 'iperf' ? declaredPort(event, this.place.topology) : port
+    return fixed === null ? [] : receivers.map(name => `${name} ${fixed}`)
+  }
+
+  private judge(event: LabEvent, records: WorkloadRecords): void {
+    const { topology } = this.place
+    const { senders, schedule, settings } = this.planOf(event)
+    // A sender that the file pauses is late on purpose.
+    const pauses = (topology.events ?? []).filter(({ action }) => action === 'pause')
+    if (pauses.some(({ targets }) => senders.includes(targets[0]!))) return
+    const forUs = schedule.sizes === null ? schedule.forUs : null
+    this.report(event, lateFlows(records, forUs, settings.countsFromHandshake))
+  }
+
+  private report(event: LabEvent, lateness: ReturnType<typeof lateFlows>): void {
+    if (lateness !== null) this.place.note({ ...lateness, place: eventText(event) })
+  }
+}
