@@ -11,6 +11,7 @@ import {
   readCongestion,
 } from '../../../stack/transport/congestion/controls.ts'
 import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
+import type { ConnectionSettings } from '../../../stack/transport/settings.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {
   BulkConnection,
@@ -182,7 +183,7 @@ export class TcpNetwork implements BulkNetwork {
       backlog: BACKLOG,
       transport: this.transport,
       ...(address === undefined ? {} : { address }),
-      ...(settings === undefined ? {} : { settings: settingsOf(settings) }),
+      ...(settings === undefined ? {} : { settings: this.serverSettings(settings) }),
     })
     const listener: BulkListener = {
       ...opened.local,
@@ -207,11 +208,15 @@ export class TcpNetwork implements BulkNetwork {
   }
 
   apply(connection: BulkConnection, settings: BulkSettings): void {
-    // As in iperf3, a server that lacks the congestion control keeps its own, and names it in its results.
+    if (connection instanceof TcpBulk) connection.connection.set(this.serverSettings(settings))
+  }
+
+  /** As in iperf3, a server that lacks the congestion control keeps its own, and names it in its results. */
+  private serverSettings(settings: BulkSettings): Partial<ConnectionSettings> {
     const controls = congestionControlsOf(this.runtime)
     const isRefused = optionsProblem(settings.congestion ?? '', controls) !== null
     const congestion = isRefused ? undefined : readCongestion(settings.congestion, controls)
-    if (connection instanceof TcpBulk) connection.connection.set(settingsOf({ ...settings, congestion }))
+    return settingsOf({ ...settings, congestion })
   }
 
   random(size: number): Uint8Array {
