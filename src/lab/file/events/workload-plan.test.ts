@@ -104,7 +104,7 @@ describe('a workload is refused', () => {
     ['flows a b,pc size=4 transport=mine', 'pc is a kernel host'],
     ['flows a b size=4 warmpu=1s', 'did you mean "warmup"?'],
     ['flows a b size=4 size=8', '"size" is given twice'],
-    ['flows a b size=3', '"3" is not a size from 4 bytes'],
+    ['flows a b size=3', '"3" is not a size from 8 bytes'],
     ['flows a b size=4 count=0', '"0" is not a number of flows'],
     ['flows a b size=4 count=1000001', 'from 1 to 1000000'],
     ['flows a b size=4 arrivals=200 for=1s', 'write "arrivals=200/s"'],
