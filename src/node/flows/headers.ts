@@ -8,12 +8,13 @@ const MARK = 0xa0
 const ID_BITS = 20
 const WORD = 2 ** 32
 
-/** A connection begins with the mark and the id in 3 bytes, and the flow's size in 5; a size of 0 means none. */
+/** The mark and the id take 3 bytes. The other 5 hold the offset of the flow's last byte, or 0 if it has no size. */
 export const STREAM_HEADER_BYTES = 8
 
 export function writeStreamHeader(view: DataView, id: number, bytes: number): void {
-  view.setUint32(0, (MARK << 24) | (id << 8) | Math.floor(bytes / WORD))
-  view.setUint32(4, bytes % WORD)
+  const last = Math.max(0, bytes - 1)
+  view.setUint32(0, (MARK << 24) | (id << 8) | Math.floor(last / WORD))
+  view.setUint32(4, last % WORD)
 }
 
 /** @returns -1 if the bytes are not those of a flow */
@@ -22,7 +23,11 @@ export function idOf(bytes: Uint8Array): number {
   return ((bytes[0]! << 16) | (bytes[1]! << 8) | bytes[2]!) & ((1 << ID_BITS) - 1)
 }
 
-export const streamSizeOf = (view: DataView): number => view.getUint8(3) * WORD + view.getUint32(4)
+/** @returns 0 for a flow without a size */
+export function streamSizeOf(view: DataView): number {
+  const last = view.getUint8(3) * WORD + view.getUint32(4)
+  return last === 0 ? 0 : last + 1
+}
 
 /** A datagram has the mark and the id in 3 bytes, a spare byte, its number in 4, and its time in 8. */
 export function writeDatagramHeader(view: DataView, id: number, number: number, sentUs: number): void {
