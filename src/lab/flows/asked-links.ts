@@ -1,23 +1,29 @@
 /** Measures the links of a lab in real time, by requests to its stacks and its cable process. */
 
 import { randomUUID } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../node/control/client.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { US_BITS } from '../../stack/module/impair/transmitter.ts'
 import { UseMeter } from '../../stack/module/impair/use-meter.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
-import type { Deviations } from '../../stack/streams/deviations.ts'
 import { isImpairedInCable } from '../file/impairments.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { FABRIC, type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
+import type { NoteDeviation } from './channel-client.ts'
 import type { LinkReport } from './link-reports.ts'
 import { linkReports, type ProcessUse } from './link-sums.ts'
 import { MeasuredPeriod } from './measured-period.ts'
 
 /** Longest wait for an answer, in ms. */
-const ANSWER_MS = 10_000
+const ANSWER_MS = 5_000
+/** Longest time for which a process that does not answer holds up the events, in ms. */
+const READY_MS = 1_000
 /** After these actions, their node answers no more. */
 const SILENCING = ['kill', 'stop', 'restart', 'power-off', 'pause']
+
+const briefly = (work: Promise<unknown>): Promise<unknown> =>
+  Promise.race([work, delay(READY_MS, null, { ref: false })])
 
 /** The same links, idle for a time. */
 const idle = (uses: readonly StreamUse[], us: number): StreamUse[] =>
@@ -111,26 +117,37 @@ function impairingProcesses(topology: Topology): string[] {
 }
 
 export class AskedLinks {
-  /** Its times are those of the host's monotonic clock. */
   readonly period = new MeasuredPeriod({ begin: fromUs => this.begin(fromUs), read: () => this.read() })
   /** Resolves when the processes have begun to measure. */
   ready: Promise<unknown> = Promise.resolve()
   private readonly topology: Topology
-  private readonly deviations: Deviations
+  private readonly nowUs: () => number
+  private readonly note: NoteDeviation
   private readonly processes = new Map<string, AskedProcess>()
   private readonly paused = new Set<string>()
 
-  constructor(topology: Topology, deviations: Deviations) {
+  /** @param nowUs - reads the lab's clock */
+  constructor(topology: Topology, nowUs: () => number, note: NoteDeviation) {
     this.topology = topology
-    this.deviations = deviations
+    this.nowUs = nowUs
+    this.note = note
   }
 
-  private begin(fromUs: number): void {
+  /** Lets the processes load their code for this, so that they can begin at once. */
+  prepare(): Promise<unknown> {
+    const directory = new LabDirectory(this.topology.name)
+    const ask = (name: string): Promise<unknown> =>
+      new ControlClient(directory.socket(name), READY_MS).json('GET', '/link-use?id=')
+    return Promise.allSettled(impairingProcesses(this.topology).map(ask))
+  }
+
+  private begin(labUs: number): void {
+    const fromUs = hostNowUs() + labUs - this.nowUs()
     const { topology, processes } = this
     const directory = new LabDirectory(topology.name)
     for (const name of impairingProcesses(topology))
       processes.set(name, new AskedProcess(directory.socket(name), fromUs, processes.get(name)))
-    this.ready = this.eachAwake(process => process.resume())
+    this.ready = briefly(this.eachAwake(process => process.resume()))
   }
 
   private eachAwake(act: (process: AskedProcess) => Promise<unknown>): Promise<unknown> {
@@ -146,14 +163,14 @@ export class AskedLinks {
 
   /** Plays a fault, and keeps the figures of a node that it ends. */
   async around({ action, targets: [node = ''] }: LabEvent, apply: () => Promise<void>): Promise<void> {
-    if (SILENCING.includes(action)) await this.processes.get(node)?.save()
+    if (SILENCING.includes(action)) await briefly(Promise.resolve(this.processes.get(node)?.save()))
     try {
       await apply()
       if (action === 'reset') this.paused.clear()
       else if (action === 'pause') this.paused.add(node)
       else if (action === 'continue' || SILENCING.includes(action)) this.paused.delete(node)
     } finally {
-      await this.eachAwake(process => process.resume())
+      await briefly(this.eachAwake(process => process.resume()))
     }
   }
 
@@ -162,7 +179,7 @@ export class AskedLinks {
     for (const [process, runs] of (await this.period.end()) ?? []) {
       readings.push(...(runs ?? []).map(uses => ({ process, uses })))
       if (runs === null)
-        this.deviations.note({
+        this.note({
           kind: 'skipped',
           place: process === FABRIC ? 'the cable process' : process,
           count: 1,
@@ -171,7 +188,7 @@ export class AskedLinks {
           remedy: 'repeat the run, and let no other command play events or restart nodes meanwhile',
         })
     }
-    await this.eachAwake(process => process.close())
+    await briefly(this.eachAwake(process => process.close()))
     return linkReports(this.topology, readings)
   }
 }

@@ -17,7 +17,7 @@ export interface WorkloadStage extends FlowStage {
   readonly topology: Topology
   readonly flowNames: FlowNames
   /** The period of the links' results, on the lab's clock. */
-  readonly period?: Pick<MeasuredPeriod<unknown>, 'open'>
+  readonly period: Pick<MeasuredPeriod<unknown>, 'open'>
   /** The limit of a sender whose flows have neither a size nor a rate; omitted where computing takes time. */
   capOf?(plan: WorkloadPlan, sender: string): number
   /** Called when a workload has its records, also if it then fails. */
@@ -89,7 +89,7 @@ export class PlayedWorkloads {
     const plan = this.fitted(planOf(event, stage.topology))
     const { port, lenders, release } = this.ports.take(event, plan, stage.topology)
     const capOf = (sender: string): number => stage.capOf?.(plan, sender) ?? 0
-    const onEnded = stage.period?.open('flows', beginUs, plan.settings.warmupUs) ?? (() => {})
+    const onEnded = stage.period.open('flows', beginUs, plan.settings.warmupUs)
     const place = { beginUs, port, lenders, capOf, name, onEnded }
     const records = await playWorkload(stage, plan, place).finally(onEnded).finally(release)
     stage.onRecords?.(event, records)
@@ -123,7 +123,7 @@ export class PlayedWorkloads {
     const { port, lenders, release } = this.ports.take(event, planOf(event, topology), topology)
     // After a failure the server counts as busy for good: it may still wait for that client.
     const figures = await test(port, lenders.length === 0, name).finally(
-      this.stage.period?.open('flows', beginUs),
+      this.stage.period.open('flows', beginUs),
     )
     release()
     const { seconds, received, bitsPerSecond } = figures

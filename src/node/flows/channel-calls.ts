@@ -44,7 +44,8 @@ const schedule = v.pipe(
   v.check(({ sizes, forUs }) => sizes !== null || forUs !== null, 'flows need sizes or forUs'),
 )
 
-const anyOrder = { settings, beginUs: moment, port }
+const naming = v.exactOptional(v.strictObject({ name: v.string(), isNumbered: v.boolean() }))
+const anyOrder = { settings, beginUs: moment, port, naming }
 
 const sourceOrder = v.pipe(
   v.strictObject({
@@ -63,7 +64,8 @@ const sourceOrder = v.pipe(
 const sinkOrder = v.strictObject({ ...anyOrder, forUs: v.nullable(amount), isBorrowed: v.boolean() })
 
 const numbers = { call: count, end: count }
-const opening = { ...numbers, zeroUs: moment, namespace: v.optional(v.string()) }
+const optionalText = v.optional(v.string())
+const opening = { ...numbers, zeroUs: moment, namespace: optionalText, host: optionalText }
 
 const call = v.variant('op', [
   v.strictObject({ ...opening, op: v.literal('sink'), order: sinkOrder }),

@@ -15,6 +15,8 @@ interface EndPlace {
   readonly zeroUs: number
   /** The path of a kernel host's network namespace. A stack needs none. */
   readonly namespace?: string | undefined
+  /** The name of that kernel host. */
+  readonly host?: string | undefined
 }
 
 export type OpenCommand = EndPlace &

@@ -1,6 +1,6 @@
 /**
  * A program that plays sources or sinks on any number of kernel hosts. Descriptor 3 is its channel to the lab, and it
- * ends with that channel.
+ * ends with that channel. Its argument is the lab's name.
  */
 
 import { Socket } from 'node:net'
@@ -12,6 +12,8 @@ import { NodeLoop } from '../../../node/loop/loop.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import { shortenSlice } from '../../../stack/machine/precise-alarm.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import { flowNameWriter } from '../../state/flow-name-file.ts'
+import { LabDirectory } from '../../state/lab-directory.ts'
 import { KernelNetwork } from './kernel-network.ts'
 import { KernelSockets } from './kernel-sockets.ts'
 
@@ -21,10 +23,15 @@ const loop = new NodeLoop({ shim, arena: new Arena({ sizeBytes: 2 ** 20 }), spin
 loop.runtime.timers.precise++
 shortenSlice(shim)
 const sockets = new KernelSockets(loop)
+const writeName = flowNameWriter(new LabDirectory(process.argv[2]!))
 const carrier = new Socket({ fd: 3 })
-const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace }) => {
+const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {
   const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
-  const place = { network, clock: stackClock(loop.runtime, nowUs) }
+  const place = {
+    network,
+    clock: stackClock(loop.runtime, nowUs),
+    nameConnection: writeName.bind(null, host!),
+  }
   return {
     openSink: (order, onFlow) => openFlowSink(place, order, onFlow),
     openSource: async (order, onFlow) => new FlowSource(place, order, onFlow),

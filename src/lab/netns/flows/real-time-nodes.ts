@@ -43,11 +43,12 @@ export class RealTimeNodes {
   /** @param zeroUs - the lab's 0 s on the clock of `sharedNowUs` */
   node(name: string, zeroUs: number): FlowNode {
     const namespace = isKernelHost(this.topology, name) ? this.running!.namespacePath(name) : undefined
+    const place = { zeroUs, namespace, host: namespace && name }
     return {
       openSink: async (order, onFlow) =>
-        (await this.channel(name, 'sink')).open({ op: 'sink', zeroUs, namespace, order }, onFlow),
+        (await this.channel(name, 'sink')).open({ op: 'sink', ...place, order }, onFlow),
       openSource: async (order, onFlow) =>
-        (await this.channel(name, 'source')).open({ op: 'source', zeroUs, namespace, order }, onFlow),
+        (await this.channel(name, 'source')).open({ op: 'source', ...place, order }, onFlow),
     }
   }
 
@@ -103,7 +104,7 @@ export class RealTimeNodes {
 
   /** The process ends with its channel. With the lab's mark, it also ends with the lab. */
   private startProcess(): Duplex {
-    const child = spawn(process.execPath, [compiledFile('lab/kernel-flows.js')], {
+    const child = spawn(process.execPath, [compiledFile('lab/kernel-flows.js'), this.topology.name], {
       stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
       env: { ...process.env, [MARK_VARIABLE]: this.running!.site.mark },
       // Ctrl-C is for the command, which then reports an interruption and no crash.

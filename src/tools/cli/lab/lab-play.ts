@@ -106,7 +106,7 @@ export async function playEvents(
     say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
       if (measures(event)) workloads.play(event)
-      else await lab.apply(event)
+      else await workloads.links.around(event, () => lab.apply(event))
       due.push(...endingEvents(event, topology))
     } catch (error) {
       if (error instanceof StackError) {

@@ -4,6 +4,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { eventText } from '../../../lab/file/events/events.ts'
 import { planOf } from '../../../lab/file/events/workload-plan.ts'
+import type { AskedLinks } from '../../../lab/flows/asked-links.ts'
 import { lateBeginning, lateFlows } from '../../../lab/flows/lateness.ts'
 import type { WorkloadPlan } from '../../../lab/flows/plan.ts'
 import type { WorkloadRecords } from '../../../lab/flows/play.ts'
@@ -45,7 +46,7 @@ export class PlayedFlows {
   /** For each port that the file fixes on a node: the planned end of its last workload, in ms. */
   private readonly portsFreeMs = new Map<string, number>()
 
-  constructor(place: FlowsPlace, flowNames: FlowNames) {
+  constructor(place: FlowsPlace, flowNames: FlowNames, links: AskedLinks) {
     const { topology, running, clock, note, signal } = place
     this.place = place
     this.nodes = new RealTimeNodes(topology, running, note)
@@ -53,7 +54,14 @@ export class PlayedFlows {
     setMaxListeners(0, this.over.signal)
     this.played = new PlayedWorkloads({
       ...{ topology, flowNames, signal: this.over.signal },
-      node: name => this.nodes.node(name, clock.zeroUs),
+      period: links.period,
+      node: name => {
+        const node = this.nodes.node(name, clock.zeroUs)
+        return {
+          ...node,
+          openSource: (order, onFlow) => links.ready.then(() => node.openSource(order, onFlow)),
+        }
+      },
       addressOf: name => cidrAddress(nodeOf(topology, name).addresses[0]!),
       nowUs: () => clock.nowUs(),
       at: (us, callback) => clock.at(us, callback),
@@ -107,9 +115,9 @@ export class PlayedFlows {
     if (event.action === 'flows') void this.played.flows(event, beginUs)
     else if (!usesIperf3(event, topology)) void this.played.iperf(event, beginUs)
     else
-      void this.played.iperf(event, beginUs, async (port, isOwn) => {
+      void this.played.iperf(event, beginUs, async (port, isOwn, name) => {
         await clock.reach(beginUs, this.over.signal)
-        return await this.iperf3.measure(event, port, isOwn)
+        return await this.iperf3.measure(event, port, isOwn, name)
       })
   }
 

@@ -14,6 +14,7 @@ import { declaredPort } from '../../../lab/flows/sink-ports.ts'
 import { isKernelHost } from '../../../lab/netns/flows/obstacles.ts'
 import { kernelName, withoutPacingOfBbr } from '../../../lab/netns/host-congestion.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
+import { flowNameWriter } from '../../../lab/state/flow-name-file.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
@@ -49,7 +50,8 @@ export class PlayedIperf {
   }
 
   /** @param isOwn - true if it has to start a server on the port */
-  async measure(event: LabEvent, port: number, isOwn: boolean): Promise<IperfFigures> {
+  async measure(event: LabEvent, port: number, isOwn: boolean, name: string): Promise<IperfFigures> {
+    this.nameConnections(event, port, name)
     const over = new AbortController()
     const late = AbortSignal.timeout(iperfParameters(event).seconds * 1_000 + OVERTIME_MS)
     const signal = AbortSignal.any([this.signal, over.signal, late])
@@ -63,7 +65,15 @@ export class PlayedIperf {
       throw error
     } finally {
       over.abort()
+      this.nameConnections(event, port, '')
     }
+  }
+
+  /** iperf3 chooses its own ports, so all connections to the server get the name. */
+  private nameConnections({ targets: [from = '', to = ''] }: LabEvent, port: number, name: string): void {
+    const write = flowNameWriter(new LabDirectory(this.topology.name))
+    write(from, [0, cidrAddress(nodeOf(this.topology, to).addresses[0]!), port], name, false)
+    write(to, [port, '', 0], name, false)
   }
 
   private controlOf(node: string): ControlClient {

@@ -2,6 +2,7 @@
 
 import { readTimeMs } from '../../../lab/file/events/events.ts'
 import { isWorkload } from '../../../lab/file/events/workload-plan.ts'
+import { AskedLinks } from '../../../lab/flows/asked-links.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { FlowNames, type LabFlow } from '../../../lab/player/flow-names.ts'
@@ -34,6 +35,7 @@ export const measures = (event: LabEvent): boolean =>
 const PENDING_MAX = 256
 
 export class Workloads {
+  readonly links: AskedLinks
   private readonly topology: Topology
   private readonly running: RunningLab | null
   private readonly clock: PlayClock
@@ -46,13 +48,16 @@ export class Workloads {
   private readonly pingNames = new Map<LabEvent, LabFlow>()
   /** The timers of the events that ping now. */
   private readonly pings = new Map<LabEvent, NodeJS.Timeout>()
+  /** For each of them, a function that ends its part in the period of the links. */
+  private readonly periodEnds = new Map<LabEvent, () => void>()
   private readonly pending = new Set<Promise<unknown>>()
 
   constructor(place: FlowsPlace) {
     this.topology = place.topology
     this.running = place.running
     this.clock = place.clock
-    this.flows = new PlayedFlows(place, this.names)
+    this.links = new AskedLinks(place.topology, () => place.clock.nowUs(), place.note)
+    this.flows = new PlayedFlows(place, this.names, this.links)
   }
 
   get isPinging(): boolean {
@@ -61,7 +66,10 @@ export class Workloads {
 
   /** Prepares the nodes, and sets the clock so that the first workloads can be opened before their time. */
   async start(due: readonly LabEvent[]): Promise<void> {
-    await this.flows.connect(due.filter(isWorkload))
+    await Promise.all([
+      this.flows.connect(due.filter(isWorkload)),
+      due.some(measures) && this.links.prepare(),
+    ])
     const first = this.nextGroup(due).filter(isWorkload)
     this.clock.start(Math.max(0, this.flows.leadMs(first) - (first[0]?.atMs ?? 0)))
   }
@@ -105,8 +113,8 @@ export class Workloads {
   async end(): Promise<WorkloadReports> {
     const reports = await this.flows.reports()
     this.close()
-    await Promise.all(this.pending)
-    return { traffic: this.traffic.map(report => report()), ...reports }
+    const [links] = await Promise.all([this.links.end(), ...this.pending])
+    return { traffic: this.traffic.map(report => report()), ...reports, links }
   }
 
   /** Ends all that still runs. Idempotent. */
@@ -135,7 +143,10 @@ export class Workloads {
     const timeoutMs = timeoutOf(event.options)
     const times = new AnswerTimes()
     let [tried, sent] = [0, 0]
+    this.periodEnds.set(event, this.links.period.open('pings', this.clock.nowUs()))
+    const { ready } = this.links
     const echo = async (sequence: number): Promise<number | null> => {
+      await ready
       if (client !== null) return (await client.reach([address], timeoutMs))[0] ?? null
       const result = await ofHost!({ address, sequence, bytes: 56, timeoutMs })
       return result.kind === 'reply' ? result.milliseconds : null
@@ -165,6 +176,7 @@ export class Workloads {
     for (const ping of due === undefined ? all : [due]) {
       clearInterval(this.pings.get(ping))
       this.pings.delete(ping)
+      this.periodEnds.get(ping)?.()
     }
   }
 }
