@@ -1,6 +1,6 @@
 /**
- * The handlers of the control port's POST requests and upgrades. They load at the start: Node remembers a failed import,
- * so one shortage of descriptors would disable them for good.
+ * The handlers of the control port's POST requests and upgrades. Those that change the node load at the start: Node
+ * remembers a failed import, so one shortage of descriptors would disable them for good.
  */
 
 import type { Duplex } from 'node:stream'
@@ -39,7 +39,6 @@ import {
   serveRequest,
   tcpListenRequest,
 } from './requests.ts'
-import { upgradeToDatagrams } from './udp.ts'
 
 export const POSTS = {
   '/plumbing': {
@@ -79,7 +78,7 @@ export type PostedPath = keyof typeof POSTS
 
 /** Handlers for `GET` with an `Upgrade`, by path. */
 export const UPGRADES = new Map<string, (node: Node, url: URL, socket: Duplex) => Promise<void>>([
-  ['/udp', upgradeToDatagrams],
+  ['/udp', async (node, url, carrier) => (await import('./udp.ts')).upgradeToDatagrams(node, url, carrier)],
   ['/tcp', async (node, url, carrier) => (await import('./tcp.ts')).upgradeToStream(node, url, carrier)],
   ['/flows', async (node, _url, carrier) => (await import('./flows.ts')).upgradeToFlows(node, carrier)],
 ])
