@@ -37,6 +37,15 @@ describe('lab/flows: flows with a size', () => {
     expect(workloadLine(report!).text).toMatch(/2 unfinished \(it was still running at the timeout of 2 s\)/)
   })
 
+  it('keep the lab running until their last start and their timeout', async () => {
+    const [report] = (
+      await play('delay: 5ms', ['at 1s: flows a b size=300 rate=10bit count=2 every=3min timeout=5min'])
+    ).flows
+    expect(report).toMatchObject({ flows: 2, unfinished: 0, received: 600, failed: null })
+    expect(report!.each![1]!.startMs).toBe(181_000)
+    expect(report!.completion!.minMs).toBeGreaterThan(200_000)
+  })
+
   it('arrive at random, leave out the warm-up, and count their retransmissions', async () => {
     const event = 'at 0s: flows a b size=5000 arrivals=100/s for=4s warmup=2s'
     const [report] = (await play('delay: 5ms, loss: 3%', [event])).flows
