@@ -111,7 +111,7 @@ export class PlayedFlows {
     const { topology, clock } = this.place
     const { forUs } = this.planOf(event).schedule
     for (const port of this.portsOf(event)) this.portsFreeMs.set(port, event.atMs + (forUs ?? 0) / 1_000)
-    this.report(event, lateBeginning(beginUs - event.atMs * 1_000, forUs))
+    this.report(`${eventText(event)} (its beginning)`, lateBeginning(beginUs - event.atMs * 1_000, forUs))
     if (event.action === 'flows') void this.played.flows(event, beginUs)
     else if (!usesIperf3(event, topology)) void this.played.iperf(event, beginUs)
     else
@@ -158,10 +158,10 @@ export class PlayedFlows {
     const pauses = (topology.events ?? []).filter(({ action }) => action === 'pause')
     if (pauses.some(({ targets }) => senders.includes(targets[0]!))) return
     const forUs = schedule.sizes === null ? schedule.forUs : null
-    this.report(event, lateFlows(records, forUs, settings.countsFromHandshake))
+    this.report(eventText(event), lateFlows(records, forUs, settings.countsFromHandshake))
   }
 
-  private report(event: LabEvent, lateness: ReturnType<typeof lateFlows>): void {
-    if (lateness !== null) this.place.note({ ...lateness, place: eventText(event) })
+  private report(place: string, lateness: ReturnType<typeof lateFlows>): void {
+    if (lateness !== null) this.place.note({ ...lateness, place })
   }
 }
