@@ -29,8 +29,10 @@ nodes:
   k1: { kind: linux }
   k2: { kind: linux }
   k3: { kind: linux }
+  k4: { kind: linux }
 links:
   - a -- b
+  - k4 -- b
   - c -- b
   - k1 -- b
   - k2 -- b
@@ -51,6 +53,9 @@ events:
   - at 0s: flows k2 k1 size=1KiB port=7003 name=first
   - at 0s: flows k2 k1 size=1KiB port=7003 name=second
   - at 0s: flows c b udp=yes rate=8kbit for=1h name=killed
+  - at 0s: flows k4 b rate=8kbit for=1h name=host
+  - at 200ms: kill k4
+  - at 200ms: flows b k4 size=1KiB name=stopped
   - at 200ms: kill c
   - at 200ms: start c
   - at 200ms: flows c,b b,c size=1KiB count=16 name=restarted
@@ -132,9 +137,13 @@ describe.skipIf(reason !== '')(titled('flows in namespaces', reason), () => {
     expect(result.iperf[0]!.seconds).toBeCloseTo(0.5)
   })
 
-  it('names a node that died in the middle of a flow', () => {
-    const { failed, each } = report('killed')
-    expect(failed ?? each[0]!.unfinished).toMatch(/^c has gone/)
+  it.each([
+    ['killed', /^c (has gone|does not run)/],
+    ['host', /^k4 (has gone|does not run)/],
+    ['stopped', /^k4 does not run/],
+  ])('%s: names the node that a fault has ended', (name, message) => {
+    const { failed, each } = report(name)
+    expect(failed ?? each[0]!.unfinished).toMatch(message)
   })
 
   it('fails for a flow that a filter rejects, and for a port in use', () => {
@@ -165,8 +174,9 @@ it.each([
   ['flows a k size=1KiB transport=sr', /k is a kernel host, and only a stack runs the transport/],
   ['flows k a size=1KiB congestion=cubic:beta=0.5', /take no options: make it a stack/],
   ['flows a,k a2 size=1KiB congestion=cubik', /kernel has no congestion control named "cubik"; known: /],
+  ['flows k a for=1s', /whose flows cannot pause: cut its link/],
   ['iperf a k for=500ms', /whole seconds: change "for=", or use the event flows/],
 ])('refuses "%s" before the start', (event, message) => {
-  const text = `{version: 1, name: x, nodes: {a: {}, a2: {}, k: {kind: linux}}, links: [a -- k, a -- a2], events: [{at 0s: "${event}"}]}`
+  const text = `{version: 1, name: x, nodes: {a: {}, a2: {}, k: {kind: linux}}, links: [a -- k, a -- a2], events: [{at 0s: "${event}"}, {at 1s: pause k}]}`
   expect(() => playableEvents(parseLab('lab.yaml', text, { mode: 'netns' }), () => {})).toThrow(message)
 })

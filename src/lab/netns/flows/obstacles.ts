@@ -8,6 +8,9 @@ import { missingInKernel } from '../host-congestion.ts'
 export const isKernelHost = (topology: Topology, node: string): boolean =>
   topology.mode === 'netns' && nodeOf(topology, node).kind === 'linux'
 
+export const pausedNodes = ({ events = [] }: Topology): string[] =>
+  events.flatMap(({ action, targets }) => (action === 'pause' ? targets : []))
+
 /** @returns the reason with its remedy; null if all kernel hosts can play their parts */
 export function kernelObstacle(plan: WorkloadPlan, topology: Topology): string | null {
   const { congestion, windowBytes } = plan.settings
@@ -17,6 +20,13 @@ export function kernelObstacle(plan: WorkloadPlan, topology: Topology): string |
     return `${sender} is a kernel host, whose congestion controls take no options: make it a stack, or remove them`
   const missing = sender !== undefined && congestion !== null ? missingInKernel(congestion) : null
   return missing ?? windowObstacle(windowBytes)
+}
+
+/** A pause stops the programs in a host's namespace, and makes the sends of any other program fail. */
+export function pauseObstacle({ senders }: WorkloadPlan, topology: Topology): string | null {
+  const paused = pausedNodes(topology).find(node => senders.includes(node) && isKernelHost(topology, node))
+  if (paused === undefined) return null
+  return `${paused} is a kernel host, whose flows cannot pause: cut its link in place of the pause, or make it a stack`
 }
 
 /** The kernel would cut a larger buffer without an error. */

@@ -7,24 +7,27 @@ import { spawn } from 'node:child_process'
 import { setMaxListeners } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { ControlClient } from '../../../node/control/client.ts'
-import { FLOWS_PROTOCOL, failureText } from '../../../node/flows/channel.ts'
+import { FLOWS_PROTOCOL, failureText, type OpenCommand } from '../../../node/flows/channel.ts'
 import {
   CHANNEL_ANSWER_MS,
   ChannelClient,
   type NoteDeviation,
   silence,
 } from '../../../node/flows/channel-client.ts'
-import type { FlowNode } from '../../../node/flows/orders.ts'
+import type { FlowNode, OpenSink, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
 import { compiledFile } from '../../base/compiled-file.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
 import { MARK_VARIABLE } from '../../state/marks.ts'
 import type { Topology } from '../../topology/topology.ts'
 import type { RunningLab } from '../running-lab.ts'
+import { HostEnds } from './host-ends.ts'
 import { isKernelHost } from './obstacles.ts'
 
 type EndRole = 'source' | 'sink'
 
 export class RealTimeNodes {
+  /** Null for a lab in this process, which has no kernel hosts. */
+  readonly hostEnds: HostEnds | null
   private readonly topology: Topology
   private readonly running: RunningLab | null
   private readonly note: NoteDeviation
@@ -37,19 +40,30 @@ export class RealTimeNodes {
     this.topology = topology
     this.running = running
     this.note = note
+    this.hostEnds = running && new HostEnds(running)
     setMaxListeners(0, this.closing.signal)
   }
 
   /** @param zeroUs - the lab's 0 s on the clock of `sharedNowUs` */
   node(name: string, zeroUs: number): FlowNode {
-    const namespace = isKernelHost(this.topology, name) ? this.running!.namespacePath(name) : undefined
-    const place = { zeroUs, namespace, host: namespace && name }
     return {
-      openSink: async (order, onFlow) =>
-        (await this.channel(name, 'sink')).open({ op: 'sink', ...place, order }, onFlow),
-      openSource: async (order, onFlow) =>
-        (await this.channel(name, 'source')).open({ op: 'source', ...place, order }, onFlow),
+      openSink: (order, onFlow) => this.open(name, { op: 'sink', zeroUs, order }, onFlow),
+      openSource: async (order, onFlow) => {
+        const { done, close } = await this.open(name, { op: 'source', zeroUs, order }, onFlow)
+        return { done, close }
+      },
     }
+  }
+
+  private async open<Flow extends SentFlow | ReceivedFlow>(
+    name: string,
+    command: OpenCommand,
+    onFlow: (flow: Flow) => void,
+  ): Promise<OpenSink> {
+    const channel = await this.channel(name, command.op)
+    if (!isKernelHost(this.topology, name)) return await channel.open(command, onFlow)
+    const namespace = this.running!.namespacePath(name)
+    return await this.hostEnds!.open(name, () => channel.open({ ...command, namespace, host: name }, onFlow))
   }
 
   /** Opens a node's channel unless it is open. A node that has restarted gets a new one. */
@@ -66,6 +80,7 @@ export class RealTimeNodes {
 
   /** Closes all sources and sinks, and fails the workloads that still run. */
   close(reason: string): void {
+    this.hostEnds?.close()
     this.closing.abort(new Error(reason))
     const end = (channel: ChannelClient): void => channel.end(reason)
     for (const channel of this.channels.values()) channel.then(end, () => {})

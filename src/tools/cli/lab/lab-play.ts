@@ -7,7 +7,7 @@ import { askInprocVerdict } from '../../../lab/inproc/lab-client.ts'
 import { askFailedModules, labFailureText } from '../../../lab/inspect/failed-modules.ts'
 import { askQueueFaults } from '../../../lab/inspect/queue-faults.ts'
 import { canApply } from '../../../lab/netns/apply-event.ts'
-import { kernelObstacle } from '../../../lab/netns/flows/obstacles.ts'
+import { kernelObstacle, pauseObstacle } from '../../../lab/netns/flows/obstacles.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { askVerdict } from '../../../lab/netns/verdicts.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
@@ -48,8 +48,12 @@ const isPlayable = (event: LabEvent, { mode }: Topology): boolean =>
 
 function obstacleOf(event: LabEvent, topology: Topology): string | null {
   if (!isWorkload(event)) return null
-  const obstacle = kernelObstacle(planOf(event, topology), topology)
-  return obstacle ?? (usesIperf3(event, topology) ? iperf3Obstacle(event, topology) : null)
+  const plan = planOf(event, topology)
+  const obstacle = kernelObstacle(plan, topology)
+  return (
+    obstacle ??
+    (usesIperf3(event, topology) ? iperf3Obstacle(event, topology) : pauseObstacle(plan, topology))
+  )
 }
 
 /**
@@ -105,8 +109,7 @@ export async function playEvents(
   const play = async (event: LabEvent): Promise<void> => {
     say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
-      if (measures(event)) workloads.play(event)
-      else await workloads.links.around(event, () => lab.apply(event))
+      await workloads.play(event, () => lab.apply(event))
       due.push(...endingEvents(event, topology))
     } catch (error) {
       if (error instanceof StackError) {

@@ -10,6 +10,7 @@ import type { WorkloadPlan } from '../../../lab/flows/plan.ts'
 import type { WorkloadRecords } from '../../../lab/flows/play.ts'
 import { PlayedWorkloads } from '../../../lab/flows/played-workloads.ts'
 import { declaredPort } from '../../../lab/flows/sink-ports.ts'
+import { pausedNodes } from '../../../lab/netns/flows/obstacles.ts'
 import { RealTimeNodes } from '../../../lab/netns/flows/real-time-nodes.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import type { FlowNames } from '../../../lab/player/flow-names.ts'
@@ -121,6 +122,13 @@ export class PlayedFlows {
       })
   }
 
+  /** Applies an event that may end a kernel host. A host whose power goes off falls silent before its flows end. */
+  async around({ action, targets }: LabEvent, apply: () => Promise<void>): Promise<void> {
+    if (action === 'kill' || action === 'stop') await this.nodes.hostEnds?.end(targets[0]!)
+    await apply()
+    await this.nodes.hostEnds?.endStopped()
+  }
+
   /** Resolves when all workloads have ended. */
   reports(): ReturnType<PlayedWorkloads['reports']> {
     return this.played.reports()
@@ -155,8 +163,7 @@ export class PlayedFlows {
     const { topology } = this.place
     const { senders, schedule, settings } = this.planOf(event)
     // A sender that the file pauses is late on purpose.
-    const pauses = (topology.events ?? []).filter(({ action }) => action === 'pause')
-    if (pauses.some(({ targets }) => senders.includes(targets[0]!))) return
+    if (pausedNodes(topology).some(node => senders.includes(node))) return
     const forUs = schedule.sizes === null ? schedule.forUs : null
     this.report(eventText(event), lateFlows(records, forUs, settings.countsFromHandshake))
   }

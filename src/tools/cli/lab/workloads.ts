@@ -35,7 +35,7 @@ export const measures = (event: LabEvent): boolean =>
 const PENDING_MAX = 256
 
 export class Workloads {
-  readonly links: AskedLinks
+  private readonly links: AskedLinks
   private readonly topology: Topology
   private readonly running: RunningLab | null
   private readonly clock: PlayClock
@@ -104,10 +104,14 @@ export class Workloads {
     return group
   }
 
-  /** Plays an event that {@link measures}. A workload is open by now, and starts by itself. */
-  play(event: LabEvent): void {
+  /**
+   * Plays an event. A workload is open by now, and starts by itself.
+   * @param apply - applies an event that does not measure
+   */
+  async play(event: LabEvent, apply: () => Promise<void>): Promise<void> {
     if (event.action === 'ping') this.ping(event)
     else if (event.action === 'stop-ping') this.stopPings(event)
+    else if (!isWorkload(event)) await this.flows.around(event, () => this.links.around(event, apply))
   }
 
   async end(): Promise<WorkloadReports> {
