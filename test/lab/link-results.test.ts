@@ -1,6 +1,6 @@
 /** The results of links and the names of flows in real time. Only counts are asserted. */
 
-import { spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -85,19 +85,25 @@ it.skipIf(reason !== '')(
 
     const endless = '  - at 0s: flows a b count=2 rate=8kbit for=1h name=slow\n'
     writeFileSync(`${state.path}/lab.yaml`, labOf(head).replace(/(?<=events:\n).*/s, endless))
-    const children = ['lab up --play lab.yaml', 'lab record pnlinks -o s.csv'].map(line =>
-      spawn('env', wordsOf(line), { stdio: 'ignore' }),
-    )
-    const ended = Promise.all(children.map(child => once(child, 'close')))
+    const started: (readonly [ChildProcess, ended: Promise<unknown>])[] = []
+    const start = (line: string): ChildProcess => {
+      const child = spawn('env', wordsOf(line), { stdio: ['ignore', 'pipe', 'ignore'] })
+      started.push([child, once(child, 'close')])
+      return child
+    }
     const rows = (): string =>
       existsSync(`${state.path}/s.csv`) ? readFileSync(`${state.path}/s.csv`, 'utf8') : ''
     const isNamed = (end: string): boolean =>
       [0, 1].every(id => new RegExp(`,${end},acked_bytes,\\d+,slow\\[${id}]`).test(rows()))
     try {
+      let said = ''
+      start('lab up --reconfigure --play lab.yaml').stdout!.on('data', chunk => (said += chunk))
+      await until(() => said.includes('flows a b'), 'the start of the flows')
+      start('lab record pnlinks -o s.csv').stdout!.resume()
       await until(() => isNamed('a') && isNamed('b'), 'the names of both flows')
     } finally {
-      for (const child of children) child.kill('SIGINT')
-      await ended
+      for (const [child] of started) child.kill('SIGINT')
+      await Promise.all(started.map(([, ended]) => ended))
     }
   },
 )

@@ -1,12 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { exponential } from '../../node/flows/schedule.ts'
 import { Prng, seedOf } from '../../stack/base/prng.ts'
 import { planOf } from '../file/events/workload-plan.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { LINK_LINES_MAX, linkLines } from '../flows/link-sums.ts'
+import { MeasuredPeriod } from '../flows/measured-period.ts'
 import { simulateLab } from './lab.ts'
 
 const labOf = (links: string, ...events: string[]) => {
@@ -135,6 +136,16 @@ describe('sim/lab-links', () => {
   it('has the time of the pings in a lab without flows, and never more than full use', async () => {
     const { links } = await simulate(pair('rate: 1kbit, burst: 10000'), 'at 1s: ping a b every=100ms for=2s')
     expect(links).toMatchObject(['a', 'b'].map(from => ({ from, seconds: 2, usePercent: 100 })))
+  })
+
+  it('changes no packet of a simulation', async () => {
+    const link = pair('rate: 1mbit, delay: 5ms, jitter: 2ms, loss: 1%, queue: fq_codel')
+    const events = ['at 0s: flows a b for=1s warmup=0.3s', 'at 1005ms: flows b a size=20KiB']
+    const measured = await simulate(link, ...events)
+    const open = vi.spyOn(MeasuredPeriod.prototype, 'open').mockReturnValue(() => {})
+    onTestFinished(() => open.mockRestore())
+    expect(measured.links).toHaveLength(2)
+    expect(await simulate(link, ...events)).toEqual({ ...measured, links: [] })
   })
 
   it('prints the links that queued or dropped, and of many the worst', async () => {
