@@ -8,7 +8,7 @@ import type {
   SenderFigures,
 } from '../../../node/services/iperf/bulk.ts'
 import { ERRNO, hostError } from '../../../stack/host/host-error.ts'
-import { CALLS_IN_A_ROW, KERNEL_BLOCK_BYTES, type KernelSockets } from './kernel-sockets.ts'
+import { CALLS_IN_A_ROW, type FlowSockets, KERNEL_BLOCK_BYTES } from './kernel-sockets.ts'
 
 export const SOL_TCP = 6
 export const TCP_CONGESTION = 13
@@ -21,13 +21,13 @@ const info = new Uint32Array(NOTSENT_BYTES + 1)
 const infoBytes = new Uint8Array(info.buffer)
 const NO_BYTES = new Uint8Array(0)
 
-export class KernelConnection implements BulkConnection {
+export class KernelBulk implements BulkConnection {
   onConnect: (() => void) | null = null
   onReadable: (() => void) | null = null
   onWritable: (() => void) | null = null
   onEnd: (() => void) | null = null
   onClosed: ((error: Error | null) => void) | null = null
-  private readonly sockets: KernelSockets
+  private readonly sockets: FlowSockets
   /** -1 once the socket is closed. */
   private fd: number
   private isConnected: boolean
@@ -44,7 +44,7 @@ export class KernelConnection implements BulkConnection {
   private last: SenderFigures | null = null
   private lastUnsent = 0
 
-  constructor(sockets: KernelSockets, fd: number, isConnected: boolean) {
+  constructor(sockets: FlowSockets, fd: number, isConnected: boolean) {
     this.sockets = sockets
     this.fd = fd
     this.isConnected = isConnected

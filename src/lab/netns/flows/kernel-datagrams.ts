@@ -3,7 +3,7 @@
 import { EDGES, READABLE, WRITABLE } from '../../../node/gateway/relay/host-sockets.ts'
 import type { DatagramFlow, DatagramListener, EndName } from '../../../node/services/iperf/bulk.ts'
 import { ERRNO, hostError } from '../../../stack/host/host-error.ts'
-import { KERNEL_BLOCK_BYTES, type KernelSockets, SOL_SOCKET } from './kernel-sockets.ts'
+import { type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
 
 const [SO_RCVBUF, SO_RCVBUFFORCE, SO_MEMINFO] = [8, 33, 55]
 /** The index of SK_MEMINFO_DROPS (linux/sock_diag.h). */
@@ -16,7 +16,7 @@ const trains = new Int32Array(READ_AT_ONCE * TRAIN_WORDS)
 const received = new Uint8Array(READ_AT_ONCE * KERNEL_BLOCK_BYTES)
 
 /** A sender on a connected socket. It reads nothing, since a sink never replies. */
-export function sendingFlow(sockets: KernelSockets, fd: number, remote: EndName): DatagramFlow {
+export function sendingFlow(sockets: FlowSockets, fd: number, remote: EndName): DatagramFlow {
   let isOpen = true
   let isBlocked = false
   const flow: DatagramFlow = {
@@ -53,7 +53,7 @@ export function sendingFlow(sockets: KernelSockets, fd: number, remote: EndName)
  * @param onDropped - called at the close, if the socket had no room for some datagrams
  */
 export function datagramListener(
-  sockets: KernelSockets,
+  sockets: FlowSockets,
   fd: number,
   onDropped: (datagrams: number) => void,
 ): DatagramListener {

@@ -14,9 +14,9 @@ import type {
 import { ERRNO, errnoName, orThrow } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM, SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
 import { kernelName } from '../host-congestion.ts'
-import { KernelConnection, SOL_TCP, TCP_CONGESTION } from './kernel-connection.ts'
+import { KernelBulk, SOL_TCP, TCP_CONGESTION } from './kernel-connection.ts'
 import { datagramListener, sendingFlow } from './kernel-datagrams.ts'
-import { KERNEL_BLOCK_BYTES, type KernelSockets, SOL_SOCKET } from './kernel-sockets.ts'
+import { type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
 
 const [SO_REUSEADDR, SO_SNDBUF, SO_RCVBUF] = [2, 7, 8]
 const TCP_NODELAY = 1
@@ -31,11 +31,11 @@ type FlowNetwork = FlowPlace['network']
 
 export class KernelNetwork implements FlowNetwork {
   readonly blockBytes = KERNEL_BLOCK_BYTES
-  private readonly sockets: KernelSockets
+  private readonly sockets: FlowSockets
   private readonly namespace: string
   private readonly note: NoteDeviation
 
-  constructor(sockets: KernelSockets, namespace: string, note: NoteDeviation) {
+  constructor(sockets: FlowSockets, namespace: string, note: NoteDeviation) {
     this.sockets = sockets
     this.namespace = namespace
     this.note = note
@@ -48,7 +48,7 @@ export class KernelNetwork implements FlowNetwork {
       orThrow(this.configure(fd, family, settings), `use the congestion control ${settings.congestion}`)
       const begun = sockets.calls.socketConnect(fd, address, port)
       if (begun !== -ERRNO.EINPROGRESS) orThrow(begun, 'connect')
-      return new KernelConnection(sockets, fd, false)
+      return new KernelBulk(sockets, fd, false)
     })
   }
 
@@ -77,7 +77,7 @@ export class KernelNetwork implements FlowNetwork {
   /** @returns false if no further connection can be accepted now */
   private accept(fd: number, listener: BulkListener): boolean {
     const accepted = this.sockets.calls.unixAccept(fd)
-    if (accepted >= 0) listener.onConnection?.(new KernelConnection(this.sockets, accepted, true))
+    if (accepted >= 0) listener.onConnection?.(new KernelBulk(this.sockets, accepted, true))
     else if (accepted !== -ERRNO.EAGAIN)
       this.note({
         kind: 'cap',

@@ -23,7 +23,7 @@ const PORT_ADVICE: Advice = {
   EADDRINUSE: { meaning: 'it is in use', hint: 'give the event another port=', code: 'ERR_ADDR_IN_USE' },
 }
 
-export class KernelSockets {
+export class FlowSockets {
   readonly calls: HostSockets['calls']
   private readonly sockets: HostSockets
   private readonly output: Mblk

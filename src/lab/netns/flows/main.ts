@@ -15,14 +15,14 @@ import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { flowNameWriter } from '../../state/flow-name-file.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
 import { KernelNetwork } from './kernel-network.ts'
-import { KernelSockets } from './kernel-sockets.ts'
+import { FlowSockets } from './kernel-sockets.ts'
 
 const shim = loadShim()
 // The loop has no protocols. It provides the timers, and the memory through which the sockets read and write.
 const loop = new NodeLoop({ shim, arena: new Arena({ sizeBytes: 2 ** 20 }), spinUs: 0 })
 loop.runtime.timers.precise++
 shortenSlice(shim)
-const sockets = new KernelSockets(loop)
+const sockets = new FlowSockets(loop)
 const writeName = flowNameWriter(new LabDirectory(process.argv[2]!))
 const carrier = new Socket({ fd: 3 })
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {

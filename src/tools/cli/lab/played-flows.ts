@@ -28,7 +28,7 @@ const SPARE_MS = 250
 const CONNECT_MS = 5_000
 const INTERRUPTED = 'it was interrupted'
 
-export interface FlowsPlace {
+export interface PlayPlace {
   readonly topology: Topology
   /** Null for a lab in this process. */
   readonly running: RunningLab | null
@@ -38,7 +38,7 @@ export interface FlowsPlace {
 }
 
 export class PlayedFlows {
-  private readonly place: FlowsPlace
+  private readonly place: PlayPlace
   private readonly nodes: RealTimeNodes
   private readonly played: PlayedWorkloads
   private readonly iperf3: PlayedIperf
@@ -47,7 +47,7 @@ export class PlayedFlows {
   /** For each port that the file fixes on a node: the planned end of its last workload, in ms. */
   private readonly portsFreeMs = new Map<string, number>()
 
-  constructor(place: FlowsPlace, flowNames: FlowNames, links: AskedLinks) {
+  constructor(place: PlayPlace, flowNames: FlowNames, links: AskedLinks) {
     const { topology, running, clock, note, signal } = place
     this.place = place
     this.nodes = new RealTimeNodes(topology, running, note)

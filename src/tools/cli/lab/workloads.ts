@@ -16,7 +16,7 @@ import { ControlClient } from '../../../node/control/client.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { TIMER_MS_MAX } from '../command.ts'
 import type { PlayClock } from './play-clock.ts'
-import { type FlowsPlace, PlayedFlows } from './played-flows.ts'
+import { PlayedFlows, type PlayPlace } from './played-flows.ts'
 
 /** As `setInterval`, also for periods that one of Node's timers cannot hold. */
 export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
@@ -52,7 +52,7 @@ export class Workloads {
   private readonly periodEnds = new Map<LabEvent, () => void>()
   private readonly pending = new Set<Promise<unknown>>()
 
-  constructor(place: FlowsPlace) {
+  constructor(place: PlayPlace) {
     this.topology = place.topology
     this.running = place.running
     this.clock = place.clock
