@@ -4,7 +4,7 @@
  */
 import { appendFileSync, closeSync, fstatSync, openSync, readSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { ConnectionNames, type NamedEnd } from '../../node/base/connection-names.ts'
+import { ConnectionLabels, type NamedEnd } from '../../node/base/connection-names.ts'
 import type { LabDirectory } from './lab-directory.ts'
 
 /** A larger file is replaced by an empty one. */
@@ -36,7 +36,7 @@ export function flowNameWriter(directory: LabDirectory): (...line: NameLine) => 
 
 export class FlowNameReader {
   private readonly path: string
-  private readonly nodes = new Map<string, ConnectionNames>()
+  private readonly nodes = new Map<string, ConnectionLabels>()
   /** The inode of the file that is being read, and the end of its last whole line. */
   private inode = 0
   private offset = 0
@@ -45,8 +45,8 @@ export class FlowNameReader {
     this.path = fileOf(directory)
   }
 
-  at(node: string): ConnectionNames {
-    if (!this.nodes.has(node)) this.nodes.set(node, new ConnectionNames())
+  at(node: string): ConnectionLabels {
+    if (!this.nodes.has(node)) this.nodes.set(node, new ConnectionLabels())
     return this.nodes.get(node)!
   }
 

@@ -12,7 +12,7 @@ export type NamedEnd = readonly [localPort: number, remoteAddress: string, remot
 const portOf = (endpoint: string): number => Number(endpoint.slice(endpoint.lastIndexOf(':') + 1))
 
 /** The names on one node. They outlast their connections, whose last sample is taken after the close. */
-export class ConnectionNames {
+export class ConnectionLabels {
   /** Flows with a size come and go quickly, and must not displace the long ones. */
   private readonly sized = new RecentMap<string, string>(NAMES_KEPT)
   private readonly lasting = new RecentMap<string, string>(NAMES_KEPT)
@@ -32,9 +32,9 @@ export class ConnectionNames {
   }
 }
 
-const ofStacks = new WeakMap<Runtime, ConnectionNames>()
+const ofStacks = new WeakMap<Runtime, ConnectionLabels>()
 
-export function connectionNamesOf(runtime: Runtime): ConnectionNames {
-  if (!ofStacks.has(runtime)) ofStacks.set(runtime, new ConnectionNames())
+export function connectionNamesOf(runtime: Runtime): ConnectionLabels {
+  if (!ofStacks.has(runtime)) ofStacks.set(runtime, new ConnectionLabels())
   return ofStacks.get(runtime)!
 }

@@ -1,6 +1,6 @@
 /** Chooses the samples of connections that become entries. */
 import type { TcpSample, TcpSamples } from '../../stack/base/tcp-sample.ts'
-import type { ConnectionNames } from '../base/connection-names.ts'
+import type { ConnectionLabels } from '../base/connection-names.ts'
 import type { ConnectionEntry } from './entries.ts'
 
 /** Most samples of open connections in one report. Half go to the busiest, half to those that have waited longest. */
@@ -17,11 +17,11 @@ const totalOf = ({ sent, acked, received }: TcpSample): number => sent + acked +
 export class ConnectionReports {
   private readonly node: string
   private readonly hidden: string
-  private readonly names: ConnectionNames | undefined
+  private readonly names: ConnectionLabels | undefined
   private readonly reported = new Map<string, ConnectionEntry>()
 
   /** @param hiddenPort - connections from or to this port are left out */
-  constructor(node: string, hiddenPort: number, names?: ConnectionNames) {
+  constructor(node: string, hiddenPort: number, names?: ConnectionLabels) {
     this.names = names
     this.node = node
     this.hidden = `:${hiddenPort}`
