@@ -24,7 +24,6 @@ import {
   type PlumbingRequest,
   plumbingRequest,
 } from '../plumbing/requests.ts'
-import { postCapture, startCapture, stopCapture } from './capture.ts'
 import type { ControlContext } from './context.ts'
 import type { RouteHandler } from './control-plugin.ts'
 import { changePlumbing, impairLink } from './plumbing.ts'
@@ -52,9 +51,18 @@ export const POSTS = {
   },
   '/ping': { schema: pingRequest, run: async context => (await import('./ping.ts')).postPing(context) },
   '/reach': { schema: reachRequest, run: async context => (await import('./ping.ts')).postReach(context) },
-  '/capture': { schema: captureRequest, run: postCapture },
-  '/capture/start': { schema: captureRequest, run: startCapture },
-  '/capture/stop': { schema: captureStopRequest, run: stopCapture },
+  '/capture': {
+    schema: captureRequest,
+    run: async context => (await import('./capture.ts')).postCapture(context),
+  },
+  '/capture/start': {
+    schema: captureRequest,
+    run: async context => (await import('./capture.ts')).startCapture(context),
+  },
+  '/capture/stop': {
+    schema: captureStopRequest,
+    run: async context => (await import('./capture.ts')).stopCapture(context),
+  },
   '/tcp/listen': {
     schema: tcpListenRequest,
     run: async context => (await import('./tcp.ts')).postListen(context),
