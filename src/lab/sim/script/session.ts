@@ -62,6 +62,10 @@ export class Session {
     return this.world
   }
 
+  get controlNames(): string[] {
+    return [...this.knownControls.keys()]
+  }
+
   get knownControls(): KnownControls {
     return controlTable(this.controls)
   }
