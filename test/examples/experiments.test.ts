@@ -114,6 +114,23 @@ it('only drop-tail delays pings, and DCTCP fills the link at a threshold', {
   expect(mean('series.csv', 'value', { metric: 'marks', node: 'client' })).toBeGreaterThan(0)
 })
 
+it('incast overflows drop-tail, and not a marking queue', { timeout: TIMEOUT_MS }, async () => {
+  expect(blocksOf('yaml').map(block => parse(block))).toContainEqual(parse(read('incast.yaml')))
+  await sweep('incast.yaml', 'senders', '8')
+  const figure = (file: string, column: string, queue: string) =>
+    mean(`incast/${file}.csv`, column, { queue, senders: '8' })
+  // The payload alone needs 8.4 ms on the link.
+  expect(figure('results', 'completion.p99Ms', 'droptail')).toBeGreaterThan(8.4)
+  expect(figure('results', 'completion.p99Ms', 'red:k=20')).toBeGreaterThan(8.4)
+  expect(figure('results', 'completion.p99Ms', 'red:k=20')).toBeLessThan(20)
+  expect(figure('links', 'drops', 'droptail')).toBeGreaterThan(0)
+  expect(figure('links', 'drops', 'red:k=20')).toBe(0)
+  expect(figure('flows', 'received', 'droptail')).toBe(128 * 1_024)
+  expect(figure('totals', 'received', 'droptail')).toBe(8 * 128 * 1_024)
+  expectFigure('incast/flows-completion.p99Ms.svg', 'experiment-incast.svg')
+  expectFigure('incast/flows-completion-cdf.svg', 'experiment-incast-cdf.svg')
+})
+
 it("the reader's own queue trades delay against throughput", { timeout: TIMEOUT_MS }, async () => {
   await run('module new')
   for (const block of [...blocksOf('ts'), ...blocksOf('yaml')]) {

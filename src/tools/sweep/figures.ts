@@ -9,7 +9,7 @@ export interface FigureStyle {
   readonly unit: string
   /** The label of the y axis of a plain number. */
   readonly noun: string
-  /** Null for a figure that mostly repeats the lab file. Its plot is not on the page. */
+  /** Null for a figure that mostly repeats the lab file. Its plot is not on the page, but programs may expect its file. */
   readonly section: (typeof SECTIONS)[number] | null
   /** Its place in the section. */
   readonly rank: number
@@ -43,7 +43,6 @@ const KINDS: Readonly<Record<string, Entries>> = {
     received: ['Data received', 'B', null],
     sent: ['Data sent', 'B', null],
     seconds: ['Duration of the measurement', 's', null],
-    startMs: ['Start of the flow', 'ms', null],
   },
   flows: {
     ...times('completion.', 'Flow completion time', COMPLETION),
@@ -70,15 +69,13 @@ const requests = (kind: string): Entries => ({
   sent: [`Sent requests of ${kind}`, 'requests', null],
 })
 
-/** Kinds that have plots of chosen figures. The others have one of every figure, whose file programs may expect. */
-const SELECTIVE = ['flows', 'total', 'link']
-
 /** @param column - has the prefix `flow.` if a variable has the figure's name @returns null if it gets no plot */
 export function figureStyle(kind: string, column: string): FigureStyle | null {
   const figure = column.replace(/^flow\./, '')
   const entries = KINDS[kind] ?? requests(kind)
-  if (entries[figure] === undefined && SELECTIVE.includes(kind)) return null
-  const [title, unit, section] = entries[figure] ?? [`${kind}: ${figure}`, figure, null]
+  const entry = entries[figure]
+  if (entry === undefined) return null
+  const [title, unit, section] = entry
   const isUnit = UNITS.includes(unit)
   const rank = Object.keys(entries).indexOf(figure)
   return { title, unit: isUnit ? unit : '', noun: isUnit ? '' : unit, section, rank }

@@ -43,7 +43,9 @@ function layOut(
     ...(figures.get(figure)?.keys() ?? []),
     ...(unknown.get(figure) ?? []),
   ])
-  const barred = series.filter(one => [...pointsOf(one, figure).values()].some(({ margin }) => margin))
+  const barred = series.filter(
+    one => one.unknown.has(figure) || [...pointsOf(one, figure).values()].some(({ margin }) => margin),
+  )
   const inset = Math.max(AREA.inset, (barred.length * BAR_STEP) / 4)
   const x = xAxisOf(own, others, AREA.left + inset, AREA.right - inset, (series.length + 2) * BAR_STEP)
   const places = [...new Set(own.map(x.place))].sort((a, b) => a - b)
@@ -93,8 +95,7 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
   )) {
     const [point, at] = [points.get(value), x.place(value) + shift]
     const count = point?.count ?? 0
-    if (unknown.has(value))
-      counts.push(textAt(at, AREA.top - 2 + row * TICK_FONT_SIZE, '↑', 'middle', 'title unknown'))
+    if (unknown.has(value)) counts.push(textAt(at, AREA.top + 4, '↑', 'middle', 'title unknown'))
     else if (isOwn && count < all.seeds) {
       const top = AREA.bottom - 4 - row * TICK_FONT_SIZE
       counts.push(textAt(at + 6, top, `${count}/${all.seeds}`, 'start', 'tick short'))
@@ -110,8 +111,7 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
       marks.push(shape(at, up(mean)))
       if (series.deviating.has(value))
         counts.push(textAt(at + 8, up(mean) - 6, '!', 'start', 'title deviating'))
-      if (series.unfinished.has(value))
-        counts.push(textAt(at - 5, up(mean) - 4, '*', 'end', 'title unfinished'))
+      if (series.unfinished.has(value)) counts.push(textAt(at - 5, up(mean), '*', 'end', 'title unfinished'))
     }
     // A value without a result leaves a gap.
     isJoined = point !== undefined && x.scale !== 'categories'

@@ -19,7 +19,8 @@ export const AREA = { left: 90, right: 620, top: 48, bottom: 328, inset: 20 }
 const NOTE_CHARACTERS = 80
 /** Without variables, which programs that convert SVG to PDF do not know. */
 const STYLE = `.plot{font-family:sans-serif;font-size:${FONT_SIZE}px}.tick{font-size:${TICK_FONT_SIZE}px}
-.grid{stroke:#ddd}.axis{stroke:#000}.title,.short{font-weight:bold}.note{fill:#535f6d}`
+.grid{stroke:#ddd}.axis{stroke:#000}.title,.short{font-weight:bold}.note{fill:#535f6d}
+.unknown,.unfinished{font-size:20px}`
 
 export interface PlotSheet {
   readonly id: string
