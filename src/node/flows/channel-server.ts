@@ -80,7 +80,7 @@ export class ChannelServer {
     if (this.ends.has(end)) throw new Error(`the end ${end} is open already`)
     if (this.ends.size >= ENDS_MAX)
       throw new Error(`${ENDS_MAX} sources and sinks are open, which is the limit`)
-    const node = this.nodeFor(() => sharedNowUs() - command.zeroUs, command)
+    const node = this.nodeFor(() => Math.floor(sharedNowUs() - command.zeroUs), command)
     const onFlow = (flow: SentFlow | ReceivedFlow): void => this.send({ end, flow })
     const opening =
       command.op === 'sink' ? node.openSink(command.order, onFlow) : node.openSource(command.order, onFlow)
