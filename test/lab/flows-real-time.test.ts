@@ -49,7 +49,7 @@ events:
   - at 0s: flows k1 b size=1KiB port=7002 name=unmarked
   - at 0s: flows a,k1 b udp=yes rate=80kbit datagram=100 for=3s port=7001 dscp=ef name=udp
   - at 0s: flows a,k1 k2 udp=yes rate=80kbit datagram=100 for=3s spacing=poisson name=poisson
-  - at 0s: flows k1 k2 rate=1mbit for=3s name=paced
+  - at 0s: flows k1 k2 rate=1mbit for=3s congestion=reno name=paced
   - at 0s: flows k2 k1 size=1KiB port=7003 name=first
   - at 0s: flows k2 k1 size=1KiB port=7003 name=second
   - at 0s: flows c b udp=yes rate=8kbit for=1h name=killed
@@ -128,7 +128,7 @@ describe.skipIf(reason !== '')(titled('flows in namespaces', reason), () => {
   })
 
   it('keeps a flow with a duration to its rate', () => {
-    expect(report('paced')).toMatchObject({ failed: null, seconds: 3 })
+    expect(report('paced')).toMatchObject({ failed: null, unfinished: 0, seconds: 3 })
     expect(report('paced').received).toBeLessThanOrEqual(377_508)
   })
 
