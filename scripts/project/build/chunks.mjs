@@ -29,7 +29,7 @@
 /** Loading one more file takes about as long as so many bytes of code: Node resolves each of its imports anew. */
 const FILE_BYTES = 30_000
 /** Bytes that a user may load without need, beside those that it saves by having fewer files: if it is urgent, and if not. */
-const SPARE_BYTES = { urgent: 40_000, other: 1_200_000 }
+const SPARE_BYTES = { urgent: 20_000, other: 1_200_000 }
 /** The most similar chunks are tried as partners, so many of them. */
 const PARTNERS = 120
 

@@ -1,5 +1,5 @@
 /**
- * The handlers of the control port's POST requests and upgrades. Those that change the node load at the start: Node
+ * The handlers of the control port's POST requests and upgrades. Those for modules and faults load at the start: Node
  * remembers a failed import, so one shortage of descriptors would disable them for good.
  */
 
@@ -7,11 +7,9 @@ import type { Duplex } from 'node:stream'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'
-import { takeOver } from '../links/take-over.ts'
 import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
 import { securityProvider } from '../plugin.ts'
-import { injectPackets } from '../plumbing/inject.ts'
 import {
   captureRequest,
   captureStopRequest,
@@ -46,8 +44,9 @@ export const POSTS = {
   },
   '/inject': {
     schema: injectRequest,
-    run: ({ node, body }) =>
-      node.whole?.inject(body as InjectRequest) ?? injectPackets(node.runtime, body as InjectRequest),
+    run: async ({ node, body }) =>
+      node.whole?.inject(body as InjectRequest) ??
+      (await import('../plumbing/inject.ts')).injectPackets(node.runtime, body as InjectRequest),
   },
   '/ping': { schema: pingRequest, run: async context => (await import('./ping.ts')).postPing(context) },
   '/reach': { schema: reachRequest, run: async context => (await import('./ping.ts')).postReach(context) },
@@ -102,6 +101,7 @@ async function postConfig({ node, body }: ControlContext): Promise<unknown> {
   // Only the wording of mistakes needs the YAML parser, which a lab's node does not load otherwise.
   const checked = validNodeConfig(config) ?? (await import('../config/config.ts')).checkNodeConfig(config)
   if (checked.links.some(needsLoading)) await loadDrivers(checked.links)
+  const { takeOver } = await import('../links/take-over.ts')
   const taken = node.agent?.applyFile(node, config as Record<string, unknown>, reopen)
   if (taken === undefined) takeOver(node, await withModuleNames(node, checked, reopen), reopen)
   else await taken
