@@ -2,6 +2,7 @@
 
 import type { PlannedFlow, ReceivedFlow, SentFlow } from '../../node/flows/orders.ts'
 import { plannedFlows } from '../../node/flows/schedule.ts'
+import { jainIndex } from '../base/jain-index.ts'
 import { AnswerTimes, type RoundTripFigures } from '../player/round-trips.ts'
 import type { WorkloadPlan } from './plan.ts'
 import type { WorkloadRecords } from './play.ts'
@@ -28,13 +29,6 @@ const sumOf = <T>(all: readonly T[], part: (one: T) => number): number =>
   all.reduce((sum, one) => sum + part(one), 0)
 
 const rateOf = (bytes: number, us: number): number => (us > 0 ? (8e6 * bytes) / us : 0)
-
-/** Jain, Chiu and Hawe (1984): 1 if all rates are equal, and 1/n if one flow has everything. */
-export function jainIndex(rates: readonly number[]): number | null {
-  const squares = sumOf(rates, rate => rate * rate)
-  const sum = sumOf(rates, rate => rate)
-  return squares === 0 ? null : Math.min(1, (sum * sum) / (rates.length * squares))
-}
 
 /** Percentiles by the nearest rank. @param times - null for a flow that is unfinished */
 export function completionFigures(times: readonly (number | null)[]): RoundTripFigures {
@@ -132,6 +126,7 @@ export class WorkloadTally {
 
   /** @returns null if the flow has finished */
   private whyUnfinished({ planned, sent, received }: SeenFlow, from: string, to: string): string | null {
+    if (sent?.isWhole && sent.failed !== null) return sent.failed
     if (planned.bytes !== null && sent !== undefined && received?.bytes === planned.bytes) return null
     const reason = this.records.lost.get(to) ?? (sent?.isWhole ? null : this.records.lost.get(from))
     if (reason) return reason

@@ -12,7 +12,8 @@ const FILE_BYTES_MAX = 8 * 1024 * 1024
 
 type NameLine = readonly [node: string, end: NamedEnd, name: string, hasSize: boolean]
 
-const fileOf = ({ path }: LabDirectory): string => join(path, 'flow-names')
+/** The name has the version of the format. */
+const fileOf = ({ path }: LabDirectory): string => join(path, 'flow-names-v1')
 
 /** @returns a function that adds a name. Those of one turn of the event loop are written together. */
 export function flowNameWriter(directory: LabDirectory): (...line: NameLine) => void {

@@ -104,8 +104,9 @@ export interface SentFlow {
   readonly lateDatagrams: number
   /** True if {@link SourceOrder.capBitsPerSecond} held it back. */
   readonly isCapped: boolean
-  /** False if the source was closed first, or the flow failed. */
+  /** True if it ran to its end. */
   readonly isWhole: boolean
+  /** The error that ended it; for a whole flow, the reason why its figures are void. */
   readonly failed: string | null
 }
 

@@ -65,7 +65,7 @@ export abstract class FlowSender {
       lateUs,
       lateDatagrams,
       ...counts,
-      isWhole: isWhole && failed === null,
+      isWhole,
       failed,
     })
   }

@@ -1,5 +1,6 @@
 /** Compares congestion controls on each of some links: alone, among their own kind, and beside CUBIC. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { jainIndex } from '../../base/jain-index.ts'
 import {
   type FlowsOptions,
   finished,
@@ -10,7 +11,7 @@ import {
   readLink,
   type Stepwise,
 } from './flows.ts'
-import { type ControlChoice, controlName, jainIndex } from './run.ts'
+import { type ControlChoice, controlName } from './run.ts'
 
 export const USUAL_LINKS: readonly string[] = [
   'rate=10mbit delay=20ms limit=15ms',
@@ -59,7 +60,7 @@ function* figuresOf(control: ControlChoice, plan: Omit<FlowsOptions, 'controls'>
   return {
     ...alone!,
     together,
-    fairness: jainIndex(together) || 0,
+    fairness: jainIndex(together) ?? 0,
     shareBesideCubic: own && own / (own + cubic),
   }
 }

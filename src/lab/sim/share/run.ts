@@ -45,10 +45,6 @@ export function controlName(choice: ControlChoice): string {
 const definitionOf = (choice: ControlChoice): CongestionControl | null =>
   typeof choice === 'string' ? null : 'control' in choice ? choice.control : choice
 
-/** Jain's fairness index: 1 if all shares are equal, 1/n if one flow gets everything. */
-export const jainIndex = (shares: readonly number[]): number =>
-  shares.reduce((a, b) => a + b, 0) ** 2 / (shares.length * shares.reduce((a, b) => a + b * b, 0))
-
 const PORT = 9
 const ARENA_BYTES = 200 * 1024 * 1024
 const CHUNK_BYTES = 65_536

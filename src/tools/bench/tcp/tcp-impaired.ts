@@ -2,7 +2,7 @@
  * Goodput and fairness over a link with loss, delay and reordering. The link is a Putnext node that routes between two
  * namespaces. The sender is our stack or the kernel; the receiver is always the kernel.
  */
-import { jainIndex } from '../../../lab/sim/share/run.ts'
+import { jainIndex } from '../../../lab/base/jain-index.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { PORT_DISCARD } from '../end/services.ts'
 import type { Arm, ArmProcess, LoadTimes } from '../harness/harness.ts'
@@ -129,7 +129,7 @@ export function fairnessArm(site: BenchSite, name: keyof typeof FAIRNESS, given:
     parts,
     run: async times => {
       const [own, kernel] = await Promise.all([fromStack(times, ownFlows), fromKernel(times, kernelFlows)])
-      const index = jainIndex([...own, ...kernel])
+      const index = jainIndex([...own, ...kernel]) ?? 0
       return { 'Jain index': index, 'our Gbit/s': sumOf(own), 'their Gbit/s': sumOf(kernel) }
     },
   }
