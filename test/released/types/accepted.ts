@@ -9,7 +9,6 @@ export const MADE_BY_PUTNEXT = [
   ...['NodeConfig', 'WireLinkConfig', 'ImpairOptions', 'ImpairSettings', 'CaptureOptions', 'RevocationList'],
   // Arguments of a program's callbacks.
   ...['BorrowedMblk', 'UniqueMblk', 'ControlContext', 'RpcContext', 'Sim', 'SimHost', 'SimServer'],
-  ...['CongestionFlow', 'CongestionFlow~2', 'CongestionFlow~3', 'CongestionFlow~4'],
   // The result of `begin` of a simulated disk's file, which goes to its `keep`.
   'SyncRequest',
   // The native addon, the state of a driver, and counters.

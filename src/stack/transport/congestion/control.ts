@@ -1,11 +1,11 @@
 /** The interface of a congestion control (docs/reference/congestion.md). Amounts are in bytes, times in µs. */
 
 /** A control's view of one connection. TCP fills it in before each call, and checks and applies it afterwards. */
-export interface CongestionFlow<State = unknown, Options = object> {
+export interface CongestionFlow<State = unknown> {
   /** The result of `init`. */
   state: State
-  /** The control's options, with the values that this connection's setting gives. */
-  readonly options: Readonly<Options>
+  /** The control's options, with the values that this connection's setting gives. TCP always sets them. */
+  readonly options?: object
   /** Congestion window. */
   cwnd: number
   /** Slow start threshold; 0x7fffffff until it is first set. */
@@ -90,6 +90,10 @@ export type CongestionEvent =
 /** The reason for a reduction: an echoed ECN mark, a loss that ACKs revealed, or the retransmission timer. */
 export type CongestionCause = 'ecn' | 'loss' | 'timeout'
 
+/** The flow of a control with these options. For a control without any, a flow that a test has made needs none. */
+export type FlowWithOptions<State, Options> = CongestionFlow<State> &
+  (object extends Options ? unknown : { readonly options: Readonly<Options> })
+
 /** A control has `grow` and `ssthresh` and keeps TCP's slow start and recovery, or has `ownsWindow` and `ack`. */
 export interface CongestionControl<State = unknown, Options = object> {
   readonly name: string
@@ -111,14 +115,14 @@ export interface CongestionControl<State = unknown, Options = object> {
   /** Called when a setting names the control, before any connection uses it. Throw an error to refuse the options. */
   checkOptions?(options: Readonly<Options>): void
   /** Makes the state of one connection, before it first sends with this control. */
-  init?(flow: CongestionFlow<unknown, Options>): State
+  init?(flow: FlowWithOptions<unknown, Options>): State
   /** Grows the window after slow start, outside fast recovery, while it limits the sender. */
-  grow?(flow: CongestionFlow<State, Options>, ackedBytes: number): void
+  grow?(flow: FlowWithOptions<State, Options>, ackedBytes: number): void
   /** Returns the window to shrink to, after a loss or an ECN mark. */
-  ssthresh?(flow: CongestionFlow<State, Options>, flightBytes: number, cause: CongestionCause): number
+  ssthresh?(flow: FlowWithOptions<State, Options>, flightBytes: number, cause: CongestionCause): number
   /** Called last for each ACK that delivers data, also in recovery. */
-  ack?(flow: CongestionFlow<State, Options>, sample: AckSample): void
+  ack?(flow: FlowWithOptions<State, Options>, sample: AckSample): void
   /** Called for each piece that TCP marks as lost. */
-  lost?(flow: CongestionFlow<State, Options>, sample: LossSample): void
-  event?(flow: CongestionFlow<State, Options>, event: CongestionEvent): void
+  lost?(flow: FlowWithOptions<State, Options>, sample: LossSample): void
+  event?(flow: FlowWithOptions<State, Options>, event: CongestionEvent): void
 }

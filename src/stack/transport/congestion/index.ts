@@ -6,6 +6,7 @@ export type {
   CongestionControl,
   CongestionEvent,
   CongestionFlow,
+  FlowWithOptions,
   LossSample,
 } from './control.ts'
 export { cubic } from './cubic.ts'
