@@ -167,6 +167,13 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
     from: 'release',
   },
   {
+    name: 'ns3',
+    title: "five simulated experiments agree with ns-3's or Linux's",
+    command: ['scripts/measure/compare-ns3', '--linux'],
+    from: 'release',
+    isAlone: true,
+  },
+  {
     name: 'speed',
     title: 'no figure has fallen by a tenth since the last release',
     command: ['scripts/check-speed'],
