@@ -38,7 +38,10 @@ describe('transport/setting-ranges', () => {
     [{ receiveBytes: 1 }, /receiveBytes has to be 2048/],
     [{ receiveBytes: '1ms' }, /receiveBytes has to be/],
     [{ delayedAckMs: 501 }, /delayedAckMs has to be 0 to 500 milliseconds/],
-    [{ ecn: 3 }, /ecn has to be 0 to 2 \(0 never, 1 if the peer requests it, 2 always request it\)$/],
+    [
+      { ecn: 3 },
+      /ecn has to be 0 to 2 \(0 never, 1 if the peer requests it or the congestion control needs it, 2 always request it\)$/,
+    ],
     [{ sack: 'yes' }, /sack has to be 0 to 1/],
     [{ keepProbes: 1.5 }, /keepProbes has to be/],
     [{ receiveBytes: '16MiB' }, /receiveBytes \(16777216\) must not be more than receiveBytesMax/],

@@ -214,7 +214,7 @@ describe('ip/control', () => {
     })
 
     it('the table is bounded', () => {
-      for (let i = 0; i < 1_024 - 6; i++)
+      for (let i = 0; i < 4_096 - 6; i++)
         addRoute(fixture.ip, { prefix: `172.${16 + (i >> 8)}.${i & 255}.0/24`, interface: 'tun0' })
       expect(codeOf(() => addRoute(fixture.ip, { prefix: '203.0.113.0/24', interface: 'tun0' }))).toBe(
         'ERR_NO_BUFFERS',

@@ -253,7 +253,7 @@ describe('cli/plumb', () => {
     expect(refused.code).toBe(78)
     expect(refused.stderr).toContain('tcp: receiveBytes has to be 2048 to 1073741824 bytes')
     expect((await run('plumb n1 set tcp ecn=3')).stderr).toContain(
-      'tcp: ecn has to be 0 to 2 (0 never, 1 if the peer requests it, 2 always request it)',
+      'tcp: ecn has to be 0 to 2 (0 never, 1 if the peer requests it or the congestion control needs it, 2 always request it)',
     )
     expect((await run('plumb n1 set tcp')).stdout).toMatch(
       /^receiveBytes +128 KiB +2 KiB to 1 GiB +Initial size of a connection's receive buffer/m,
