@@ -6,7 +6,7 @@ mode: sim
 variables: { senders: 8, queue: droptail }
 modules: [../modules/red.ts, ../modules/dctcp.ts]
 defaults:
-  node: { tcp: { congestion: dctcp, ecn: 2 } }
+  node: { tcp: { congestion: dctcp } }
 nodes: { s1..$senders: {}, router: {}, sink: {} }
 links:
   - { endpoints: [s1..$senders, router], impair: { delay: 100us, jitter: 50us, rate: 1gbit } }

@@ -26,6 +26,11 @@ export interface WorkloadPlace {
   /** As in a source's order, by sender. */
   capOf(sender: string): number
   readonly name: string
+  /** As in a sink's order. */
+  readonly totalFromUs: number
+  readonly patienceUs: number
+  /** Called when the sources are done. */
+  onSent(): void
   /** Called when the last flow has ended, before the wait for what is still on its way. It may be called again. */
   onEnded(): void
 }
@@ -84,7 +89,7 @@ function hasLanded(
 export async function playWorkload(
   stage: FlowStage,
   plan: WorkloadPlan,
-  { beginUs, port, lenders, capOf, name, onEnded }: WorkloadPlace,
+  { beginUs, port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs }: WorkloadPlace,
 ): Promise<WorkloadRecords> {
   const { senders, receivers, schedule, settings } = plan
   const [sent, received]: [SentFlow[], ReceivedFlow[]] = [[], []]
@@ -99,7 +104,7 @@ export async function playWorkload(
   }
   const openSink = async (name: string): Promise<OpenSink> => {
     const forUs = schedule.sizes === null ? schedule.forUs : null
-    const order = { ...common, forUs, isBorrowed: lenders.includes(name) }
+    const order = { ...common, forUs, totalFromUs, patienceUs, isBorrowed: lenders.includes(name) }
     const sink = await stage.node(name).openSink(order, receive)
     ends.push(sink)
     sink.done.catch(lose(name))
@@ -132,6 +137,7 @@ export async function playWorkload(
     const played = async (): Promise<void> => {
       await Promise.all(senders.map((name, i) => playSource(name, i).catch(lose(name))))
       onEnded()
+      onSent()
       if (isOver) return
       const expected = expectedAt(plan, sent)
       await Promise.all(sinks.map((sink, i) => sink.drain(expected[i]!).catch(lose(receivers[i]!))))
@@ -146,5 +152,5 @@ export async function playWorkload(
     await Promise.allSettled(ends.filter(end => 'drain' in end).map(end => end.close()))
   }
   const records = { beginUs, sent, received, lost }
-  return { ...records, isCutShort: isCutShort && !hasLanded(plan, records, stage.nowUs()) }
+  return { ...records, isCutShort: isCutShort && !hasLanded(plan, records, stage.nowUs() - patienceUs) }
 }

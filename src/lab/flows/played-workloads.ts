@@ -5,6 +5,7 @@ import { ShortestPaths } from '../file/routes/paths.ts'
 import type { FlowNames } from '../player/flow-names.ts'
 import type { PlayerReports } from '../player/player.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
+import { addedDelayUs, warmedUpUs } from './event-times.ts'
 import { type IperfFigures, type IperfReport, iperfReport } from './iperf-plan.ts'
 import type { MeasuredPeriod } from './measured-period.ts'
 import type { WorkloadPlan } from './plan.ts'
@@ -76,7 +77,7 @@ export class PlayedWorkloads {
   async reports(): Promise<Pick<PlayerReports, 'iperf' | 'flows' | 'total'>> {
     const [iperf, flows] = await Promise.all([Promise.all(this.tests), Promise.all(this.workloads)])
     const isWhole = this.spans.length > 0 && [...iperf, ...flows].every(({ failed }) => failed === null)
-    return { iperf, flows, total: isWhole ? runTotal(this.spans) : null }
+    return { iperf, flows, total: isWhole ? runTotal(this.spans, warmedUpUs(this.stage.topology)) : null }
   }
 
   private flowOf({ targets: [from = '', to = ''], options }: LabEvent) {
@@ -90,8 +91,17 @@ export class PlayedWorkloads {
     const { port, lenders, release } = this.ports.take(event, plan, stage.topology)
     const capOf = (sender: string): number => stage.capOf?.(plan, sender) ?? 0
     const onEnded = stage.period.open('flows', beginUs, plan.settings.warmupUs)
-    const place = { beginUs, port, lenders, capOf, name, onEnded }
-    const records = await playWorkload(stage, plan, place).finally(onEnded).finally(release)
+    const { sizes, forUs } = plan.schedule
+    // A paused sender must not stretch the period.
+    const cancel = sizes === null ? stage.at(beginUs + forUs!, onEnded) : () => {}
+    const onSent = plan.settings.transport === 'udp' ? release : () => {}
+    const times = { totalFromUs: warmedUpUs(stage.topology), patienceUs: addedDelayUs(stage.topology) }
+    const place = { beginUs, port, lenders, capOf, name, onEnded, onSent, ...times }
+    const records = await playWorkload(stage, plan, place).finally(() => {
+      cancel()
+      onEnded()
+      release()
+    })
     stage.onRecords?.(event, records)
     if (records.isCutShort) throw stage.signal.reason
     const { figures, span } = new WorkloadTally(plan, records)
@@ -128,7 +138,17 @@ export class PlayedWorkloads {
     release()
     const { seconds, received, bitsPerSecond } = figures
     const toUs = beginUs + seconds * 1e6
-    this.spans.push({ fromUs: beginUs, toUs, flows: 1, unfinished: 0, received, rates: [bitsPerSecond] })
+    const warmUs = warmedUpUs(topology)
+    // iperf3 reports one sum, which cannot be split at the end of a warm-up.
+    const bytes = warmUs <= beginUs ? received : warmUs >= toUs ? 0 : null
+    this.spans.push({
+      fromUs: beginUs,
+      toUs,
+      flows: 1,
+      unfinished: 0,
+      received: bytes,
+      rates: [bitsPerSecond],
+    })
     return figures
   }
 

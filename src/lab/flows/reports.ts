@@ -65,7 +65,7 @@ export type WorkloadReport = LabFlow &
 export interface RunTotal {
   readonly flows: number
   readonly unfinished: number
-  /** From the beginning of the first measurement to the end of the last. */
+  /** From the beginning of the first measurement, or the end of the latest warm-up, to the end of the last. */
   readonly seconds: number
   readonly received: number
   readonly bitsPerSecond: number

@@ -13,7 +13,7 @@ export interface SinkPort {
   readonly port: number
   /** The receivers that have a server on this port already. */
   readonly lenders: readonly string[]
-  /** Frees the servers for the next test. */
+  /** Frees the servers for the next test. Idempotent. */
   release(): void
 }
 
@@ -51,7 +51,7 @@ export class SinkPorts {
     const taken = lenders.filter(name => !this.busy.has(name))
     for (const name of taken) this.busy.add(name)
     const release = (): void => {
-      for (const name of taken) this.busy.delete(name)
+      for (const name of taken.splice(0)) this.busy.delete(name)
     }
     return { port: wanted, lenders, release }
   }

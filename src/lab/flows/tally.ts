@@ -14,7 +14,8 @@ export interface MeasuredSpan {
   readonly toUs: number
   readonly flows: number
   readonly unfinished: number
-  readonly received: number
+  /** The bytes since the latest warm-up of the lab file; null if they are not known. */
+  readonly received: number | null
   /** The throughput of each flow that has a duration. */
   readonly rates: readonly number[]
 }
@@ -66,7 +67,13 @@ export class WorkloadTally {
     const [fromUs, toUs] = this.period(seen)
     const firstUs = records.sent.reduce((us, flow) => Math.min(us, flow!.startUs), Number.POSITIVE_INFINITY)
     const counts = each.some(flow => flow.retransmits !== null)
-    this.span = { fromUs, toUs, flows: each.length, unfinished, received, rates: hasSizes ? [] : rates }
+    this.span = {
+      // The total does not know of the warm-up of an event that a command has played.
+      fromUs: settings.warmupUs > 0 ? records.beginUs : fromUs,
+      toUs: hasSizes ? records.received.reduce((us, flow) => Math.max(us, flow!.lastUs), toUs) : toUs,
+      ...{ flows: each.length, unfinished, rates: hasSizes ? [] : rates },
+      received: sumOf(records.received, flow => flow!.totalBytes),
+    }
     this.figures = {
       flows: each.length,
       unfinished,
@@ -97,16 +104,9 @@ export class WorkloadTally {
     const [fromUs, toUs] = this.plannedPeriod(flow)
     if (planned.bytes !== null) return [sent?.startUs ?? fromUs, received?.lastUs ?? sent?.startUs ?? fromUs]
     if (received === undefined) return [fromUs, toUs]
-    // A queue may stretch the arrival of datagrams. Those that are lost at either end must not shorten it.
-    if (this.isUdp) return [received.fromUs, Math.max(received.fromUs + toUs - fromUs, this.stretched(flow))]
+    // Datagrams count by the time at which they were sent. A queue that fills stretches their arrival.
+    if (received.datagrams !== null) return [fromUs, toUs + received.datagrams.stretchUs]
     return this.plan.settings.countsFromHandshake ? [received.fromUs, received.toUs] : [fromUs, toUs]
-  }
-
-  /** The end of the arrivals of a flow's datagrams. A gap after the last counts only if there were too many for the path. */
-  private stretched(flow: SeenFlow): number {
-    const { fromUs, lastUs, toUs } = flow.received!
-    const [plannedFromUs, plannedToUs] = this.plannedPeriod(flow)
-    return lastUs - fromUs < plannedToUs - plannedFromUs ? lastUs : toUs
   }
 
   private timeOf(flow: SeenFlow): number {
@@ -179,10 +179,13 @@ export class WorkloadTally {
   }
 }
 
-export function runTotal(spans: readonly MeasuredSpan[]): RunTotal {
-  const fromUs = spans.reduce((us, span) => Math.min(us, span.fromUs), Number.POSITIVE_INFINITY)
+/** @param warmedUpUs - the end of the latest warm-up @returns null if a part is not known */
+export function runTotal(spans: readonly MeasuredSpan[], warmedUpUs: number): RunTotal | null {
+  const firstUs = spans.reduce((us, span) => Math.min(us, span.fromUs), Number.POSITIVE_INFINITY)
+  const fromUs = Math.max(firstUs, warmedUpUs)
   const toUs = spans.reduce((us, span) => Math.max(us, span.toUs), Number.NEGATIVE_INFINITY)
-  const received = sumOf(spans, span => span.received)
+  if (toUs < fromUs || spans.some(span => span.received === null)) return null
+  const received = sumOf(spans, span => span.received!)
   return {
     flows: sumOf(spans, span => span.flows),
     unfinished: sumOf(spans, span => span.unfinished),

@@ -93,6 +93,29 @@ describe('lab/flows: flows with a duration', () => {
     expect(total!.jainIndex).toBeCloseTo(sum ** 2 / (3 * rates.reduce((all, rate) => all + rate ** 2, 0)), 9)
   })
 
+  it.each([
+    ['warm-ups that differ', 'flows a b for=3s', 'flows a b size=20KB every=500ms for=3s'],
+    ['data that the warm-up has left out of order', '', ''],
+  ])('fill the link in the total, with %s', async (_, ...others) => {
+    const events = ['flows a b warmup=2s for=3s', ...others.filter(Boolean)].map(text => `at 0s: ${text}`)
+    const { flows, total } = await play('delay: 50ms, rate: 2mbit, limit: 60', events)
+    const full = (2e6 * 1_448) / 1_500
+    expect(total!.bitsPerSecond / full).toBeGreaterThan(others[0] ? 0.75 : 0.95)
+    for (const { bitsPerSecond } of [total!, flows[0]!]) expect(bitsPerSecond! / full).toBeLessThan(1.01)
+  })
+
+  it('outlast their time by at most a second after a slow handshake, and count repeated SYNs', async () => {
+    const events = ['at 0s: impair a--b loss=100% for=2500ms', 'at 0s: iperf a b for=10s rate=100kbit']
+    const [report] = (await play('delay: 5ms', events)).iperf
+    expect(report!.firstDataMs! + 1_000 * report!.seconds!).toBeCloseTo(11_000)
+    expect(report!.retransmits).toBeGreaterThanOrEqual(2)
+  })
+
+  it('keep the period of the links while their sender is paused', async () => {
+    const events = ['at 0s: flows a b udp=yes rate=100kbit for=2s', 'at 1s: pause a for=5s']
+    expect((await play('rate: 1mbit', events)).links).toMatchObject([{ seconds: 2 }])
+  })
+
   it('are flagged if only the limit of a simulated sender holds them, also for a part of the time', async () => {
     const events = ['at 0s: iperf a b for=600ms', 'at 400ms: impair a--b delay=1ms rate=1mbit']
     const { iperf, verdict } = await play('delay: 1ms', events)
@@ -107,6 +130,17 @@ describe('lab/flows: datagrams', () => {
     const [report] = (await play('delay: 1ms, rate: 1gbit, limit: 2', [event])).flows
     expect(report).toMatchObject({ lostPercent: 0, jitterMs: 0, delay: { minMs: 1.01, maxMs: 1.01 } })
     expect(report!.bitsPerSecond! / 500e6).toBeCloseTo(1, 2)
+  })
+
+  it('of flows that start together take turns, and add up to their rates', async () => {
+    const event = 'at 0s: flows a b udp=yes rate=80kbit datagram=1000 count=50 for=1s'
+    const [report] = (await play('delay: 300ms, rate: 10mbit, limit: 2', [event])).flows
+    expect(report).toMatchObject({ lostPercent: 0, seconds: 1, bitsPerSecond: 4e6 })
+  })
+
+  it('are not lost because an event has lengthened their path', async () => {
+    const events = ['at 0s: iperf a b udp=yes rate=100kbit for=2s', 'at 1500ms: impair a--b delay=3s']
+    expect((await play('delay: 5ms', events)).iperf).toMatchObject([{ lostPercent: 0 }])
   })
 
   it('count once if the link duplicates them, also after a delay longer than the flow', async () => {
@@ -134,6 +168,14 @@ describe('lab/flows: ports', () => {
     const events = [`at 0s: ${test}`, `at 500ms: ${test}`, `at 3s: ${test} udp=yes`, `at 6s: ${test}`]
     const { iperf } = await play('delay: 5ms', [...events, 'at 9s: flows a b size=1000 port=5201'], nodes)
     expect(iperf.map(({ failed }) => failed)).toEqual([null, 'its handshake got no answer', null, null])
+  })
+
+  it('a sink that waits for lost datagrams leaves its port to the next test', async () => {
+    const udp = 'udp=yes rate=500kbit for=1s'
+    const events = [`at 0s: iperf a b ${udp}`, `at 1100ms: iperf a b ${udp}`, 'at 2200ms: iperf a b']
+    const { iperf } = await play('delay: 5ms, rate: 1mbit, loss: 10%', events, nodes)
+    expect(iperf.map(({ failed }) => failed)).toEqual([null, null, null])
+    for (const { lostPercent } of iperf.slice(0, 2)) expect(lostPercent).toBeGreaterThan(0)
   })
 
   it('a sink frees its port with its flows, and two on one port are refused', async () => {

@@ -113,7 +113,7 @@ describe('sim/lab-links', () => {
 
   it('gives the members of a segment their shares of its rate', async () => {
     const segment = '{segment: s, members: [a, b, c], impair: {rate: 800kbit}}'
-    const events = ['a b,c', 'b c'].map(ends => `at 0s: ${datagrams(20, 'for=2s', ends)}`)
+    const events = ['a b', 'a c', 'b c'].map(ends => `at 0s: ${datagrams(20, 'for=2s', ends)}`)
     const { links } = await simulate(segment, ...events)
     expect(links).toMatchObject([
       { from: 'a', to: null, seconds: 2, packets: 80, usePercent: near(40) },

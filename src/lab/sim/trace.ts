@@ -52,8 +52,9 @@ export class Trace {
     this.word(size * 2 + Number(isRead))
     for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
       const end = Math.min(bp.wptr, bp.rptr + this.hashedBytes)
+      const { bytes } = bp
       let h = this.hash
-      for (let i = bp.rptr; i < end; i++) h = Math.imul(h ^ bp.bytes[i]!, 0x01000193)
+      for (let i = bp.rptr; i < end; i++) h = Math.imul(h ^ bytes[i]!, 0x01000193)
       this.hash = h
     }
   }

@@ -18,6 +18,9 @@ export class ArrivalMeter {
   private bytes = 0
   private readonly firstUs: number
   private fromUs = 0
+  private firstDelayUs = 0
+  /** The bytes that count in the run's total. */
+  totalBytes = 0
   private lastUs = 0
   private lastDelayUs = 0
   private delaySumUs = 0
@@ -46,8 +49,10 @@ export class ArrivalMeter {
   }
 
   add(bytes: number, delayUs: number, nowUs: number): void {
-    if (this.count++ === 0) this.fromUs = nowUs
-    else this.jitterUs += (Math.abs(delayUs - this.lastDelayUs) - this.jitterUs) * JITTER_GAIN
+    if (this.count++ === 0) {
+      this.fromUs = nowUs
+      this.firstDelayUs = delayUs
+    } else this.jitterUs += (Math.abs(delayUs - this.lastDelayUs) - this.jitterUs) * JITTER_GAIN
     this.bytes += bytes
     this.lastUs = nowUs
     this.lastDelayUs = delayUs
@@ -60,11 +65,10 @@ export class ArrivalMeter {
 
   /** @returns null if no datagram counted */
   get record(): ReceivedFlow | null {
-    const { id, firstUs, lastUs, fromUs, bytes, count, jitterUs, delaySumUs } = this
+    const { id, firstUs, lastUs, fromUs, bytes, totalBytes, count, jitterUs, delaySumUs } = this
     if (count === 0) return null
-    // Each datagram stands for one gap, so that an even stream shows its true rate.
-    const toUs = count === 1 ? lastUs : lastUs + (lastUs - fromUs) / (count - 1)
-    const datagrams = { count, jitterUs, delaySumUs, delays: [...this.delays] }
-    return { id, firstUs, lastUs, fromUs, toUs, bytes, datagrams }
+    const stretchUs = Math.max(0, this.lastDelayUs - this.firstDelayUs)
+    const datagrams = { count, jitterUs, delaySumUs, stretchUs, delays: [...this.delays] }
+    return { id, firstUs, lastUs, fromUs, toUs: lastUs, bytes, totalBytes, datagrams }
   }
 }

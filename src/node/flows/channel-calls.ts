@@ -61,7 +61,13 @@ const sourceOrder = v.pipe(
   ),
 )
 
-const sinkOrder = v.strictObject({ ...anyOrder, forUs: v.nullable(amount), isBorrowed: v.boolean() })
+const sinkOrder = v.strictObject({
+  ...anyOrder,
+  forUs: v.nullable(amount),
+  isBorrowed: v.boolean(),
+  totalFromUs: v.optional(amount),
+  patienceUs: v.optional(amount),
+})
 
 const numbers = { call: count, end: count }
 const optionalText = v.optional(v.string())

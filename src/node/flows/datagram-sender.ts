@@ -20,11 +20,18 @@ export class DatagramSender extends FlowSender {
   private readonly view = new DataView(this.head.buffer)
   private readonly random = new Prng(seedOf(this.order.schedule.seed, `datagrams ${this.flow.id}`))
   private readonly gapUs = (8e6 * this.order.settings.datagramBytes) / this.order.settings.bitsPerSecond
-  /** The time of the next datagram, since the workload's beginning. */
-  private dueUs = this.flow.startUs
+  /** The times of the first and the next datagram, since the workload's beginning. */
+  private readonly firstUs = this.flow.startUs + this.phase() * this.gapUs
+  private dueUs = this.firstUs
   private number = 0
   /** Datagrams sent after the warm-up. */
   private counted = 0
+
+  /** Flows that start together take turns within one gap. In step, their datagrams would form bursts. */
+  private phase(): number {
+    const { gapUs, count } = this.order.schedule
+    return gapUs === 0 && !this.order.settings.isPoisson ? this.flow.id / count! : 0
+  }
 
   protected open(address: string): void {
     const { port, settings } = this.order
@@ -44,17 +51,22 @@ export class DatagramSender extends FlowSender {
       this.lateUs = Math.max(this.lateUs, nowUs - dueUs)
       // A sender that cannot keep up still ends with its time.
       if (nowUs >= beginUs + schedule.forUs! + RETRY_US) break
-      writeDatagramHeader(this.view, this.flow.id, this.number, nowUs)
+      writeDatagramHeader(
+        this.view,
+        this.flow.id,
+        this.number,
+        Math.min(nowUs, beginUs + schedule.forUs! - 1),
+      )
       if (!this.socket!.send(this.head, settings.datagramBytes)) return this.pacer.set(nowUs + RETRY_US)
       if (this.isOver) return
-      this.number++
+      if (this.number++ === 0) this.startUs = nowUs
       if (nowUs >= beginUs + settings.warmupUs) {
         this.counted++
         if (nowUs - dueUs > Math.max(ON_TIME_US, this.gapUs)) this.lateDatagrams++
       }
       this.dueUs = settings.isPoisson
         ? this.dueUs + exponential(this.random, this.gapUs)
-        : this.flow.startUs + this.number * this.gapUs
+        : this.firstUs + this.number * this.gapUs
     }
     // The socket stays until the end, to hear of a port that refuses the last datagrams.
     if (clock.nowUs() < beginUs + schedule.forUs!) this.pacer.set(beginUs + schedule.forUs!)

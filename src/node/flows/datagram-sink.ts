@@ -1,10 +1,9 @@
 /** A sink for flows of datagrams. It counts those that were sent after the warm-up, whenever they arrive. */
 
-import type { DatagramListener } from '../services/iperf/bulk.ts'
 import { ArrivalMeter } from './arrival-meter.ts'
 import { datagramNumberOf, datagramTimeOf, idOf } from './headers.ts'
 import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
-import { ARRIVAL_US_MAX, type FlowAlarm, type FlowPlace } from './place.ts'
+import { ARRIVAL_US_MAX, type DatagramPort, type FlowAlarm, type FlowPlace } from './place.ts'
 
 /** The missing datagrams count as lost after this time without an arrival, plus the longest delay; in µs. */
 const SILENCE_US = 1_000_000
@@ -12,10 +11,10 @@ const SILENCE_US = 1_000_000
 export class DatagramSink implements OpenSink {
   readonly done: Promise<void>
   private readonly place: FlowPlace
-  private readonly order: SinkOrder
+  readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly meters = new Map<number, ArrivalMeter>()
-  private listener: DatagramListener | null = null
+  private port: DatagramPort | null = null
   private head: Uint8Array | null = null
   private view!: DataView
   private counted = 0
@@ -34,25 +33,53 @@ export class DatagramSink implements OpenSink {
   }
 
   async listen(): Promise<this> {
-    this.listener = await this.place.network.listenDatagrams(this.order.port)
-    this.listener.onDatagram = (head, size) => this.take(head, size)
+    const { network, datagramPorts } = this.place
+    const { port: number, beginUs } = this.order
+    const port: DatagramPort = datagramPorts.get(number) ?? {
+      listener: network.listenDatagrams(number),
+      sinks: [],
+    }
+    if (port.sinks.some(({ order }) => order.beginUs + order.forUs! > beginUs))
+      throw new Error(`another workload uses the UDP port ${number} at this time: give one another "port="`)
+    this.port = port
+    port.sinks.push(this)
+    datagramPorts.set(number, port)
+    const listener = await port.listener.catch(error => {
+      this.leavePort()
+      throw error
+    })
+    port.socket = listener
+    listener.onDatagram ??= (head, size) => {
+      for (let i = 0; i < port.sinks.length; i++) port.sinks[i]!.take(head, size)
+    }
     return this
   }
 
-  private take(head: Uint8Array, size: number): void {
-    const { beginUs, settings } = this.order
+  /** @returns the port if this was its last sink */
+  private leavePort(): DatagramPort | null {
+    const { port } = this
+    this.port = null
+    port?.sinks.splice(port.sinks.indexOf(this), 1)
+    if (port?.sinks.length !== 0) return null
+    this.place.datagramPorts.delete(this.order.port)
+    return port
+  }
+
+  take(head: Uint8Array, size: number): void {
+    const { beginUs, forUs, settings, totalFromUs = 0 } = this.order
     const id = idOf(head)
     if (size !== settings.datagramBytes || id < 0) return
     if (head !== this.head) this.view = new DataView(head.buffer, head.byteOffset, head.byteLength)
     this.head = head
     const nowUs = this.place.clock.nowUs()
     const sentUs = datagramTimeOf(this.view)
-    // An earlier workload may have used this port.
-    if (!(sentUs >= beginUs && sentUs <= nowUs)) return
+    // Other workloads may use this port before and after.
+    if (!(sentUs >= beginUs && sentUs < beginUs + forUs! && sentUs <= nowUs)) return
     const meter = this.meters.get(id) ?? this.addMeter(id, nowUs)
     if (!meter.isNew(datagramNumberOf(this.view))) return
     this.lastUs = nowUs
     this.longestUs = Math.max(this.longestUs, nowUs - sentUs)
+    if (sentUs >= totalFromUs) meter.totalBytes += size
     if (sentUs < beginUs + settings.warmupUs) return
     meter.add(size, nowUs - sentUs, nowUs)
     if (++this.counted === this.waiting?.expected) this.waiting.end()
@@ -65,9 +92,9 @@ export class DatagramSink implements OpenSink {
   }
 
   async drain(expected: number): Promise<void> {
-    if (this.counted >= expected || this.listener === null) return
+    if (this.counted >= expected || this.port === null) return
     const { clock } = this.place
-    const sinceUs = clock.nowUs()
+    const sinceUs = clock.nowUs() + (this.order.patienceUs ?? 0)
     await new Promise<void>(end => {
       const check = (): void => {
         const { lastUs, longestUs } = this
@@ -84,12 +111,12 @@ export class DatagramSink implements OpenSink {
   }
 
   async close(): Promise<void> {
-    this.listener?.close()
-    this.listener = null
+    const port = this.leavePort()
     for (const { record } of this.meters.values()) if (record !== null) this.onFlow(record)
     this.meters.clear()
     this.waiting?.alarm.cancel()
     this.waiting?.end()
     this.resolve()
+    port?.socket?.close()
   }
 }

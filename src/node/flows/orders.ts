@@ -87,6 +87,10 @@ export interface SinkOrder extends EndOrder {
   readonly forUs: number | null
   /** If true, the port is that of the node's service `iperf`, which lends it. */
   readonly isBorrowed: boolean
+  /** The beginning of the period of the run's total. Default: 0. */
+  readonly totalFromUs?: number | undefined
+  /** Further time to wait for missing datagrams, because an event may lengthen their path. Default: 0. */
+  readonly patienceUs?: number | undefined
 }
 
 /** A source gives one for each flow that it has started. Its counts leave out the warm-up. */
@@ -119,16 +123,20 @@ export interface ReceivedFlow {
   /** When its first and its last data arrived. */
   readonly firstUs: number
   readonly lastUs: number
-  /** The time in which {@link bytes} arrived. It leaves out the warm-up of a flow without a size. */
+  /** For a connection, the time in which {@link bytes} arrived. It leaves out the warm-up of a flow without a size. */
   readonly fromUs: number
   readonly toUs: number
   readonly bytes: number
+  /** The bytes from {@link SinkOrder.totalFromUs} on, whatever the flow's own warm-up is. */
+  readonly totalBytes: number
   /** Null unless the flow used UDP. */
   readonly datagrams: {
     readonly count: number
     /** As in RFC 3550. */
     readonly jitterUs: number
     readonly delaySumUs: number
+    /** The time by which the last delay exceeded the first; 0 if it did not. */
+    readonly stretchUs: number
     readonly delays: DelayCounts
   } | null
 }

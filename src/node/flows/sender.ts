@@ -9,7 +9,7 @@ export abstract class FlowSender {
   protected readonly place: FlowPlace
   protected readonly order: SourceOrder
   protected readonly flow: PlannedFlow
-  protected readonly startUs: number
+  protected startUs: number
   protected lateUs: number
   protected lateDatagrams = 0
   protected isOver = false

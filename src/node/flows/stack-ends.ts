@@ -9,12 +9,14 @@ import type { BulkListener } from '../services/iperf/bulk.ts'
 import { iperfServices } from '../services/iperf/server.ts'
 import { TcpNetwork } from '../services/iperf/tcp-network.ts'
 import type { FlowNode, FlowSettings, OpenSource } from './orders.ts'
-import type { FlowClock } from './place.ts'
+import type { FlowClock, FlowPlace } from './place.ts'
 import { openFlowSink } from './sink.ts'
 import { FlowSource } from './source.ts'
 
 /** A fault may slow the node's clock down. So a longer wait than this, in µs, is halved again and again. */
 const ALARM_STEP_US = 10_000
+
+const portsOfStacks = new WeakMap<Runtime, FlowPlace['datagramPorts']>()
 
 /** The alarms are timers of the stack, so that a paused node sends nothing. */
 export function stackClock({ clock, timers }: Runtime, nowUs: () => number): FlowClock {
@@ -44,6 +46,8 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
   const clock = stackClock(runtime, nowUs)
   const names = connectionNamesOf(runtime)
   const nameConnection = names.set.bind(names)
+  if (!portsOfStacks.has(runtime)) portsOfStacks.set(runtime, new Map())
+  const place = { clock, nameConnection, datagramPorts: portsOfStacks.get(runtime)! }
   const networkOf = ({ transport }: FlowSettings) =>
     new TcpNetwork(runtime, transport === 'udp' ? 'tcp' : transport)
 
@@ -73,7 +77,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
       // Precise timers cost CPU time, which flows that only fill a path should not pay.
       const precise = Number(settings.transport === 'udp' || schedule.sizes !== null || schedule.gapUs > 0)
       runtime.timers.precise += precise
-      return bound(new FlowSource({ network, clock, nameConnection }, order, onFlow), () => {
+      return bound(new FlowSource({ network, ...place }, order, onFlow), () => {
         runtime.timers.precise -= precise
         network.close()
       })
@@ -88,13 +92,16 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
         lent?.close()
         network.close()
       }
-      const sink = await openFlowSink({ network, clock, nameConnection }, order, onFlow, lent).catch(
-        error => {
-          release()
-          throw error
-        },
-      )
-      return { ...bound(sink, release), drain: expected => sink.drain(expected) }
+      const sink = await openFlowSink({ network, ...place }, order, onFlow, lent).catch(error => {
+        release()
+        throw error
+      })
+      const drain = (expected: number): Promise<void> => {
+        // The next test need not wait for these datagrams.
+        if (order.settings.transport === 'udp') lent?.close()
+        return sink.drain(expected)
+      }
+      return { ...bound(sink, release), drain }
     },
   }
 }

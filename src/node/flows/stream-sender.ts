@@ -5,7 +5,7 @@
 
 import type { BulkConnection } from '../services/iperf/bulk.ts'
 import { STREAM_HEADER_BYTES, writeStreamHeader } from './headers.ts'
-import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm, nameFlow } from './place.ts'
+import { ARRIVAL_US_MAX, connectionSettings, endAfterHandshake, type FlowAlarm, nameFlow } from './place.ts'
 import { FlowSender, type SenderCounts } from './sender.ts'
 import { CapWatch } from './sender-cap.ts'
 
@@ -60,7 +60,7 @@ export class StreamSender extends FlowSender {
     if (this.hasCap && this.bitsPerSecond > 0)
       this.cap = new CapWatch(this.bitsPerSecond, nowUs, this.order.schedule.forUs!)
     if (this.timer !== null && this.order.settings.countsFromHandshake) {
-      this.endUs = nowUs + this.order.schedule.forUs!
+      this.endUs = endAfterHandshake(this.order.beginUs, this.order.schedule.forUs!, nowUs)
       this.timer.set(this.endUs)
     }
     this.send()

@@ -3,7 +3,14 @@
 import type { BulkConnection, BulkListener } from '../services/iperf/bulk.ts'
 import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
 import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
-import { ARRIVAL_US_MAX, connectionSettings, type FlowAlarm, type FlowPlace, nameFlow } from './place.ts'
+import {
+  ARRIVAL_US_MAX,
+  connectionSettings,
+  endAfterHandshake,
+  type FlowAlarm,
+  type FlowPlace,
+  nameFlow,
+} from './place.ts'
 
 interface Arriving {
   readonly connection: BulkConnection
@@ -16,6 +23,7 @@ interface Arriving {
   size: number
   all: number
   counted: number
+  inTotal: number
   firstUs: number
   lastUs: number
 }
@@ -26,6 +34,7 @@ export class StreamSink implements OpenSink {
   private readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly open = new Set<Arriving>()
+  private readonly alarms: FlowAlarm[] = []
   private listener: BulkListener | null = null
   private reported = 0
   private resolve!: () => void
@@ -47,19 +56,33 @@ export class StreamSink implements OpenSink {
       this.place.network.apply(connection, wanted)
       this.accept(connection)
     }
+    const { beginUs, totalFromUs = 0 } = this.order
+    if (forUs !== null && settings.warmupUs > 0) this.leaveOutHeld(beginUs + settings.warmupUs, 'counted')
+    if (totalFromUs > beginUs) this.leaveOutHeld(totalFromUs, 'inTotal')
     return this
+  }
+
+  /** Data that waits behind a gap is read later, but has arrived before. With it, a result could exceed the link's rate. */
+  private leaveOutHeld(atUs: number, count: 'counted' | 'inTotal'): void {
+    const alarm = this.place.clock.alarm(() => {
+      for (const flow of this.open) flow[count] -= flow.connection.outOfOrderBytes?.() ?? 0
+    })
+    this.alarms.push(alarm)
+    alarm.set(atUs)
   }
 
   private accept(connection: BulkConnection): void {
     const { beginUs, forUs, settings } = this.order
     const nowUs = this.place.clock.nowUs()
-    const originUs = settings.countsFromHandshake ? nowUs : beginUs
+    const isShifted = forUs !== null && settings.countsFromHandshake
     const flow: Arriving = {
       connection,
       header: new Uint8Array(STREAM_HEADER_BYTES),
-      fromUs: forUs === null ? nowUs : originUs + settings.warmupUs,
-      toUs: forUs === null ? Number.POSITIVE_INFINITY : originUs + forUs,
-      ...{ id: -1, size: 0, all: 0, counted: 0, firstUs: nowUs, lastUs: nowUs },
+      fromUs: forUs === null || isShifted ? nowUs : beginUs + settings.warmupUs,
+      toUs: isShifted
+        ? endAfterHandshake(beginUs, forUs, nowUs)
+        : beginUs + (forUs ?? Number.POSITIVE_INFINITY),
+      ...{ id: -1, size: 0, all: 0, counted: 0, inTotal: 0, firstUs: nowUs, lastUs: nowUs },
     }
     this.open.add(flow)
     connection.onEnd = () => this.end(flow, false)
@@ -88,6 +111,7 @@ export class StreamSink implements OpenSink {
     flow.all += bytes
     flow.lastUs = nowUs
     if (nowUs >= flow.fromUs && nowUs < flow.toUs) flow.counted += bytes
+    if (nowUs >= (this.order.totalFromUs ?? 0) && nowUs < flow.toUs) flow.inTotal += bytes
     if (flow.size > 0 && flow.all >= flow.size) this.end(flow, true)
   }
 
@@ -100,13 +124,22 @@ export class StreamSink implements OpenSink {
 
   private end(flow: Arriving, isWhole: boolean): void {
     if (!this.open.delete(flow)) return
+    const held = this.heldAtEnd(flow)
     if (isWhole) flow.connection.close()
     else flow.connection.abort()
-    const { id, firstUs, lastUs, fromUs, toUs, counted } = flow
+    const { id, firstUs, lastUs, fromUs, toUs } = flow
+    const heldInTotal = toUs > (this.order.totalFromUs ?? 0) ? held : 0
+    const [bytes, totalBytes] = [Math.max(0, flow.counted + held), Math.max(0, flow.inTotal + heldInTotal)]
     if (id < 0) return
     const untilUs = this.order.forUs === null ? lastUs : toUs
-    this.onFlow({ id, firstUs, lastUs, fromUs, toUs: untilUs, bytes: counted, datagrams: null })
+    this.onFlow({ id, firstUs, lastUs, fromUs, toUs: untilUs, bytes, totalBytes, datagrams: null })
     if (++this.reported === this.waiting?.expected) this.waiting.end()
+  }
+
+  /** The counterpart of {@link leaveOutHeld}, for a flow that is closed at the end of its time. */
+  private heldAtEnd({ connection, toUs }: Arriving): number {
+    const isAtEnd = !this.order.settings.countsFromHandshake && this.place.clock.nowUs() >= toUs
+    return isAtEnd ? (connection.outOfOrderBytes?.() ?? 0) : 0
   }
 
   /** Only a duration that counts from the handshake ends later at the sink than at the source. */
@@ -125,6 +158,7 @@ export class StreamSink implements OpenSink {
   async close(): Promise<void> {
     this.listener?.close()
     this.listener = null
+    for (const alarm of this.alarms) alarm.cancel()
     for (const flow of [...this.open]) this.end(flow, false)
     this.waiting?.alarm.cancel()
     this.waiting?.end()

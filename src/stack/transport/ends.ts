@@ -50,6 +50,8 @@ export interface ConnectionEnd {
    * A driver that never gathers writes lacks this method.
    */
   flush?(): void
+  /** Received bytes that wait behind a gap, if the driver knows them. */
+  outOfOrderBytes?(): number
   /** Resets the connection. */
   abort(): void
 }

@@ -5,6 +5,7 @@
 
 import { Socket } from 'node:net'
 import { ChannelServer } from '../../../node/flows/channel-server.ts'
+import type { FlowPlace } from '../../../node/flows/place.ts'
 import { openFlowSink } from '../../../node/flows/sink.ts'
 import { FlowSource } from '../../../node/flows/source.ts'
 import { stackClock } from '../../../node/flows/stack-ends.ts'
@@ -24,10 +25,13 @@ loop.runtime.timers.precise++
 shortenSlice(shim)
 const sockets = new FlowSockets(loop)
 const writeName = flowNameWriter(new LabDirectory(process.argv[2]!))
+const portsOfHosts = new Map<unknown, FlowPlace['datagramPorts']>()
 const carrier = new Socket({ fd: 3 })
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {
   const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
+  if (!portsOfHosts.has(host)) portsOfHosts.set(host, new Map())
   const place = {
+    datagramPorts: portsOfHosts.get(host)!,
     network,
     clock: stackClock(loop.runtime, nowUs),
     nameConnection: writeName.bind(null, host!),

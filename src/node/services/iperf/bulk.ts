@@ -49,6 +49,8 @@ export interface BulkConnection {
   figures(): SenderFigures | null
   /** null if unknown. */
   pending?(): PendingBytes | null
+  /** Received bytes that wait behind a gap; 0 if unknown. */
+  outOfOrderBytes?(): number
   /** Payload bytes of a full segment on this path; null if unknown. */
   segmentBytes?(): number | null
   /** Name of the congestion control in use. */

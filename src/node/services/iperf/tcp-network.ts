@@ -127,6 +127,10 @@ class TcpBulk implements BulkConnection {
     return { unsent: info.notSentBytes + connection.stream.bottomNow.other.count, unacked: info.unackedBytes }
   }
 
+  outOfOrderBytes(): number {
+    return (this.connection.stream.driverState as ConnectionEnd).outOfOrderBytes?.() ?? 0
+  }
+
   segmentBytes(): number | null {
     return this.connection.info()?.sndMss ?? null
   }

@@ -43,6 +43,8 @@ export function beginSending(tcp: Tcp, tcb: Tcb, rttUs: number): void {
   armKeepAlive(tcp, tcb)
   const { flight } = tcb
   if (flight === null) return
+  // Linux counts these too.
+  flight.retransmits += synRetransmits
   attachControl(tcp, tcb, flight, false)
   tcp.schedule(tcb)
 }

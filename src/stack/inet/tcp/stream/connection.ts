@@ -360,6 +360,13 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     changeSettings(this.transport, this.tcb!, settings)
   }
 
+  outOfOrderBytes(): number {
+    const ranges = this.tcb?.intake?.reassembly
+    let bytes = 0
+    for (let i = 0; ranges && i < ranges.count; i++) bytes += (ranges.endAt(i) - ranges.startAt(i)) | 0
+    return bytes
+  }
+
   info(): TcpInfo | null {
     if (this.isOver) return null
     this.transport.touch()
