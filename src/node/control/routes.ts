@@ -4,7 +4,6 @@ import { fromPlugins } from '../given-plugins.ts'
 import { nameServersOf } from '../links/name-servers.ts'
 import type { Node } from '../node.ts'
 import { nodePlugins } from '../plugin.ts'
-import { copyTotals } from '../plumbing/copy-totals.ts'
 import type { ReadingTopic } from '../processors/readings.ts'
 import { METRICS_CONTENT_TYPE } from '../services/metrics/declaration.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
@@ -69,7 +68,10 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     method: 'GET',
     path: '/copies',
     summary: 'bytes copied, by place, and bytes moved for programs',
-    run: ({ node }) => readWhole(node, ['counters', 'copies'], () => copyTotals(node)),
+    async run({ node }) {
+      const { copyTotals } = await import('../plumbing/copy-totals.ts')
+      return readWhole(node, ['counters', 'copies'], () => copyTotals(node))
+    },
   },
   { method: 'GET', path: '/metrics', summary: 'everything counted, as Prometheus text', run: getMetrics },
   { method: 'GET', path: '/events', summary: 'what happened; ?after=N, ?follow=1', run: getEvents },

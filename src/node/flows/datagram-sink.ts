@@ -3,7 +3,7 @@
 import { ArrivalMeter } from './arrival-meter.ts'
 import { datagramNumberOf, datagramTimeOf, idOf } from './headers.ts'
 import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
-import { ARRIVAL_US_MAX, type DatagramPort, type FlowAlarm, type FlowPlace } from './place.ts'
+import { ARRIVAL_US_MAX, type FlowAlarm, type FlowPlace, type SharedSinkPort } from './place.ts'
 
 /** The missing datagrams count as lost after this time without an arrival, plus the longest delay; in µs. */
 const SILENCE_US = 1_000_000
@@ -14,7 +14,7 @@ export class DatagramSink implements OpenSink {
   readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly meters = new Map<number, ArrivalMeter>()
-  private port: DatagramPort | null = null
+  private port: SharedSinkPort | null = null
   private head: Uint8Array | null = null
   private view!: DataView
   private counted = 0
@@ -35,7 +35,7 @@ export class DatagramSink implements OpenSink {
   async listen(): Promise<this> {
     const { network, datagramPorts } = this.place
     const { port: number, beginUs } = this.order
-    const port: DatagramPort = datagramPorts.get(number) ?? {
+    const port: SharedSinkPort = datagramPorts.get(number) ?? {
       listener: network.listenDatagrams(number),
       sinks: [],
     }
@@ -56,7 +56,7 @@ export class DatagramSink implements OpenSink {
   }
 
   /** @returns the port if this was its last sink */
-  private leavePort(): DatagramPort | null {
+  private leavePort(): SharedSinkPort | null {
     const { port } = this
     this.port = null
     port?.sinks.splice(port.sinks.indexOf(this), 1)

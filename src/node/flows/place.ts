@@ -17,7 +17,7 @@ export interface FlowClock {
 }
 
 /** A sink still waits for its last datagrams when the next workload begins, so they share the port. */
-export interface DatagramPort {
+export interface SharedSinkPort {
   readonly listener: Promise<DatagramListener>
   /** Set once it listens, so that a node that ends can close it at once. */
   socket?: DatagramListener
@@ -31,7 +31,7 @@ export interface FlowPlace {
   >
   readonly clock: FlowClock
   /** The UDP ports on which the node's sinks listen. */
-  readonly datagramPorts: Map<number, DatagramPort>
+  readonly datagramPorts: Map<number, SharedSinkPort>
   /** Gives a TCP connection the name of its flow, for time series. */
   nameConnection?(end: NamedEnd, name: string, hasSize: boolean): void
 }
