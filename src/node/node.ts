@@ -191,8 +191,10 @@ export class Node {
     if (follows !== undefined)
       return this.services.start(config.services, this.directory, signal, this.own.signed)
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
-    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined && !adopts)
+    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined && !adopts) {
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
+      await this.guard.claimAhead(links)
+    }
     for (const link of links) this.addLink(link, adopts?.takeDescriptor(), adopts !== undefined)
     adopts?.onLinked(this)
     if (waitsForAddresses(config, machine)) await givenAddresses(runtime, config.links, this.network)
@@ -438,6 +440,15 @@ export class Node {
     if (this.closing === null) for (const name of [...this.open.keys()]) this.removeLink(name)
     this.closing ??= this.end(false)
     return this.closing
+  }
+
+  /** Not for programs: ends the node as SIGKILL would end its process. Its guard resets its connections. */
+  abandon(): Promise<CloseReport> {
+    this.runtime.watcher = null
+    this.guard?.abandon()
+    // Also during a graceful close, because the devices now belong to the guard.
+    for (const name of [...this.open.keys()]) this.removeLink(name)
+    return this.kill()
   }
 
   /** Amount of data on closed connections that is not delivered yet; 0 once all links have hung up. */

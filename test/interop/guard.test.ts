@@ -1,14 +1,14 @@
 /** Nodes are killed under connections of the kernel's: their guards reset them, refuse new ones, and give way to the next node. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { compiledFile } from '../../src/lab/base/compiled-file.ts'
-import { guardedBy, isAlive, markedProcesses } from '../../src/lab/state/marks.ts'
+import { guardedBy, isAlive, markedProcesses, signalProcess } from '../../src/lab/state/marks.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
@@ -203,5 +203,93 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
   it('is not there with "guard: false"', async () => {
     await startNode(LINKS.tun, { guard: false })
     expect(guards()).toEqual([])
+  })
+
+  describe('shared by the nodes of a process', () => {
+    const at = (...numbers: number[]): string[] => numbers.map(n => `10.${78 + (n >> 8)}.${n & 255}.2`)
+    const deviceIndex = async (n: number): Promise<number> =>
+      Number.parseInt((await ip(`link show k${n}`)).stdout, 10)
+
+    /** Starts guard-nodes.mjs. `order` resolves when it has carried out a line. */
+    function startProcess() {
+      const started = start(process.execPath, here('guard-nodes.mjs'), NETNS)
+      let count = 0
+      const order = (...words: (string | number)[]): Promise<void> => {
+        started.child.stdin!.write(`${words.join(' ')}\n`)
+        return started.said(`done ${++count}\n`)
+      }
+      return { ...started, order }
+    }
+
+    it('answers for killed nodes while the others run, and gives each back alone', async () => {
+      const { order } = startProcess()
+      await order('start', 1, 2, 3, 4)
+      expect(guards()).toHaveLength(1)
+      const before = await deviceIndex(1)
+      for (const n of [1, 2]) {
+        const waiting = await idle(at(n))
+        await order('abandon', n)
+        expect(await waiting.result).toBe('ECONNRESET')
+      }
+      expect([await knock(at(1, 2)), await knock(at(3, 4))]).toEqual(['ECONNREFUSED', 'ok'])
+      expect(guards()).toHaveLength(2)
+
+      await order('start', 1)
+      expect([await knock(at(1)), await knock(at(2))]).toEqual(['ok', 'ECONNREFUSED'])
+      expect(await deviceIndex(1)).toBe(before)
+      await ip('link delete k2')
+      await until(() => guards().length === 1, 'the end of the guard that answers')
+
+      // A power-off leaves neither a device nor a guard, and no reset ends the peer's connection.
+      await idle(at(3))
+      await order('kill', 3)
+      await expect(deviceIndex(3)).rejects.toThrow()
+      expect((await run('ip', ['netns', 'exec', NETNS, 'ss', '-Htn'])).stdout).toMatch(/ESTAB.*10\.78\.3\.2:7/)
+      await order('close', 1, 4)
+      expect(guards()).toEqual([])
+    })
+
+    it('lets the other nodes run while a node waits for its guard, and leaves a borrowed device to it', async () => {
+      await ip('tuntap add k1 mode tun')
+      const { order } = startProcess()
+      await order('start', 1, 2)
+      const waiting = await idle(at(1))
+      await order('abandon', 1)
+      expect(await waiting.result).toBe('ECONNRESET')
+      const shellOf = (pid: number): boolean => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'sh\n'
+      const answering = guards().find(({ pid }) => !shellOf(pid))!
+      signalProcess(answering, 'SIGSTOP')
+      onTestFinished(() => void signalProcess(answering, 'SIGKILL'))
+      await order('begin', 1)
+      expect(await knock(at(2))).toBe('ok')
+      signalProcess(answering, 'SIGCONT')
+      await order('await', 1)
+      expect(await knock(at(1))).toBe('ok')
+      await order('close', 1, 2)
+      expect((await ip('address show k1')).stdout).not.toContain('10.78.1.1')
+    })
+
+    it('is replaced when it is killed, and answers for more nodes than one inbox holds', async () => {
+      const all = Array.from({ length: 290 }, (_, n) => n + 1)
+      const first = startProcess()
+      await first.order('start', 1)
+      const [shell] = guards()
+      signalProcess(shell!, 'SIGKILL')
+      await until(() => guards().some(({ pid }) => pid !== shell!.pid), 'a new guard')
+      for (let n = 1; n < all.length; n += 17) await first.order('start', ...all.slice(n, n + 17))
+      await first.order('close', 2)
+      await first.order('start', 2)
+      expect(guards()).toHaveLength(2)
+      const waiting = await idle(at(...all))
+      await end(first, 'SIGKILL')
+      expect(await waiting.result).toBe('ECONNRESET')
+
+      const second = startProcess()
+      await second.order('start', 2, 260, 290)
+      expect(await knock(at(2, 260, 290))).toBe('ok')
+      expect(await knock(at(1, 3, 259, 289))).toBe('ECONNREFUSED')
+      // Linux removes a group of devices much faster than one after another.
+      await ip(...all.map(n => `link set k${n} group 7`), 'link delete group 7')
+    })
   })
 })

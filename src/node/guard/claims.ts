@@ -1,8 +1,8 @@
 /**
  * How a starting node reclaims a device or an address from a dead node's guard. Each device or address has two abstract
  * Unix sockets in the device's network namespace. Only the node holds the first socket, which thus shows whether the
- * node is alive. The guard also holds the second socket, and exits when a node connects to it. Neither leaves a file
- * behind.
+ * node is alive. The guard also holds the second socket, and gives the dead node up when a node connects to it.
+ * Neither leaves a file behind.
  * The guard hands its devices over. If they were recreated instead, a reconnecting client would briefly find no route,
  * and many clients then give up.
  */
@@ -10,9 +10,25 @@ import { constants } from 'node:os'
 import type { Shim } from '../../stack/host/shim.ts'
 import { MEMORY_BYTES, type PlannedLink, readPlan } from './plan.ts'
 
-/** Longest wait for a guard to end, in ms. It needs a second at most, unless the machine is busy. */
+/** Longest wait for a guard to give way, in ms. It needs a second at most, unless the machine is busy. */
 const WAIT_MS = 10_000
 const PAUSE_MS = 2
+
+/** Work that yields whenever it has to wait for a guard. */
+export type Waiting<Result> = Generator<void, Result>
+
+/** Does the work, and blocks the thread during its pauses. */
+export function waitBlocking(work: Waiting<void>): void {
+  for (const _ of work) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS)
+}
+
+/** Does the work, and lets the other nodes of the process run during its pauses. @param check - throws to give up */
+export async function waitInTurns(work: Waiting<void>, check: () => void): Promise<void> {
+  for (const _ of work) {
+    await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
+    check()
+  }
+}
 
 /** Takes over the descriptor of a dead node's device. */
 type AdoptFd = (link: PlannedLink, fd: number) => void
@@ -24,17 +40,19 @@ export interface GuardClaim {
 }
 
 /**
- * Ends the guard that holds `name`, and blocks until it is gone.
+ * Asks the guard that holds `name` to give way, and waits until it has.
  * @returns null if a live node holds the name or it is otherwise unavailable; opening the device reports those errors
  */
-export function claim(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): GuardClaim | null {
+export function* claim(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): Waiting<GuardClaim | null> {
   const living = shim.abstractListen(namespace, `putnext/node/${name}`)
   if (living < 0) return null
-  const listener = takeFromGuard(shim, namespace, `putnext/guard/${name}`, adoptFd)
-  if (listener < 0) {
-    shim.fdClose(living)
-    return null
+  let listener = -1
+  try {
+    listener = yield* takeFromGuard(shim, namespace, `putnext/guard/${name}`, adoptFd)
+  } finally {
+    if (listener < 0) shim.fdClose(living)
   }
+  if (listener < 0) return null
   const release = (): void => {
     shim.fdClose(listener)
     shim.fdClose(living)
@@ -43,20 +61,21 @@ export function claim(shim: Shim, namespace: string, name: string, adoptFd: Adop
 }
 
 /** @returns the socket, or -errno */
-function takeFromGuard(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): number {
+function* takeFromGuard(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): Waiting<number> {
   const taken = -constants.errno.EADDRINUSE
   let fd = shim.abstractListen(namespace, name)
   if (fd !== taken) return fd
   const request = shim.abstractConnect(namespace, name)
-  const never = new Int32Array(new SharedArrayBuffer(4))
-  for (const end = shim.now() + WAIT_MS * 1_000; fd === taken && shim.now() < end; ) {
-    Atomics.wait(never, 0, 0, PAUSE_MS)
-    fd = shim.abstractListen(namespace, name)
+  try {
+    for (const end = shim.now() + WAIT_MS * 1_000; fd === taken && shim.now() < end; ) {
+      yield
+      fd = shim.abstractListen(namespace, name)
+    }
+    if (request >= 0) receiveDevices(shim, request, adoptFd)
+    return fd
+  } finally {
+    if (request >= 0) shim.fdClose(request)
   }
-  if (request < 0) return fd
-  receiveDevices(shim, request, adoptFd)
-  shim.fdClose(request)
-  return fd
 }
 
 function receiveDevices(shim: Shim, request: number, adoptFd: AdoptFd): void {

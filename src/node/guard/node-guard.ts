@@ -1,16 +1,15 @@
 /**
  * A node's side of its guard, the process that resets the node's connections if the node is killed.
  *
- * The devices' descriptors are parked for the guard in a mailbox, a Unix socket pair held by the node. They keep the
+ * The devices' descriptors are parked for the guard in the node's mailbox. They keep the
  * devices alive if the node dies. A live node can take them back at once, without involving the guard.
  */
 import { openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { zoneNumber } from '../../stack/base/address/zone.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import { inheritLoan } from '../../stack/host/device-loan.ts'
-import { orThrow } from '../../stack/host/host-error.ts'
-import { WaitingGuard } from '../../stack/host/process/waiting-guard.ts'
 import { makeSharedMemory, type SharedMemory } from '../../stack/host/shared-memory.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import type { StackView } from '../../stack/inet/stack.ts'
@@ -22,8 +21,10 @@ import { claimedNames, deviceSetup } from '../links/device-links.ts'
 import type { NodeLink } from '../links/link.ts'
 import { endLoan, forgetLoan, inheritedLoans, loanOf } from '../links/loans.ts'
 import type { Network } from '../network/network.ts'
-import { claim, type GuardClaim } from './claims.ts'
-import { addressAt, type GuardPlan, MEMORY_BYTES, type PlannedLink, writePlan } from './plan.ts'
+import { claim, type GuardClaim, type Waiting, waitBlocking, waitInTurns } from './claims.ts'
+import { answerFor, type GuardSeat, takeSeat, type Ward } from './guard-processes.ts'
+import { Mailbox } from './mailbox.ts'
+import { addressAt, copyState, type GuardPlan, MEMORY_BYTES, type PlannedLink, writePlan } from './plan.ts'
 import { SharedConnections } from './shared-connections.ts'
 
 /** Default time for which a guard answers for a dead node, in ms. */
@@ -44,11 +45,9 @@ interface GuardedNode {
 /** Resources that a node holds once one of its links is guarded. */
 interface Resources {
   readonly memory: SharedMemory
-  /** The mailbox's sending and receiving descriptors. */
-  readonly mailbox: Int32Array
+  readonly seat: GuardSeat
   readonly connections: SharedConnections
   readonly view: () => StackView
-  readonly guard: WaitingGuard
 }
 
 /** Guards of this process's nodes. */
@@ -68,10 +67,11 @@ export class NodeGuard {
   private readonly inherited = new Map<string, number>()
   private readonly stopListening: () => void
   private resources: Resources | null = null
-  /** Descriptors in the mailbox. */
+  /** Devices and claims in the mailbox. */
   private parked: readonly number[] = []
   private pending: NodeJS.Immediate | null = null
   private isOver = false
+  private closing: Promise<void> | null = null
 
   constructor(node: GuardedNode, shim: Shim) {
     this.node = node
@@ -82,11 +82,34 @@ export class NodeGuard {
   }
 
   /**
-   * Ends any dead node's guard that holds a link's device or address. Call it before opening the link.
+   * Claims the links of a starting node ahead of {@link claim}, which would block the other nodes of the process.
+   * @throws StackError if the node is closed meanwhile
+   */
+  async claimAhead(links: readonly LinkConfig[]): Promise<void> {
+    const check = (): void => {
+      if (this.closing !== null) throw new StackError('ERR_STREAM_CLOSED', 'the node was closed during its start')
+    }
+    for (const link of links) {
+      check()
+      await waitInTurns(this.takeClaims(link), check)
+    }
+  }
+
+  /**
+   * Takes a link's device and address from any dead node's guard that holds them. Call it before opening the link.
    * @returns the descriptor of the link's device if a guard had it; the caller owns it
    */
   claim(link: LinkConfig): number | undefined {
+    waitBlocking(this.takeClaims(link))
+    const setup = deviceSetup(link, Boolean(this.node.processors)) ?? ''
+    const descriptor = this.inherited.get(setup)
+    this.inherited.delete(setup)
+    return descriptor
+  }
+
+  private *takeClaims(link: LinkConfig): Waiting<void> {
     const { shim, node, inherited } = this
+    if (this.claims.has(link.name)) return
     const { namespace, names } = claimedNames(link, node.config.name)
     const multiQueue = Boolean(node.processors)
     const adoptFd = ({ setup, loan }: PlannedLink, fd: number): void => {
@@ -99,14 +122,12 @@ export class NodeGuard {
         inherited.set(setup, fd)
       else this.discard(fd)
     }
-    this.claims.set(
-      link.name,
-      names.flatMap(name => claim(shim, namespace, name, adoptFd) ?? []),
-    )
-    const setup = deviceSetup(link, multiQueue) ?? ''
-    const descriptor = inherited.get(setup)
-    inherited.delete(setup)
-    return descriptor
+    const claims: GuardClaim[] = []
+    this.claims.set(link.name, claims)
+    for (const name of names) {
+      const one = yield* claim(shim, namespace, name, adoptFd)
+      if (one !== null) claims.push(one)
+    }
   }
 
   /** Closes a device of a dead node that this node does not use. */
@@ -182,35 +203,72 @@ export class NodeGuard {
     this.node.events.add('warn', 'node.no-guard', text)
   }
 
+  private ward(): Ward {
+    return { shim: this.shim, name: this.node.config.name, warn: error => this.warn(error) }
+  }
+
   private begin(): Resources {
     const { shim, node } = this
     const memory = makeSharedMemory(shim, MEMORY_BYTES)
-    const mailbox = new Int32Array(2)
-    const result = shim.unixPair(mailbox)
-    if (result < 0) shim.fdClose(memory.fd)
-    orThrow(result, 'make a socket for the guard')
+    let seat: GuardSeat
+    try {
+      seat = takeSeat(this.ward())
+    } catch (error) {
+      shim.fdClose(memory.fd)
+      throw error
+    }
     const connections = new SharedConnections(memory.bytes, crypto.getRandomValues(new Int32Array(1))[0]!)
     const view = node.network.mirrorTo!(connections, () => this.updateSoon())
-    const guard = new WaitingGuard(node.config.name, [mailbox[1]!, memory.fd], error => this.warn(error))
     // First, because it decides whether this process or the guard returns the borrowed devices.
     if (active.size === 0) process.prependListener('exit', atExit)
     active.add(this)
-    return { memory, mailbox, connections, view, guard }
+    return { memory, seat, connections, view }
   }
 
-  private parkFds({ mailbox }: Resources, descriptors: readonly number[]): void {
-    const { shim } = this
+  private parkFds({ seat, memory }: Resources, descriptors: readonly number[]): void {
     if (String(descriptors) === String(this.parked)) return
-    for (const _ of this.parked) shim.fdClose(shim.receiveDescriptor(mailbox[1]!))
     this.parked = descriptors
-    for (const fd of descriptors) orThrow(shim.sendDescriptor(mailbox[0]!, fd), 'hand a device to the guard')
+    seat.mailbox.hold(descriptors.length === 0 ? [] : [memory.fd, ...descriptors])
+  }
+
+  /**
+   * Has a guard answer from now on, as if the node's process had been killed. The caller must close the links in the
+   * same turn of the event loop.
+   */
+  abandon(): void {
+    if (this.isActive) this.update()
+    try {
+      if (this.resources !== null && this.parked.length > 0) this.handOver(this.resources)
+    } catch (error) {
+      this.warn(error as Error)
+    }
+    void this.close()
+  }
+
+  private handOver({ memory }: Resources): void {
+    const { shim } = this
+    using mailbox = new Mailbox(shim)
+    // The guard gets a copy, because the node empties its table as it ends.
+    const copy = makeSharedMemory(shim, MEMORY_BYTES)
+    try {
+      copyState(memory.bytes, copy.bytes)
+      mailbox.hold([copy.fd, ...this.parked])
+    } finally {
+      shim.fdClose(copy.fd)
+    }
+    answerFor(this.ward(), mailbox.receiver)
+    this.leaveLoans()
+  }
+
+  private leaveLoans(): void {
+    for (const { stream } of this.claimedLinks()) forgetLoan(stream)
   }
 
   /** Handles a program that exits without closing the node. The guard resets open connections and then exits. */
   exits(): void {
     if (this.resources?.connections.size === 0 && !this.node.processors) void this.dismiss()
     else this.update(0)
-    if (this.isActive) for (const { stream } of this.claimedLinks()) forgetLoan(stream)
+    if (this.isActive) this.leaveLoans()
   }
 
   private async dismiss(): Promise<void> {
@@ -220,21 +278,21 @@ export class NodeGuard {
     if (resources === null) return
     active.delete(this)
     if (active.size === 0) process.off('exit', atExit)
-    this.parkFds(resources, [])
-    for (const fd of [...resources.mailbox, resources.memory.fd]) shim.fdClose(fd)
-    await resources.guard.dismiss()
+    shim.fdClose(resources.memory.fd)
+    await resources.seat.leave()
   }
 
   /**
-   * Ends the guard on a clean shutdown. On return, only the node holds the devices. Resolves once the guard has exited.
+   * Leaves the guard on a clean shutdown. On return, only the node holds the devices. If the guard has no other node,
+   * resolves once it has exited.
    */
   close(): Promise<void> {
-    const gone = this.dismiss()
+    this.closing ??= this.dismiss()
     this.stopListening()
     for (const link of [...this.claims.keys()]) this.release(link)
     for (const fd of this.inherited.values()) this.discard(fd)
     this.inherited.clear()
-    return gone
+    return this.closing
   }
 }
 

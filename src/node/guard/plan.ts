@@ -45,7 +45,7 @@ export interface GuardRoute {
 }
 
 export interface GuardPlan {
-  /** Links in the order of their descriptors in the mailbox. The claims' descriptors follow. */
+  /** Links in the order of their descriptors in the node's mailbox, where they follow the memory. The claims come last. */
   readonly links: readonly PlannedLink[]
   readonly addresses: readonly PlannedAddress[]
   /** Routes, best first. */
@@ -64,10 +64,6 @@ export interface GuardedConnection {
   /** Zone of a link-local peer; else 0. */
   readonly zone: number
 }
-
-/** Descriptors that the guard inherits. */
-export const MAILBOX_FD = 3
-export const MEMORY_FD = 4
 
 /** Capacity of the table, equal to TCP's default limit. Peers of further connections are reset only when they send. */
 export const CONNECTIONS_MAX = 262_144
@@ -134,6 +130,15 @@ export function readPlan(memory: Uint8Array): GuardPlan | null {
   return JSON.parse(text, (key, value) =>
     ADDRESS_KEYS.includes(key) && value !== null ? BigInt(value) : value,
   ) as GuardPlan
+}
+
+/** Copies the plan and the table into new memory, and touches only the pages that are in use. */
+export function copyState(from: Uint8Array, to: Uint8Array): void {
+  const words = wordsOf(from)
+  const used = Math.min(words[SLOTS_USED]!, CONNECTIONS_MAX)
+  writePlan(to, readPlan(from)!)
+  wordsOf(to)[SLOTS_USED] = used
+  wordsOf(to).set(words.subarray(TABLE_WORD, TABLE_WORD + used * SLOT_WORDS), TABLE_WORD)
 }
 
 export function readConnections(memory: Uint8Array): GuardedConnection[] {

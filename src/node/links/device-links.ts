@@ -14,7 +14,7 @@ import { followDevice, isFirstProcessor } from './follow-device.ts'
 import { watchSocketDrops, watchTunDrops } from './kernel-drops.ts'
 import { refuseOtherDevice, refuseSharedDevice, setUpKernelSide, takenAddresses } from './kernel-setup.ts'
 import { always, isWireguard, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
-import { endLoan, inheritedLoans, keepLoan, releaseLoan } from './loans.ts'
+import { endLoan, inheritedLoans, keepLoan, loanOf, releaseLoan } from './loans.ts'
 
 /** The path of a namespace named in a configuration, or '' for the current one. */
 function namespacePath(netns: string | undefined): string {
@@ -92,9 +92,10 @@ export function openDeviceLink(
     if (isClosed) return
     isClosed = true
     endWatch?.()
+    const isLeftToGuard = stream !== undefined && loanOf(stream) === undefined
     if (stream !== undefined) releaseLoan(stream)
     stream?.close()
-    if (loan !== null) endLoan(runtime, shim, loan)
+    if (loan !== null && !isLeftToGuard) endLoan(runtime, shim, loan)
   }
   try {
     stream = Stream.open(runtime, config.driver, {

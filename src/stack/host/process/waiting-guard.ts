@@ -1,13 +1,13 @@
 /**
- * The guard that waits while its node is alive. It is only a shell: on EOF on stdin, it execs the program that answers
- * for the dead node. A second Node.js process per node would cost gigabytes in a lab of 256 nodes.
+ * The guard that waits while its nodes are alive. It is only a shell: on EOF on stdin, it execs the program that answers
+ * for the dead nodes. A second Node.js process for each node's process would cost gigabytes in a lab of 256 nodes.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { distFile } from '../package-path.ts'
 import { withholdDescriptors } from './processes.ts'
 
-/** Environment variable that gives a guard the process id of its node. */
+/** Environment variable that gives a guard the id of its nodes' process. */
 export const GUARD_VARIABLE = 'PUTNEXT_GUARD_OF'
 
 const PROGRAM = 'node/guard/main.js'
@@ -16,23 +16,25 @@ const AGAIN_MS = 1_000
 
 export class WaitingGuard {
   private readonly name: string
-  private readonly descriptors: readonly number[]
+  private readonly inbox: number
   private readonly onError: (error: Error) => void
   private child: ChildProcess | null = null
   private again: NodeJS.Timeout | undefined
 
   /**
-   * @param name - the node's name, shown in process lists
-   * @param descriptors - passed to the guard as descriptors 3 and up
+   * @param name - a node's name, shown in process lists
+   * @param inbox - passed to the guard as descriptor 3
    */
-  constructor(name: string, descriptors: readonly number[], onError: (error: Error) => void) {
+  constructor(name: string, inbox: number, onError: (error: Error) => void) {
     this.name = name
-    this.descriptors = descriptors
+    this.inbox = inbox
     this.onError = onError
-    this.start()
   }
 
-  private start(): void {
+  /** Starts the shell, unless it is running. */
+  start(): void {
+    if (this.child !== null) return
+    clearTimeout(this.again)
     const args = [
       '-c',
       'read -r _; exec "$@"',
@@ -49,7 +51,7 @@ export class WaitingGuard {
         env,
         cwd: '/',
         detached: true,
-        stdio: ['pipe', 'ignore', 'ignore', ...this.descriptors],
+        stdio: ['pipe', 'ignore', 'ignore', this.inbox],
       })
       child.on('error', this.onError)
       if (child.pid === undefined) return
@@ -64,6 +66,19 @@ export class WaitingGuard {
     } catch (error) {
       this.onError(error as Error)
     }
+  }
+
+  /**
+   * Runs the program although this process lives. It is not replaced.
+   * @param onEnd - gets false if the program did not start, failed or was killed
+   */
+  answerNow(onEnd: (isDone: boolean) => void): void {
+    this.start()
+    const { child } = this
+    this.child = null
+    if (child === null) return onEnd(false)
+    child.once('exit', code => onEnd(code === 0))
+    child.stdin!.destroy()
   }
 
   /** Kills the guard. Resolves once it has exited. */

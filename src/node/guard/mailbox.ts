@@ -1,0 +1,54 @@
+/**
+ * A mailbox is a Unix socket pair in which descriptors are parked. They stay open as long as any process holds the
+ * receiving end, or that end is itself parked in such a mailbox. With Linux's default buffer, about 270 fit.
+ */
+import { constants } from 'node:os'
+import { orThrow } from '../../stack/host/host-error.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+
+const PARK = 'hand a device to the guard'
+
+/** Takes all descriptors out of a mailbox. The caller owns them. */
+export function receiveAll(shim: Shim, receiver: number): number[] {
+  const descriptors: number[] = []
+  for (let fd = shim.receiveDescriptor(receiver); fd >= 0; fd = shim.receiveDescriptor(receiver))
+    descriptors.push(fd)
+  return descriptors
+}
+
+export class Mailbox {
+  readonly receiver: number
+  private readonly sender: number
+  private readonly shim: Shim
+
+  /** @throws StackError */
+  constructor(shim: Shim) {
+    const ends = new Int32Array(2)
+    orThrow(shim.unixPair(ends), 'make a socket for the guard')
+    this.sender = ends[0]!
+    this.receiver = ends[1]!
+    this.shim = shim
+  }
+
+  /** Parks a copy of a descriptor. @returns false if the mailbox is full @throws StackError */
+  offer(fd: number): boolean {
+    const result = this.shim.sendDescriptor(this.sender, fd)
+    return result !== -constants.errno.EAGAIN && orThrow(result, PARK) === 0
+  }
+
+  /** Replaces the contents with copies of `descriptors`. @throws StackError */
+  hold(descriptors: readonly number[]): void {
+    const { shim } = this
+    for (const fd of receiveAll(shim, this.receiver)) shim.fdClose(fd)
+    for (const fd of descriptors) orThrow(shim.sendDescriptor(this.sender, fd), PARK)
+  }
+
+  close(): void {
+    this.shim.fdClose(this.sender)
+    this.shim.fdClose(this.receiver)
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
+  }
+}
