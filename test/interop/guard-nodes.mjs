@@ -7,8 +7,12 @@ import { checkNodeConfig, Node } from '../../dist/node/index.js'
 
 const nodes = new Map()
 
+/** @param {number} n */
 function begin(n) {
-  const addresses = host => [`10.${78 + (n >> 8)}.${n & 255}.${host}/24`, `fd78:${n}::${host}/64`]
+  const addresses = (/** @type {number} */ host) => [
+    `10.${78 + (n >> 8)}.${n & 255}.${host}/24`,
+    `fd78:${n}::${host}/64`,
+  ]
   const link = { name: `k${n}`, driver: 'tun', netns: process.argv[2], addresses: addresses(2) }
   const links = [{ ...link, kernel: { addresses: addresses(1) } }]
   nodes.set(n, Node.start(checkNodeConfig({ version: 1, name: `n${n}`, links, services: ['echo'] })))
@@ -16,7 +20,7 @@ function begin(n) {
 
 let count = 0
 for await (const line of createInterface({ input: process.stdin })) {
-  const [order, ...numbers] = line.split(' ')
+  const [order = '', ...numbers] = line.split(' ')
   for (const n of numbers.map(Number)) {
     if (order === 'start' || order === 'begin') begin(n)
     if (order === 'begin') continue

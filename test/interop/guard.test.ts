@@ -244,7 +244,9 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
       await idle(at(3))
       await order('kill', 3)
       await expect(deviceIndex(3)).rejects.toThrow()
-      expect((await run('ip', ['netns', 'exec', NETNS, 'ss', '-Htn'])).stdout).toMatch(/ESTAB.*10\.78\.3\.2:7/)
+      expect((await run('ip', ['netns', 'exec', NETNS, 'ss', '-Htn'])).stdout).toMatch(
+        /ESTAB.*10\.78\.3\.2:7/,
+      )
       await order('close', 1, 4)
       expect(guards()).toEqual([])
     })

@@ -43,7 +43,12 @@ export interface GuardClaim {
  * Asks the guard that holds `name` to give way, and waits until it has.
  * @returns null if a live node holds the name or it is otherwise unavailable; opening the device reports those errors
  */
-export function* claim(shim: Shim, namespace: string, name: string, adoptFd: AdoptFd): Waiting<GuardClaim | null> {
+export function* claim(
+  shim: Shim,
+  namespace: string,
+  name: string,
+  adoptFd: AdoptFd,
+): Waiting<GuardClaim | null> {
   const living = shim.abstractListen(namespace, `putnext/node/${name}`)
   if (living < 0) return null
   let listener = -1

@@ -25,10 +25,14 @@ function adopt(memoryFd: number, descriptors: readonly number[]): boolean {
   for (const loan of plan?.otherLoans ?? []) returnDevice(shim, loan)
   // Descriptors are missing if the process died while this node was changing its links.
   if (plan === null || plan.links.length === 0 || descriptors.length <= plan.links.length) return false
-  const node = new DeadNode(ports, { plan, connections: readConnections(memory), memoryFd, descriptors }, () => {
-    nodes.delete(node)
-    if (nodes.size === 0) readInbox()
-  })
+  const node = new DeadNode(
+    ports,
+    { plan, connections: readConnections(memory), memoryFd, descriptors },
+    () => {
+      nodes.delete(node)
+      if (nodes.size === 0) readInbox()
+    },
+  )
   nodes.add(node)
   return true
 }

@@ -87,7 +87,8 @@ export class NodeGuard {
    */
   async claimAhead(links: readonly LinkConfig[]): Promise<void> {
     const check = (): void => {
-      if (this.closing !== null) throw new StackError('ERR_STREAM_CLOSED', 'the node was closed during its start')
+      if (this.closing !== null)
+        throw new StackError('ERR_STREAM_CLOSED', 'the node was closed during its start')
     }
     for (const link of links) {
       check()
