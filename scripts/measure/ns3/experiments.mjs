@@ -79,7 +79,7 @@ export function verdictOf(putnext, ns3, linux) {
 }
 
 /** Figures that are known to exceed Linux's. docs/benchmarks/ns3.md gives the reason. */
-const KNOWN = ['dumbbell: drops, %', 'step: drops, %', 'fq-codel: drops, %']
+const KNOWN = ['dumbbell: drops, %', 'step: drops, %']
 /** Largest ratio to Linux's figure that this reason covers. */
 const KNOWN_RATIO_MAX = 2
 
