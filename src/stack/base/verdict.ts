@@ -4,7 +4,7 @@
  * The ways in which a run can differ from its settings.
  * - `memory`: packets were dropped for lack of memory.
  * - `overrun`: packets were dropped by a queue that no setting describes, such as the kernel's in front of a device.
- * - `late`: a link delivered its packets late, or a workload sent late.
+ * - `late`: a link delivered its packets late, or a workload sent or read late.
  * - `cpu`: a process was saturated, so the CPU set the rate.
  * - `code`: a user's code failed.
  * - `network`: the real network between machines lost or delayed frames.

@@ -17,6 +17,7 @@ import { flowNameWriter } from '../../state/flow-name-file.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
 import { KernelNetwork } from './kernel-network.ts'
 import { FlowSockets } from './kernel-sockets.ts'
+import { SinkStalls } from './sink-stalls.ts'
 
 const shim = loadShim()
 // The loop has no protocols. It provides the timers, and the memory through which the sockets read and write.
@@ -27,6 +28,7 @@ const sockets = new FlowSockets(loop)
 const writeName = flowNameWriter(new LabDirectory(process.argv[2]!))
 const portsOfHosts = new Map<unknown, FlowPlace['datagramPorts']>()
 const carrier = new Socket({ fd: 3 })
+const stalls = new SinkStalls(deviation => server.send({ deviation }))
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {
   const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
   if (!portsOfHosts.has(host)) portsOfHosts.set(host, new Map())
@@ -37,7 +39,7 @@ const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, ho
     nameConnection: writeName.bind(null, host!),
   }
   return {
-    openSink: (order, onFlow) => openFlowSink(place, order, onFlow),
+    openSink: async (order, onFlow) => stalls.watch(await openFlowSink(place, order, onFlow)),
     openSource: async (order, onFlow) => new FlowSource(place, order, onFlow),
   }
 })
