@@ -9,6 +9,7 @@ int32_t table_add(struct table *t, void *item) {
   for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
     if (t->items[slot] != NULL) continue;
     t->items[slot] = item;
+    if (slot >= t->used) t->used = slot + 1;
     return (int32_t)(t->generations[slot] << SLOT_BITS | slot);
   }
   return -EMFILE;

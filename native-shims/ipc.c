@@ -169,11 +169,18 @@ static void unmap(napi_env env, void *data, void *hint) {
   (void)munmap(data, (size_t)(uintptr_t)hint);
 }
 
+static napi_value mapped_buffer(napi_env env, void *base, size_t bytes) {
+  napi_value buffer = NULL;
+  if (!failed(env, napi_create_external_arraybuffer(env, base, bytes, unmap, (void *)(uintptr_t)bytes, &buffer)))
+    return buffer;
+  (void)munmap(base, bytes);
+  return NULL;
+}
+
 /* memoryMap(fd, bytes) -> ArrayBuffer, unmapped when it is garbage, or -errno; -EINVAL if the memory is smaller */
 static napi_value call_memory_map(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   int32_t fd = arg_int(&a), bytes = arg_int(&a);
-  napi_value buffer = NULL;
   if (a.failed) return NULL;
   if (bytes <= 0) return result_int(&a, -EINVAL);
   /* fstat would do as well, but its symbol is that of glibc 2.33, and Node runs from 2.28 on. */
@@ -181,12 +188,30 @@ static napi_value call_memory_map(napi_env env, napi_callback_info info) {
   if (size < 0) return result_int(&a, -errno);
   if (size < bytes) return result_int(&a, -EINVAL);
   void *base = mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  return base == MAP_FAILED ? result_int(&a, -errno) : mapped_buffer(env, base, (size_t)bytes);
+}
+
+/* memoryReserve(bytes) -> ArrayBuffer, unmapped when it is garbage, or -errno */
+static napi_value call_memory_reserve(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t bytes = arg_int(&a);
+  if (a.failed) return NULL;
+  if (bytes <= 0) return result_int(&a, -EINVAL);
+  void *base = mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (base == MAP_FAILED) return result_int(&a, -errno);
-  if (failed(env, napi_create_external_arraybuffer(env, base, (size_t)bytes, unmap, (void *)(uintptr_t)bytes, &buffer))) {
-    (void)munmap(base, (size_t)bytes);
-    return NULL;
-  }
-  return buffer;
+  /* A huge page would turn the first byte of each region into 2 MiB. */
+  (void)madvise(base, (size_t)bytes, MADV_NOHUGEPAGE);
+  return mapped_buffer(env, base, (size_t)bytes);
+}
+
+/* memoryDiscard(bytes) -> 0 or -errno; frees the pages that lie wholly within the array */
+static napi_value call_memory_discard(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  struct region r = arg_bytes(&a);
+  if (a.failed) return NULL;
+  const uintptr_t mask = (uintptr_t)sysconf(_SC_PAGESIZE) - 1;
+  const uintptr_t from = ((uintptr_t)r.base + mask) & ~mask, to = ((uintptr_t)r.base + r.length) & ~mask;
+  return result_int(&a, to <= from || madvise((void *)from, to - from, MADV_DONTNEED) == 0 ? 0 : -errno);
 }
 
 static const struct method methods[] = {
@@ -199,6 +224,8 @@ static const struct method methods[] = {
     {"receiveDescriptor", call_receive_descriptor},
     {"memoryMake", call_memory_make},
     {"memoryMap", call_memory_map},
+    {"memoryReserve", call_memory_reserve},
+    {"memoryDiscard", call_memory_discard},
 };
 
 bool define_ipc(napi_env env, napi_value exports, struct shim *shim) {

@@ -50,7 +50,7 @@ static void free_shim(napi_env env, void *data, void *hint) {
   struct shim *shim = data;
   (void)env;
   (void)hint;
-  for (size_t i = 0; i < SLOT_COUNT; i++) free(shim->arenas.items[i]);
+  for (size_t i = 0; i < shim->arenas.used; i++) free(shim->arenas.items[i]);
   ring_close(&shim->ring);
   free(shim);
 }

@@ -6,6 +6,7 @@
 #include "uv-poll.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -27,7 +28,7 @@ static struct port *arg_port(struct args *a) {
 }
 
 static bool owned(const struct shim *shim, int fd) {
-  for (size_t i = 0; i < SLOT_COUNT; i++) {
+  for (size_t i = 0; i < shim->ports.used; i++) {
     const struct port *port = shim->ports.items[i];
     if (port != NULL && port->x.fd == fd) return true;
   }
@@ -287,10 +288,19 @@ static napi_value call_fd_close(napi_env env, napi_callback_info info) {
   return result_int(&a, close(fd) == 0 ? 0 : -errno);
 }
 
+/* fdDuplicate(fd) -> another descriptor of the same file, or -errno */
+static napi_value call_fd_duplicate(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a);
+  if (a.failed) return NULL;
+  int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  return result_int(&a, copy < 0 ? -errno : copy);
+}
+
 static const struct method methods[] = {
     {"attach", call_attach},      {"detach", call_detach},  {"pollStart", call_poll_start},
     {"pollStop", call_poll_stop}, {"portRef", call_port_ref}, {"pin", call_pin},
-    {"exchange", call_exchange},  {"fdClose", call_fd_close},
+    {"exchange", call_exchange},  {"fdClose", call_fd_close}, {"fdDuplicate", call_fd_duplicate},
     {"streamWrite", call_stream_write}, {"streamRead", call_stream_read}, {"stayAwake", call_stay_awake},
 };
 

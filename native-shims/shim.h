@@ -12,7 +12,7 @@
 
 #include "exchange.h"
 
-enum { SLOT_BITS = 10, SLOT_COUNT = 1 << SLOT_BITS, PATH_BYTES = 4096 };
+enum { SLOT_BITS = 15, SLOT_COUNT = 1 << SLOT_BITS, PATH_BYTES = 4096 };
 
 struct arena {
   struct region bytes;
@@ -22,6 +22,7 @@ struct arena {
 
 /* Numbered things of one kind. A number carries its slot's generation, so a stale one finds nothing. */
 struct table {
+  uint32_t used; /* no slot from this one on has ever had an item */
   void *items[SLOT_COUNT];
   uint32_t generations[SLOT_COUNT];
 };

@@ -29,6 +29,8 @@ export interface NodePlugin extends Plugin {
   readonly keys?: ObjectEntries
   /** The key before which its keys are listed. They come last by default. */
   readonly keysBefore?: string
+  /** Those of its keys with which a node may share a process; see `ServiceInfo.sharesProcess`. */
+  readonly sharedKeys?: readonly string[]
   /** Its services by their keys under `services`, in start order. Add their types to the interface `Services`. */
   readonly services?: Readonly<Record<string, ServiceInfo>>
   /** Side effects and secrets of its keys, and of its services' options. */

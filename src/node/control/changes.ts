@@ -96,10 +96,13 @@ async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   return { path, ...several, ...securityProvider()?.programFacts(node) }
 }
 
-async function postConfig({ node, body }: ControlContext): Promise<unknown> {
+async function postConfig({ node, body, gate }: ControlContext): Promise<unknown> {
   const { config, reopen } = body as ConfigRequest
   // Only the wording of mistakes needs the YAML parser, which a lab's node does not load otherwise.
-  const checked = validNodeConfig(config) ?? (await import('../config/config.ts')).checkNodeConfig(config)
+  const checked =
+    (await gate?.checkConfig(config)) ??
+    validNodeConfig(config) ??
+    (await import('../config/config.ts')).checkNodeConfig(config)
   if (checked.links.some(needsLoading)) await loadDrivers(checked.links)
   const { takeOver } = await import('../links/take-over.ts')
   const taken = node.agent?.applyFile(node, config as Record<string, unknown>, reopen)

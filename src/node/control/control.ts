@@ -17,6 +17,7 @@ import { nodePlugins } from '../plugin.ts'
 import { Captures } from '../plumbing/captures.ts'
 import { UPGRADES } from './changes.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './connections.ts'
+import type { ControlGate } from './context.ts'
 import type { ControlRoute } from './control-plugin.ts'
 import { controlRoutes } from './routes.ts'
 
@@ -54,6 +55,8 @@ export interface ControlOptions {
   readonly path: string
   /** Called when a client asks the node to shut down; it should close the control port and the node. */
   readonly onShutdown?: () => void
+  /** Not for programs. */
+  readonly gate?: ControlGate
 }
 
 /**
@@ -66,6 +69,7 @@ export class ControlPort {
   private readonly captures: Captures
   private readonly server: Server
   private readonly onShutdown: (() => void) | undefined
+  private readonly gate: ControlGate | undefined
   private readonly closing = new AbortController()
   private readonly upgraded = new Set<Duplex>()
   private readonly connections: ControlConnections
@@ -75,6 +79,7 @@ export class ControlPort {
     this.captures = new Captures(node)
     this.path = options.path
     this.onShutdown = options.onShutdown
+    this.gate = options.gate
     this.connections = new ControlConnections((name, text) => node.events.add('warn', name, text))
     this.server = createServer({
       headersTimeout: HEADER_TIMEOUT_MS,
@@ -93,6 +98,7 @@ export class ControlPort {
       this.upgrade(request, socket)
     })
     this.server.on('clientError', (_error, socket) => socket.destroy())
+    this.gate?.attach(this.server)
   }
 
   /**
@@ -146,6 +152,7 @@ export class ControlPort {
       const text = await readText(request)
       const handler = 'load' in route ? await route.load() : route
       const body = handler.schema === undefined ? undefined : checkBody(handler.schema, text)
+      if (route.method === 'POST') this.gate?.admit(route.path, body)
       const signal = AbortSignal.any([gone.signal, this.closing.signal])
       const shutdown = (): void => {
         const { onShutdown } = this
@@ -165,6 +172,7 @@ export class ControlPort {
           response,
           signal,
           shutdown,
+          gate: this.gate,
         })
       const checked = handler.schema === undefined ? '' : text
       const result = await (route.method === 'POST' ? this.change(request, checked, run) : run())
@@ -207,6 +215,7 @@ export class ControlPort {
       const run = UPGRADES.get(url.pathname)
       if (run === undefined)
         throw new StackError('ERR_NOT_FOUND', `there is nothing to upgrade to at ${url.pathname}`)
+      this.gate?.admit(url.pathname, undefined)
       await this.change(request, '', () => run(this.node, url, socket))
     }
     begin().catch(error => {

@@ -118,13 +118,15 @@ export class NodeLoop {
 
   constructor(options: NodeLoopOptions = {}) {
     const arena = options.arena ?? new Arena()
-    const machine = options.machine ?? new HostMachine(options.shim)
+    const machine: Machine = options.machine ?? new HostMachine(options.shim)
     const { shim } = machine
     const life = options.life ?? machine.beginLife()
     this.machine = machine
     this.shim = shim
     this.holds = new ProgramHold(null, machine.keepsProgram)
-    this.busyPoll = new BusyPoll(options.spinUs ?? (grantedCpus() > 1 ? SPIN_US : 0))
+    // Polling would keep the other nodes of a shared process waiting.
+    const maySpin = grantedCpus() > 1 && machine.nodesInProcess === undefined
+    this.busyPoll = new BusyPoll(options.spinUs ?? (maySpin ? SPIN_US : 0))
     this.pollers = this.busyPoll.others
     this.runtime = new Runtime({
       arena,

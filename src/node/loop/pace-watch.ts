@@ -61,9 +61,9 @@ export class PaceWatch {
   }
 
   /** If a lab has started this process, shares its load with the lab's others, and notices the lab's pauses. */
-  joinLab(name: string, { shim, loadBoard: path }: Machine): void {
+  joinLab(name: string, { shim, loadBoard: path, nodesInProcess }: Machine): void {
     if (path === undefined) return
-    this.board = { path, name, onlyForwards: false }
+    this.board = { path, name: nodesInProcess ? `the shared process of ${name}` : name, onlyForwards: false }
     shim?.watchUrgent?.()
   }
 

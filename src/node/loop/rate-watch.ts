@@ -2,10 +2,16 @@
 import type { PacedLink } from '../../stack/streams/pace.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { LoadBoard } from './load-board.ts'
-import { isFull, isHeavy, isSaturated, type LinkLoad, narrowest, type ThreadTimes } from './saturation.ts'
-
-/** Time for which a rate must be short before that is reported, in µs. Slow start and compiling take less. */
-const SHORT_US_MIN = 900_000
+import {
+  between,
+  isFull,
+  isHeavy,
+  isSaturated,
+  type LinkLoad,
+  narrowest,
+  SHORT_US_MIN,
+  type ThreadTimes,
+} from './saturation.ts'
 
 /** Traffic up to this multiple of the rates of the full links may be limited by those. */
 const EXPLAINED_FACTOR = 2
@@ -109,9 +115,3 @@ export function rateWatchOf(
   watch.onlyForwards = board?.onlyForwards ?? false
   return watch
 }
-
-const between = (a: ThreadTimes, b: ThreadTimes): ThreadTimes => ({
-  ranUs: b.ranUs - a.ranUs,
-  waitedUs: b.waitedUs - a.waitedUs,
-  polledUs: b.polledUs - a.polledUs,
-})

@@ -2,6 +2,8 @@
 
 /** Share of the time in which a saturated thread works or waits for a CPU. */
 const SATURATED_SHARE = 0.85
+/** Time for which a shortage must last before it is reported, in µs. Slow start and compiling take less. */
+export const SHORT_US_MIN = 900_000
 /** Share of its rate from which a link counts as full. */
 const FULL_SHARE = 0.9
 /** Traffic that can saturate a thread: packets or bytes in a second. */
@@ -15,6 +17,12 @@ export interface ThreadTimes {
   /** The part of `ranUs` in which it only polled. */
   readonly polledUs: number
 }
+
+export const between = (a: ThreadTimes, b: ThreadTimes): ThreadTimes => ({
+  ranUs: b.ranUs - a.ranUs,
+  waitedUs: b.waitedUs - a.waitedUs,
+  polledUs: b.polledUs - a.polledUs,
+})
 
 /** A link's traffic in one period. */
 export interface LinkLoad {

@@ -9,8 +9,11 @@ import { threadPortPath } from '../base/state-dir.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { ControlPort } from '../control/control.ts'
 import { blameModules } from '../modules/stray-faults.ts'
-import { Node, type NodeOptions } from '../node.ts'
+import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../node.ts'
 import { takeWatchRequests } from '../watch/watch-request.ts'
+
+/** Largest node file. A lab writes the traces of a node's links into it. */
+export const NODE_FILE_BYTES_MAX = 16 * 1024 * 1024
 
 /** The node that `node run` is to run. */
 export interface NodePlan {
@@ -67,9 +70,7 @@ export async function runLife(
   options: LifeOptions,
 ): Promise<LifeOutcome> {
   const { config = own, onStarted, onReady, onEnding, ...given } = options
-  const watchers = control === null ? 0 : takeWatchRequests(control)
-  const early = watchers === 0 ? null : await import('../watch/early-watches.ts')
-  const onCreated = (node: Node): void => early?.watchEarly(node, watchers)
+  const onCreated = await earlyWatcher(control)
   const faults = new Uncaught(blameModules)
   const node = await Node.start(config, { events, directory: dirname(file), onCreated, ...given }).catch(
     error => {
@@ -106,11 +107,20 @@ export async function runLife(
       process.off('exit', removeSockets)
     }
   }
-  const { arenaWhole, arena } = await node.close()
-  const left = arena.blocksInUse + arena.viewsInUse + arena.foreignInUse
+  const report = await node.close()
   const fault = end.fault === null ? null : String((end.fault as Error).stack ?? end.fault)
-  const leak = `${left} blocks were not freed: ${arena.holders.join('; ')}`
-  return { name: node.name, uptimeSeconds: node.uptimeSeconds, arenaWhole, fault, leak }
+  const { name, uptimeSeconds } = node
+  return { name, uptimeSeconds, arenaWhole: report.arenaWhole, fault, leak: leakText(report) }
+}
+
+export const leakText = ({ arena }: CloseReport): string =>
+  `${arena.blocksInUse + arena.viewsInUse + arena.foreignInUse} blocks were not freed: ${arena.holders.join('; ')}`
+
+/** The hook that serves the watchers which wait for the node with this control socket. */
+export async function earlyWatcher(control: string | null): Promise<CreationListener> {
+  const watchers = control === null ? 0 : takeWatchRequests(control)
+  const early = watchers === 0 ? null : await import('../watch/early-watches.ts')
+  return node => early?.watchEarly(node, watchers)
 }
 
 /** The sockets of a node's IPC port: one for each thread. */

@@ -208,6 +208,11 @@ export interface ServiceInfo<
   processors?(options: NoInfer<Options>, running: NoInfer<Running>): number | 'all'
   /** The reason why a node with this service cannot have several processors. */
   readonly needsOneProcessor?: string
+  /**
+   * True if a node with this service may share a process. The service must use only the node's sockets and timers, keep
+   * no state in variables of a module, start no program or thread, and never block on the disk.
+   */
+  readonly sharesProcess?: boolean
   /** True if the service runs a user's code. */
   readonly loadsCode?: boolean
   /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */

@@ -2,6 +2,7 @@
 
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { NameServers } from '../../stack/inet/ether/link-configurer.ts'
+import type { Machine } from '../../stack/machine/machine.ts'
 import type { ArenaState } from '../../stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type FailedModule, withFailures } from '../base/failed-module.ts'
@@ -34,6 +35,8 @@ export interface NodeStatus {
   readonly name: string
   readonly version: string
   readonly pid: number
+  /** Present if the node shares its process: the number of nodes there. Figures of CPU and memory cover them all. */
+  readonly nodesInProcess?: number
   readonly uptimeSeconds: number
   readonly links: readonly LinkStatus[]
   /** Host names that the node knows. */
@@ -70,6 +73,7 @@ interface DescribedStack {
 
 interface DescribedNode extends DescribedStack {
   readonly config: NodeConfig
+  readonly loop: { readonly machine: Machine }
   readonly uptimeSeconds: number
   readonly links: ReadonlyMap<string, NodeLink>
   readonly services: { unhealthy(): Readonly<Record<string, string>> }
@@ -86,12 +90,14 @@ export const stackStatus = ({ runtime, network }: DescribedStack): StackStatus =
 
 export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
   const { config, links } = node
+  const { nodesInProcess } = node.loop.machine
   const stacks = node.whole?.status() ?? stackStatus(node)
   const unhealthyServices = node.services.unhealthy()
   return {
     name: config.name,
     version,
     pid: process.pid,
+    ...(nodesInProcess && { nodesInProcess: nodesInProcess() }),
     uptimeSeconds: node.uptimeSeconds,
     links: [...links.values()].map(link => linkStatus(link, stacks.network as InterfacesView)),
     hosts: config.hosts,

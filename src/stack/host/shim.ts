@@ -67,6 +67,8 @@ export interface ShimPorts {
   streamRead(port: PortId, at: number, count: number): number
   /** Closes a descriptor that no port owns (`-EBUSY` if one does). */
   fdClose(fd: number): number
+  /** @returns another descriptor of the same open file, which is closed on exec */
+  fdDuplicate(fd: number): number
 }
 
 /** Arenas and bulk work on bytes. */
@@ -204,6 +206,10 @@ export interface ShimIpc {
   memoryMake(bytes: number): number
   /** @returns the memory, which is unmapped when garbage-collected; or -errno */
   memoryMap(fd: number, bytes: number): ArrayBuffer | number
+  /** Like {@link memoryMap}, for zeroed memory of this process alone. The kernel accounts only the pages in use. */
+  memoryReserve(bytes: number): ArrayBuffer | number
+  /** Returns the whole pages within `bytes` to the kernel. Their content is lost. */
+  memoryDiscard(bytes: Uint8Array): number
 }
 
 /** Starting and ending other programs. */

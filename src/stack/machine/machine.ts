@@ -34,6 +34,9 @@ export interface Machine {
   /** True while the machine holds back its callbacks. Machines that cannot pause omit it. */
   readonly isPaused?: boolean
 
+  /** The number of nodes in the process, this one included. Only the machines of a shared process have it. */
+  readonly nodesInProcess?: () => number
+
   /** True in a dry run: wires stand for all links, and services leave the host alone. */
   readonly isDryRun?: boolean
 

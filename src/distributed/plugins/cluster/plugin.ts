@@ -75,6 +75,7 @@ export const clusterPlugin: LabPlugin = {
   },
   keys: { cluster: clusterSchema },
   keysBefore: 'trust',
+  sharedKeys: ['cluster'],
   complete: config => ({ ...config, services: inCluster(config.services, config.cluster) }),
   aroundServices: shareStores,
   services: { member, mapreduce, jobs, programs },

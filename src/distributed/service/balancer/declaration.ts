@@ -287,6 +287,7 @@ function mistakeIn(farms: readonly FarmConfig[], { kind, forwarding, services }:
 }
 
 export const balancer = declareService({
+  sharesProcess: true,
   // A stack gets its balancer once, and the service keeps the names that it found.
   fixes: ['balancer', 'names'],
   options,

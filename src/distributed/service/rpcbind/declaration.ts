@@ -41,6 +41,7 @@ const options = v.pipe(
 )
 
 export const rpcbind = declareService({
+  sharesProcess: true,
   options,
   belongsToNetwork: true,
   ports: onUdpAndTcp,

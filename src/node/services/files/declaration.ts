@@ -54,6 +54,7 @@ const options = v.pipe(
 )
 
 export const files = declareService({
+  sharesProcess: true,
   options,
   required: ['a directory', 'directory: PATH'],
   belongsToNetwork: true,

@@ -29,6 +29,7 @@ const options = v.pipe(
 )
 
 export const iperf = declareService({
+  sharesProcess: true,
   options,
   belongsToNetwork: true,
   ports: given => onTcp({ port: iperfPort(given) }),

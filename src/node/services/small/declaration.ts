@@ -56,6 +56,7 @@ const portsOf = (given: ServicePorts) =>
 const common = {
   ports: portsOf,
   belongsToNetwork: true,
+  sharesProcess: true,
   check: addressNeedsKernel,
   processors: () => 'all' as const,
 }

@@ -49,6 +49,10 @@ export function keepLog(isJson = inherited()?.isJson ?? false): Pick<typeof proc
   return { stdout: unchanged(stdout, out), stderr: unchanged(stderr, err) }
 }
 
+/** A log in a file, for a process that has several. */
+export const fileLog = (fd: number): ((text: string) => void) =>
+  writeOf(counting(descriptorSink(fd), { isJson: false, lost: inherited()?.lost ?? sharedNumber() }, true))
+
 const writeOf =
   (sink: LogSink) =>
   (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {

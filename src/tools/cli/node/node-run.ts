@@ -20,6 +20,7 @@ import { agentOf, nodePlugins } from '../../../node/plugin.ts'
 import {
   type LifeOutcome,
   type LifeProcess,
+  NODE_FILE_BYTES_MAX,
   type NodePlan,
   type RunNode,
   runLife,
@@ -35,15 +36,12 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 
-/** Largest node file. A lab writes the traces of a node's links into it. */
-const FILE_BYTES_MAX = 16 * 1024 * 1024
-
 export const nodeRun: CommandRun = async invocation => {
   const { args, out, host, signal } = invocation
   const file = args.required('FILE')
   if (!args.flag('dry-run')) await out.beginDaemon()
   const child = await joinSupervisor(host.env)
-  const text = child?.text ?? readTextFile(file, { maxBytes: FILE_BYTES_MAX })
+  const text = child?.text ?? readTextFile(file, { maxBytes: NODE_FILE_BYTES_MAX })
   const local = child?.text === undefined ? { directory: dirname(file), warn: out.warn.bind(out) } : undefined
   const config = withPort(
     await readConfig(file, text, local),

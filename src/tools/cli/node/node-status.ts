@@ -50,6 +50,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
   const { dns = { servers: [], search: [] } } = status
   return [
     `${name}: putnext ${version}, process ${pid}, up ${uptimeSeconds.toFixed(1)} s`,
+    ...(status.nodesInProcess === undefined ? [] : [sharingLine(status.nodesInProcess)]),
     ...warnings.flatMap(({ message, hint }) => [
       `  warning: ${message}`,
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
@@ -94,6 +95,9 @@ function processorLine(processor: NonNullable<NodeStatus['processors']>[number])
   const work = `${packetsIn} packets in, ${packetsOut} out, ${counted(connections, 'connection')}, busy ${busySeconds.toFixed(1)} s`
   return `  thread ${index}: ${answers ? work : `does not answer; last seen with ${work}`}`
 }
+
+const sharingLine = (nodes: number): string =>
+  `  shared process: ${counted(nodes, 'node')}; the CPU time in iperf and the memory in the metrics are those of the whole process`
 
 const dnsText = ({ servers, search }: NodeStatus['dns']): string =>
   servers.join(', ') + (search.length === 0 ? '' : `; search ${search.join(', ')}`)

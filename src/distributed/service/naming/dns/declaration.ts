@@ -68,6 +68,7 @@ const options = v.pipe(
 )
 
 export const dns = declareService({
+  sharesProcess: true,
   precedesCentre: true,
   uses: () => ['names'],
   errorRate: { done: ['answered'], failed: ['forward-failed', 'refused-full', 'no-buffers'] },

@@ -1,0 +1,46 @@
+/** Reads the configurations of the nodes that share a process. */
+import { dirname } from 'node:path'
+import { readTextFile } from '../../stack/host/file/text-file.ts'
+import { validNodeConfig } from '../config/meaning.ts'
+import type { NodeConfig, NodeConfigInput } from '../config/schema.ts'
+import { NODE_FILE_BYTES_MAX } from './node-life.ts'
+import { needsOwnProcess, reasonForOwnProcess } from './sharing.ts'
+
+export class SharedConfigs {
+  /** The last table of hosts, and its JSON. All nodes of a lab have the same, so it is checked and kept once. */
+  private hosts: { readonly text: string; readonly table: NodeConfig['hosts'] } | null = null
+
+  /** @param file - written by a lab, in JSON @throws StackError */
+  read(file: string, namespace: string): Promise<NodeConfig> {
+    const text = readTextFile(file, { maxBytes: NODE_FILE_BYTES_MAX })
+    const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
+    return this.check(JSON.parse(text), namespace, lacksTraces ? file : undefined)
+  }
+
+  /**
+   * Checks the content of a node file, and puts its devices into `namespace`.
+   * @param file - its path, if it may name trace files
+   * @throws StackError, also if the node may not share a process
+   */
+  async check(value: unknown, namespace: string, file?: string): Promise<NodeConfig> {
+    const written = value as NodeConfigInput
+    const text = JSON.stringify(written?.hosts ?? {})
+    const known = this.hosts?.text === text ? this.hosts.table : undefined
+    const rest = known === undefined ? written : { ...written, hosts: {} }
+    const config =
+      (file === undefined ? validNodeConfig(rest) : null) ??
+      // Only mistakes and traces need the YAML parser.
+      (await import('../config/config.ts')).parseNodeConfig(
+        JSON.stringify(rest),
+        file ?? 'configuration',
+        file === undefined ? undefined : { directory: dirname(file) },
+      )
+    const reason = reasonForOwnProcess(written)
+    if (reason !== null) throw needsOwnProcess(config.name, `have this configuration: ${reason}`)
+    // In place, because the checks remember these objects.
+    config.hosts = known ?? config.hosts
+    for (const link of config.links) if (link.driver !== 'wire') Object.assign(link, { netns: namespace })
+    this.hosts = { text, table: config.hosts }
+    return config
+  }
+}

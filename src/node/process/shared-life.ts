@@ -1,0 +1,206 @@
+/** One life of a node in a process that it shares. It stands for what signals do to a node's own process. */
+import { closeSync, openSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import { Tun } from '../../stack/driver/tun.ts'
+import { fileLog } from '../../stack/host/process/process-log.ts'
+import type { Shim } from '../../stack/host/shim.ts'
+import { assertFree } from '../../stack/host/socket-file.ts'
+import { Arena } from '../../stack/streams/mblk/arena.ts'
+import { EventLog } from '../base/event-log.ts'
+import { controlSocketPath } from '../base/state-dir.ts'
+import { ControlPort } from '../control/control.ts'
+import { Node } from '../node.ts'
+import { earlyWatcher, leakText } from './node-life.ts'
+import type { SharedArenas } from './shared-arenas.ts'
+import type { SharedConfigs } from './shared-config.ts'
+import { SharedControl } from './shared-control.ts'
+import type { LoadedNode } from './shared-load.ts'
+import { SharedMachine } from './shared-machine.ts'
+
+export interface SharedNodePlan {
+  /** The node file, as a lab writes it for `node run`. */
+  readonly file: string
+  /** The file to which the lines of `node run` are appended. */
+  readonly log: string
+  /** Path of the node's network namespace. */
+  readonly namespace: string
+}
+
+export type SharedEnd = 'stop' | 'kill' | 'power-off'
+
+export interface SharedLife {
+  /**
+   * Resolves with words such as "exit code 1" when the node has ended for any reason. Its devices and sockets are
+   * closed by then. It never rejects.
+   */
+  readonly ended: Promise<string>
+  /** Like SIGTERM, like SIGKILL, or like SIGKILL for the node and its guard. A kill may follow a stop. */
+  end(how: SharedEnd): void
+  /** Like SIGSTOP: the node handles no packet, timer or request. */
+  pause(): void
+  resume(): void
+}
+
+/** The parts that the lives of a process have in common. */
+export interface LifeHome {
+  readonly shim: Shim
+  readonly configs: SharedConfigs
+  readonly arenas: SharedArenas
+  count(): number
+  /** Resolves when it is this node's turn to start. */
+  turnToStart(): Promise<void>
+  onStarted(): void
+}
+
+const KILLED = 'signal SIGKILL'
+
+export class NodeInProcess implements SharedLife {
+  readonly ended: Promise<string>
+  private readonly home: LifeHome
+  private readonly machine: SharedMachine
+  /** Aborted by every kind of end. */
+  private readonly ending = new AbortController()
+  private readonly killing = new AbortController()
+  private write: ((text: string) => void) | null = null
+  private logFd = -1
+  private memory: Uint8Array | null = null
+  /** Null until the node has started, and after its end. */
+  private node: Node | null = null
+  private control: SharedControl | null = null
+  private port: ControlPort | null = null
+
+  constructor(plan: SharedNodePlan, home: LifeHome) {
+    this.home = home
+    this.machine = new SharedMachine(home.shim, plan.namespace, () => home.count())
+    this.ended = this.live(plan)
+  }
+
+  /** Null unless the node runs. */
+  get load(): LoadedNode | null {
+    const { node, machine } = this
+    return node && { runtime: node.runtime, isPaused: machine.isPaused, devices: devicesOf(node) }
+  }
+
+  /** Adds text to the node's log, unless the node is dead. */
+  log(text: string): void {
+    if (!this.killing.signal.aborted) this.write?.(`${text}\n`)
+  }
+
+  end(how: SharedEnd): void {
+    this.ending.abort()
+    if (how === 'stop') return this.resume()
+    if (this.killing.signal.aborted) return
+    this.killing.abort()
+    this.die()
+  }
+
+  /** A stop for a node whose namespace is about to be removed. */
+  endWithNamespace(): void {
+    // The kernel waits for each device that it removes. With their namespaces, they go all at once.
+    for (const { kind, gone, device } of this.node === null ? [] : devicesOf(this.node))
+      if (kind !== 'ethernet' && !gone) this.home.shim.tunPersist(device.fd, 1)
+    this.end('stop')
+  }
+
+  pause(): void {
+    if (this.killing.signal.aborted) return
+    this.machine.pause()
+    this.control?.follow()
+  }
+
+  resume(): void {
+    this.machine.resume()
+    this.control?.follow()
+  }
+
+  private async live(plan: SharedNodePlan): Promise<string> {
+    let isClean = false
+    try {
+      this.logFd = openSync(plan.log, 'a', 0o600)
+      this.write = fileLog(this.logFd)
+      await this.home.turnToStart()
+      if (!this.ending.signal.aborted) await this.start(plan)
+      await aborted(this.ending.signal)
+      isClean = await Promise.race([this.stop(), aborted(this.killing.signal).then(() => false)])
+    } catch (error) {
+      const { message, hint } = error as Error & { hint?: string }
+      const text = `putnext: ${message}${hint === undefined ? '' : `\n  hint: ${hint}`}`
+      if (this.write === null) process.stderr.write(`${text}\n`)
+      this.log(text)
+    }
+    await this.release()
+    return this.killing.signal.aborted ? KILLED : `exit code ${isClean ? 0 : 1}`
+  }
+
+  private async start({ file, namespace }: SharedNodePlan): Promise<void> {
+    const { home, machine } = this
+    const config = await home.configs.read(file, namespace)
+    const path = config.control === false ? null : (config.control ?? controlSocketPath(config.name))
+    if (path !== null) await assertFree(path)
+    const events = new EventLog()
+    events.listen(({ time, level, name, text }) => this.log(`${time} ${level} ${name}: ${text}`))
+    this.memory = home.arenas.take(config.arena.size)
+    const arena = new Arena({ memory: this.memory })
+    const onCreated = await earlyWatcher(path)
+    const node = await Node.start(config, { machine, arena, events, directory: dirname(file), onCreated })
+    this.node = node
+    home.onStarted()
+    if (this.killing.signal.aborted) return this.die()
+    const gate = new SharedControl(config.name, machine, changed => home.configs.check(changed, namespace))
+    this.control = gate
+    if (path !== null)
+      this.port = await ControlPort.open(node, { path, gate, onShutdown: () => this.ending.abort() })
+    const ipc = node.ipc === null ? '' : `, IPC port ${node.ipc.path}`
+    this.log(`ready: ${node.name}${path === null ? '' : `, control port ${path}`}${ipc}`)
+  }
+
+  /** @returns whether the node has freed all its memory */
+  private async stop(): Promise<boolean> {
+    const { node } = this
+    if (node === null) return true
+    this.machine.closeInBackground()
+    const report = await node.close()
+    this.log(`${node.name} ended: ${report.arenaWhole ? 'the arena is whole' : leakText(report)}`)
+    return report.arenaWhole
+  }
+
+  /** Cuts the node off at once. The links go before a pause ends, so that no waiting packet leaves. */
+  private die(): void {
+    const { node, machine } = this
+    machine.closeInBackground()
+    this.control?.cut()
+    void this.port?.close()
+    if (node !== null) {
+      // Also during an orderly close, which `kill` would let go on.
+      for (const name of [...node.links.keys()]) node.removeLink(name)
+      void node.kill()
+    }
+    machine.resume()
+  }
+
+  private async release(): Promise<void> {
+    const { node, machine } = this
+    try {
+      await node?.close()
+    } catch (error) {
+      this.log(`putnext: ${(error as Error).message}`)
+    }
+    await machine.closed()
+    if (this.killing.signal.aborted) this.control?.cut()
+    // Close the socket last: a client that sees it disappear knows that the node has ended.
+    await this.port?.close()
+    await setImmediate()
+    if (this.memory !== null) this.home.arenas.giveBack(this.memory)
+    if (this.logFd >= 0) closeSync(this.logFd)
+    this.node = this.port = this.control = this.memory = this.write = null
+  }
+}
+
+const devicesOf = ({ links }: Node): Tun[] =>
+  [...links.values()].flatMap(({ stream: { driverState } }) =>
+    driverState instanceof Tun ? driverState : [],
+  )
+
+const aborted = (signal: AbortSignal): Promise<unknown> =>
+  new Promise(resolve => (signal.aborted ? resolve(null) : signal.addEventListener('abort', resolve)))

@@ -1,0 +1,96 @@
+/** The machine of one of the nodes that share a process: this host, with the node's own namespace and pause. */
+import { close } from 'node:fs'
+import type { PortId, Shim } from '../../stack/host/shim.ts'
+import { PausableHost } from '../../stack/machine/pausable-host.ts'
+
+/** The descriptors that the event loop polls for one node. */
+class NodePorts {
+  /** Closes of descriptors that run on other threads; null while descriptors close at once. */
+  closing: Promise<unknown>[] | null = null
+  private readonly shim: Shim
+  /** Each port's descriptor, and the events that its owner waits for; 0 for none. */
+  private readonly open = new Map<PortId, { readonly fd: number; events: number }>()
+  private isPaused = false
+
+  constructor(shim: Shim) {
+    this.shim = shim
+  }
+
+  attached(port: PortId, fd: number): PortId {
+    if (port >= 0) this.open.set(port, { fd, events: 0 })
+    return port
+  }
+
+  /** @param events - 0 stops polling */
+  poll(port: PortId, events: number): number {
+    const known = this.open.get(port)
+    if (known !== undefined) known.events = events
+    return events === 0 || this.isPaused ? this.shim.pollStop(port) : this.shim.pollStart(port, events)
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused
+    for (const [port, { events }] of this.open) if (events !== 0) this.poll(port, events)
+  }
+
+  /** The last close of a device or packet socket waits for the kernel for many ms, which would stall all nodes. */
+  detach(port: PortId): number {
+    const fd = this.open.get(port)?.fd
+    this.open.delete(port)
+    const copy = fd === undefined || this.closing === null ? -1 : this.shim.fdDuplicate(fd)
+    const result = this.shim.detach(port)
+    if (copy >= 0) this.closing!.push(new Promise(resolve => close(copy, resolve)))
+    return result
+  }
+}
+
+/** The addon for one node. The calls of the data path are inherited, so they cost nothing more. */
+function shimOfNode(shim: Shim, ports: NodePorts, namespace: string): Shim {
+  const own: Partial<Shim> = {
+    attach: (fd, ...rest) => ports.attached(shim.attach(fd, ...rest), fd),
+    detach: port => ports.detach(port),
+    pollStart: (port, events) => ports.poll(port, events),
+    pollStop: port => ports.poll(port, 0),
+    // An empty path means the current namespace, which for this node is not that of the process.
+    tunOpen: (path, ...rest) => shim.tunOpen(path || namespace, ...rest),
+    packetOpen: path => shim.packetOpen(path || namespace),
+    netlinkOpen: (path, protocol) => shim.netlinkOpen(path || namespace, protocol),
+    nsFile: (path, ...rest) => shim.nsFile(path || namespace, ...rest),
+    abstractListen: (path, name) => shim.abstractListen(path || namespace, name),
+    abstractConnect: (path, name) => shim.abstractConnect(path || namespace, name),
+  }
+  return Object.setPrototypeOf(own, shim)
+}
+
+export class SharedMachine extends PausableHost {
+  readonly nodesInProcess: () => number
+  private readonly ports: NodePorts
+
+  /** @param namespace - path of the node's network namespace */
+  constructor(shim: Shim, namespace: string, nodesInProcess: () => number) {
+    const ports = new NodePorts(shim)
+    super(shimOfNode(shim, ports, namespace))
+    this.ports = ports
+    this.nodesInProcess = nodesInProcess
+  }
+
+  override pause(): void {
+    super.pause()
+    this.ports.setPaused(true)
+  }
+
+  override resume(): void {
+    if (this.isPaused) this.ports.setPaused(false)
+    super.resume()
+  }
+
+  /** Call it when the node begins to end. Its devices then close on other threads. */
+  closeInBackground(): void {
+    this.ports.closing ??= []
+  }
+
+  /** Resolves when the devices that the node has closed are gone. */
+  async closed(): Promise<void> {
+    await Promise.all(this.ports.closing ?? [])
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * Runs many nodes in this process. Each has its own network namespace, packet memory, log and control port.
+ * docs/internals/nodes-and-labs.md describes what they share.
+ */
+import { setImmediate } from 'node:timers/promises'
+import { StackError } from '../../stack/base/errors.ts'
+import { Uncaught } from '../../stack/host/process/uncaught.ts'
+import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
+import { HostMachine } from '../../stack/machine/host.ts'
+import { tuneCompiler } from '../loop/tune-compiler.ts'
+import { SharedArenas } from './shared-arenas.ts'
+import { SharedConfigs } from './shared-config.ts'
+import { type LifeHome, NodeInProcess, type SharedLife, type SharedNodePlan } from './shared-life.ts'
+import { LOAD_CHECK_MS, SharedLoad } from './shared-load.ts'
+
+export type { SharedLife, SharedNodePlan }
+
+/** An error that nothing catches ends the process, from the constructor until {@link close}. */
+export class SharedNodes {
+  private readonly lives = new Set<NodeInProcess>()
+  private readonly home: LifeHome
+  private readonly load: SharedLoad
+  private readonly faults = new Uncaught(() => false)
+  /** Also keeps the process alive; null without nodes. */
+  private timer: NodeJS.Timeout | null = null
+  private lastTurn: Promise<void> = Promise.resolve()
+
+  /** @throws StackError `ERR_SHIM_MISSING` */
+  constructor() {
+    const shim = loadShim()
+    // A clone's own build comes before the prebuilt addon.
+    if ((shim as Partial<Shim>).memoryReserve === undefined)
+      throw new StackError('ERR_SHIM_MISSING', 'the native addon is too old for shared processes', {
+        hint: `remove build/putnext.node, or ${shimHint()}`,
+      })
+    this.load = new SharedLoad(new HostMachine(shim))
+    this.faults.others = error => this.fail(error)
+    this.home = {
+      shim,
+      configs: new SharedConfigs(),
+      arenas: new SharedArenas(shim),
+      count: () => this.lives.size,
+      turnToStart: () => this.turnToStart(),
+      onStarted: () => {
+        this.load.noteStart()
+        tuneCompiler()
+      },
+    }
+  }
+
+  /** Starts a node. A failure goes to its log, and ends its life. */
+  start(node: SharedNodePlan): SharedLife {
+    const life = new NodeInProcess(node, this.home)
+    this.lives.add(life)
+    this.timer ??= setInterval(() => this.checkLoad(), LOAD_CHECK_MS)
+    void life.ended.then(() => {
+      this.lives.delete(life)
+      if (this.lives.size > 0) return
+      clearInterval(this.timer!)
+      this.timer = null
+    })
+    return life
+  }
+
+  /** Ends all nodes in order. Their TUN devices stay, so remove their namespaces afterwards. */
+  async close(): Promise<void> {
+    const lives = [...this.lives]
+    for (const life of lives) life.endWithNamespace()
+    await Promise.all(lives.map(({ ended }) => ended))
+    this.faults.forget()
+  }
+
+  /** One node starts in each turn of the event loop, so that the running ones are served in between. */
+  private turnToStart(): Promise<void> {
+    this.lastTurn = this.lastTurn.then(() => setImmediate()).then(() => this.load.noteStart())
+    return this.lastTurn
+  }
+
+  private checkLoad(): void {
+    this.load.check(() => [...this.lives].flatMap(({ load }) => load ?? []))
+  }
+
+  /** The error may have left variables of the process in any state, so no node can go on. */
+  private fail(error: unknown): never {
+    const cause = String((error as Error | null)?.stack ?? error)
+    const text = `putnext: an uncaught error ended the shared process, and so all its nodes: ${cause}`
+    for (const life of this.lives) life.log(text)
+    process.stderr.write(`${text}\n`)
+    process.exit(1)
+  }
+}

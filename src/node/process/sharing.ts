@@ -1,0 +1,90 @@
+/**
+ * Decides which nodes may share a process. All lists here are allow-lists, so a new key, driver, module, service or
+ * request needs its own process until it is known to use only the node's stack.
+ */
+import { StackError } from '../../stack/base/errors.ts'
+import { pushSpecOf } from '../config/module-entry.ts'
+import type { NodeConfigInput } from '../config/schema.ts'
+import { declaredServices } from '../config/services.ts'
+import { nodePlugins } from '../plugin.ts'
+import { kernelAddressOf } from '../services/kernel-options.ts'
+
+const words = (text: string): readonly string[] => text.split(/\s+/)
+
+const KEYS =
+  words(`version name kind seed processors arena control ipc guard links routes hosts dns forwarding
+  filter services verify autopush modules limits tcp`)
+const DRIVERS = words('tun tap ethernet wire')
+const LINK_KEYS =
+  words(`name driver addresses silent modules mtu device offload txqueuelen joinDatagrams kernel mac
+  dhcp leaseFile slaac eager ignoreDown memory wire ethernet`)
+const MODULES = words('ether impair capture filter null')
+/** The control port's POST requests and upgrades. A GET changes nothing. */
+const REQUESTS =
+  words(`/plumbing /inject /ping /reach /capture /capture/start /capture/stop /tcp/listen /serve /iperf
+  /programs /faults /filter /filter/trace /routes /config /shutdown /udp /tcp /flows /rpc /farm`)
+const PLUMBING_OPS = words('push insert remove pop configure ioctl dismiss')
+
+const USERS_CODE = 'it runs a module of yours'
+
+type LinkInput = NonNullable<NodeConfigInput['links']>[number]
+
+/**
+ * Why a node needs a process of its own, as words for the status; null if it may share one.
+ * @param config - the content of a valid node file
+ */
+export function reasonForOwnProcess(config: NodeConfigInput): string | null {
+  const { processors = 1, modules = [], ipc, links = [], autopush = {} } = config
+  const key = unknownKey(config, [...KEYS, ...nodePlugins().flatMap(({ sharedKeys = [] }) => sharedKeys)])
+  if (key !== undefined) return `it has the key "${key}"`
+  if (processors !== 1) return 'it has several threads'
+  if (!Array.isArray(modules)) return 'it runs only signed code'
+  if (modules.length > 0) return USERS_CODE
+  if (typeof ipc === 'object' && ipc.mapped === true) return 'programs map its memory'
+  const reasons = [
+    ...links.map(reasonOfLink),
+    ...Object.values(autopush).map(reasonOfModules),
+    ...servicesOf(config).map(([name, options]) => reasonOfService(name, options)),
+  ]
+  return reasons.find(reason => reason !== null) ?? null
+}
+
+const unknownKey = (value: object, known: readonly string[]): string | undefined =>
+  Object.entries(value).find(([key, given]) => given !== undefined && !known.includes(key))?.[0]
+
+function reasonOfLink(link: LinkInput): string | null {
+  if (link.driver === 'wireguard') return "its WireGuard link uses the kernel's sockets"
+  if (!DRIVERS.includes(link.driver as string)) return 'it runs a driver of yours'
+  const key = unknownKey(link, LINK_KEYS)
+  return key === undefined ? reasonOfModules(link.modules) : `its link ${link.name} has the key "${key}"`
+}
+
+function reasonOfModules(entries: LinkInput['modules'] = []): string | null {
+  return entries.every(entry => MODULES.includes(pushSpecOf(entry).module)) ? null : USERS_CODE
+}
+
+function servicesOf({ services = [] }: NodeConfigInput): [name: string, options: unknown][] {
+  if (Array.isArray(services)) return services.map(name => [name, true])
+  return Object.entries(services).filter(([, options]) => options !== false && options !== undefined)
+}
+
+function reasonOfService(name: string, options: unknown): string | null {
+  const info = declaredServices().find(([known]) => known === name)?.[1]
+  if (info?.sharesProcess !== true) return `it runs the service ${name}`
+  return kernelAddressOf(options) === null ? null : `its service ${name} uses the kernel's sockets`
+}
+
+/** The error for something that a node cannot do while it shares a process. @param what - such as "load a module" */
+export const needsOwnProcess = (node: string, what: string): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `${node} shares its process with other nodes, so it cannot ${what}`, {
+    hint: `give ${node} "ownProcess: true" in the lab file, and run "putnext lab up" with that file again`,
+  })
+
+/** Checks a POST request or an upgrade on the control port. @throws StackError `ERR_NOT_SUPPORTED` */
+export function checkSharedRequest(node: string, path: string, body: unknown): void {
+  if (!REQUESTS.includes(path))
+    throw needsOwnProcess(node, path === '/inspector' ? 'open an inspector' : `answer ${path}`)
+  if (path !== '/plumbing') return
+  const { op } = body as { op: string }
+  if (!PLUMBING_OPS.includes(op)) throw needsOwnProcess(node, `${op} a module of yours`)
+}
