@@ -148,6 +148,7 @@ const FOR_THE_PROJECT = {
   'lab/remove': 'src/lab/netns/remove.ts',
   'lab/up': 'src/lab/netns/up.ts',
   'node/module-loader': 'src/node/modules/module-loader.ts',
+  'node/shared-nodes': 'src/node/process/shared-nodes.ts',
   'node/program-environment': 'src/node/running/program-environment.ts',
   'service/nfs/server': 'src/distributed/service/nfs/server.ts',
   'sim/campaign/clients': 'src/distributed/plugins/store/campaign/clients.ts',

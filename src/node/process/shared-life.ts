@@ -69,6 +69,7 @@ export class NodeInProcess implements SharedLife {
   private node: Node | null = null
   private control: SharedControl | null = null
   private port: ControlPort | null = null
+  private isPoweredOff = false
 
   constructor(plan: SharedNodePlan, home: LifeHome) {
     this.home = home
@@ -91,6 +92,7 @@ export class NodeInProcess implements SharedLife {
     this.ending.abort()
     if (how === 'stop') return this.resume()
     if (this.killing.signal.aborted) return
+    this.isPoweredOff = how === 'power-off'
     this.killing.abort()
     this.die()
   }
@@ -171,11 +173,9 @@ export class NodeInProcess implements SharedLife {
     machine.closeInBackground()
     this.control?.cut()
     void this.port?.close()
-    if (node !== null) {
-      // Also during an orderly close, which `kill` would let go on.
-      for (const name of [...node.links.keys()]) node.removeLink(name)
-      void node.kill()
-    }
+    // `kill` would let an orderly close go on.
+    if (this.isPoweredOff) for (const name of [...(node?.links.keys() ?? [])]) node!.removeLink(name)
+    void (this.isPoweredOff ? node?.kill() : node?.abandon())
     machine.resume()
   }
 
