@@ -9,6 +9,7 @@ import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { run } from '../../src/tools/bench/copies/copies.ts'
 import { WORKLOADS } from '../../src/tools/bench/copies/copies-steps.ts'
 import { CHECK_BYTES } from '../../src/tools/bench/end/pattern.ts'
+import { openingOf } from '../../src/tools/bench/report/copies-opening.ts'
 import { copiesText } from '../../src/tools/bench/report/copies-text.ts'
 import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 
@@ -70,6 +71,15 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
     expect(result.operations.map(({ name }) => name)).toContain('split of a message in two')
     expect(result.warnings.join()).toContain('1 round decides nothing')
     expect(said.join('\n')).toMatch(/^\[3\/6\] round 1 of 1: messages of 64\sKiB \(about/m)
+  })
+
+  it('--extra-copy measures two arms, for as long as --seconds says, and claims nothing else', async () => {
+    const plan = { firstWarmupSeconds: 0.05 }
+    const result = await run({ inproc: true, extraCopy: true, rounds: 1, seconds: 0.1, plan })
+    expect(result.arms.map(({ id }) => id)).toEqual(['g', 'h'])
+    expect(result).toMatchObject({ seconds: 0.1, workloads: [], crossover: null, moduleSlope: null })
+    expect(openingOf(result)).toHaveLength(1)
+    await expect(run({ extraCopy: true, module: 'mine.mjs' })).rejects.toThrow('only two built-in variants')
   })
 
   describe("with a module of one's own", () => {

@@ -1,18 +1,11 @@
 /** The documents have the figures of the saved runs, as scripts/figures writes them. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import {
-  DOCUMENTS,
-  filled,
-  README,
-  runsBefore,
-  savedScenarios,
-  withHeadlines,
-  withTable,
-} from '../../scripts/project/figures/marks.mjs'
-import { byScenario, GUARDED, PLAN } from '../../scripts/project/figures/plan.mjs'
+import { DOCUMENTS, filled, README, withHeadlines, withTable } from '../../scripts/project/figures/marks.mjs'
+import { byScenario, GUARDED, minutesOf, PARTS, PLAN } from '../../scripts/project/figures/plan.mjs'
 import { FIGURES_SINCE } from '../../scripts/project/figures/releases.mjs'
-import { summaryText } from '../../scripts/project/figures/summary.mjs'
+import { runsBefore, savedScenarios, savedTables } from '../../scripts/project/figures/saved-runs.mjs'
+import { HEADLINES, type Row, summaryText, twiceText } from '../../scripts/project/figures/summary.mjs'
 import * as bench from '../../src/tools/bench/documents.ts'
 
 const saved = savedScenarios(bench)
@@ -23,7 +16,7 @@ it.each(DOCUMENTS)('%s is what scripts/figures --saved writes', path => {
   expect(text).toContain('<!--= ')
   expect(text).not.toMatch(/^(?:[-*] |\d+\. )?<!--= [^>]+ -->.+$/m)
   // A new benchmark has a question mark until the figures are taken.
-  expect(filled(bench, saved, text, () => '?')).toBe(text)
+  expect(filled(bench, saved, savedTables().reduce(withTable, text), () => '?')).toBe(text)
 })
 
 it('the page has only runs of the plan, taken for the last release or since: "sudo scripts/figures" takes them', () => {
@@ -33,8 +26,26 @@ it('the page has only runs of the plan, taken for the last release or since: "su
   for (const path of DOCUMENTS) expect(() => fill(readFileSync(path, 'utf8'))).not.toThrow()
 })
 
-it('the plan leaves time to spare within half an hour', () => {
-  expect(PLAN.reduce((sum, { minutes }) => sum + minutes, 0)).toBeLessThan(25)
+it('the plan leaves time to spare within an hour, in parts of at most ten minutes', () => {
+  expect(minutesOf(PLAN)).toBeLessThanOrEqual(57)
+  expect(Math.max(...PARTS.map(minutesOf))).toBeLessThanOrEqual(10)
+})
+
+it('loads last at least a second, except those that time a loop in one process', () => {
+  const commands = [...PLAN.map(({ command }) => command), ...GUARDED]
+  const short = commands.filter(command => /--seconds 0/.test(command))
+  expect(new Set(short.map(command => command.split(' ')[0]))).toEqual(new Set(['modules', 'filter']))
+})
+
+it.each(HEADLINES)('the plan takes "%s" twice, with the same loads', (_, path) => {
+  const [kind = '', scenario = ''] = path.split(' / ')
+  const takes = PLAN.filter(({ command }) => {
+    const [own, ...scenarios] = command.split(' --')[0]!.split(' ')
+    if (kind === 'labs') return /time-labs json/.test(command)
+    return own === kind && (scenarios.length === 0 || scenarios.includes(scenario))
+  })
+  expect(takes.map(({ save }) => save.startsWith('again/'))).toEqual([false, true])
+  expect(new Set(takes.map(({ command }) => command.split('--rounds')[1])).size).toBe(1)
 })
 
 it('scripts/check-speed guards scenarios that are not published', () => {
@@ -77,7 +88,7 @@ describe('the table that a script prints', () => {
   it.each(PLAN.filter(one => one.printsTable))(
     'of $save has one place, where it stays',
     ({ save, command }) => {
-      const printed = { save, command, output: 'title\n| a | 1 |\n', machine: saved[0]!.run.machine }
+      const printed = { ...saved[0]!, save, taken: { command }, output: 'title\n| a | 1 |\n' }
       const texts = DOCUMENTS.map(path => withTable(readFileSync(path, 'utf8'), printed))
         .filter(text => text.includes('| a | 1 |'))
         .map(fill)
@@ -127,6 +138,53 @@ describe('the summary', () => {
     ])
   })
 
+  describe('with a second run', () => {
+    const runOf = (node: number[], startedAt: string) => ({
+      ...told.run,
+      machine: { ...told.machine, startedAt },
+      gaps: [],
+      figures: Object.entries({ node, a: five(20) }).map(([arm, rounds]) => ({
+        scenario: 'bulk',
+        arm,
+        figure: 'Gbit/s',
+        rounds,
+      })),
+    })
+    /** The row in the summary, and in the table of both runs. */
+    function linesWith(second: number[], rivals: Row[3] = { a: 'A' }): unknown[] {
+      const again = { ...told, run: runOf(second, '2027-01-01T10:40:00Z') }
+      const runs = [{ ...told, run: runOf([10, 12, 12, 12, 14], '2027-01-01T10:00:00Z'), again }]
+      const rows: Row[] = [['job', 'tcp / bulk / node / Gbit/s', '', rivals]]
+      return [summaryText, twiceText].map(textOf => textOf(bench, runs, rows).split('\n')[2])
+    }
+
+    it('shows only the first if they agree', () => {
+      expect(linesWith([11, 13, 13, 13, 15])).toEqual([
+        '| job | 12 | | | A 0.60× (0.50–0.70) |',
+        '| job | A | 0.60× (0.50–0.70) | 0.65× (0.55–0.75) | agree | 40 |',
+      ])
+    })
+
+    it('shows both if either lies outside the interval of the other', () => {
+      expect(linesWith([11, 15, 15, 15, 16])[0]).toBe('| job | 12 | | | A 0.60× and 0.75× (0.50–0.80) |')
+      expect(linesWith(five(13))).toEqual([
+        '| job | 12 | | | A 0.60× and 0.65× (0.50–0.70) |',
+        expect.stringContaining('| overlap |'),
+      ])
+    })
+
+    it('claims an order only if both runs have it', () => {
+      expect(linesWith(five(24))).toEqual([
+        '| job | 12 | | A 0.60× and 1.2× (0.50–1.2) | |',
+        expect.stringContaining('| differ |'),
+      ])
+    })
+
+    it('compares the figure itself if the row has no alternative', () => {
+      expect(linesWith(five(24), {})[0]).toBe('| job | 12 and 24 | | | |')
+    })
+  })
+
   it('says that a row has no run', () => {
     expect(linesOf('ms', {})).toEqual(['| job | not measured yet | | | |'])
   })
@@ -144,10 +202,16 @@ describe('the speeds of the README', () => {
     expect(readme).toMatch(/ 0\.\d+× \(0\.\d+–0\.\d+\) \|$/m)
   })
 
+  it('leave out a row that has no run', () => {
+    const others = saved.filter(({ run }) => run.kind !== 'link')
+    expect(readme).toContain("| Error of a link's delay")
+    expect(withHeadlines(bench, others, readme)).not.toMatch(/Error of a link's delay|not measured/)
+  })
+
   it('name each machine', () => {
-    const run = { ...saved[0]!.run, machine: { ...saved[0]!.run.machine, processor: 'Other' } }
-    const text = withHeadlines(bench, [...saved, { ...saved[0]!, run, installed: true }], readme)
-    expect(text).toMatch(/Measured on .*, and on \d+ CPUs \(Other\).* the installed package\.\n/)
+    const machine = { ...saved[0]!.machine, processor: 'Other' }
+    const text = withHeadlines(bench, [...saved, { ...saved[0]!, machine, installed: true }], readme)
+    expect(text).toMatch(/Measured on .*, and on \d+ CPUs \(Other\).* the installed package\. /)
   })
 
   it('are refused without a table', () => {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { byScenario, inOneRound } from '../../scripts/project/figures/plan.mjs'
-import { judgeFigures } from '../../scripts/project/figures/speed-falls.mjs'
+import { closingLine, judgeFigures } from '../../scripts/project/figures/speed-falls.mjs'
 import * as bench from '../../src/tools/bench/documents.ts'
 import type { BenchRun } from '../../src/tools/bench/report/run.ts'
 
@@ -117,8 +117,19 @@ it('leaves out a figure that the release lacks', async () => {
   expect(await judgeFigures(bench, async () => pair)).toEqual([])
 })
 
+it('names in its last line the rows that fell, and those that it could not judge', () => {
+  const figures = (['holds', 'unclear', 'fell'] as const).map(verdict => ({
+    ...{ name: `row, ${verdict}`, verdict },
+    ...{ before: 1, now: 1, share: 1, shares: [] },
+  }))
+  expect(closingLine('0.5.0', figures, ['nfs (failed)'])).toBe(
+    'figures compared with 0.5.0: 3; fallen by a tenth: "row, fell"; could not judge: "row, unclear", nfs (failed)',
+  )
+  expect(closingLine('0.5.0', figures.slice(0, 1), [])).toMatch(/tenth: none; could not judge: none$/)
+})
+
 it('takes one round of one scenario at a time', () => {
-  expect(byScenario(inOneRound('tcp bulk pair --rounds 5 --seconds 1'))).toEqual([
+  expect(byScenario('tcp bulk pair --rounds 1 --seconds 1')).toEqual([
     'tcp bulk --rounds 1 --seconds 1',
     'tcp pair --rounds 1 --seconds 1',
   ])

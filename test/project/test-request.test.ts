@@ -1,4 +1,5 @@
 /** Which stages and files a command line of scripts/test selects. */
+import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { OLDEST_NODE, PINNED_NODES, THIS_NODE } from '../../scripts/project/test/pinned-nodes.mjs'
 import { chooseStages, readRequest } from '../../scripts/project/test/request.mjs'
@@ -69,4 +70,13 @@ it('reads a seed, and refuses what is none', () => {
   expect([undefined, '', '77'].map(readSeed)).toEqual([1, 1, 77])
   for (const text of ['x', '0', '1.5', '-1', '1e3', '9999999999'])
     expect(readSeed(text)).toContain(`not "${text}"`)
+})
+
+it('the parts of --release in contributing.md together run the same stages and files as the whole', () => {
+  const text = readFileSync('docs/contributing.md', 'utf8')
+  const parts = [...text.matchAll(/^scripts\/test --release (.*)$/gm)].map(([, names]) =>
+    names!.replace(`node-${THIS_NODE}`, 'node-24').split(' '),
+  )
+  const inParts = Object.assign({}, ...parts.map(names => chosen('--release', ...names)))
+  expect(inParts).toEqual(chosen('--release'))
 })

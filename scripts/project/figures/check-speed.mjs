@@ -11,7 +11,7 @@ import {
 } from './machine.mjs'
 import { byScenario, GUARDED } from './plan.mjs'
 import { LAST_RELEASE } from './releases.mjs'
-import { judgeFigures } from './speed-falls.mjs'
+import { closingLine, judgeFigures } from './speed-falls.mjs'
 
 /** @typedef {import('../build/installed.mjs').Installed} Installed */
 
@@ -27,7 +27,7 @@ const HELP = `usage: scripts/check-speed [BENCHMARK [SCENARIO...]]
 
 Fails if a figure has fallen by a tenth since the last release, ${version}. Builds that release from git in ${RELEASE},
 installs it and this checkout from their tarballs, and runs their benchmarks in turn on the pinned Node 24.
-Needs root and a quiet machine; all take two to three hours.
+Needs root and a quiet machine; all take three to four hours. The last line names the rows that it could not judge.
 
   BENCHMARK SCENARIO   only these, as in "scripts/check-speed tcp bulk"
 `
@@ -66,27 +66,35 @@ const [release, checkout] = installBoth()
 const signal = interruption()
 /** @type {string[]} */
 const faults = []
-let compared = 0
-let unclear = 0
+/** @type {import('./speed-falls.mjs').FigureVerdict[]} */
+const judged = []
+/** Scenarios without any verdict, each with the reason. @type {string[]} */
+const unjudged = []
 for (const [at, command] of chosen.entries()) {
-  if (signal.aborted) stop('interrupted', 130)
+  const name = command.split(' --')[0]
+  if (signal.aborted) {
+    unjudged.push(`${name} (interrupted)`)
+    continue
+  }
   say(`[${at + 1}/${chosen.length}] putnext bench ${command}`)
   if (!waitForQuiet(bench, WAIT_MS)) say('the machine stays busy; measuring anyway')
   try {
     let pairs = 0
     const figures = await judgeFigures(bench, () => takePair(command, pairs++))
-    compared += figures.length
-    unclear += figures.filter(({ verdict }) => verdict === 'unclear').length
+    judged.push(...figures)
+    if (figures.length === 0) unjudged.push(`${name} (no figure in common)`)
     report(figures)
   } catch (error) {
-    if (error instanceof NewScenario) say(`${version} does not have it`)
+    const isNew = error instanceof NewScenario
+    unjudged.push(`${name} (${isNew ? `not in ${version}` : signal.aborted ? 'interrupted' : 'failed'})`)
+    if (isNew) say(`${version} does not have it`)
     else faults.push(`${command}: ${/** @type {Error} */ (error).message}`)
   }
 }
-if (compared === 0 && faults.length === 0) faults.push(`no figure could be compared with ${version}`)
+if (judged.length === 0 && faults.length === 0) faults.push(`no figure could be compared with ${version}`)
 for (const fault of faults) say(`FAILED: ${fault}`)
-if (faults.length > 0) process.exitCode = 1
-else say(`figures compared with ${version}: ${compared}; fallen by a tenth: 0; cannot tell: ${unclear}`)
+say(closingLine(version, judged, unjudged))
+process.exitCode = signal.aborted ? 130 : faults.length > 0 ? 1 : 0
 
 /** @returns {[Installed, Installed]} */
 function installBoth() {

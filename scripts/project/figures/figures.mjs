@@ -1,8 +1,9 @@
 // Takes the published figures, saves them, and writes them into the documents. See scripts/figures --help.
 
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { compareRow } from './estimates.mjs'
 import {
   findMissing,
   installBench,
@@ -11,161 +12,196 @@ import {
   runMeasurement,
   waitForQuiet,
 } from './machine.mjs'
-import {
-  DOCUMENTS,
-  filled,
-  README,
-  runsBefore,
-  SAVED,
-  savedScenarios,
-  withHeadlines,
-  withTable,
-} from './marks.mjs'
-import { inOneRound, PLAN } from './plan.mjs'
+import { DOCUMENTS, filled, README, withHeadlines, withTable } from './marks.mjs'
+import { digestSource, whyOutdated } from './origin.mjs'
+import { inOneRound, LONGER, minutesOf, PARTS, PLAN, withLongerLoads } from './plan.mjs'
 import { FIGURES_SINCE, LAST_RELEASE } from './releases.mjs'
+import { HELP, readFiguresRequest } from './request.mjs'
+import { pathOf, runsBefore, SAVED, savedOrigin, savedScenarios, savedTables } from './saved-runs.mjs'
+import { ALL_ROWS, rowsWithoutRun } from './summary.mjs'
 
 /**
  * @typedef {import('./plan.mjs').Measurement} Measurement
  * @typedef {import('../build/installed.mjs').Installed} Installed
+ * @typedef {{ putnext: Installed, signal: AbortSignal, source: string }} Measuring
  */
 
-/** Exit code of a script whose table misses a limit. */
+/** Exit code of a script whose table misses a limit, and of this script if longer rounds give other ratios. */
 const EXIT_MISSED = 3
-
-const minutesOf = (/** @type {readonly Measurement[]} */ plan) =>
-  Math.ceil(plan.reduce((sum, one) => sum + one.minutes, 0))
-
-const HELP = `usage: scripts/figures [--saved | --quick] [--skip-missing] [NAME...]
-
-Takes the figures of the manual and the README, as root, in about ${minutesOf(PLAN)} minutes. It measures this checkout, installed
-from its tarball, on the pinned Node 24. First checks that all it needs is there, and waits before each measurement until
-the machine is quiet. Saves each report as docs/benchmarks/NAME.json when it ends, and then writes the documents, also
-after Ctrl-C. If a measurement fails, its old figures stay and the others go on.
-
-  --saved          only write the documents, from the runs that are there
-  --quick          the shortest form of each, without waiting; runs and documents go to build/figures
-  --skip-missing   leave out the measurements for which something is missing, and take the others
-  NAME             only these: ${PLAN.map(({ save }) => save).join(' ')}
-`
 const TRIED = 'build/figures'
 const PICTURE = 'docs/pictures/copies.png'
 /** Longest wait for a quiet machine before one measurement, and before all together, in ms. */
 const WAIT_MS = 30_000
 const ALL_WAITS_MS = 120_000
 
-const words = process.argv.slice(2)
-const unknown = words.find(
-  word => !/^--(help|saved|quick|skip-missing)$/.test(word) && !PLAN.some(({ save }) => save === word),
-)
-if (unknown !== undefined || words.includes('--help')) {
-  process.stderr.write(unknown === undefined ? HELP : `figures: what is ${unknown}?\n${HELP}`)
-  process.exit(unknown === undefined ? 0 : 2)
+const say = (/** @type {string} */ text) => console.error(`figures: ${text}`)
+const request = readFiguresRequest(process.argv.slice(2))
+if (typeof request === 'string') {
+  say(`${request}\nscripts/figures --help lists the choices`)
+  process.exit(2)
 }
-const isQuick = words.includes('--quick')
+const { flags, wanted } = request
+if (flags.has('--help')) {
+  process.stdout.write(HELP)
+  process.exit(0)
+}
+const isQuick = flags.has('--quick')
 const placed = (/** @type {string} */ path) => (isQuick ? join(TRIED, path) : path)
 const folder = placed(SAVED)
-const say = (/** @type {string} */ text) => console.error(`figures: ${text}`)
+const commandOf = (/** @type {Measurement} */ one) =>
+  isQuick ? (one.quick ?? inOneRound(one.command)) : one.command
 /** Faults, which are reported at the end. @type {string[]} */
 const faults = []
-/** Names of the measurements that should be taken again. @type {string[]} */
-const again = []
-/** The output of the scripts that print a table. @type {import('./marks.mjs').Printed[]} */
-const tables = []
 
 const bench = await loadBench()
 // The documents also need the runs that a quick try leaves out.
 if (!existsSync(folder)) cpSync(SAVED, folder, { recursive: true })
-if (!words.includes('--saved')) await measure()
-writeDocuments()
+if (flags.has('--longer')) await measure(choose(), compareLengths)
+else {
+  if (!flags.has('--saved')) await measure(choose(), publish)
+  faults.push(...writeDocuments().map(name => `no run has ${name}`))
+  sumUp()
+}
 faults.forEach(say)
-if (again.length > 0)
-  say(`to take these again: scripts/figures ${isQuick ? '--quick ' : ''}${again.join(' ')}`)
 if (faults.length > 0) process.exitCode = 1
+
+/** @returns {{ one: Measurement, reason: string }[]} the measurements without a sound run from this source and machine */
+function findOutdated() {
+  const [machine, source] = [bench.describeMachine(), digestSource()]
+  return PLAN.flatMap(one => {
+    const now = { machine, installed: true, taken: { command: commandOf(one), source } }
+    const reason = whyOutdated(savedOrigin(folder, one), now)
+    return reason === null ? [] : [{ one, reason }]
+  })
+}
 
 /** Ends the script if something is missing. @returns {readonly Measurement[]} */
 function choose() {
-  const named = PLAN.filter(({ save }) => words.includes(save))
-  const wanted = named.length > 0 ? named : PLAN
+  const due = flags.has('--rest') ? findOutdated().map(({ one }) => one) : PLAN
+  const chosen = wanted.filter(one => due.includes(one))
   const missing = findMissing(
     bench,
-    wanted.map(({ command }) => command),
+    chosen.map(({ command }) => command),
   )
   for (const { text } of missing) say(text)
-  if (missing.length > 0 && !words.includes('--skip-missing')) {
+  if (missing.length > 0 && !flags.has('--skip-missing')) {
     say('nothing was measured; --skip-missing takes the others')
     process.exit(1)
   }
-  return wanted.filter(({ command }) => !missing.some(({ commands }) => commands.includes(command)))
+  return chosen.filter(({ command }) => !missing.some(({ commands }) => commands.includes(command)))
 }
 
-async function measure() {
+/**
+ * @param {readonly Measurement[]} chosen
+ * @param {(measuring: Measuring, one: Measurement) => Promise<string | null>} step resolves to its fault
+ */
+async function measure(chosen, step) {
+  if (chosen.length === 0) return say('nothing is left to measure')
   const begun = performance.now()
-  const chosen = choose()
+  const since = (/** @type {number} */ start) => bench.timeText(performance.now() - start)
   say('installing the package')
-  const putnext = installBench('.')
-  const signal = interruption()
+  const measuring = { source: digestSource(), putnext: installBench('.'), signal: interruption() }
   let waitedMs = 0
   for (const [at, one] of chosen.entries()) {
-    const command = isQuick ? (one.quick ?? inOneRound(one.command)) : one.command
+    // Some scripts install the checkout again, and would then measure other code.
+    if (digestSource() !== measuring.source)
+      return void faults.push('stopped, because the source code has changed')
+    const part = PARTS.findIndex(part => part.includes(one)) + 1
+    const left = minutesOf(chosen.slice(at)) * (flags.has('--longer') ? 1 + LONGER : 1)
     say(
-      `[${at + 1}/${chosen.length}] ${command}${isQuick ? '' : ` (about ${minutesOf(chosen.slice(at))} min left)`}`,
+      `[${at + 1}/${chosen.length}] part ${part}, ${one.save}: ${commandOf(one)}${isQuick ? '' : ` (about ${left} min left)`}`,
     )
     const before = performance.now()
     if (!isQuick && !waitForQuiet(bench, Math.min(WAIT_MS, Math.ceil(Math.max(0, ALL_WAITS_MS - waitedMs)))))
       say('the machine stays busy; measuring anyway')
     waitedMs += performance.now() - before
-    const fault = await take(putnext, { ...one, command }, signal).catch(error => `failed, ${error}`)
-    if (fault !== null) {
-      faults.push(`${one.save}: ${fault}`)
-      again.push(one.save)
-    }
-    const since = (/** @type {number} */ start) => bench.timeText(performance.now() - start)
-    say(`${one.save}: ${fault ?? 'saved'}; ${since(before)}, ${since(begun)} in all`)
-    if (signal.aborted) return void again.push(...chosen.slice(at + 1).map(({ save }) => save))
+    const fault = await step(measuring, one).catch(error => `failed, ${error.message}`)
+    if (fault !== null) faults.push(`${one.save}: ${fault}`)
+    say(`${one.save}: ${fault ?? 'done'}; ${since(before)}, ${since(begun)} in all`)
+    if (measuring.signal.aborted) return
   }
 }
 
-/** @param {Installed} putnext @param {Measurement} one @param {AbortSignal} signal @returns {Promise<string | null>} the fault */
-async function take(putnext, { save, command, minutes, printsTable, warmsUp }, signal) {
-  const options = { limitMs: (3 * minutes + 2) * 60_000, signal }
+/** @param {Measuring} measuring @param {Measurement} one @param {string} command @returns {Promise<string>} its output */
+async function outputOf({ putnext, signal }, { minutes, printsTable, warmsUp }, command) {
+  const options = { limitMs: (3 * minutes * (flags.has('--longer') ? LONGER : 1) + 2) * 60_000, signal }
   if (warmsUp) await runMeasurement(putnext, inOneRound(command), { ...options, isSilent: true })
-  let machine = printsTable ? bench.describeMachine() : null
   const { code, output, fault } = await runMeasurement(putnext, command, options)
   // A table is published also if its figures miss the script's limits.
-  if (fault !== null && !(printsTable && code === EXIT_MISSED)) return `failed, ${fault}`
-  let failed
-  if (machine !== null) tables.push({ save, command, output, machine })
-  else {
-    const saved = { ...JSON.parse(output), installed: true }
-    const report = bench.reportIn(saved, save)
-    machine = report.machine
-    failed = bench.runOf(report).gaps.find(({ kind }) => kind === 'failed')
-    writeFileSync(join(folder, `${save}.json`), `${JSON.stringify(saved)}\n`)
-  }
-  if (save === 'copies') drawPicture()
-  if (failed !== undefined) return `saved, but ${failed.arm} ${failed.reason}`
-  return machine.busy && !isQuick ? 'saved, but the machine was busy when it began' : null
+  if (fault !== null && !(printsTable && code === EXIT_MISSED)) throw new Error(fault)
+  return output
 }
 
+/** @param {Measuring} measuring @param {Measurement} one @returns {Promise<string | null>} the fault */
+async function publish(measuring, one) {
+  const command = commandOf(one)
+  const before = one.printsTable ? bench.describeMachine() : null
+  const output = await outputOf(measuring, one, command)
+  const document = before === null ? JSON.parse(output) : { machine: before, output }
+  const { machine, gaps } =
+    before === null ? bench.runOf(bench.reportIn(document, one.save)) : { machine: before, gaps: [] }
+  const failed = gaps.find(({ kind }) => kind === 'failed')
+  const busy = machine.busy && !isQuick ? 'the machine was busy when it began' : undefined
+  const fault = failed === undefined ? busy : `${failed.arm} ${failed.reason}`
+  const taken = { command, source: measuring.source, fault }
+  replaceFile(pathOf(folder, one), `${JSON.stringify({ ...document, installed: true, taken })}\n`)
+  if (one.save === 'copies') drawPicture()
+  writeDocuments()
+  return fault === undefined ? null : `saved, but ${fault}`
+}
+
+/** @param {Measuring} measuring @param {Measurement} one @returns {Promise<string | null>} the fault */
+async function compareLengths(measuring, one) {
+  const runOf = async (/** @type {string} */ command) =>
+    bench.runOf(bench.reportIn(JSON.parse(await outputOf(measuring, one, command)), one.save))
+  const planned = await runOf(commandOf(one))
+  const longer = await runOf(withLongerLoads(commandOf(one)))
+  const lines = ALL_ROWS.filter(([, path]) => path.startsWith(`${planned.kind} / `)).flatMap(row =>
+    compareRow(bench, row, planned, longer),
+  )
+  const head = ['job', 'against', `${planned.seconds} s`, `${longer.seconds} s`, '']
+  console.log(bench.textTable({ head, rows: lines.map(({ cells }) => cells) }))
+  if (lines.some(({ agreement }) => agreement === 'differ')) process.exitCode = EXIT_MISSED
+  return lines.length === 0 ? 'the summary has none of its figures' : null
+}
+
+/** @returns {string[]} the marks that no run has a figure for */
 function writeDocuments() {
-  const saved = savedScenarios(bench, folder)
+  const [saved, tables] = [savedScenarios(bench, folder), savedTables(folder)]
+  /** @type {string[]} */
+  const lacking = []
   /** @param {string} name */
-  const lacking = name => {
-    faults.push(`no run has ${name}`)
+  const note = name => {
+    lacking.push(name)
     return '?'
   }
+  /** @param {string} path @param {(text: string) => string} change */
+  const rewrite = (path, change) => replaceFile(placed(path), change(readFileSync(path, 'utf8')))
   for (const path of DOCUMENTS)
-    rewrite(path, text => filled(bench, saved, tables.reduce(withTable, text), lacking))
+    rewrite(path, text => filled(bench, saved, tables.reduce(withTable, text), note))
   rewrite(README, text => withHeadlines(bench, saved, text))
-  const old = runsBefore(saved, FIGURES_SINCE)
-  if (old.length > 0) say(`too old for release ${LAST_RELEASE.version}: ${old.join(' ')}`)
+  return lacking
 }
 
-/** @param {string} path of a document @param {(text: string) => string} change */
-function rewrite(path, change) {
-  mkdirSync(dirname(placed(path)), { recursive: true })
-  writeFileSync(placed(path), change(readFileSync(path, 'utf8')))
-  say(`wrote ${placed(path)}`)
+function sumUp() {
+  say(`wrote ${[README, ...DOCUMENTS].map(placed).join(' ')}`)
+  const saved = savedScenarios(bench, folder)
+  for (const [title] of rowsWithoutRun(bench, saved)) say(`no run has the row "${title}"`)
+  const old = runsBefore(saved, FIGURES_SINCE)
+  if (old.length > 0) say(`too old for release ${LAST_RELEASE.version}: ${old.join(' ')}`)
+  if (flags.has('--saved')) return
+  const outdated = findOutdated()
+  for (const text of new Set(outdated.map(({ reason }) => reason)))
+    say(`${text}: ${outdated.flatMap(({ one, reason }) => (reason === text ? one.save : [])).join(' ')}`)
+  if (outdated.length === 0) say('all runs are from this source code and machine')
+  else say(`to take these: scripts/figures ${isQuick ? '--quick ' : ''}--rest`)
+}
+
+/** A script that is killed leaves the old file or the new one. @param {string} path @param {string} text */
+function replaceFile(path, text) {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(`${path}.new`, text)
+  renameSync(`${path}.new`, path)
 }
 
 /** Draws the picture of the run of `bench copies`, with chromium. */

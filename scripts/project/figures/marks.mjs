@@ -3,24 +3,20 @@
 //     takes <!--= tcp / hold / node / resident MB -->1,140<!--/--> MB
 //
 // names a kind, a scenario, an arm and a figure, and is followed by the median; with one more arm behind, by the ratio to that arm.
-// A mark alone on its line is followed by whole lines: `summary`, `machine`, `runs` (their files), a kind and one of its
-// tables (`modules calls`, `copies throughput`), `copies opening`, or `printed NAME`: the table that a script of the plan
-// printed, of which the document has the only copy.
+// A mark alone on its line is followed by whole lines: `summary`, `twice`, `machine`, `runs` (their files), a kind and one of
+// its tables (`modules calls`, `copies throughput`), `copies opening`, or `printed NAME`: the table that a script of the plan
+// printed.
 
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { PLAN } from './plan.mjs'
-import { HEADLINES, rivalVersions, summaryText } from './summary.mjs'
+import { buildText, machineText, measuredOn } from './origin.mjs'
+import { HEADLINES, rivalVersions, rowsWithoutRun, summaryText, twiceText } from './summary.mjs'
 
 /**
  * @typedef {typeof import('../../../src/tools/bench/documents.ts')} Bench
  * @typedef {import('../../../src/tools/bench/report/run.ts').BenchRun} Run
- * @typedef {import('../../../src/tools/bench/report/run.ts').ScenarioTable} Scenario
- * @typedef {{ save: string, command: string, output: string, machine: Run['machine'] }} Printed
- * @typedef {{ readonly file: string, readonly installed: boolean, readonly report: import('../../../src/tools/bench/report/saved.ts').BenchReport, readonly run: Run, readonly scenario: Scenario }} Told
+ * @typedef {import('./saved-runs.mjs').Printed} Printed
+ * @typedef {import('./saved-runs.mjs').Told} Told
  */
 
-export const SAVED = 'docs/benchmarks'
 export const README = 'README.md'
 export const DOCUMENTS = [
   'docs/benchmarks.md',
@@ -35,37 +31,6 @@ export const DOCUMENTS = [
 const MARK = /<!--= (.+?) -->([\s\S]*?)<!--\/-->/g
 /** The README has no marks, so its table is found by its words. */
 const README_TABLE = /^\| job \| Putnext \|[\s\S]*?\n\nMeasured on .*/m
-
-/** @param {Bench} bench @param {string} folder @returns {Omit<Told, 'scenario'>[]} oldest first */
-function savedRuns(bench, folder) {
-  return readdirSync(folder)
-    .filter(name => name.endsWith('.json'))
-    .map(name => {
-      const saved = JSON.parse(readFileSync(join(folder, name), 'utf8'))
-      const report = bench.reportIn(saved, name)
-      return { file: name, installed: saved.installed === true, report, run: bench.runOf(report) }
-    })
-    .sort((a, b) => a.run.machine.startedAt.localeCompare(b.run.machine.startedAt))
-}
-
-/**
- * Every scenario once: of several runs of it the latest counts.
- * @param {Bench} bench @param {string} folder @returns {Told[]}
- */
-export function savedScenarios(bench, folder = SAVED) {
-  const latest = new Map(
-    savedRuns(bench, folder).flatMap(one =>
-      one.run.scenarios.map(scenario => [`${one.run.kind}/${scenario.name}`, { ...one, scenario }]),
-    ),
-  )
-  return [...latest.values()]
-}
-
-/** @param {readonly Omit<Told, 'scenario'>[]} saved @param {string} date in ISO 8601 format @returns {string[]} files of the runs that began earlier */
-export function runsBefore(saved, date) {
-  const old = saved.filter(({ run }) => Date.parse(run.machine.startedAt) < Date.parse(date))
-  return [...new Set(old.map(({ file }) => file))]
-}
 
 /** @param {string} name @returns {string} */
 function refuse(name) {
@@ -103,6 +68,7 @@ function figureOf(bench, saved, path) {
 /** @param {Bench} bench @param {readonly Told[]} saved @param {string} name @returns {string | null} */
 function blockOf(bench, saved, name) {
   if (name === 'summary') return summaryText(bench, saved)
+  if (name === 'twice') return twiceText(bench, saved)
   if (name === 'machine') return `${measuredOn(saved)} The alternatives include ${rivalVersions(saved)}.`
   if (name === 'runs') return runsTable(bench, saved)
   const [kind, id] = name.split(' ')
@@ -117,39 +83,28 @@ function blockOf(bench, saved, name) {
   return told === undefined ? null : bench.markdownTable(bench.scenarioTable(told.run, told.scenario))
 }
 
-/** @param {Run['machine']} machine @param {boolean} installed */
-function machineText({ processors, processor, kernel, node }, installed) {
-  const linux = /^\d+\.\d+/.exec(kernel)?.[0] ?? kernel
-  return `${processors} CPUs (${processor}) with Linux ${linux}, Node.js ${node} and ${installed ? 'the installed package' : 'a clone'}`
-}
-
-/** Names each machine once. @param {readonly Told[]} saved */
-function measuredOn(saved) {
-  const machines = new Set(saved.map(({ run, installed }) => machineText(run.machine, installed)))
-  return `Measured on ${[...machines].join(', and on ')}.`
-}
-
 /** @param {Bench} bench @param {readonly Told[]} saved */
 function runsTable(bench, saved) {
-  const rows = [...new Map(saved.map(({ file, run }) => [file, run]))]
+  const runs = saved.flatMap(told => (told.again === undefined ? [told] : [told, told.again]))
+  const rows = [...new Map(runs.map(one => [one.file, one]))]
     .sort(([a], [b]) => a.localeCompare(b))
-    .map(([file, { machine }]) => {
-      const name = file.replace('.json', '')
-      const command = PLAN.find(({ save }) => save === name)?.command ?? ''
+    .map(([file, one]) => {
+      const { machine, taken: { command = '' } = {} } = one
       return [
-        `[${name}](benchmarks/${file})`,
+        `[${file.replace('.json', '')}](benchmarks/${file})`,
         `\`${command.startsWith('scripts/') ? '' : 'putnext bench '}${command}\``,
-        machine.node,
+        buildText(one),
         machine.startedAt.slice(0, 10) + (machine.busy ? ', on a busy machine' : ''),
       ]
     })
-  return bench.markdownTable({ head: ['saved run', 'command', 'Node.js', 'date'], rows })
+  return bench.markdownTable({ head: ['saved run', 'command', 'Putnext', 'date'], rows })
 }
 
 /** @param {string} text of a document @param {Printed} printed @returns {string} with that table in its mark, if it has the mark */
-export function withTable(text, { save, command, output, machine }) {
+export function withTable(text, printed) {
+  const { save, taken, output, machine } = printed
   const table = output.split('\n').filter(line => line.startsWith('|'))
-  const method = `Measured by \`${command}\` on ${machineText(machine, true)}${machine.busy ? ', while the machine was busy' : ''}.`
+  const method = `Measured by \`${taken?.command}\` on ${machineText(printed)} of Putnext ${buildText(printed)}${machine.busy ? ', while the machine was busy' : ''}.`
   return text.replace(MARK, (whole, name) =>
     name === `printed ${save}` ? `<!--= ${name} -->\n${table.join('\n')}\n\n${method}\n<!--/-->` : whole,
   )
@@ -158,5 +113,7 @@ export function withTable(text, { save, command, output, machine }) {
 /** @param {Bench} bench @param {readonly Told[]} saved @param {string} text of the README @returns {string} with its table written anew */
 export function withHeadlines(bench, saved, text) {
   if (!README_TABLE.test(text)) throw new Error('the README has no table of speeds')
-  return text.replace(README_TABLE, () => `${summaryText(bench, saved, HEADLINES)}\n\n${measuredOn(saved)}`)
+  const lacking = rowsWithoutRun(bench, saved)
+  const rows = HEADLINES.filter(row => !lacking.includes(row))
+  return text.replace(README_TABLE, () => `${summaryText(bench, saved, rows)}\n\n${measuredOn(saved)}`)
 }

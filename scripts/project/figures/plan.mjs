@@ -10,69 +10,100 @@
  * @property {boolean} [warmsUp] it times starts, so a round that does not count first fills the compile cache
  */
 
-/** The most important first. @type {readonly Measurement[]} */
-export const PLAN = [
-  { save: 'tcp', command: 'tcp bulk plain pair --rounds 15 --seconds 0.1', minutes: 3 },
-  { save: 'udp', command: 'udp --rounds 15 --seconds 0.1', minutes: 1.5 },
-  { save: 'http', command: 'http http1 --rounds 20 --seconds 0.1', minutes: 0.6 },
-  {
-    save: 'exec',
-    command: 'exec bulk turns start --rounds 10 --seconds 0.2',
-    minutes: 2.2,
-    warmsUp: true,
-  },
-  {
-    save: 'labs',
-    command: 'scripts/measure/time-labs json 100 5',
-    quick: 'scripts/measure/time-labs json 3 1',
-    minutes: 4,
-  },
-  { save: 'modules', command: 'modules --rounds 20 --seconds 0.02', minutes: 0.3 },
-  { save: 'rpc', command: 'rpc turns --rounds 15 --seconds 0.1', minutes: 1 },
-  { save: 'members-store', command: 'store members --rounds 5 --seconds 0.25', minutes: 2 },
-  { save: 'first-tcp', command: 'tcp first --rounds 5', minutes: 1 },
-  { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1.4 },
-  { save: 'copies', command: 'copies --rounds 20', minutes: 3 },
-  { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.7 },
-  { save: 'link', command: 'link delay packets --rounds 4 --seconds 1', minutes: 1.5 },
-  { save: 'simulate', command: 'scripts/measure/time-simulate.mjs', minutes: 0.2, printsTable: true },
-  {
-    save: 'vxlan',
-    command: 'scripts/measure/compare-vxlan 5 2',
-    quick: 'scripts/measure/compare-vxlan 1 1',
-    minutes: 0.7,
-    printsTable: true,
-  },
-  {
-    save: 'bbr',
-    command: 'scripts/measure/compare-bbr 20',
-    quick: 'scripts/measure/compare-bbr 1',
-    minutes: 1.8,
-    printsTable: true,
-  },
+/** Factor by which `scripts/figures --longer` lengthens the loads. */
+export const LONGER = 3
+
+const HTTP = { save: 'http', command: 'http http1 --rounds 9 --seconds 2', minutes: 1.8 }
+const MODULES = { save: 'modules', command: 'modules --rounds 9 --seconds 0.2', minutes: 0.9 }
+const START = { save: 'start-exec', command: 'exec start --rounds 20', minutes: 0.8, warmsUp: true }
+const STORE = { save: 'members-store', command: 'store members --rounds 7 --seconds 1', minutes: 2.6 }
+const LABS = {
+  save: 'labs',
+  command: 'scripts/measure/time-labs json 100 5',
+  quick: 'scripts/measure/time-labs json 3 1',
+  minutes: 4.3,
+}
+
+/** @param {Measurement} one @returns {Measurement} a second run of rows that the README has */
+const again = one => ({ ...one, save: `again/${one.save}` })
+
+/**
+ * Each part takes at most ten minutes. The README's rows come first and last, so that their two runs are far apart.
+ * A load for a rate lasts at least a second: in a shorter one, the start of its connections decides the ratio.
+ * @type {readonly (readonly Measurement[])[]}
+ */
+export const PARTS = [
+  [{ save: 'tcp', command: 'tcp bulk plain pair --rounds 7 --seconds 1', minutes: 5.3 }, HTTP, MODULES],
+  [LABS, START, STORE, { save: 'link', command: 'link delay packets --rounds 7 --seconds 1', minutes: 1.9 }],
+  [{ save: 'copies', command: 'copies --rounds 9 --seconds 1', minutes: 9.5 }],
+  [
+    { save: 'udp', command: 'udp --rounds 7 --seconds 1', minutes: 2.5 },
+    { save: 'exec', command: 'exec bulk turns --rounds 7 --seconds 1', minutes: 3.1 },
+    { save: 'rpc', command: 'rpc turns --rounds 7 --seconds 1', minutes: 1.4 },
+  ],
+  [
+    { save: 'first-tcp', command: 'tcp first --rounds 5', minutes: 0.6 },
+    { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1.4 },
+    { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.7 },
+    { save: 'simulate', command: 'scripts/measure/time-simulate.mjs', minutes: 0.2, printsTable: true },
+    {
+      save: 'vxlan',
+      command: 'scripts/measure/compare-vxlan 5 2',
+      quick: 'scripts/measure/compare-vxlan 1 1',
+      minutes: 0.7,
+      printsTable: true,
+    },
+    {
+      save: 'bbr',
+      command: 'scripts/measure/compare-bbr 20',
+      quick: 'scripts/measure/compare-bbr 1',
+      minutes: 1.8,
+      printsTable: true,
+    },
+  ],
+  [
+    { save: 'tcp', command: 'tcp plain pair --rounds 7 --seconds 1', minutes: 3 },
+    HTTP,
+    MODULES,
+    { save: 'link', command: 'link delay --rounds 7 --seconds 1', minutes: 0.9 },
+  ].map(again),
+  [
+    LABS,
+    START,
+    STORE,
+    { save: 'copies', command: 'copies --extra-copy --rounds 9 --seconds 1', minutes: 0.5 },
+  ].map(again),
 ]
 
-/** Commands of `putnext bench`. Most of them have no published figures. */
+export const PLAN = PARTS.flat()
+
+/** @param {readonly Measurement[]} some */
+export const minutesOf = some => Math.ceil(some.reduce((sum, { minutes }) => sum + minutes, 0))
+
+/**
+ * Commands of `putnext bench`. Most of them have no published figures. Each sets the length of its loads, if that
+ * can be set, because the release may have another default.
+ */
 export const GUARDED = [
-  'tcp bulk plain pair wire flood --rounds 1 --seconds 0.25',
-  'tcp churn first --rounds 1',
-  'udp --rounds 1 --seconds 0.25',
-  'http http1 express http2 grpc --rounds 1 --seconds 0.25',
-  'processors --rounds 1 --seconds 0.3',
-  'store members commits renewals together --rounds 1 --seconds 0.25',
+  'tcp bulk plain pair wire churn first --rounds 1 --seconds 1',
+  'tcp flood --rounds 1',
+  'udp --rounds 1 --seconds 1',
+  'http http1 express http2 grpc --rounds 1 --seconds 2',
+  'processors --rounds 1 --seconds 1',
+  'store members commits renewals together --rounds 1 --seconds 1',
   'store failover --rounds 1',
-  'modules --rounds 1 --seconds 0.02',
-  'rpc turns flight blobs --rounds 1 --seconds 0.25',
+  'modules --rounds 1 --seconds 0.2',
+  'rpc turns flight blobs --rounds 1 --seconds 1',
   'mapreduce --rounds 1',
-  'tls bulk handshakes turns flight --rounds 1 --seconds 0.25',
+  'tls bulk handshakes turns flight --rounds 1 --seconds 1',
   'nfs --rounds 1',
-  'names queries watchers --rounds 1 --seconds 0.25',
-  'wireguard --rounds 1 --seconds 0.5',
-  'filter --rounds 1 --seconds 0.02',
-  'link --rounds 1',
-  'exec --rounds 1 --seconds 0.25',
+  'names queries watchers --rounds 1 --seconds 1',
+  'wireguard --rounds 1 --seconds 1',
+  'filter --rounds 1 --seconds 0.2',
+  'link --rounds 1 --seconds 1',
+  'exec --rounds 1 --seconds 1',
   'watch --rounds 1 --seconds 1',
-  'farm packets --rounds 1 --seconds 0.3',
+  'farm packets --rounds 1 --seconds 1',
 ]
 
 /** Keys of CHECKS in machine.mjs, or names of programs, by benchmark or script. @type {Readonly<Record<string, readonly string[]>>} */
@@ -95,9 +126,13 @@ export const NEEDS = {
   'scripts/measure/compare-bbr': ['iperf3', 'ping'],
 }
 
-/** @param {string} command @returns {string} the same with one round, whose loads are too long for a trial */
+/** @param {string} command @returns {string} the same with one round of short loads, which are still too long for a trial */
 export const inOneRound = command =>
-  command.replace(/--rounds \d+/, '--rounds 1').replace(/--seconds 0\.[12]\b/, '--seconds 0.25')
+  command.replace(/--rounds \d+/, '--rounds 1').replace(/--seconds [\d.]+/, '--seconds 0.25')
+
+/** @param {string} command */
+export const withLongerLoads = command =>
+  command.replace(/(?<=--seconds )[\d.]+/, seconds => String(Number((LONGER * Number(seconds)).toFixed(3))))
 
 /** @param {string} command @returns {string[]} a command for each scenario that it names; itself if it names none */
 export function byScenario(command) {

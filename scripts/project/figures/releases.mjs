@@ -33,7 +33,12 @@ export const RELEASES = [
     version: '0.5.0',
     commit: '75ee09eb5f494a8995247d7b9b59961277dbdc17',
     date: '2026-12-31T19:54:21Z',
-    mayFall: {},
+    mayFall: Object.fromEntries(
+      ['200µs', '1ms', '20ms', '300ms'].map(delay => [
+        `link delay: ${delay}, error %`,
+        'the release read the delay from ping, which rounds it to three digits',
+      ]),
+    ),
   },
 ]
 

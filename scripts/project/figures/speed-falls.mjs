@@ -111,3 +111,15 @@ export async function judgeFigures(bench, takePair) {
     }
   })
 }
+
+/**
+ * @param {string} version of the release @param {readonly FigureVerdict[]} figures
+ * @param {readonly string[]} unjudged scenarios without any verdict
+ */
+export function closingLine(version, figures, unjudged) {
+  const namesOf = (/** @type {FigureVerdict['verdict']} */ wanted) =>
+    figures.filter(({ verdict }) => verdict === wanted).map(({ name }) => `"${name}"`)
+  const listed = (/** @type {readonly string[]} */ names) => names.join(', ') || 'none'
+  const open = [...namesOf('unclear'), ...unjudged]
+  return `figures compared with ${version}: ${figures.length}; fallen by a tenth: ${listed(namesOf('fell'))}; could not judge: ${listed(open)}`
+}

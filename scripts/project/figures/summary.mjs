@@ -1,6 +1,8 @@
 // The table that opens docs/benchmarks.md, and its shorter copy in the README. The rows are chosen by use and not by
 // their results, and each shows every alternative that is listed for it.
 
+import { compareRow, estimateOf, intervalText, spreadOf, twoDigits } from './estimates.mjs'
+
 /**
  * @typedef {import('./marks.mjs').Bench} Bench
  * @typedef {import('./marks.mjs').Told} Told
@@ -42,9 +44,35 @@ const ROWS = {
   connections: ['`putnext exec`, new connections', 'exec / turns / putnext / connections/s', '/s', RELAYS],
   hosts: ['Starting a lab of 100 Linux hosts', 'labs / segment / linux / up, s', ' s', MININET],
   stacks: ['Starting a lab of 100 Putnext stacks', 'labs / segment / stack / up, s', ' s', MININET],
+  shared: ['Starting 100 stacks in shared processes', 'labs / segment / shared / up, s', ' s', MININET],
+  memory: [
+    'Memory of a stack with its own process',
+    'labs / segment / stack / PSS per node, MiB',
+    ' MiB',
+    {},
+  ],
+  sharedMemory: [
+    'Memory of a stack in a shared process',
+    'labs / segment / shared / PSS per node, MiB',
+    ' MiB',
+    {},
+  ],
+  delay: ["Error of a link's delay of 20 ms", 'link / delay / 20ms / error µs', ' µs', {}],
+  copy: [
+    'Bulk TCP with one copy of each byte',
+    'copies / 65536 bytes / extra-copy / gbitPerSecond',
+    ' Gbit/s',
+    { standard: 'no copy' },
+  ],
   module: [
     'One more built-in module in the path',
     'modules / modules / each module / nanoseconds',
+    ' ns',
+    {},
+  ],
+  ownModule: [
+    'One more module of your own in the path',
+    'modules / modules / each module of your own / nanoseconds',
     ' ns',
     {},
   ],
@@ -62,15 +90,23 @@ const ROWS = {
     ETCD,
   ],
 }
-/** The rows that the README repeats. Where a use has several rows, this takes a hard one for Putnext. */
-export const HEADLINES = [ROWS.socket, ROWS.plainReceive, ROWS.http, ROWS.exec, ROWS.stacks, ROWS.store]
+/** @type {readonly Row[]} */
+export const ALL_ROWS = Object.values(ROWS)
+
+/**
+ * The rows that the README repeats, and that are taken twice: nodes in namespaces, copies, modules, and then the
+ * programs on the stack. Where a use has several rows, this takes a hard one for Putnext.
+ * @type {readonly Row[]}
+ */
+export const HEADLINES = [
+  ...[ROWS.stacks, ROWS.shared, ROWS.delay, ROWS.plainReceive],
+  ...[ROWS.copy, ROWS.socket],
+  ...[ROWS.module, ROWS.ownModule],
+  ...[ROWS.http, ROWS.exec, ROWS.store],
+]
 
 const HEAD = ['job', 'Putnext', 'faster than', 'level with', 'slower than']
 const NO_RUN = 'not measured yet'
-
-/** Rounds differ too much for more. @param {number} value */
-const twoDigits = value =>
-  value.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 })
 
 /** @param {readonly Told[]} saved @param {Row} row @returns {Told | undefined} */
 function toldOf(saved, [, path]) {
@@ -78,45 +114,64 @@ function toldOf(saved, [, path]) {
   return saved.find(({ run, scenario }) => run.kind === kind && scenario.name === name)
 }
 
+/** @param {Bench} bench @param {readonly Told[]} saved @returns {Row[]} those with neither a figure nor a reason for its absence */
+export const rowsWithoutRun = (bench, saved) =>
+  ALL_ROWS.filter(row => describeRow(bench, toldOf(saved, row), row).cells[1] === NO_RUN)
+
 /** @param {Bench} bench @param {Told | undefined} told @param {Row} row @returns {{ cells: string[], notes: string[] }} */
-function describeRow(bench, told, [title, path, unit, rivals]) {
+function describeRow(bench, told, row) {
+  const [title, path, unit, rivals] = row
   const [, scenario = '', arm = '', figure = ''] = path.split(' / ')
-  const roundsOf = (/** @type {string} */ of) =>
-    bench.roundsOf(told?.run.figures ?? [], scenario, of, figure) ?? []
   const gapOf = (/** @type {string} */ of) => bench.gapOf(told?.run.gaps ?? [], scenario, of, figure)
   const notes = Object.entries({ [arm]: 'Putnext', ...rivals }).flatMap(([of, name]) => {
     const gap = gapOf(of)
     return gap === undefined ? [] : [`${title}, ${name}: ${gap.kind} (${gap.reason})`]
   })
-  const own = roundsOf(arm)
-  if (!own.some(Number.isFinite)) return { cells: [title, gapOf(arm)?.kind ?? NO_RUN, '', '', ''], notes }
+  const own = estimateOf(bench, told?.run, row)
+  if (own === null) return { cells: [title, gapOf(arm)?.kind ?? NO_RUN, '', '', ''], notes }
   /** @type {Record<'faster' | 'level' | 'slower', string[]>} */
   const columns = { faster: [], level: [], slower: [] }
   for (const [rival, name] of Object.entries(rivals)) {
-    const other = roundsOf(rival)
-    if (!other.some((value, round) => Number.isFinite(value) && Number.isFinite(own[round]))) {
+    const first = estimateOf(bench, told?.run, row, rival)
+    if (first === null) {
       if (gapOf(rival) === undefined) notes.push(`${title}, ${name}: ${NO_RUN}`)
       continue
     }
-    const isRate = bench.figureInfo(figure).better === 'more'
-    const { medianOfRatios, interval } = isRate
-      ? bench.compareCommon(own, other)
-      : bench.compareCommon(other, own)
-    const ratio = `${name} ${twoDigits(medianOfRatios)}×`
+    const { values, interval } = spreadOf(first, estimateOf(bench, told?.again?.run, row, rival))
+    const ratio = `${name} ${values.map(value => `${twoDigits(value)}×`).join(' and ')}`
     if (!interval) notes.push(`${title}, ${ratio}: too few rounds to tell`)
     else {
       const [low, high] = interval
-      columns[low > 1 ? 'faster' : high < 1 ? 'slower' : 'level'].push(
-        `${ratio} (${interval.map(twoDigits).join('–')})`,
-      )
+      columns[low > 1 ? 'faster' : high < 1 ? 'slower' : 'level'].push(`${ratio} ${intervalText(interval)}`)
     }
   }
+  // In a row with ratios, the ratios are the result that a second run has to confirm.
+  const { values } = spreadOf(
+    own,
+    Object.keys(rivals).length > 0 ? null : estimateOf(bench, told?.again?.run, row),
+  )
   const compared = Object.values(columns).map(column => column.join(', '))
-  return { cells: [title, twoDigits(bench.median(own)) + unit, ...compared], notes }
+  return { cells: [title, values.map(twoDigits).join(' and ') + unit, ...compared], notes }
+}
+
+/** @param {Bench} bench @param {readonly Told[]} saved @param {readonly Row[]} rows @returns {string} the table of both runs of each row */
+export function twiceText(bench, saved, rows = HEADLINES) {
+  const compared = rows.map(row => {
+    const { run, again } = toldOf(saved, row) ?? {}
+    const [first = 0, second = 0] = [run, again?.run].map(one => Date.parse(one?.machine.startedAt ?? ''))
+    const minutes = String(Math.round(Math.abs(second - first) / 60_000))
+    return compareRow(bench, row, run, again?.run).map(({ cells }) => [...cells, minutes])
+  })
+  if (compared.flat().length === 0) return 'The saved runs have no second run yet.'
+  const head = ['job', 'against', 'first run', 'second run', 'the runs', 'minutes apart']
+  const once = rows
+    .filter((_, at) => compared[at]?.length === 0)
+    .map(([title]) => `- ${title}: no second run yet`)
+  return [bench.markdownTable({ head, rows: compared.flat() }), once.join('\n')].join('\n\n').trimEnd()
 }
 
 /** @param {Bench} bench @param {readonly Told[]} saved @param {readonly Row[]} rows @returns {string} the table, and why figures are missing */
-export function summaryText(bench, saved, rows = Object.values(ROWS)) {
+export function summaryText(bench, saved, rows = ALL_ROWS) {
   const described = rows.map(row => describeRow(bench, toldOf(saved, row), row))
   const notes = described.flatMap(one => one.notes).map(note => `- ${note.replace(/\s+/g, ' ')}`)
   const table = bench.markdownTable({ head: HEAD, rows: described.map(({ cells }) => cells) })
@@ -125,7 +180,7 @@ export function summaryText(bench, saved, rows = Object.values(ROWS)) {
 
 /** @param {readonly Told[]} saved @returns {string} the alternatives whose versions the runs have recorded */
 export function rivalVersions(saved) {
-  const titles = Object.values(ROWS).flatMap(row =>
+  const titles = ALL_ROWS.flatMap(row =>
     (toldOf(saved, row)?.scenario.arms ?? [])
       .filter(({ name }) => name in row[3])
       .map(({ title }) => title.split(',')[0] ?? ''),

@@ -54,7 +54,7 @@ import type {
 import { ARM_TEXTS, armName, DIRECTIONS, isUsers, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 import { countCopies } from './counting-pass.ts'
 
-export interface CopiesBenchOptions extends Omit<RoundOptions, 'seconds'> {
+export interface CopiesBenchOptions extends RoundOptions {
   /** Paths of the files of the user's arms. */
   readonly arms?: readonly string[]
   /** Finish within 90 seconds: use fewer sizes and shorter loads. */
@@ -63,6 +63,8 @@ export interface CopiesBenchOptions extends Omit<RoundOptions, 'seconds'> {
   readonly inproc?: boolean
   /** Built-in arms to measure; all by default. */
   readonly only?: readonly CopiesArmId[]
+  /** Measure only the cost of one copy: the arms `h` and `g`, with messages of 64 KiB. */
+  readonly extraCopy?: boolean
   /** Path of a module file for the arm `own`. Without `arms`, only `own` and its baseline `g` then run. */
   readonly module?: string
   /** Options for opening the module; by default those that its tests use. */
@@ -80,11 +82,12 @@ interface CopiesPlan {
   readonly sizes: readonly number[]
   readonly edgeSizes: readonly number[]
   /**
-   * Durations, in field order: a load with messages of {@link MESSAGE_BYTES}, any other load, the round trips, and each
-   * point of `bench modules`.
+   * Durations, in field order: a load with messages of {@link MESSAGE_BYTES}, a workload or a load of writes, a point
+   * of the charts by message size, the round trips, and each point of `bench modules`.
    */
   readonly mainSeconds: number
   readonly seconds: number
+  readonly sizeSeconds: number
   readonly turnSeconds: number
   readonly moduleSeconds: number
   readonly heapMessages: number
@@ -104,14 +107,15 @@ const LATE =
   'this machine is slow or busy: to end in time, workloads, round trips and other sizes were left out of the last rounds'
 
 const FULL: CopiesPlan = {
-  rounds: 20,
+  rounds: 9,
   workloads: WORKLOADS,
   workShare: 0.6,
   sizes: [64, 4_096, MESSAGE_BYTES, 1_048_576],
   edgeSizes: [64, 256, 1_024, 4_096, MESSAGE_BYTES, 1_048_576],
-  mainSeconds: 0.1,
-  seconds: 0.06,
-  turnSeconds: 0.06,
+  mainSeconds: 1,
+  seconds: 1,
+  sizeSeconds: 0.25,
+  turnSeconds: 0.25,
   moduleSeconds: 0.02,
   heapMessages: 100_000,
   warmupSeconds: 0.02,
@@ -126,6 +130,7 @@ const QUICK: CopiesPlan = {
   edgeSizes: [64, 512, 2_048, 8_192, MESSAGE_BYTES],
   mainSeconds: 0.05,
   seconds: 0.03,
+  sizeSeconds: 0.03,
   turnSeconds: 0.03,
   moduleSeconds: 0.01,
   heapMessages: 100_000,
@@ -133,14 +138,33 @@ const QUICK: CopiesPlan = {
   firstWarmupSeconds: 0.3,
 }
 
-/** Changes to a plan for a run that measures only a module. It has few loads, so they can be longer. */
+/** Changes to a plan for a run that measures only a module. */
 const MODULE_ONLY: Partial<CopiesPlan> = {
   workloads: WORKLOADS.filter(({ name }) => name in DIRECTIONS),
   sizes: [MESSAGE_BYTES],
   edgeSizes: [],
-  mainSeconds: 0.1,
-  seconds: 0.1,
   workShare: 1,
+}
+
+/** A quick run of a module has few loads, so they can be longer. */
+const QUICK_MODULE: Partial<CopiesPlan> = { mainSeconds: 0.1, seconds: 0.1 }
+
+const EXTRA_COPY_ONLY: Partial<CopiesPlan> = { workloads: [], sizes: [MESSAGE_BYTES], edgeSizes: [] }
+
+/** `seconds` becomes the duration of the main loads, and the other loads change in proportion. */
+function planOf(
+  { quick, extraCopy, seconds, plan: given }: CopiesBenchOptions,
+  isModuleOnly: boolean,
+): CopiesPlan {
+  const plan = {
+    ...(quick ? QUICK : FULL),
+    ...(isModuleOnly && { ...MODULE_ONLY, ...(quick && QUICK_MODULE) }),
+    ...(extraCopy && EXTRA_COPY_ONLY),
+    ...given,
+  }
+  const factor = seconds === undefined ? 1 : seconds / plan.mainSeconds
+  for (const key of ['seconds', 'sizeSeconds', 'turnSeconds', 'moduleSeconds'] as const) plan[key] *= factor
+  return { ...plan, mainSeconds: seconds ?? plan.mainSeconds }
 }
 
 export { needsUserNamespace } from '../harness/site.ts'
@@ -153,10 +177,11 @@ export { needsUserNamespace } from '../harness/site.ts'
 export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResult> {
   const { quick = false, inproc = false, decideSeconds = 0, signal, onProgress } = options
   const isModuleOnly = options.module !== undefined && !options.arms?.length
-  const plan = { ...(quick ? QUICK : FULL), ...(isModuleOnly && MODULE_ONLY), ...options.plan }
-  const { rounds = plan.rounds, only = isModuleOnly ? ['g', 'own'] : undefined } = options
-  if (!Number.isInteger(rounds) || rounds < 1)
-    throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round')
+  const plan = planOf(options, isModuleOnly)
+  const pair = isModuleOnly ? (['g', 'own'] as const) : options.extraCopy ? (['g', 'h'] as const) : undefined
+  const { rounds = plan.rounds } = options
+  const only: readonly CopiesArmId[] | undefined = options.only ?? pair
+  refuseBadOptions(options, rounds)
   const own = await loadArms(options.arms ?? [])
   const begun = performance.now()
   const machine = describeMachine()
@@ -170,7 +195,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
     const noPeers = isModuleOnly && site === null ? null : await peersOrWhyNot(onProgress)
     if (noPeers !== null && site !== null) warnings.add(`${NODE_PEER}: ${noPeers}`)
     // First, so that the estimate of the time left covers all that follows.
-    const modules = isModuleOnly ? null : await timeModules(plan, options)
+    const modules = pair ? null : await timeModules(plan, options)
     const ports = site === null && !isModuleOnly ? await freePorts() : {}
     const arms = transfersOf({ site, directory, file, ports, noPeers }, own, options)
       .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
@@ -216,6 +241,15 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
     site?.close()
     rmSync(directory, { recursive: true, force: true })
   }
+}
+
+function refuseBadOptions({ extraCopy, module, arms }: CopiesBenchOptions, rounds: number): void {
+  if (!Number.isInteger(rounds) || rounds < 1)
+    throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round')
+  if (extraCopy && (module !== undefined || arms?.length))
+    throw new StackError('ERR_BAD_ARGUMENT', '--extra-copy measures only two built-in variants', {
+      hint: 'leave it out to measure your own module or variant',
+    })
 }
 
 function timeModules(plan: CopiesPlan, options: CopiesBenchOptions): ReturnType<typeof runModules> {
@@ -310,11 +344,13 @@ function commitOfThis(): string | null {
 }
 
 function commandsOf(options: CopiesBenchOptions): string[] {
-  const { rounds, quick, inproc, arms = [], module, moduleOptions = {}, only } = options
+  const { rounds, seconds, quick, extraCopy, inproc, arms = [], module, moduleOptions = {}, only } = options
   const command = [
     'putnext bench copies',
     ...(quick === true ? ['--quick'] : []),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
+    ...(seconds === undefined ? [] : [`--seconds ${seconds}`]),
+    ...(extraCopy === true ? ['--extra-copy'] : []),
     ...(inproc === true ? ['--inproc'] : []),
     ...arms.map(file => `--arm ${forShell(file)}`),
     ...(module === undefined ? [] : [`--module ${forShell(module)}`]),
@@ -417,7 +453,13 @@ function scenariosOf(arms: readonly RunningArm[], plan: CopiesPlan): PlannedScen
   const messages = (bytes: number): PlannedScenario => {
     const able = senders.filter(({ onlyBytes = bytes }) => onlyBytes === bytes)
     const sends = each(able, (arm, times) => arm.send!(bytes, times))
-    return { name: String(bytes), title: `messages of ${bytesText(bytes)}`, share: 1 / 4, arms: sends }
+    return {
+      name: String(bytes),
+      title: `messages of ${bytesText(bytes)}`,
+      share: 1 / 4,
+      seconds: plan.sizeSeconds,
+      arms: sends,
+    }
   }
   const standard = arms.filter(({ name }) => name === 'g')
   const writes = (bytes: number): PlannedScenario => {

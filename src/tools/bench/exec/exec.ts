@@ -21,7 +21,7 @@ import { BenchSite } from '../harness/site.ts'
 import type { Limit } from '../harness/statistics.ts'
 import { type ExecRelay, RelayProcess, relaysIn } from './exec-relays.ts'
 
-const TIMES = { rounds: 5, seconds: 0.5, warmupSeconds: 1 }
+const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 1 }
 const SERVER = '198.51.100.1'
 /** Ports of the servers. `brief` is a sink with a small buffer, which it fills for each connection. */
 const PORT = { sink: '5009', source: '5019', echo: '5007', brief: '5010' }

@@ -97,7 +97,8 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('http', SCENARIOS.filter(canRun), options.only)
   if (chosen.some(({ name }) => usesWrk(name))) requireWrk()
   // V8 compiles on the server's processor, and after 15,000 calls of HTTP/2 it still takes a tenth of it.
-  return runScenarios('http', chosen, 2, { rounds: 20, seconds: 0.3, warmupSeconds: 4, ...options })
+  // Each load opens new connections, which costs a node more than the kernel. Long loads make that cost small.
+  return runScenarios('http', chosen, 2, { rounds: 7, seconds: 2, warmupSeconds: 4, ...options })
 }
 
 export const scenarioNames = (): string[] => SCENARIOS.filter(canRun).map(({ name }) => name)

@@ -52,7 +52,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     options.only,
   )
   const shim = requirePrivileges()
-  if (chosen.some(({ name }) => name === 'packets')) await buildPeers(options.onProgress)
+  if (chosen.some(({ name }) => name === 'delay' || name === 'packets')) await buildPeers(options.onProgress)
   const name = `bench-${process.pid}`
   await bringUp(parseLab(name, JSON.stringify({ ...LAB, name })), { shim })
   const lab: RunningLab = new RunningLab(name, shim)
@@ -78,11 +78,15 @@ function scenarios(labOf: () => RunningLab): Measured[] {
     run: times => load(labOf(), times),
   })
   const delayArm = (delay: string): Arm =>
-    arm(delay, { delay }, async (lab, { seconds, warmupSeconds, signal }) => {
+    arm(delay, { delay }, async (lab, times) => {
+      // ping(8) would not do: it prints only three digits of each time.
+      const medianUs = async (to: string, perSecond: number, seconds: number): Promise<number> =>
+        (await sendOneWay(lab, to, perSecond, { ...times, seconds, warmupSeconds: 0 }))['medianUs']!
       // V8 compiles the cable's code during its first packets, which only a short delay would show.
-      if (parseTime(delay, 1) <= 1_000) await pingMs(lab, 'server', warmupSeconds, signal, 1_000)
-      const plain = await pingMs(lab, 'plain', seconds / 10, signal)
-      const us = 500 * ((await pingMs(lab, 'server', seconds / 3, signal)) - plain)
+      if (parseTime(delay, 1) <= 1_000 && times.warmupSeconds > 0)
+        await medianUs('server', 2_000, times.warmupSeconds)
+      const plain = await medianUs('plain', 100, times.seconds / 10)
+      const us = (await medianUs('server', 100, times.seconds)) - plain
       const error = Math.abs(us - parseTime(delay, 1))
       return { 'delay µs': us, 'error µs': error, 'error %': (100 * error) / parseTime(delay, 1) }
     })
@@ -94,8 +98,8 @@ function scenarios(labOf: () => RunningLab): Measured[] {
     })
   const queueArm = (queue: string): Arm =>
     arm(queue, { rate: '20Mbps', delay: '10ms', queue }, async (lab, times) => {
-      const idle = await pingMs(lab, 'server', times.seconds / 10, times.signal)
-      const [bits, ms] = await download(lab, times, () => pingMs(lab, 'server', times.seconds, times.signal))
+      const idle = await pingMs(lab, times.seconds / 10, times.signal)
+      const [bits, ms] = await download(lab, times, () => pingMs(lab, times.seconds, times.signal))
       return { 'added ms': ms - idle, 'Mbit/s': bits / 1e6 }
     })
   const packetArm = (perSecond: number): Arm =>
@@ -105,7 +109,7 @@ function scenarios(labOf: () => RunningLab): Measured[] {
   return [
     {
       name: 'delay',
-      title: 'half of the median round trip that the link adds to a veth pair',
+      title: 'the median delay that the link adds to a veth pair, at 100 packets a second',
       demands: DELAYS.map(arm => ({ figure: 'error %', arm, limit: { atMost: arm === '200µs' ? 30 : 5 } })),
       arms: DELAYS.map(delayArm),
     },
@@ -138,11 +142,20 @@ const siteOf = ({ site, name }: RunningLab, node: string): PeerSite => ({
 
 const addressOf = (lab: RunningLab, node: string): string => lab.node(node).addresses[0]!.split('/')[0]!
 
-/** Sends datagrams one way. The kernel stamps their arrivals. */
+/** Sends datagrams from the client. The kernel stamps their arrivals. */
+function sendOneWay(
+  lab: RunningLab,
+  to: string,
+  perSecond: number,
+  times: LoadTimes,
+): Promise<Record<string, number>> {
+  const ends = ['client', to].map(node => siteOf(lab, node).namespace)
+  return runPeer(null, 'one-way', [...ends, addressOf(lab, to), `${perSecond}`, '64'], times)
+}
+
 async function flood(lab: RunningLab, perSecond: number, times: LoadTimes): Promise<Record<string, number>> {
-  const ends = ['client', 'server'].map(node => siteOf(lab, node).namespace)
   const before = await askVerdict(lab)
-  const got = await runPeer(null, 'one-way', [...ends, addressOf(lab, 'server'), `${perSecond}`, '64'], times)
+  const got = await sendOneWay(lab, 'server', perSecond, times)
   return {
     'packets/s': got['perSecond']!,
     'error µs': Math.abs(got['meanUs']! - PACKET_DELAY_US),
@@ -151,15 +164,9 @@ async function flood(lab: RunningLab, perSecond: number, times: LoadTimes): Prom
   }
 }
 
-/** @returns the median round trip from the client */
-async function pingMs(
-  lab: RunningLab,
-  to: string,
-  seconds: number,
-  signal: LoadTimes['signal'],
-  perSecond = 100,
-): Promise<number> {
-  const args = [`-nc${1 + Math.floor(seconds * perSecond)}`, `-i${1 / perSecond}`, addressOf(lab, to)]
+/** @returns the median round trip from the client to the server, at 100 pings a second */
+async function pingMs(lab: RunningLab, seconds: number, signal: LoadTimes['signal']): Promise<number> {
+  const args = [`-nc${1 + Math.floor(seconds * 100)}`, '-i0.01', addressOf(lab, 'server')]
   const limitMs = limitMsOf({ seconds, warmupSeconds: seconds })
   const text = await outputIn(siteOf(lab, 'client'), 'env', ['LC_ALL=C', 'ping', ...args], limitMs, signal)
   return median([...text.matchAll(/time=([\d.]+)/g)].map(([, ms]) => Number(ms)))

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { hasBuiltInCode, isBuiltIn } from '../../../stack/streams/built-in.ts'
 import { runOf } from '../report/run.ts'
 import { runText } from '../report/tables.ts'
 import { run } from './modules.ts'
-import { NULL_MODULES } from './null-modules.ts'
+import { NULL_MODULES, OWN_MODULES } from './null-modules.ts'
 
 describe('bench/modules', () => {
   it('prices every number of modules and every call, and decides nothing with too few rounds', async () => {
@@ -17,8 +18,10 @@ describe('bench/modules', () => {
     expect(report.slope.samples).toHaveLength(2)
     expect(report.requirements.map(({ verdict }) => verdict)).toEqual(['unclear', 'unclear'])
     expect(report.warnings).toContain('2 rounds decide nothing: take at least 5')
-    expect(said.at(-1)).toMatch(/^\[\d+\/\d+\] modules, round 2 of 2: .* \(about \d+ s left\)$/)
-    expect(runText(runOf(report))).toMatch(/through 1 module .*each module +-?[0-9.]+ /s)
+    expect(said.at(-1)).toMatch(/^\[\d+\/\d+\] own modules, round 2 of 2: .* \(about \d+ s left\)$/)
+    expect(runText(runOf(report))).toMatch(
+      /through 1 module .*each module +-?[0-9.]+ .*each module of your own +-?\d/s,
+    )
   })
 
   it('ends when it is aborted', async () => {
@@ -29,6 +32,10 @@ describe('bench/modules', () => {
   it('the null modules have code of their own, so that calls go through a table', () => {
     expect(new Set(NULL_MODULES.map(({ read }) => read.put)).size).toBe(16)
     expect(new Set(NULL_MODULES.map(({ name }) => name)).size).toBe(16)
+  })
+
+  it("the user's modules are not built in, so that their calls are checked", () => {
+    expect([NULL_MODULES.every(isBuiltIn), OWN_MODULES.some(hasBuiltInCode)]).toEqual([true, false])
   })
 
   it('refuses rounds and times that measure nothing', async () => {

@@ -10,6 +10,7 @@ import { tryShim } from '../../../stack/host/shim.ts'
 import { Lockstep } from '../../../stack/streams/lockstep.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
+import type { AnyModule } from '../../../stack/streams/module.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { wrongLength } from '../harness/arrival.ts'
@@ -19,9 +20,9 @@ import { HEAP_BYTES_MAX, type HeapGrowth, HeapWatch, heapGrowth } from '../harne
 import { describeMachine, type MachineInfo, warningsOf } from '../harness/machine.ts'
 import { priced, type Repeated } from '../harness/priced.ts'
 import { type BenchRequirement, byMedian } from '../harness/requirements.ts'
-import { measure, type RoundOptions } from '../harness/rounds.ts'
+import { type MeasureOptions, measure, type RoundOptions } from '../harness/rounds.ts'
 import { fitLine, type Summary, summarizeSamples } from '../harness/statistics.ts'
-import { NULL_MODULES } from './null-modules.ts'
+import { NULL_MODULES, OWN_MODULES } from './null-modules.ts'
 import { makeOperations } from './operations.ts'
 
 export interface ModulesBenchOptions extends RoundOptions {
@@ -40,6 +41,8 @@ export interface ModulesReport {
   readonly points: readonly { readonly modules: number; readonly nanoseconds: Summary }[]
   /** Nanoseconds per module: the slope of a line fitted to `points`, per round. */
   readonly slope: Summary
+  /** Nanoseconds per module of a user, whose calls are checked. Saved runs of earlier releases have none. */
+  readonly ownSlope?: Summary
   readonly operations: readonly { readonly name: string; readonly nanoseconds: Summary }[]
   /** Implementation that copies bytes: the native shim (for 256 bytes or more), or portable code. */
   readonly memory: 'shim' | 'portable'
@@ -75,7 +78,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
   const arenaId = shim?.bindArena(arena.bytes) ?? -1
   if (shim !== null) arena.memory = shimMemory(shim, arena, arenaId)
   const runtime = new Lockstep(arena).add(1)
-  const streams = MODULE_COUNTS.map(count => openStream(runtime, count))
+  const streams = MODULE_COUNTS.map(count => openStream(runtime, NULL_MODULES.slice(0, count)))
   const made = makeOperations(runtime)
   const watch = new HeapWatch()
   const heap: HeapGrowth[] = []
@@ -87,9 +90,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
     ]
     const longest = send.at(-1)!
     const times = { seconds, warmupSeconds: 0, stepSeconds: seconds, signal, onProgress }
-    // Warm up twice: in the first pass, V8 optimizes for the first stream before it has seen the other streams.
-    const warmUp = { ...times, rounds: 2, seconds: Math.min(WARMUP_SECONDS, seconds) }
-    await measure([{ name: 'warm-up', arms }], warmUp)
+    await warmUp(arms, times)
     longest(heapMessages)
     arms.push(heapArm(watch, longest, heapMessages, heap))
     const figures = await measure([{ name: 'modules', arms, demands: [DEMAND] }], {
@@ -110,6 +111,7 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       seconds,
       points: MODULE_COUNTS.map((modules, i) => ({ modules, nanoseconds: summarizeSamples(through[i]!) })),
       slope,
+      ownSlope: await priceOwnModule(runtime, { ...times, rounds }),
       operations: made.all.map(({ name, less }) => {
         const off = less === undefined ? undefined : roundsOf(less)
         const samples = roundsOf(name).map((price, round) => price - (off?.[round] ?? 0))
@@ -147,9 +149,29 @@ const heapArm = (watch: HeapWatch, send: Repeated, messages: number, heap: HeapG
   },
 })
 
-function openStream(runtime: Runtime, count: number): Stream {
-  const stream = Stream.open(runtime, discardDriver, { name: `null-${count}` })
-  for (const info of NULL_MODULES.slice(0, count)) stream.push(info)
+/** Must run last, so that the checks do not change how V8 compiles the path through built-in modules. */
+async function priceOwnModule(runtime: Runtime, options: MeasureOptions): Promise<Summary> {
+  const streams = [openStream(runtime, []), openStream(runtime, OWN_MODULES)]
+  try {
+    const names = ['through no module', `through ${OWN_MODULES.length} modules of your own`]
+    const arms = streams.map((stream, i) => priced(names[i]!, sender(stream)))
+    await warmUp(arms, options)
+    const [without, through] = await measure([{ name: 'own modules', arms }], options)
+    return summarizeSamples(through!.rounds.map((ns, i) => (ns - without!.rounds[i]!) / OWN_MODULES.length))
+  } finally {
+    for (const stream of streams) stream.close()
+  }
+}
+
+/** Takes two rounds: in the first, V8 optimizes for the first stream before it has seen the other streams. */
+async function warmUp(arms: readonly Arm[], times: Omit<MeasureOptions, 'rounds'>): Promise<void> {
+  const seconds = Math.min(WARMUP_SECONDS, times.seconds)
+  await measure([{ name: 'warm-up', arms }], { ...times, rounds: 2, seconds })
+}
+
+function openStream(runtime: Runtime, modules: readonly AnyModule[]): Stream {
+  const stream = Stream.open(runtime, discardDriver, { name: `null-${modules.length}` })
+  for (const info of modules) stream.push(info)
   return stream
 }
 

@@ -1,8 +1,9 @@
 /**
- * Sixteen no-op modules, each with its own code, so that each needs an indirect call as real modules do.
+ * No-op modules, each with its own code, so that each needs an indirect call as real modules do.
  * V8 would inline shared code.
  */
 import { builtIn } from '../../../stack/streams/built-in.ts'
+import { putnext as checkedPutnext } from '../../../stack/streams/checked/queues.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { AnyModule, PutProcedure } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
@@ -30,15 +31,29 @@ const PUTS: readonly PutProcedure<null>[] = [
   (q: Q, mp: Mblk) => putnext(q, mp),
 ]
 
+const CHECKED_PUTS: readonly PutProcedure<null>[] = [
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+  (q: Q, mp: Mblk) => checkedPutnext(q, mp),
+]
+
+const moduleOf = (put: PutProcedure<null>, index: number): AnyModule => ({
+  name: `null-${index + 1}`,
+  hiwat: 65_536,
+  lowat: 16_384,
+  open: () => null,
+  close: () => {},
+  read: { put },
+  write: { put },
+})
+
 /** `null-1` to `null-16`. */
-export const NULL_MODULES: readonly AnyModule[] = PUTS.map((put, i) =>
-  builtIn({
-    name: `null-${i + 1}`,
-    hiwat: 65_536,
-    lowat: 16_384,
-    open: () => null,
-    close: () => {},
-    read: { put },
-    write: { put },
-  }),
-)
+export const NULL_MODULES: readonly AnyModule[] = PUTS.map(moduleOf).map(builtIn)
+
+/** Modules as a user writes them, whose calls are checked. */
+export const OWN_MODULES: readonly AnyModule[] = CHECKED_PUTS.map(moduleOf)

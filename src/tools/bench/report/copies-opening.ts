@@ -41,6 +41,8 @@ export const slowdownsOf = (result: CopiesResult): Slowdown[] =>
 export function openingOf(result: CopiesResult): string[] {
   const all = slowdownsOf(result)
   const copy = all.find(({ id }) => id === 'h')?.ratio
+  // A run with --extra-copy has measured no other size and no other cost.
+  if (copy !== undefined && result.arms.length === 2 && !result.crossover) return [copySentence(result, copy)]
   const dearer = all
     .filter(({ id, ratio }) => id !== 'h' && id !== 'c' && exceeds(ratio))
     .filter(({ ratio }) => copy !== undefined && exceeds(compareCommon(ratio.samples, copy.samples)))

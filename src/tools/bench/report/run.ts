@@ -110,13 +110,17 @@ function ofPrices(
   points: readonly { readonly modules: number; readonly nanoseconds: Summary }[],
   slope: Summary | null,
   operations: ModulesReport['operations'],
+  ownSlope?: Summary,
 ): Pick<RunSummary, 'figures' | 'scenarios'> {
   const time = (scenario: string, arm: string, summary: Summary): BenchFigure =>
     figure(scenario, arm, 'nanoseconds', summary)
   const through = points.map(({ modules, nanoseconds }) =>
     time(MODULES, `through ${modules} modules`, nanoseconds),
   )
-  const each = slope === null ? [] : [time(MODULES, 'each module', slope)]
+  const each = [
+    ...(slope ? [time(MODULES, 'each module', slope)] : []),
+    ...(ownSlope ? [time(MODULES, 'each module of your own', ownSlope)] : []),
+  ]
   const calls = operations.map(({ name, nanoseconds }) => time(CALLS, name, nanoseconds))
   // Saved runs and scripts know the arm as "through 1 modules", so only its title is singular.
   const armOf = ({ arm }: BenchFigure) => ({ name: arm, title: arm.replace(/ 1 modules$/, ' 1 module') })
@@ -131,8 +135,8 @@ function ofPrices(
   }
 }
 
-const ofModules = ({ points, slope, operations, memory }: ModulesReport): RunSummary => ({
-  ...ofPrices(points, slope, operations),
+const ofModules = ({ points, slope, ownSlope, operations, memory }: ModulesReport): RunSummary => ({
+  ...ofPrices(points, slope, operations, ownSlope),
   setting: `copies are made ${memory === 'shim' ? 'by the native addon' : 'in JavaScript'}`,
   ratios: [],
 })

@@ -96,6 +96,7 @@ const SHAPES = {
     ...HEAD,
     points: v.array(v.object({ modules: v.number(), nanoseconds: summary })),
     slope: summary,
+    ownSlope: v.optional(summary),
     operations,
   }),
   udp,

@@ -26,7 +26,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   await buildPeers(options.onProgress)
   const hasRivals = chosen.some(({ demands }) => demands.some(({ against }) => against === 'gvisor'))
   const { rivals, absent } = hasRivals ? await findRivals(options) : { rivals: [], absent: [] }
-  const times = { rounds: 5, seconds: 0.25, warmupSeconds: 0.1, ...options }
+  const times = { rounds: 5, seconds: 1, warmupSeconds: 0.1, ...options }
   const scenarios = chosen.map(one => ({ ...one, arms: (site: BenchSite) => one.arms(site, rivals) }))
   const report = await runScenarios('tcp', scenarios, 3, times)
   return { ...report, warnings: [...report.warnings, ...absent] }

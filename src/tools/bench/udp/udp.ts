@@ -128,7 +128,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
 /** @throws StackError `ERR_BAD_ARGUMENT` */
 function planOf(options: UdpBenchOptions): UdpPlan {
   const { rounds = 5, bytes = 64, window = 64, family = 4, pings = 10_000 } = options
-  const seconds = options.seconds ?? (options.inproc === true ? 3 : 0.25)
+  const seconds = options.seconds ?? (options.inproc === true ? 3 : 1)
   within('rounds', rounds, 1, 1_000)
   within('seconds', seconds, 0.1, 3_600)
   within('bytes', bytes, 8, 1_400)

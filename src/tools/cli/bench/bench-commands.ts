@@ -15,7 +15,7 @@ const benchUdp: CommandSpec = {
     'For the method, see docs/benchmarks/scenarios.md.',
   options: {
     rounds: ROUNDS,
-    seconds: seconds('0.25, or 3 with --inproc'),
+    seconds: seconds('1, or 3 with --inproc'),
     bytes: {
       type: 'integer',
       value: 'N',
@@ -86,7 +86,7 @@ const benchTcp: CommandSpec = {
   arguments: [scenarios(() => import('../../bench/tcp/tcp.ts'))],
   options: {
     rounds: ROUNDS,
-    seconds: seconds('0.25'),
+    seconds: seconds('1'),
     decide: DECIDE,
     check: CHECK,
   },
@@ -140,7 +140,7 @@ const benchLink: CommandSpec = {
     'For the method, see docs/benchmarks/scenarios.md.',
   arguments: [scenarios(() => import('../../bench/link/link.ts'))],
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
-  examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about two minutes)' }],
+  examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about three minutes)' }],
   load: measuring(() => import('../../bench/link/link.ts')),
 }
 
@@ -160,8 +160,8 @@ const benchExec: CommandSpec = {
     '- start: the time that the tool needs to start a program\n\n' +
     'For the method, see docs/benchmarks/scenarios.md.',
   arguments: [scenarios(() => import('../../bench/exec/exec.ts'))],
-  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('0.5'), decide: DECIDE, check: CHECK },
-  examples: [{ command: 'bench exec', text: 'Run all scenarios (needs root, takes about two minutes)' }],
+  options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
+  examples: [{ command: 'bench exec', text: 'Run all scenarios (needs root, takes about four minutes)' }],
   load: measuring(() => import('../../bench/exec/exec.ts')),
 }
 
@@ -177,14 +177,14 @@ const benchHttp: CommandSpec = {
     'For the method, see docs/benchmarks/scenarios.md.',
   arguments: [scenarios(() => import('../../bench/http/http.ts'))],
   options: {
-    rounds: { ...ROUNDS, fallback: '20' },
-    seconds: seconds('0.3'),
+    rounds: { ...ROUNDS, fallback: '7' },
+    seconds: seconds('2'),
     decide: DECIDE,
     check: CHECK,
   },
   examples: [
     { command: 'bench http', text: 'Run all scenarios (needs root, takes four to eight minutes)' },
-    { command: 'bench http http1 --rounds 7', text: 'Run only the scenario http1, for seven rounds' },
+    { command: 'bench http http1 --rounds 9', text: 'Run only the scenario http1, for nine rounds' },
   ],
   load: measuring(() => import('../../bench/http/http.ts')),
 }
@@ -213,7 +213,8 @@ const benchModules: CommandSpec = {
   summary: 'measure the time that each protocol module adds to a message',
   description:
     'Sends messages through a stack of 0 to 16 modules that do nothing, and reports the time that ' +
-    'each extra module adds. The benchmark runs in one process and needs no device.\n\n' +
+    'each extra module adds. It also reports the time of a module of your own, whose calls are checked. ' +
+    'The benchmark runs in one process and needs no device.\n\n' +
     'For the method, see docs/benchmarks/scenarios.md.',
   options: {
     rounds: { ...ROUNDS, fallback: '7' },
@@ -296,7 +297,16 @@ const benchCopies: CommandSpec = {
         "add your own variant. FILE defines the variant's modules, its device, and how it reads and " +
         'writes data',
     },
-    rounds: { ...ROUNDS, fallback: '20, or 10 with --quick' },
+    rounds: { ...ROUNDS, fallback: '9, or 10 with --quick' },
+    seconds: {
+      ...seconds('1, or at most 0.1 with --quick'),
+      summary:
+        'duration of each transfer of 64 KiB messages, in seconds. The other measurements change in proportion',
+    },
+    'extra-copy': {
+      type: 'flag',
+      summary: 'measure only the cost of one copy, by comparing the variants extra-copy and standard',
+    },
     quick: {
       type: 'flag',
       summary: 'finish within 90 seconds, by using fewer message sizes and shorter measurements',
@@ -330,7 +340,7 @@ const benchCopies: CommandSpec = {
     { command: 'bench copies --quick -o copies.html', text: 'Write a report that you can open in a browser' },
     {
       command: 'bench copies --json > copies.json',
-      text: 'Save a full run as JSON (takes about three minutes)',
+      text: 'Save a full run as JSON (takes about ten minutes)',
     },
   ],
   load: measuring(async () => {

@@ -22,6 +22,7 @@ interface Given extends Readonly<Partial<Record<(typeof NUMBERS)[number], number
   readonly only?: readonly string[]
   /** For `bench copies` only. */
   readonly arms: readonly string[]
+  readonly extraCopy: boolean
   readonly module?: string
   readonly moduleOptions?: Readonly<Record<string, unknown>>
   readonly signal: AbortSignal
@@ -81,6 +82,7 @@ export const bench =
       decideSeconds:
         args.number('decide') ?? (args.flag('quick') || args.number('rounds') ? 0 : DECIDE_SECONDS),
       ...(only.length === 0 ? {} : { only }),
+      extraCopy: args.flag('extra-copy'),
       arms: args.strings('arm'),
       ...(module === null ? {} : { module }),
       ...(moduleOptions === undefined ? {} : { moduleOptions }),

@@ -1,0 +1,93 @@
+/** The parts of scripts/figures: how they are chosen, and how runs of different origins are kept apart. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { digestSource, measuredOn, type Origin, whyOutdated } from '../../scripts/project/figures/origin.mjs'
+import { PARTS, PLAN, withLongerLoads } from '../../scripts/project/figures/plan.mjs'
+import { readFiguresRequest } from '../../scripts/project/figures/request.mjs'
+import { savedScenarios } from '../../scripts/project/figures/saved-runs.mjs'
+import * as bench from '../../src/tools/bench/documents.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'figure-parts-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(join(folder, path)), { recursive: true })
+  writeFileSync(join(folder, path), text)
+}
+
+describe('the command line', () => {
+  const read = (line: string) => readFiguresRequest(line.split(' ').filter(Boolean))
+
+  it('chooses parts and measurements, each once and in the order of the plan', () => {
+    expect(read('')).toMatchObject({ wanted: PLAN })
+    const last = PLAN.at(-1)!
+    expect(read(`${last.save} 1 http`)).toMatchObject({ wanted: [...PARTS[0]!, last] })
+  })
+
+  it.each([
+    ['0', 'is not an option, a part or a measurement'],
+    ['--rest --longer http', 'exclude each other'],
+    ['--saved http', 'takes no names'],
+    ['--longer', 'needs the name of a measurement'],
+    ['--longer labs', 'labs has no loads'],
+  ])('refuses %s', (line, text) => {
+    expect(read(line)).toContain(text)
+  })
+})
+
+it('--longer changes only the length of the loads', () => {
+  expect(withLongerLoads('modules --rounds 9 --seconds 0.2')).toBe('modules --rounds 9 --seconds 0.6')
+})
+
+it('the digest of the source changes with the code, but not with tests or documents', () => {
+  write('src/a.ts', '1')
+  const before = digestSource(folder)
+  for (const path of ['src/a.test.ts', 'docs/benchmarks/tcp.json', 'README.md']) write(path, '1')
+  expect(digestSource(folder)).toBe(before)
+  write('src/a.ts', '2')
+  expect(digestSource(folder)).not.toBe(before)
+})
+
+describe('runs of different origins', () => {
+  const http = JSON.parse(readFileSync('docs/benchmarks/http.json', 'utf8'))
+  const taken = { command: 'http', source: 'aaaa' }
+  const now: Origin = { machine: { ...http.result.machine, putnext: '0.6.0' }, installed: true, taken }
+  const OTHERS: [Partial<Origin>, string][] = [
+    [{ taken: { ...taken, source: 'bbbb' } }, 'from other source code'],
+    [{ machine: { ...now.machine, putnext: '0.5.0' } }, 'from other source code'],
+    [{ machine: { ...now.machine, processors: 64 } }, 'from another machine'],
+  ]
+
+  function hasSecondRun(second: Origin): boolean {
+    const textOf = ({ machine, taken }: Origin) =>
+      JSON.stringify({ ...http, result: { ...http.result, machine }, taken })
+    write('runs/http.json', textOf(now))
+    write('runs/again/http.json', textOf(second))
+    return savedScenarios(bench, join(folder, 'runs'))[0]!.again !== undefined
+  }
+
+  it('a run of the same origin is current, and can confirm another', () => {
+    expect(whyOutdated(now, now)).toBeNull()
+    expect(hasSecondRun(now)).toBe(true)
+    expect(measuredOn([now, now])).toMatch(/package\. The runs are from Putnext 0\.6\.0\.$/)
+  })
+
+  it.each(OTHERS)('%# is outdated, confirms nothing, and is named in the documents', (change, reason) => {
+    const other = { ...now, ...change }
+    expect(whyOutdated(other, now)).toBe(reason)
+    expect(hasSecondRun(other)).toBe(false)
+    expect(measuredOn([now, other])).toMatch(/different commits|, and on /)
+  })
+
+  it('a run is also taken again if it is missing, had another command, or was disturbed', () => {
+    const changes = [{ command: 'http --seconds 0.1' }, { fault: 'the machine was busy' }]
+    const saved = [undefined, ...changes.map(change => ({ ...now, taken: { ...taken, ...change } }))]
+    expect(saved.map(one => whyOutdated(one, now))).toEqual([
+      'no saved run',
+      'from another command',
+      'disturbed or incomplete',
+    ])
+  })
+})
