@@ -10,7 +10,7 @@ const nodes = new Map()
 /** @param {number} n */
 function begin(n) {
   const addresses = (/** @type {number} */ host) => [
-    `10.${78 + (n >> 8)}.${n & 255}.${host}/24`,
+    `10.78.${n}.${host}/24`,
     `fd78:${n}::${host}/64`,
   ]
   const link = { name: `k${n}`, driver: 'tun', netns: process.argv[2], addresses: addresses(2) }

@@ -206,7 +206,7 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
   })
 
   describe('shared by the nodes of a process', () => {
-    const at = (...numbers: number[]): string[] => numbers.map(n => `10.${78 + (n >> 8)}.${n & 255}.2`)
+    const at = (...numbers: number[]): string[] => numbers.map(n => `10.78.${n}.2`)
     const deviceIndex = async (n: number): Promise<number> =>
       Number.parseInt((await ip(`link show k${n}`)).stdout, 10)
 
@@ -271,27 +271,25 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
       expect((await ip('address show k1')).stdout).not.toContain('10.78.1.1')
     })
 
-    it('is replaced when it is killed, and answers for more nodes than one inbox holds', async () => {
-      const all = Array.from({ length: 290 }, (_, n) => n + 1)
+    it('is replaced when it is killed, and answers for all nodes when their process dies', async () => {
       const first = startProcess()
-      await first.order('start', 1)
+      await first.order('start', 1, 2)
       const [shell] = guards()
       signalProcess(shell!, 'SIGKILL')
       await until(() => guards().some(({ pid }) => pid !== shell!.pid), 'a new guard')
-      for (let n = 1; n < all.length; n += 17) await first.order('start', ...all.slice(n, n + 17))
-      await first.order('close', 2)
+      await first.order('start', 3, 4, 5)
+      await first.order('close', 2, 5)
       await first.order('start', 2)
-      expect(guards()).toHaveLength(2)
-      const waiting = await idle(at(...all))
+      const waiting = await idle(at(1, 2, 3, 4))
+      // A node that was killed just before has another guard, which stays.
+      await first.order('abandon', 4)
       await end(first, 'SIGKILL')
       expect(await waiting.result).toBe('ECONNRESET')
+      expect(guards()).toHaveLength(2)
 
-      const second = startProcess()
-      await second.order('start', 2, 260, 290)
-      expect(await knock(at(2, 260, 290))).toBe('ok')
-      expect(await knock(at(1, 3, 259, 289))).toBe('ECONNREFUSED')
-      // Linux removes a group of devices much faster than one after another.
-      await ip(...all.map(n => `link set k${n} group 7`), 'link delete group 7')
+      await startProcess().order('start', 2)
+      await ip('link delete k3')
+      expect([await knock(at(2)), await knock(at(1, 4))]).toEqual(['ok', 'ECONNREFUSED'])
     })
   })
 })

@@ -15,7 +15,6 @@ import { registerCongestionControl } from '../../stack/transport/congestion/defi
 import { isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import { type CodeGate, type CodeSource, signatures } from '../base/code-source.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { loadModuleFile } from './module-loader.ts'
 import { nameModules } from './module-names.ts'
 import type { Reloaded } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
@@ -74,6 +73,8 @@ export class OwnModules {
   /** Checks and imports a file. Its modules are not in use yet. */
   async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
     const { runtime } = this
+    // A node without modules from files never loads this code, nor the two files below.
+    const { loadModuleFile } = await import('./module-loader.ts')
     const { modules, controls, queues, names } = await loadModuleFile(
       file,
       directory,
@@ -85,7 +86,6 @@ export class OwnModules {
     })
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    // A node without modules from files never loads this code.
     const [versions, { keepsData, whenDrained }] = await Promise.all([
       import('./reload.ts'),
       import('./drain-wait.ts'),

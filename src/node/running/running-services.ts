@@ -13,7 +13,6 @@ import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { gateOf } from '../../stack/transport/gate.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
-import { importFile } from '../modules/module-loader.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
 import { nodePlugins, type ServiceHooks } from '../plugin.ts'
@@ -250,7 +249,7 @@ export class RunningServices {
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
       addresses: () => currentAddresses(node),
-      importFile: file => this.still(() => importFile(file, directory, this.signedCode)),
+      importFile: file => this.still(async () => (await import('../modules/module-loader.ts')).importFile(file, directory, this.signedCode)),
       signedCode: this.signedCode,
       machineSockets: async () =>
         (await import('../network/machine-sockets.ts')).machineSockets(node.runtime),
