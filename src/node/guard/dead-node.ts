@@ -1,6 +1,5 @@
 /** A guard's work for one dead node: it answers on the node's devices, and holds them until the node is back. */
-import { existsSync, writevSync } from 'node:fs'
-import { createServer, type Server, type Socket } from 'node:net'
+import { close, existsSync, writevSync } from 'node:fs'
 import { returnDevice } from '../../stack/host/device-loan.ts'
 import type { PortId, Shim } from '../../stack/host/shim.ts'
 import type { GuardPorts } from './guard-ports.ts'
@@ -31,8 +30,9 @@ export class DeadNode {
   private readonly devices: readonly number[]
   /** Ports by link index, for devices that still exist. */
   private readonly ports = new Map<number, PortId>()
-  /** Node polls the claims, because the addon's 1,024 ports may be enough only for the devices. */
-  private readonly claims: readonly Server[]
+  private readonly claims: readonly PortId[]
+  /** Closes of devices that have begun. */
+  private readonly closes: Promise<void>[] = []
   private readonly responder: Responder
   private readonly timers: readonly NodeJS.Timeout[]
   private readonly onEnd: () => void
@@ -52,17 +52,9 @@ export class DeadNode {
     this.onEnd = onEnd
     this.devices = descriptors.slice(0, plan.links.length)
     this.responder = new Responder(plan, connections, (link, bytes) => this.write(link, bytes))
-    for (const [link, fd] of this.devices.entries()) {
-      const port = io.watch(fd, () => this.look(link))
-      if (port >= 0) this.ports.set(link, port)
-      else this.shim.fdClose(fd)
-    }
+    for (const [link, fd] of this.devices.entries()) this.ports.set(link, io.watch(fd, () => this.look(link)))
     for (const link of this.ports.keys()) this.read(link)
-    this.claims = descriptors.slice(plan.links.length).map(fd =>
-      createServer({ pauseOnConnect: true }, socket => this.asked(socket))
-        .on('error', () => {})
-        .listen({ fd, exclusive: true }),
-    )
+    this.claims = descriptors.slice(plan.links.length).map(fd => io.watch(fd, () => this.asked(fd)))
     const after = (ms: number, step: () => void): NodeJS.Timeout =>
       setTimeout(() => {
         step()
@@ -97,9 +89,10 @@ export class DeadNode {
   /**
    * Hands the plan and all devices to a starting node that claims a device or address. Ignores other users' processes.
    */
-  private asked(socket: Socket): void {
+  private asked(listener: number): void {
     const { shim } = this
-    const { fd } = (socket as unknown as { _handle: { fd: number } })._handle
+    const fd = shim.unixAccept(listener)
+    if (fd < 0) return
     const peer = new Int32Array(2)
     const obeys = shim.unixPeer(fd, peer) === 0 && (peer[1] === 0 || peer[1] === process.geteuid!())
     // A node accepts devices only from a guard of its own user.
@@ -109,7 +102,7 @@ export class DeadNode {
       for (const [link, device] of this.devices.entries())
         shim.sendDescriptor(fd, this.ports.has(link) ? device : -1)
     }
-    socket.destroy()
+    shim.fdClose(fd)
     if (obeys) this.leave()
   }
 
@@ -132,10 +125,14 @@ export class DeadNode {
   }
 
   private close(link: number): void {
-    this.shim.detach(this.ports.get(link)!)
+    const { shim } = this
+    const loan = this.hasSuccessor ? undefined : this.plan.links[link]!.loan
+    // The last close of a device waits for the kernel for many ms, so another thread does it.
+    const copy = shim.fdDuplicate(this.devices[link]!)
+    shim.detach(this.ports.get(link)!)
     this.ports.delete(link)
-    const { loan } = this.plan.links[link]!
-    if (loan !== undefined && !this.hasSuccessor) returnDevice(this.shim, loan)
+    const closed = new Promise(resolve => (copy < 0 ? resolve(null) : close(copy, resolve)))
+    this.closes.push(closed.then(() => void (loan && returnDevice(shim, loan))))
   }
 
   /** Sends the next SYNs, or ends when the work is done. */
@@ -151,15 +148,16 @@ export class DeadNode {
       return
     }
     const isDone = (this.isLeaving || responder.replaced) && (responder.hasResetAll || this.isGraceOver)
-    if (isDone || this.ports.size === 0) this.end()
+    if (isDone || this.ports.size === 0) void this.end()
   }
 
-  private end(): void {
+  private async end(): Promise<void> {
     this.hasEnded = true
     for (const timer of this.timers) clearTimeout(timer)
     // Close the devices before the claims, so that a node that gets a claim finds the device's name free.
     for (const link of this.ports.keys()) this.close(link)
-    for (const server of this.claims) server.close()
+    await Promise.all(this.closes)
+    for (const port of this.claims) this.shim.detach(port)
     this.shim.fdClose(this.memoryFd)
     this.onEnd()
   }

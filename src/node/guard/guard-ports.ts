@@ -38,7 +38,7 @@ export class GuardPorts {
     this.desc[DESC_HEAD_CAPACITY] = this.buffer.length
   }
 
-  /** Calls back while `fd` is readable, and once when it fails. @returns the port, which owns `fd`; or -errno */
+  /** Calls back while `fd` is readable, and once when it fails. @returns the port, which owns `fd` */
   watch(fd: number, ready: (isClosed: boolean) => void): PortId {
     const port = this.shim.attach(fd, this.arena, this.desc, new Float64Array(1), (_, events) =>
       ready((events & POLL_DISCONNECT) !== 0),
