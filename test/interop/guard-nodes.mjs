@@ -9,10 +9,7 @@ const nodes = new Map()
 
 /** @param {number} n */
 function begin(n) {
-  const addresses = (/** @type {number} */ host) => [
-    `10.78.${n}.${host}/24`,
-    `fd78:${n}::${host}/64`,
-  ]
+  const addresses = (/** @type {number} */ host) => [`10.78.${n}.${host}/24`, `fd78:${n}::${host}/64`]
   const link = { name: `k${n}`, driver: 'tun', netns: process.argv[2], addresses: addresses(2) }
   const links = [{ ...link, kernel: { addresses: addresses(1) } }]
   nodes.set(n, Node.start(checkNodeConfig({ version: 1, name: `n${n}`, links, services: ['echo'] })))

@@ -52,7 +52,11 @@ export class DeadNode {
     this.onEnd = onEnd
     this.devices = descriptors.slice(0, plan.links.length)
     this.responder = new Responder(plan, connections, (link, bytes) => this.write(link, bytes))
-    for (const [link, fd] of this.devices.entries()) this.ports.set(link, io.watch(fd, () => this.look(link)))
+    for (const [link, fd] of this.devices.entries())
+      this.ports.set(
+        link,
+        io.watch(fd, () => this.look(link)),
+      )
     for (const link of this.ports.keys()) this.read(link)
     this.claims = descriptors.slice(plan.links.length).map(fd => io.watch(fd, () => this.asked(fd)))
     const after = (ms: number, step: () => void): NodeJS.Timeout =>

@@ -249,7 +249,10 @@ export class RunningServices {
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
       addresses: () => currentAddresses(node),
-      importFile: file => this.still(async () => (await import('../modules/module-loader.ts')).importFile(file, directory, this.signedCode)),
+      importFile: file =>
+        this.still(async () =>
+          (await import('../modules/module-loader.ts')).importFile(file, directory, this.signedCode),
+        ),
       signedCode: this.signedCode,
       machineSockets: async () =>
         (await import('../network/machine-sockets.ts')).machineSockets(node.runtime),
