@@ -105,10 +105,12 @@ function answer(
 export function finderOf(host: SocketHost): Lookup {
   if (host.lookup === undefined && host.hosts === undefined) return findAddress
   const lookup = lookupOf(host)
-  return (name, family, callback) =>
-    isIP(name) === 0
-      ? lookup(name, { family }, (error, found, version) =>
-          callback(error, found as string, version ?? family),
-        )
-      : findAddress(name, family, callback)
+  return (name, family, callback) => {
+    // Node calls this for each datagram that has an address, so the text is parsed only once.
+    const version = isIP(name)
+    if (version !== 0) return process.nextTick(callback, null, name, version)
+    lookup(name, { family }, (error, found, itsVersion) =>
+      callback(error, found as string, itsVersion ?? family),
+    )
+  }
 }
