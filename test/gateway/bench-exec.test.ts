@@ -1,6 +1,9 @@
 /** `putnext bench exec` runs and gives figures. Times and rates are not judged here. */
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { getSysctl } from '../../src/stack/host/sysctl.ts'
 import { run } from '../../src/tools/bench/exec/exec.ts'
+import { RelayProcess, relaysIn } from '../../src/tools/bench/exec/exec-relays.ts'
+import { BenchSite } from '../../src/tools/bench/harness/site.ts'
 import { describeOutside } from '../support/gateway/outside.ts'
 
 describeOutside('bench exec', ['slirp4netns', 'pasta', 'bash', 'nsenter', 'curl'], () => {
@@ -13,5 +16,18 @@ describeOutside('bench exec', ['slirp4netns', 'pasta', 'bash', 'nsenter', 'curl'
     expect(scenarios[0]!.arms.map(({ figures }) => 'send Gbit/s' in figures)).toEqual([true, true, true])
     const ratios = scenarios.flatMap(one => one.ratios)
     expect(ratios.map(({ ratio }) => ratio.medianOfRatios > 0)).toEqual(Array(14).fill(true))
+  })
+
+  it("keeps TIME-WAIT out of the program's namespace", async () => {
+    const site = new BenchSite()
+    onTestFinished(() => site.close())
+    const host = site.namespace('host')
+    const relay = new RelayProcess(host, relaysIn(host, site.directory)[0]!.words)
+    try {
+      await relay.start()
+      expect(getSysctl(host.shim, relay.inside.namespace, 'net.ipv4.tcp_max_tw_buckets')).toBe('0')
+    } finally {
+      await relay.stop()
+    }
   })
 })

@@ -55,12 +55,13 @@ describeOutside('as on the host', ['python3', 'bash', 'ssh', 'nohup'], outside =
   })
 
   it("has the host's settings, free low ports, and the bytes of arguments and variables", async () => {
-    const host = `cd /proc/sys/net; echo 77 >core/somaxconn; echo 40000 40100 >ipv4/ip_local_port_range; cd /
+    const host = `cd /proc/sys/net; echo 77 >core/somaxconn; echo 40000 40100 >ipv4/ip_local_port_range
+      echo 1 >ipv4/tcp_tw_reuse; cd /
       exec "$@" "$(printf 'a\\351')" "$(printf 'a\\350')"`
-    const program = `cd /proc/sys/net; cat core/somaxconn ipv4/ip_local_port_range; ${LISTEN}; printf "$0$1$V" | od -An -tx1`
+    const program = `cd /proc/sys/net; cat core/somaxconn ipv4/ip_local_port_range ipv4/tcp_tw_reuse; ${LISTEN}; printf "$0$1$V" | od -An -tx1`
     const command = outside.asUser('sh', '-c', `V=$(printf '\\377') "$@"`, 'sh', ...EXEC, 'sh', '-c', program)
     const { stdout } = await outside.run('unshare', '-n', 'sh', '-ec', host, 'sh', ...command)
-    expect(stdout).toBe('77\n40000\t40100\nport 80\n 61 e9 61 e8 ff\n')
+    expect(stdout).toBe('77\n40000\t40100\n1\nport 80\n 61 e9 61 e8 ff\n')
   })
 
   it('listens on low ports where /proc/sys is read-only, and on the name of the machine', async () => {

@@ -5,6 +5,7 @@ import { compiledFile } from '../../../lab/base/compiled-file.ts'
 import { processesInside } from '../../../lab/state/marks.ts'
 import { enterWords } from '../../../stack/host/enter.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
+import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { tuneKernel } from '../harness/network.ts'
 import { type PeerSite, spawnIn } from '../harness/peers.ts'
 import { BenchProcess } from '../harness/processes.ts'
@@ -48,6 +49,15 @@ export function relaysIn({ namespace }: PeerSite, state: string): ExecRelay[] {
   ]
 }
 
+/**
+ * Configures the kernel on one side of a relay, and turns off TIME-WAIT there. Closed connections would otherwise hold
+ * their ports for a minute, and later rounds would measure the kernel's search for a free port.
+ */
+export function tuneRelayEnd(site: PeerSite): void {
+  tuneKernel(site)
+  setSysctl(site.shim, site.namespace, 'net.ipv4.tcp_max_tw_buckets', 0)
+}
+
 /** A relay whose command only waits, so that loads can run in its namespace. */
 export class RelayProcess extends BenchProcess {
   private readonly host: PeerSite
@@ -68,7 +78,7 @@ export class RelayProcess extends BenchProcess {
     const [identity] = await this.orEnd(once(child.stdout!, 'data'))
     const [first] = processesInside(new Set([String(identity).trim()]))
     this.inside = { shim: this.host.shim, namespace: `/proc/${first!.pid}/ns/net` }
-    tuneKernel(this.inside)
+    tuneRelayEnd(this.inside)
   }
 
   override stop(): Promise<unknown> {

@@ -3,10 +3,8 @@
 import { resolveNode } from '../../../node/base/state-dir.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
-import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { copiesByPlace } from '../harness/copy-counts.ts'
 import { type Arm, type LoadTimes, PATIENCE_MS } from '../harness/harness.ts'
-import { tuneKernel } from '../harness/network.ts'
 import { buildPeers, outputIn, type PeerSite, runPeer } from '../harness/peers.ts'
 import { PeerProcess } from '../harness/processes.ts'
 import {
@@ -19,7 +17,7 @@ import {
 } from '../harness/scenario-run.ts'
 import { BenchSite } from '../harness/site.ts'
 import type { Limit } from '../harness/statistics.ts'
-import { type ExecRelay, RelayProcess, relaysIn } from './exec-relays.ts'
+import { type ExecRelay, RelayProcess, relaysIn, tuneRelayEnd } from './exec-relays.ts'
 
 const TIMES = { rounds: 5, seconds: 1, warmupSeconds: 1 }
 const SERVER = '198.51.100.1'
@@ -81,9 +79,7 @@ function makeHost(site: BenchSite): PeerSite {
     control.addAddress('out0', '192.0.2.2/24')
     control.addRoute({ to: '0.0.0.0/0', via: '192.0.2.1' })
   })
-  tuneKernel(host)
-  // Otherwise one candidate's closed connections would hold the ports of the next.
-  setSysctl(host.shim, host.namespace, 'net.ipv4.tcp_max_tw_buckets', 0)
+  tuneRelayEnd(host)
   return host
 }
 
