@@ -31,6 +31,8 @@ export class SweepInputs {
   private readonly options: LabFileOptions
   /** Hashes of modules and of the files that they import, by path. */
   private readonly scripts = new Map<string, string>()
+  /** Hashes of the tables of flow sizes, by path. */
+  private readonly tables = new Map<string, string>()
   /** Hashes of the expanded labs, which contain their traces and filter rules. */
   private readonly labs = new Map<Combination, string>()
   private latest: readonly [Combination, Topology] | null = null
@@ -53,8 +55,15 @@ export class SweepInputs {
     if ((this.labs.get(variables) ?? hash) !== hash) throw changed(`a file that ${this.file} names`)
     this.labs.set(variables, hash)
     for (const [, path] of json.matchAll(SCRIPT_IN_JSON)) this.addScript(resolve(this.directory, path!))
+    for (const { sizes, options } of topology.events ?? [])
+      if (sizes !== undefined) this.addTable(resolve(this.directory, options['sizes']!))
     this.latest = [variables, topology]
     return topology
+  }
+
+  private addTable(path: string): void {
+    const hash = this.tables.has(path) ? null : hashOfFile(path)
+    if (hash !== null) this.tables.set(path, hash)
   }
 
   private addScript(path: string): void {
@@ -73,12 +82,13 @@ export class SweepInputs {
   /** Each run reads these files anew. @throws StackError if one was edited */
   checkFiles(): void {
     if (hashOfFile(this.file) !== this.fileHash) throw changed(this.file)
-    for (const [path, hash] of this.scripts) if (hashOfFile(path) !== hash) throw changed(path)
+    for (const [path, hash] of [...this.scripts, ...this.tables])
+      if (hashOfFile(path) !== hash) throw changed(path)
   }
 
   /** The hashes of all labs that were read so far. */
   hashes(): { files: Record<string, string>; labs: string } {
-    const files = [[resolve(this.file), sha256(this.text)] as const, ...this.scripts]
+    const files = [[resolve(this.file), sha256(this.text)] as const, ...this.scripts, ...this.tables]
     return {
       files: Object.fromEntries(files.map(([path, hash]) => [relative(this.directory, path), hash])),
       labs: sha256([...this.labs.values()].join()),

@@ -31,6 +31,14 @@ export default { name: 'pass', hiwat: 1024, lowat: 0, open, close() {}, read: { 
 `,
   'put.mjs': `export { putnext as put } from '${new URL('../../../../dist/streams/index.js', import.meta.url)}'\n`,
   'link.trace': '1\n2\n',
+  'flows.yaml': `version: 1
+name: sized
+mode: sim
+nodes: { a: , b: }
+links: [a -- b]
+events: [at 0s: flows a b sizes=sizes.txt]
+`,
+  'sizes.txt': '1000 1\n',
   'queue.yaml': `version: 1
 name: counting
 mode: sim
@@ -111,6 +119,20 @@ describe('lab sweep', () => {
     writeFileSync(at('put.mjs'), `${FILES['put.mjs']}\n`)
     expect(() => inputs.checkFiles()).toThrow('put.mjs has changed during the sweep')
   })
+
+  it('lists a table of sizes among its files, and names it after a change', async () => {
+    const line = `lab sweep ${at('flows.yaml')} -o ${at('flows')} --seeds 1 --jobs 1`
+    const run = () => runLine({ commands: COMMANDS, groups: GROUPS }, line)
+    expect((await run()).code).toBe(0)
+    const inputs = new SweepInputs(at('flows.yaml'), {})
+    inputs.labOf({})
+    expect(inputs.hasScripts).toBe(false)
+
+    writeFileSync(at('sizes.txt'), '2000 1\n')
+    expect(await run()).toMatchObject({ code: 2, stderr: expect.stringContaining('sizes.txt has changed') })
+    expect(() => inputs.checkFiles()).toThrow('sizes.txt has changed during the sweep')
+    expect(Object.keys(JSON.parse(read('flows/sweep.json')).files)).toEqual(['flows.yaml', 'sizes.txt'])
+  }, 120_000)
 
   it('runs nothing if the last combination is wrong', async () => {
     const said = await sweep('--set mtu=1500,3', 'wrong')
