@@ -21,7 +21,8 @@ interface ProcessVerdict {
   readonly verdict: Verdict
 }
 
-const fileOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts')
+/** The name has the version of the format. */
+const fileOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts-v1')
 const idOf = ({ pid, startTime }: ProcessRecord): string => `${pid} ${startTime}`
 const recordOf = (summary: JournalSummary, node: string): ProcessRecord | null =>
   node === FABRIC ? summary.cable : (summary.processes.get(node) ?? null)
