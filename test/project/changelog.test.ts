@@ -1,9 +1,9 @@
-/** The changelog is for users: each release has the changes that can hurt first. */
+/** The changelog is for users: after its highlights, each release has the changes that can hurt first. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { VERSIONS } from '../released/files.mjs'
 
-const HEADINGS = ['Before you upgrade', 'Added', 'Changed', 'Fixed']
+const HEADINGS = ['Highlights', 'Before you upgrade', 'Added', 'Changed', 'Fixed']
 
 const read = (name: string): string => readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8')
 const releases = read('CHANGELOG.md')
@@ -18,7 +18,7 @@ it('the changelog has every release, the latest first, and that is the version o
 })
 
 describe.each(releases)('the changes of $name', ({ text }) => {
-  it('are lists under the four headings, in their order', () => {
+  it('are lists under the known headings, in their order', () => {
     const [before, ...parts] = text.split(/^#+ /m)
     const headings = parts.map(part => part.slice(0, part.indexOf('\n')))
     expect(before!.trim()).not.toContain('\n')
