@@ -9,7 +9,11 @@ export async function start(addresses) {
     version: 1,
     name: 'n1',
     forwarding: true,
-    links: [{ name: 'w0', driver: 'wire', wire: 'w', addresses: ['10.0.0.1/24'] }],
+    // A balancer serves only on a link with a carrier, so the wire needs its other end.
+    links: [
+      { name: 'w0', driver: 'wire', wire: 'w', addresses: ['10.0.0.1/24'] },
+      { name: 'w1', driver: 'wire', wire: 'w', addresses: ['10.0.1.1/24'] },
+    ],
     services: {
       store: { directory: 'store', segmentBytes: '16KiB', snapshotBytes: '8KiB' },
       balancer: addresses.map(address => ({ address, port: 80, backends: [], store: '127.0.0.1' })),

@@ -17,7 +17,13 @@ for (const name of JOBS) {
   const inputs = ['first', `${name}.txt`]
   const spec = jobSpec({ map: `sh ${name}.sh`, inputs, output: name, maps: 1, reduces: 0, tries: 1 })
   const code = { ...spec.code, files: movable(spec.code.files) }
-  await submitJob(store, 'shop', name, { ...spec, files: movable(spec.files), code, output: name, folder: '.' })
+  await submitJob(store, 'shop', name, {
+    ...spec,
+    files: movable(spec.files),
+    code,
+    output: name,
+    folder: '.',
+  })
   for await (const { maps } of watchJob(store, 'shop', name)) if (maps[0].attempt !== '') break
 }
 await node.close()
