@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
 import { readJournal, summarize } from '../../src/lab/state/journal.ts'
+import { lifeOf } from '../../src/lab/state/node-life.ts'
 import { MEMORY_DIRECTORY } from '../../src/stack/host/shared-memory.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
@@ -22,6 +23,8 @@ interface TestedKind {
   readonly title: string
   readonly account: TestAccount
   readonly flags: string
+  /** Further lines of the lab file, which follow its nodes. */
+  readonly more?: string
   /** All nodes run in the process of `lab up`. */
   readonly isOneProcess?: true
 }
@@ -29,20 +32,22 @@ interface TestedKind {
 const KINDS: readonly TestedKind[] = [
   { title: "in root's namespaces", account: 'root', flags: '' },
   { title: 'in a user namespace', account: 'user', flags: '' },
+  // A fault of a or b has a neighbour in its process, on any number of cores.
+  { title: 'in shared processes', account: 'user', flags: '', more: '  c: {}\n  d: {}\nshareProcesses: 2\n' },
   { title: 'in one process', account: 'root', flags: '--mode inproc', isOneProcess: true },
   { title: 'in a paced simulation', account: 'root', flags: '--mode sim --pace 1', isOneProcess: true },
   { title: 'on two machines', account: 'root', flags: '--on ssh:m1,m2 --silence 120s' },
 ]
 
 /** On two machines, a and h1 are on the first. */
-const LAB = `version: 1
+const labFile = (more = ''): string => `version: 1
 name: kinds
 nodes:
   a: {}
   h1: { kind: linux }
   b: { addresses: [10.9.0.2/24, "fd09::2/64"] }
   h2: { kind: linux, exec: ["sh talk.sh &"] }
-links:
+${more}links:
   - a -- h1
   - b -- h2
   - { endpoints: ["h1:wan", "h2:wan"], mtu: 1400, impair: { delay: 40ms } }
@@ -73,7 +78,7 @@ class LabUser {
     this.folder = join(cluster.folder, `kind-${KINDS.indexOf(kind)}`)
     mkdirSync(this.folder)
     cluster.head.sh(`chown ${kind.account} ${this.folder}`)
-    writeFileSync(join(this.folder, 'lab.yaml'), LAB)
+    writeFileSync(join(this.folder, 'lab.yaml'), labFile(kind.more))
     writeFileSync(join(this.folder, 'talk.sh'), TALK)
   }
 
@@ -222,13 +227,13 @@ async function signalProcesses(
   for (const machine of cluster.all) {
     const path = machine.sh(`${find} | tail -1`).trim()
     if (path === '') continue
-    const { processes, cable } = summarize(readJournal(`/proc/${machine.pid}/root${path}`))
+    const summary = summarize(readJournal(`/proc/${machine.pid}/root${path}`))
     const kills = Object.entries(signals).flatMap(([name, signal]) => {
-      const record = name === 'cable' ? cable : processes.get(name)
+      const record = name === 'cable' ? summary.cable : lifeOf(summary, name)?.process
       return record ? `kill -${signal} ${record.pid}` : []
     })
     // The agent also has process ids of its own.
-    await user.sh(`putnext lab exec ${processes.has('a') ? 'h1' : 'h2'} -- sh -ec '${kills.join('; ')}'`)
+    await user.sh(`putnext lab exec ${lifeOf(summary, 'a') ? 'h1' : 'h2'} -- sh -ec '${kills.join('; ')}'`)
   }
 }
 

@@ -31,6 +31,7 @@ export const PROGRAMS = {
   'lab/kernel-flows': 'src/lab/netns/flows/main.ts',
   'lab/relay': 'src/entry/relay.ts',
   'lab/router': 'src/entry/router.ts',
+  'lab/shared': 'src/entry/shared-process.ts',
   'lab/uplink': 'src/entry/uplink.ts',
   'node/guard/main': 'src/node/guard/main.ts',
   'node/inspector-thread': 'src/node/control/inspector-thread.ts',

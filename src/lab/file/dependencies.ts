@@ -38,8 +38,11 @@ export function startingWaves(nodes: readonly LabNode[]): LabNode[][] {
   return waves
 }
 
+/** The turn in which most nodes end. */
+export const LAST_TURN = 2
+
 export const endingTurn = (node: Omit<LabNode, 'dependsOn'>): number =>
-  Math.min(2, ...labPlugins().map(plugin => plugin.endingTurn?.(node) ?? 2))
+  Math.min(LAST_TURN, ...labPlugins().map(plugin => plugin.endingTurn?.(node) ?? LAST_TURN))
 
 /** Further time between SIGTERM and SIGKILL for a node, in ms. */
 export const graceMsOf = (node: Omit<LabNode, 'dependsOn'>): number =>

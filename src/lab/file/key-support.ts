@@ -59,7 +59,7 @@ export const KEY_SUPPORT = {
     [
       'version name seed mode ethernet addressing variables defaults modules verify expect routing nodes links events',
     ],
-    ['uplink', namespaces],
+    ['uplink shareProcesses', namespaces],
     ['autopush', usedDriver],
   ),
   link: table(
@@ -76,7 +76,7 @@ export const KEY_SUPPORT = {
     ['ipc wireguard', stack, realTime],
     ['ports', noSwitch, realTime],
     ['mtu', tunDevice],
-    ['offload', noKernelHost, namespaces],
+    ['offload ownProcess', noKernelHost, namespaces],
     ['joinDatagrams', stack, namespaces, noFrames],
     ['processors', stack, namespaces],
     ['kernel', stack, namespaces, usedKernel],

@@ -37,6 +37,8 @@ export interface LabFileOptions {
   readonly mode?: string
   /** Overrides the file's seed. */
   readonly seed?: number
+  /** True acts like `shareProcesses: true` in the file. A number there stays. */
+  readonly shareProcesses?: boolean
   /** Values for the file's `variables`, in place of their defaults. */
   readonly variables?: Variables | undefined
   /** Overrides the file's name. The nodes of such a copy keep their data in folders of their own. */
@@ -76,9 +78,11 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   )
   const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
+  const shareProcesses = mode === 'netns' && (input.shareProcesses || options.shareProcesses)
   const topology = {
     ...expanded,
     nodes,
+    ...(shareProcesses ? { shareProcesses } : {}),
     ...(input.portOffset > 0 && { portOffset: input.portOffset }),
     ...(input.variables && { variables }),
     ...(code && { code }),

@@ -9,7 +9,7 @@ import { controlAnswers } from '../netns/health.ts'
 import type { NamespaceSite } from '../netns/namespaces.ts'
 import { readJournal, summarize } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
-import { isAlive, isPaused } from '../state/marks.ts'
+import { lifeState } from '../state/node-life.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { isHere } from '../topology/placement.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
@@ -114,12 +114,12 @@ async function stoppedNodes(
   { directory, site }: AskedLab,
   nodes: readonly LabNode[],
 ): Promise<ReadonlySet<string>> {
-  const { processes, stopped, paused } = summarize(readJournal(directory.journal))
+  const summary = summarize(readJournal(directory.journal))
+  const { stopped, paused } = summary
   const runs = ({ name, kind }: LabNode): boolean | Promise<boolean> => {
     if (site === null) return controlAnswers(directory.socket(name))
-    const record = processes.get(name)
     if (kind === 'linux') return !stopped.has(name) && !paused.has(name)
-    return record !== undefined && isAlive(record) && !isPaused(record)
+    return lifeState(summary, name) === 'running'
   }
   const running = await Promise.all(nodes.map(runs))
   return new Set(nodes.filter((_, i) => !running[i]).map(({ name }) => name))

@@ -1,4 +1,8 @@
 /** Says why a process of a lab runs but does not answer, and what to do. */
+import { deathText } from '../../node/base/dead-node.ts'
+import type { ProcessEnd } from '../../stack/host/process/process-end.ts'
+import type { SharedLifeRecord } from '../state/journal.ts'
+import { isAlive, isPaused } from '../state/marks.ts'
 import { cableState } from '../netns/cable.ts'
 import { controlAnswers } from '../netns/health.ts'
 import { logTail } from '../netns/node-process.ts'
@@ -12,8 +16,24 @@ function causeOf({ directory }: RunningLab, name: string): string {
   return event === 'stalled' ? text! : 'it is overloaded, at a breakpoint, or in an endless loop of a module'
 }
 
-export const nodeSilence = (lab: RunningLab, node: string): string =>
-  `does not answer: ${causeOf(lab, node)}; "putnext lab fault kill ${lab.name}/${node}" or "putnext lab down ${lab.name}" ends it`
+export function nodeSilence(lab: RunningLab, node: string): string {
+  const pid = lab.summary().sharedLives.get(node)?.process.pid
+  if (pid !== undefined)
+    return `does not answer: its shared process is overloaded or hangs; "kill -KILL ${pid}" ends that process with all its nodes`
+  return `does not answer: ${causeOf(lab, node)}; "putnext lab fault kill ${lab.name}/${node}" or "putnext lab down ${lab.name}" ends it`
+}
+
+/** Says what has happened to a node's shared process as a whole. @returns null if that process runs */
+export function sharedProblem(
+  lab: RunningLab,
+  { node, process, state }: SharedLifeRecord,
+  end: ProcessEnd | null,
+): string | null {
+  if (state === 'ended') return null
+  if (!isAlive(process)) return `${deathText(`${lab.name}/${node}`, end)}; its whole shared process has ended`
+  if (!isPaused(process)) return null
+  return `its shared process was stopped by a signal; "putnext lab fault continue ${lab.name}/${node}" resumes that process`
+}
 
 /** @returns null unless the cable process runs and does not answer */
 export async function cableSilence(lab: RunningLab): Promise<string | null> {

@@ -43,7 +43,7 @@ import {
 import { askFailedModules, type LabFailure } from './failed-modules.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
 import { askQueueFaults } from './queue-faults.ts'
-import { cableSilence, nodeSilence } from './silence.ts'
+import { cableSilence, nodeSilence, sharedProblem } from './silence.ts'
 import { askWrongPackets, type BlamedModule } from './wrong-packets.ts'
 
 export { impairmentText } from '../file/events/differences.ts'
@@ -62,6 +62,10 @@ interface NodeStatus {
   /** The signal or exit code of a dead node's process, if it was recorded. */
   readonly ended?: ProcessEnd
   readonly pid: number | null
+  /** Present if the node runs in a shared process, or did so last. */
+  readonly sharesProcess?: true
+  /** In a lab with shared processes, the reason why this node has a process of its own. */
+  readonly ownProcess?: string
   readonly namespace: string
   readonly addresses: readonly string[]
   readonly control: string | null
@@ -154,6 +158,9 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
   let problem = state === 'up' ? hostProblem(lab.directory, node.name) : null
   if (hasDied) problem = deathText(`${lab.name}/${node.name}`, ended)
   else if (state === 'running' && !(await controlAnswers(control))) problem = nodeSilence(lab, node.name)
+  const { sharedLives, ownReasons } = lab.summary()
+  const [shared, ownProcess] = [sharedLives.get(node.name), ownReasons.get(node.name)]
+  if (shared !== undefined && state !== 'stopped') problem = sharedProblem(lab, shared, ended) ?? problem
   const machine = lab.topology.machines?.names[machineOf(lab.topology, node.name)]
   return {
     name: node.name,
@@ -164,6 +171,8 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
     ...(problem !== null && { problem }),
     ...(ended !== null && { ended }),
     pid: lab.process(node.name)?.pid ?? null,
+    ...(shared !== undefined && { sharesProcess: true }),
+    ...(ownProcess !== undefined && { ownProcess }),
     namespace: namespaceName(lab.name, node.name),
     addresses: node.addresses.map(cidrAddress),
     control: isStack ? control : null,

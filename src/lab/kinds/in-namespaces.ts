@@ -8,6 +8,7 @@ import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { type ExecOptions, execInNode } from '../netns/exec.ts'
+import { completeLog } from '../netns/node-log.ts'
 import { runInLab } from '../netns/privileges.ts'
 import { RunningLab } from '../netns/running-lab.ts'
 import { isAlive } from '../state/marks.ts'
@@ -52,6 +53,7 @@ export class LabInNamespaces extends LabHandle {
 
   async log(node: string): Promise<string> {
     const path = this.directory.log(node)
+    completeLog(this.directory, this.summary(), node)
     if (existsSync(path)) return path
     throw new StackError('ERR_NOT_FOUND', `${this.name}/${node} has printed nothing`, {
       hint: 'a kernel host prints only what its exec commands print',

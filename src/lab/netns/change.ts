@@ -8,7 +8,11 @@ import { ControlClient } from '../../node/control/client.ts'
 import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
 import { type Difference, differenceOf, type LabPiece, pieceKey } from '../file/pieces.ts'
 import type { Journal, JournalSummary } from '../state/journal.ts'
-import { endProcesses, isAlive, processesInside } from '../state/marks.ts'
+import { endProcesses, PATIENCE_MS, processesInside } from '../state/marks.ts'
+import { lifeOf, lifeState } from '../state/node-life.ts'
+import { lifeControl } from './life-control.ts'
+import { sharesProcess } from './shared/sharing.ts'
+import { graceMsOf } from '../file/dependencies.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { announceChangedMacs } from './announce.ts'
 import { updateCable } from './cable.ts'
@@ -19,8 +23,7 @@ import { applyLinkFaults, LINK_FAULT, startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { multipathNote } from './multipath-routes.ts'
 import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
-import { nodeStart, prepareNode } from './node-process.ts'
-import { patienceIn } from './remove.ts'
+import { configOf, nodeStart, prepareNode } from './node-process.ts'
 import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
 import { startNodes } from './start-nodes.ts'
@@ -42,19 +45,20 @@ export interface ChangePlan {
 
 export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const summary = lab.summary()
-  const { processes, started, stopped } = summary
+  const { processes, sharedLives, started, stopped } = summary
   const { name: labName, nodes } = topology
   const spaceOf = (name: string): string => `namespace ${namespaceName(labName, name)}`
   // Rebuild the namespaces of nodes that never started: a kernel host's commands may have run only partly.
   const halfDone = new Set(nodes.filter(({ name }) => !started.has(name)).map(({ name }) => spaceOf(name)))
   const difference = differenceOf(summary.pieces, piecesOf(topology), piece => !halfDone.has(pieceKey(piece)))
-  const runs = ({ name }: LabNode): boolean => {
-    const record = processes.get(name)
-    return record !== undefined && isAlive(record)
-  }
+  const runs = ({ name }: LabNode): boolean => lifeState(summary, name) !== 'ended'
+  // A changed link may bring a module that needs a process of its own.
+  const mustMove = (node: LabNode): boolean =>
+    sharedLives.has(node.name) && runs(node) && !sharesProcess(topology, node, configOf({ ...lab.place, topology }, node))
   const goesOn = (node: LabNode): boolean => {
     if (!difference.stay.has(spaceOf(node.name))) return false
     if (node.kind === 'linux') return true
+    if (mustMove(node)) return false
     return (
       isDeepStrictEqual(started.get(node.name), nodeStart(node)) && (runs(node) || stopped.has(node.name))
     )
@@ -63,6 +67,7 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
     ...lab.topology.nodes.map(({ name }) => name),
     ...started.keys(),
     ...processes.keys(),
+    ...sharedLives.keys(),
   ])
   for (const { name } of nodes) known.delete(name)
   return {
@@ -135,19 +140,21 @@ export function changeLines({ ending, restarting, added }: NodeChanges): string[
   )
 }
 
-/** Ends the processes of removed or restarted nodes, and all other processes in removed namespaces. */
-async function endNodes({ name: lab, site }: RunningLab, plan: ChangePlan): Promise<void> {
+/** Ends the nodes that are removed or restarted, and all other processes in removed namespaces. */
+async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
   const { difference, gone, starting, summary } = plan
-  const ending = [...gone, ...starting.map(({ name }) => name)].flatMap(
-    name => summary.processes.get(name) ?? [],
-  )
+  const stop = (name: string): Promise<void> | undefined => {
+    const as = summary.started.get(name)
+    return lifeControl(lab, name)?.stop(PATIENCE_MS + (as === undefined ? 0 : graceMsOf(as)))
+  }
   // A command killed while starting a node may not have recorded its process.
-  const unknown = starting.filter(({ name }) => !summary.processes.has(name))
-  const emptied = ownNamespaces(site, [
+  const unknown = starting.filter(({ name }) => lifeOf(summary, name) === null)
+  const emptied = ownNamespaces(lab.site, [
     ...difference.gone.flatMap(piece => (piece.kind === 'namespace' ? [piece.name] : [])),
-    ...unknown.map(({ name }) => namespaceName(lab, name)),
+    ...unknown.map(({ name }) => namespaceName(lab.name, name)),
   ])
-  await endProcesses(() => [...ending.filter(isAlive), ...processesInside(emptied)], patienceIn(summary))
+  await Promise.all([...gone, ...starting.map(({ name }) => name)].map(stop))
+  await endProcesses(() => processesInside(emptied))
 }
 
 async function removeGone(

@@ -8,6 +8,8 @@ import { StackError } from '../../stack/base/errors.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { findUnreachable } from '../base/reach.ts'
+import { readJournal, summarize } from '../state/journal.ts'
+import { completeLog } from './node-log.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabNode, namespaceName } from '../topology/topology.ts'
 import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
@@ -38,7 +40,9 @@ export function controlAnswers(socketPath: string): Promise<boolean> {
 }
 
 export function nodeFailure(place: LabPlace, node: LabNode, what: string): StackError {
-  const tail = logTail(place.directory, node.name)
+  const { directory } = place
+  completeLog(directory, summarize(readJournal(directory.journal)), node.name)
+  const tail = logTail(directory, node.name)
   return new StackError(
     'ERR_HOST',
     `the node ${node.name} ${what}${tail === '' ? '' : `; its log ends:\n${tail}`}`,
@@ -59,7 +63,7 @@ export async function untilHealthy(
   const deadline = performance.now() + timeoutMs
   while (!(await controlAnswers(place.directory.socket(node.name)))) {
     signal?.throwIfAborted()
-    const end = started.ended()
+    const end = await started.ended()
     if (end !== null) throw nodeFailure(place, node, `has ended (${end})`)
     if (performance.now() > deadline) throw nodeFailure(place, node, 'does not answer on its control port')
     await delay(POLL_MS)

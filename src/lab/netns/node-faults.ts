@@ -2,28 +2,19 @@
 
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { RESUME_SIGNAL } from '../../stack/machine/host.ts'
 import { graceMsOf } from '../file/dependencies.ts'
-import { pluginKeysOf, supervisorOf } from '../file/plugin-settings.ts'
 import { openHostPorts } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
-import {
-  endProcesses,
-  guardedBy,
-  isAlive,
-  isPaused,
-  keptBy,
-  markedProcesses,
-  PATIENCE_MS,
-  signalProcess,
-} from '../state/marks.ts'
-import type { LabNode } from '../topology/topology.ts'
+import { PATIENCE_MS } from '../state/marks.ts'
+import { lifeState } from '../state/node-life.ts'
+import { type LifeControl, lifeControl } from './life-control.ts'
+import { StackStarter } from './stack-starter.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { signalHost, startHostAgain, stopHost } from './hosts/life.ts'
 import { hostState } from './hosts/state.ts'
 import { startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow } from './live-impairments.ts'
-import { prepareNode, type StartedNode, startNode } from './node-process.ts'
+import { prepareNode } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
 import { saveVerdict } from './verdicts.ts'
 
@@ -39,12 +30,20 @@ function isRunningHost(lab: RunningLab, name: string): boolean {
   return true
 }
 
-/** The node's process, and the child in which a supervisor may run the node. */
-function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
-  const record = lab.process(node.name)
-  if (record === null) throw notRunning(lab, node.name)
-  if (supervisorOf(pluginKeysOf(node)) === undefined) return [record]
-  return [record, ...markedProcesses(lab.place.site.mark).filter(one => keptBy(one) === record.pid)]
+/** @throws StackError `ERR_NOT_FOUND` if the node does not run */
+function controlOf(lab: RunningLab, name: string): LifeControl {
+  const control = lifeControl(lab, name)
+  if (control === null) throw notRunning(lab, name)
+  return control
+}
+
+/** Records that a stack is about to be ended on purpose. */
+async function prepareEnd(lab: RunningLab, name: string, action?: 'stop' | 'power-off'): Promise<LifeControl> {
+  const control = controlOf(lab, name)
+  control.check()
+  await saveVerdict(lab, name)
+  lab.record(journal => journal.write({ kind: 'stopped', node: name, ...(action && { action }), us: hostNowUs() }))
+  return control
 }
 
 /**
@@ -53,30 +52,14 @@ function processesOf(lab: RunningLab, node: LabNode): ProcessRecord[] {
  */
 export async function killNode(lab: RunningLab, name: string, orderly = false): Promise<void> {
   if (isRunningHost(lab, name)) return await stopHost(lab, name, orderly ? 'stop' : 'kill')
-  const node = lab.stackNode(name)
-  const records = processesOf(lab, node)
-  await saveVerdict(lab, name)
-  const how = orderly ? ({ action: 'stop' } as const) : {}
-  lab.record(journal => journal.write({ kind: 'stopped', node: node.name, ...how, us: hostNowUs() }))
-  await endProcesses(() => records.filter(isAlive), orderly ? PATIENCE_MS + graceMsOf(node) : 0)
+  const control = await prepareEnd(lab, name, orderly ? 'stop' : undefined)
+  await (orderly ? control.stop(PATIENCE_MS + graceMsOf(lab.node(name))) : control.kill())
 }
 
 /** Ends a node and its guard, as if its machine had died: no peer is notified. Its files keep what was written. */
 export async function powerOffNode(lab: RunningLab, name: string): Promise<void> {
   if (isRunningHost(lab, name)) return await stopHost(lab, name, 'power-off')
-  const node = lab.stackNode(name)
-  const records = processesOf(lab, node)
-  await saveVerdict(lab, name)
-  lab.record(journal =>
-    journal.write({ kind: 'stopped', node: node.name, action: 'power-off', us: hostNowUs() }),
-  )
-  // Stop the node first, or it would replace its killed guard.
-  for (const record of records) signalProcess(record, 'SIGSTOP')
-  const guards = markedProcesses(lab.place.site.mark).filter(one =>
-    records.some(({ pid }) => pid === guardedBy(one)),
-  )
-  await endProcesses(() => guards.filter(isAlive), 0)
-  await endProcesses(() => records.filter(isAlive), 0)
+  await (await prepareEnd(lab, name, 'power-off')).powerOff()
 }
 
 /** Restarts an ended node with its previous configuration. */
@@ -95,10 +78,11 @@ export async function startStackAgain(
     throw new StackError('ERR_ALREADY', `the node ${node.name} of ${lab.name} runs already`)
   await saveVerdict(lab, name)
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, lab.summary()) }
-  await prepareNode(place, node)
+  const config = await prepareNode(place, node)
   const ports = await openHostPorts(node)
   return await startDespiteCuts(lab, [node], async () => {
-    const started: StartedNode = lab.record(journal => startNode(place, journal, node, ports.published))
+    const starter = new StackStarter(place, lab.summary())
+    const started = lab.record(journal => starter.start(journal, node, config, ports.published))
     ports.close()
     await untilHealthy(lab.place, node, started, HEALTH_TIMEOUT_MS, signal)
     return started.record
@@ -106,23 +90,23 @@ export async function startStackAgain(
 }
 
 function signalNode(lab: RunningLab, name: string, action: 'pause' | 'continue'): void {
-  const signal = action === 'pause' ? 'SIGSTOP' : 'SIGCONT'
   const us = hostNowUs()
-  if (isRunningHost(lab, name)) signalHost(lab, name, signal)
-  else
-    for (const record of processesOf(lab, lab.node(name))) {
-      if (action === 'continue') signalProcess(record, RESUME_SIGNAL)
-      signalProcess(record, signal)
-    }
+  if (isRunningHost(lab, name)) signalHost(lab, name, action === 'pause' ? 'SIGSTOP' : 'SIGCONT')
+  else if (action === 'continue') controlOf(lab, name).resume()
+  else {
+    const control = controlOf(lab, name)
+    control.check()
+    control.pause()
+  }
   lab.record(journal => journal.write({ kind: 'signalled', node: name, action, us }))
 }
 
-/** Freezes the processes of a lab's node with SIGSTOP. {@link continueNode} resumes them. */
+/** Freezes a lab's node: with SIGSTOP, unless it shares its process. {@link continueNode} resumes it. */
 export function pauseNode(lab: RunningLab, name: string): void {
   signalNode(lab, name, 'pause')
 }
 
-/** Resumes the processes of a paused node with SIGCONT. */
+/** Resumes a paused node. */
 export function continueNode(lab: RunningLab, name: string): void {
   signalNode(lab, name, 'continue')
 }
@@ -135,7 +119,7 @@ export function processState(lab: RunningLab, node: string, summary = lab.summar
     const state = hostState(summary, node)
     return state === 'up' ? 'running' : state
   }
-  const record = summary.processes.get(node)
-  if (record !== undefined && isAlive(record)) return isPaused(record) ? 'paused' : 'running'
+  const state = lifeState(summary, node)
+  if (state !== 'ended') return state
   return summary.stopped.has(node) ? 'stopped' : 'dead'
 }

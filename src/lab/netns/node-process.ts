@@ -75,7 +75,7 @@ export function nodeStart({ dependsOn: _, machine: __, ...start }: LabNode): Nod
 export interface StartedNode {
   readonly record: ProcessRecord
   /** How it ended; null while it runs. */
-  ended(): string | null
+  ended(): Promise<string | null> | string | null
 }
 
 export function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {
@@ -87,7 +87,8 @@ const FIRST_INHERITED = 3
 const publishing = (published: HostPorts['published']): string[] =>
   published.flatMap(({ to }, i) => ['--publish', `${FIRST_INHERITED + i}:${to}`])
 
-function configOf({ directory, topology, memories }: LabPlace, node: LabNode): NodeConfigInput {
+/** The content of a stack's node file, without its certificate. */
+export function configOf({ directory, topology, memories }: LabPlace, node: LabNode): NodeConfigInput {
   const sockets = directory.sockets(node.name)
   if (topology.ethernet !== true) return nodeConfigOf(topology, node, sockets)
   const config = ethernetConfigOf(asRoutedNow(topology, directory), node, sockets)
@@ -96,9 +97,22 @@ function configOf({ directory, topology, memories }: LabPlace, node: LabNode): N
     : config
 }
 
+export const cannotStart = (what: string): StackError =>
+  new StackError('ERR_HOST', `${what} cannot be started`, {
+    hint: 'a limit may be reached: see "ulimit -u", "ulimit -Hn" and the pids.max of this container or session',
+  })
+
+/** Records that a node is about to start. */
+export function beginLife(directory: LabDirectory, journal: Journal, { name }: LabNode): void {
+  // A killed node leaves its socket files behind, with nothing listening.
+  for (const path of Object.values(directory.sockets(name))) removeSocketFile(path)
+  journal.write({ kind: 'process', node: name, us: hostNowUs() })
+}
+
 /**
  * Starts a stack node's process, which outlives this one. {@link prepareNode} comes first.
  * @param published - sockets from `openHostPorts`
+ * @param reason - in a lab with shared processes, the reason why this node shares none
  * @throws StackError `ERR_HOST` if it cannot be started
  */
 export function startNode(
@@ -106,12 +120,11 @@ export function startNode(
   journal: Journal,
   node: LabNode,
   published: HostPorts['published'],
+  reason?: string,
 ): StartedNode {
   const { directory } = place
-  // A killed node leaves its socket files behind, with nothing listening.
-  for (const path of Object.values(directory.sockets(node.name))) removeSocketFile(path)
   const main = compiledFile('cli/main.js')
-  journal.write({ kind: 'process', node: node.name, us: hostNowUs() })
+  beginLife(directory, journal, node)
   const env = {
     [BOARD_VARIABLE]: directory.loadBoard,
     ...(place.topology.nodes.length > MONITORED_NODES_MAX && { [MONITOR_VARIABLE]: 'off' }),
@@ -123,11 +136,8 @@ export function startNode(
     directory.log(node.name),
     published.map(({ descriptor }) => descriptor),
   )
-  if (record === null)
-    throw new StackError('ERR_HOST', `the node ${node.name} cannot be started`, {
-      hint: 'a limit may be reached: see "ulimit -u", "ulimit -Hn" and the pids.max of this container or session',
-    })
-  journal.write({ kind: 'pid', node: node.name, ...record })
+  if (record === null) throw cannotStart(`the node ${node.name}`)
+  journal.write({ kind: 'pid', node: node.name, ...record, ...(reason !== undefined && { reason }) })
   journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
   return { record, ended }
 }

@@ -7,6 +7,7 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { type JournalSummary, readJournal, summarize } from '../state/journal.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from '../state/lab-directory.ts'
 import { isAlive } from '../state/marks.ts'
+import { lifeState } from '../state/node-life.ts'
 import { isSpread, nodesHere } from '../topology/placement.ts'
 import { isInOneProcess } from '../topology/topology.ts'
 import { type Removal, removeLab } from './remove.ts'
@@ -27,8 +28,7 @@ export function conditionOf(directory: LabDirectory, summary: JournalSummary): L
   if (summary.holder !== null && !isAlive(summary.holder)) return 'damaged'
   for (const node of nodesHere(topology)) {
     if (node.kind === 'linux' || summary.stopped.has(node.name)) continue
-    const record = summary.processes.get(node.name)
-    if (record === undefined || !isAlive(record)) return 'damaged'
+    if (lifeState(summary, node.name) === 'ended') return 'damaged'
   }
   const namespaces = directory.namespaces(summary.holder !== null)
   const gone = summary.namespaces.some(name => !existsSync(netnsPath(name, namespaces)))

@@ -4,7 +4,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
 import { checkModuleFiles } from '../file/module-files.ts'
 import { Journal, readJournal } from '../state/journal.ts'
-import { isAlive, isPaused, recordOf } from '../state/marks.ts'
+import { isAlive, recordOf } from '../state/marks.ts'
+import { lifeState } from '../state/node-life.ts'
+import { lifeControl } from './life-control.ts'
 import { hasCable } from '../topology/stacked-links.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { cableState } from './cable.ts'
@@ -95,7 +97,7 @@ const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => n
  * @returns the reason, or null if there is none
  */
 function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
-  for (const key of ['seed', 'mode', 'ethernet', 'uplink'] as const)
+  for (const key of ['seed', 'mode', 'ethernet', 'uplink', 'shareProcesses'] as const)
     if (before[key] !== after[key]) return `"${key}" differs`
   if (before.uplinkVia !== after.uplinkVia || before.uplinkSubnet !== after.uplinkSubnet)
     return '"uplink" differs'
@@ -110,11 +112,12 @@ function wholeReason(before: Topology, after: Topology, { summary, difference }:
 }
 
 /** Refuses the change if a node that keeps running is paused, since it could not be notified of its new neighbours. */
-function refusePaused({ name: lab }: RunningLab, { summary, running }: ChangePlan): void {
-  const paused = running.find(({ name }) => isPaused(summary.processes.get(name)!))
+function refusePaused(lab: RunningLab, { summary, running, gone, starting }: ChangePlan): void {
+  for (const name of [...gone, ...starting.map(({ name }) => name)]) lifeControl(lab, name)?.check()
+  const paused = running.find(({ name }) => lifeState(summary, name) === 'paused')
   if (paused === undefined) return
   throw new StackError('ERR_BUSY', `the node ${paused.name} is paused, and cannot receive the changes`, {
-    hint: `resume it with: putnext lab fault continue ${lab}/${paused.name}`,
+    hint: `resume it with: putnext lab fault continue ${lab.name}/${paused.name}`,
   })
 }
 

@@ -61,9 +61,14 @@ function nextToEnd(
   return [inTurn(0), inTurn(1), others, living].find(group => group.length > 0) ?? []
 }
 
+/** Further time between SIGTERM and SIGKILL for each node of a shared process, in ms. */
+const SHARED_NODE_MS = 100
+
 /** Returns the time between SIGTERM and SIGKILL for each process of a lab, in ms. */
-export function patienceIn({ processes, started }: JournalSummary): (record: ProcessRecord) => number {
+function patienceIn({ processes, started, sharedLives }: JournalSummary): (record: ProcessRecord) => number {
   const graces = new Map([...started].map(([node, as]) => [processes.get(node)?.pid, graceMsOf(as)]))
+  for (const { process } of sharedLives.values())
+    graces.set(process.pid, (graces.get(process.pid) ?? 0) + SHARED_NODE_MS)
   return ({ pid }) => PATIENCE_MS + (graces.get(pid) ?? 0)
 }
 

@@ -7,7 +7,7 @@ import { ControlClient } from '../../node/control/client.ts'
 import { isRoutedAround } from '../file/events/outage.ts'
 import { stackRoutes } from '../file/routes/routes.ts'
 import type { JournalSummary } from '../state/journal.ts'
-import { isAlive, isPaused } from '../state/marks.ts'
+import { lifeOf, lifeState } from '../state/node-life.ts'
 import type { LabNode, LabOutage, Topology } from '../topology/topology.ts'
 import { changeRoutes } from './kernel-routes.ts'
 import { linkFaults, oneWaySender } from './link-faults.ts'
@@ -22,8 +22,8 @@ export class NamespaceRouter {
   private readonly warn: (text: string) => void
   private current: Topology
   private isWaiting = false
-  /** By stack: the topology whose routes its process has confirmed. */
-  private readonly given = new Map<string, { pid: number; from: Topology }>()
+  /** By stack: the topology whose routes it has confirmed, and the id of its life then. */
+  private readonly given = new Map<string, { life: string; from: Topology }>()
   private readonly busy = new Set<string>()
   private readonly failures = new Map<string, string>()
 
@@ -54,8 +54,7 @@ export class NamespaceRouter {
     )
     const isDead = ({ name, kind }: LabNode): boolean => {
       if (kind === 'linux') return summary.stopped.has(name)
-      const record = summary.processes.get(name)
-      return summary.stopped.has(name) || !record || !isAlive(record) || !existsSync(directory.socket(name))
+      return summary.stopped.has(name) || lifeState(summary, name) === 'ended' || !existsSync(directory.socket(name))
     }
     return {
       down: cut.map(({ name }) => name),
@@ -74,8 +73,8 @@ export class NamespaceRouter {
     }
     for (const node of nodes) {
       if (!ethernet || node.kind !== 'stack' || outage.dead.includes(node.name)) continue
-      const record = summary.processes.get(node.name)!
-      if (!isPaused(record)) void this.attempt(node, () => this.updateStack(node, record.pid))
+      if (lifeState(summary, node.name) !== 'running') continue
+      void this.attempt(node, () => this.updateStack(node, lifeOf(summary, node.name)!.id))
     }
   }
 
@@ -92,15 +91,15 @@ export class NamespaceRouter {
     this.check()
   }
 
-  private async updateStack(node: LabNode, pid: number): Promise<void> {
+  private async updateStack(node: LabNode, life: string): Promise<void> {
     const { name } = node
     const [known, from] = [this.given.get(name), this.current]
-    if ((known?.pid === pid && known.from === from) || this.busy.has(name)) return
+    if ((known?.life === life && known.from === from) || this.busy.has(name)) return
     const request = { op: 'replace', routes: stackRoutes(from, node) }
     const client = new ControlClient(this.lab.directory.socket(name))
     this.busy.add(name)
     await client.json('POST', '/routes', request).finally(() => this.busy.delete(name))
-    this.given.set(name, { pid, from })
+    this.given.set(name, { life, from })
   }
 
   /** One node's failure must not hold up the others, nor fill the log as it repeats. */

@@ -10,6 +10,7 @@ import type { Shim } from '../../stack/host/shim.ts'
 import { Journal, type JournalSummary, type ProcessRecord, readJournal, summarize } from '../state/journal.ts'
 import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, labMark } from '../state/marks.ts'
+import { lifeOf, stateOfLife } from '../state/node-life.ts'
 import { isSpread } from '../topology/placement.ts'
 import {
   findLink,
@@ -119,10 +120,11 @@ export class RunningLab {
     throw new StackError('ERR_NOT_SUPPORTED', `${name} is a kernel host: there is no node process to act on`)
   }
 
-  /** The process of a node, or null if it has ended. */
+  /** The process of a node, or null if the node has ended. With `shareProcesses`, it may run other nodes too. */
   process(node: string): ProcessRecord | null {
-    const record = this.summary().processes.get(node)
-    return record !== undefined && isAlive(record) ? record : null
+    const life = lifeOf(this.summary(), node)
+    if (life === null || stateOfLife(life) === 'ended') return null
+    return { pid: life.process.pid, startTime: life.process.startTime }
   }
 
   /** Returns the path of a node's network namespace file. */

@@ -3,6 +3,8 @@
  * does not grow with the lab.
  */
 import { setMaxListeners } from 'node:events'
+import { counted } from '../../stack/base/text/counted.ts'
+import { endUnused } from './shared/processes.ts'
 import { grantedCpus } from '../../stack/host/process/granted.ts'
 import { LabProgress } from '../base/progress.ts'
 import { Turns } from '../base/turns.ts'
@@ -10,14 +12,17 @@ import { reportIfSlow } from '../base/waiting.ts'
 import { startingWaves } from '../file/dependencies.ts'
 import { addressesOf } from '../file/expand/own-addresses.ts'
 import { openHostPorts } from '../state/host-ports.ts'
-import type { Journal } from '../state/journal.ts'
+import { type Journal, readJournal, summarize } from '../state/journal.ts'
 import { nodesHere } from '../topology/placement.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { startHost } from './hosts/life.ts'
 import { untilServing } from './late-services.ts'
 import { reserveNeighbours } from './neighbours.ts'
-import { type LabPlace, nodeStart, prepareNode, startNode } from './node-process.ts'
+import { type LabPlace, nodeStart, prepareNode } from './node-process.ts'
+import { sharedProcessesMax, sharesProcess } from './shared/sharing.ts'
+import { StackStarter } from './stack-starter.ts'
+import type { NodeConfigInput } from '../../node/config/schema.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -31,6 +36,8 @@ interface StartOptions {
 const TICK_MS = 1_000
 /** Concurrent starts per processor, so that one node reads files while another computes. */
 const STARTS_A_PROCESSOR = 2
+/** Concurrent starts per shared process: enough that it never waits for this command, whose polls they bound. */
+const STARTS_A_SHARED_PROCESS = 32
 const SILENT = (): void => {}
 
 const namesOf = (nodes: readonly LabNode[]): string[] => nodes.map(({ name }) => name)
@@ -42,16 +49,59 @@ interface Starting {
   readonly healthy: Promise<void>
 }
 
+/** Says how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
+async function settleSharing({ directory, topology }: LabPlace, say: StartOptions['say']): Promise<void> {
+  if (topology.shareProcesses === undefined) return
+  const summary = summarize(readJournal(directory.journal))
+  const { sharedLives, ownReasons } = summary
+  const { size } = new Set([...sharedLives.values()].map(({ process }) => process))
+  const own = ownReasons.size === 0 ? '' : `, and ${ownReasons.size} in a process each ("lab status" says why)`
+  say(`${counted(sharedLives.size, 'node')} in ${counted(size, 'shared process')}${own}`)
+  await endUnused(summary)
+}
+
 /** @throws StackError from the first node that fails, once all other starts have settled */
 export async function startNodes(place: LabPlace, journal: Journal, options: StartOptions): Promise<void> {
   const nodes = options.nodes ?? nodesHere(place.topology)
-  if (nodes.length === 0) return
+  if (nodes.length === 0) return await settleSharing(place, options.say)
   const stacks = nodes.filter(({ kind }) => kind !== 'linux')
   reserveNeighbours(place, namesOf(stacks))
   await startInOrder(place, journal, { ...options, nodes })
+  await settleSharing(place, options.say)
   // Commands may have changed MAC addresses, or taken interfaces down and up.
   if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(place, namesOf(place.topology.nodes))
   await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
+}
+
+/** @returns a function that starts a stack in its turn, waits until it is healthy, and says where it runs */
+function stackStarts(
+  place: LabPlace,
+  journal: Journal,
+  { signal, healthTimeoutMs = HEALTH_TIMEOUT_MS }: ChosenStart,
+  progress: LabProgress,
+): (node: LabNode, hasStarted: () => void) => Promise<string> {
+  const starter = new StackStarter(place, summarize(readJournal(place.directory.journal)))
+  const ownMax = STARTS_A_PROCESSOR * grantedCpus()
+  const ownTurns = new Turns(ownMax)
+  const turns = new Turns(Math.max(ownMax, STARTS_A_SHARED_PROCESS * sharedProcessesMax(place.topology)))
+
+  const start = async (node: LabNode, config: NodeConfigInput, hasStarted: () => void): Promise<string> => {
+    signal?.throwIfAborted()
+    const ports = await openHostPorts(node)
+    const started = starter.start(journal, node, config, ports.published)
+    ports.close()
+    hasStarted()
+    progress.begin(node.name, `${node.name} to answer`)
+    await untilHealthy(place, node, started, healthTimeoutMs, signal)
+    return `process ${started.record.pid}`
+  }
+  return (node, hasStarted) =>
+    turns.take(async () => {
+      signal?.throwIfAborted()
+      const config = await prepareNode(place, node)
+      if (sharesProcess(place.topology, node, config)) return `shared ${await start(node, config, hasStarted)}`
+      return await ownTurns.take(() => start(node, config, hasStarted))
+    })
 }
 
 async function startInOrder(place: LabPlace, journal: Journal, options: ChosenStart): Promise<void> {
@@ -60,21 +110,10 @@ async function startInOrder(place: LabPlace, journal: Journal, options: ChosenSt
   const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])
   // Each running command adds an abort listener, and a lab may have hundreds.
   setMaxListeners(0, signal)
-  const turns = new Turns(STARTS_A_PROCESSOR * grantedCpus())
   const progress = new LabProgress(nodes.length, options.say)
   const starting = new Map<string, Starting>()
+  const startStack = stackStarts(place, journal, { ...options, signal }, progress)
 
-  const startStack = async (node: LabNode, hasStarted: () => void): Promise<string> => {
-    signal.throwIfAborted()
-    await prepareNode(place, node)
-    const ports = await openHostPorts(node)
-    const started = startNode(place, journal, node, ports.published)
-    ports.close()
-    hasStarted()
-    progress.begin(node.name, `${node.name} to answer`)
-    await untilHealthy(place, node, started, options.healthTimeoutMs ?? HEALTH_TIMEOUT_MS, signal)
-    return `process ${started.record.pid}`
-  }
   const startKernelHost = async (node: LabNode, hasStarted: () => void): Promise<string> => {
     hasStarted()
     if (node.exec.length > 0 || node.host !== undefined)
@@ -92,9 +131,7 @@ async function startInOrder(place: LabPlace, journal: Journal, options: ChosenSt
     )
     signal.throwIfAborted()
     // A kernel host's commands are not throttled: they may wait for each other, and use no processor meanwhile.
-    const what = await (node.kind === 'linux'
-      ? startKernelHost(node, hasStarted)
-      : turns.take(() => startStack(node, hasStarted)))
+    const what = await (node.kind === 'linux' ? startKernelHost : startStack)(node, hasStarted)
     const at = addressesOf(place.topology, node).join(', ')
     progress.ready(node.name, `${node.name} is healthy: ${what}${at === '' ? '' : ` at ${at}`}`)
   }

@@ -19,6 +19,7 @@ import { checkHolder } from './privileges.ts'
 import { removeLab } from './remove.ts'
 import { startRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
+import { startSharedEarly } from './shared/processes.ts'
 import { startNodes } from './start-nodes.ts'
 import { makeUplink, withUplink } from './uplink.ts'
 import { piecesOf } from './wanted-pieces.ts'
@@ -147,6 +148,7 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   const inUserNamespace = options.inUserNamespace === true
   if (inUserNamespace) startHolder(journal, mark)
   const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
+  startSharedEarly({ site, directory, topology, memories: new Map() }, journal)
   await makePieces(site, journal, piecesOf(topology), signal)
   const nodes = nodesHere(topology)
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)

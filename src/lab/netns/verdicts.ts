@@ -5,8 +5,8 @@ import { ControlClient } from '../../node/control/client.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { LOST_PLACE, uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
-import type { JournalSummary, ProcessRecord } from '../state/journal.ts'
-import { isAlive, isPaused } from '../state/marks.ts'
+import type { JournalSummary } from '../state/journal.ts'
+import { lifeOf, lifeOfProcess, type NodeLife, stateOfLife } from '../state/node-life.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { CONTROL_TIMEOUT_MS } from './health.ts'
@@ -15,20 +15,20 @@ import type { RunningLab } from './running-lab.ts'
 /** Longest delay of a fault by a node that does not answer, in ms. */
 const SAVE_MS = 1_000
 
-/** A reading of one process. A later one replaces it. */
+/** A reading of one life of a node, or of a cable process. A later one replaces it. */
 interface ProcessVerdict {
+  /** The id of the life. */
   readonly process: string
   readonly verdict: Verdict
 }
 
 /** The name has the version of the format. */
 const fileOf = (lab: RunningLab): string => join(lab.directory.path, 'verdicts-v1')
-const idOf = ({ pid, startTime }: ProcessRecord): string => `${pid} ${startTime}`
-const recordOf = (summary: JournalSummary, node: string): ProcessRecord | null =>
-  node === FABRIC ? summary.cable : (summary.processes.get(node) ?? null)
+const lifeIn = (summary: JournalSummary, node: string): NodeLife | null =>
+  node === FABRIC ? summary.cable && lifeOfProcess(summary.cable) : lifeOf(summary, node)
 
-const isFaulted = (summary: JournalSummary, node: string, record: ProcessRecord): boolean =>
-  summary.stopped.has(node) || (isAlive(record) && isPaused(record))
+const isFaulted = (summary: JournalSummary, node: string, life: NodeLife): boolean =>
+  summary.stopped.has(node) || stateOfLife(life) === 'paused'
 
 function readSaved(lab: RunningLab): ProcessVerdict[] {
   if (!existsSync(fileOf(lab))) return []
@@ -41,22 +41,22 @@ function readSaved(lab: RunningLab): ProcessVerdict[] {
 async function ask(
   lab: RunningLab,
   node: string,
-  record: ProcessRecord,
+  life: NodeLife,
   ms: number,
 ): Promise<Verdict | null> {
-  if (!isAlive(record) || isPaused(record)) return null
+  if (stateOfLife(life) !== 'running') return null
   return await new ControlClient(lab.directory.socket(node), ms).verdict().catch(() => null)
 }
 
 /** Saves the verdict of a node or of the cable process, which is about to be ended, paused or replaced. */
 export async function saveVerdict(lab: RunningLab, node: string): Promise<void> {
   const summary = lab.summary()
-  const record = recordOf(summary, node)
-  if (record === null || lab.topology.nodes.some(one => one.name === node && one.kind === 'linux')) return
-  const process = idOf(record)
-  const answer = await ask(lab, node, record, SAVE_MS)
+  const life = lifeIn(summary, node)
+  if (life === null || lab.topology.nodes.some(one => one.name === node && one.kind === 'linux')) return
+  const process = life.id
+  const answer = await ask(lab, node, life, SAVE_MS)
   const saved = readSaved(lab).findLast(one => one.process === process)?.verdict
-  if (answer === null && saved !== undefined && isFaulted(summary, node, record)) return
+  if (answer === null && saved !== undefined && isFaulted(summary, node, life)) return
   const unread = verdictAt({ node }, unreadVerdict(Date.now(), LOST_PLACE))
   const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
   appendFileSync(fileOf(lab), `${JSON.stringify({ process, verdict } satisfies ProcessVerdict)}\n`)
@@ -71,11 +71,11 @@ export async function askVerdict(lab: RunningLab, silent: readonly string[] = []
   const stacks = nodesHere(lab.topology).flatMap(({ name, kind }) => (kind === 'linux' ? [] : name))
   const verdicts = new Map(readSaved(lab).map(({ process, verdict }) => [process, verdict]))
   const asked = [...stacks, FABRIC].map(async node => {
-    const record = recordOf(summary, node)
-    if (record === null) return []
-    const answer = silent.includes(node) ? null : await ask(lab, node, record, CONTROL_TIMEOUT_MS)
-    if (answer !== null) verdicts.delete(idOf(record))
-    else if (isFaulted(summary, node, record) && verdicts.has(idOf(record))) return []
+    const life = lifeIn(summary, node)
+    if (life === null) return []
+    const answer = silent.includes(node) ? null : await ask(lab, node, life, CONTROL_TIMEOUT_MS)
+    if (answer !== null) verdicts.delete(life.id)
+    else if (isFaulted(summary, node, life) && verdicts.has(life.id)) return []
     return [verdictAt({ node }, answer ?? unreadVerdict(Date.now()))]
   })
   const answers = (await Promise.all(asked)).flat()

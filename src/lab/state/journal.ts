@@ -35,7 +35,26 @@ export type JournalEntry =
   | { readonly kind: 'memory'; readonly link: string }
   /** A process with the lab's mark is about to be started. */
   | { readonly kind: 'process'; readonly node: string; readonly us?: number }
-  | { readonly kind: 'pid'; readonly node: string; readonly pid: number; readonly startTime: string }
+  /** A node has a process of its own. In a lab with shared processes, `reason` says why. */
+  | {
+      readonly kind: 'pid'
+      readonly node: string
+      readonly pid: number
+      readonly startTime: string
+      readonly reason?: string
+    }
+  /** A process has started that nodes can share. */
+  | ({ readonly kind: 'shared' } & SharedProcessRecord)
+  /** The shared process with the name `to` is to act on a node. The order `start` brings a new id for `life`. */
+  | {
+      readonly kind: 'order'
+      readonly to: string
+      readonly node: string
+      readonly life: string
+      readonly action: LifeOrder
+    }
+  /** A shared process has carried out an order, or one of its nodes has ended. */
+  | { readonly kind: 'life'; readonly node: string; readonly life: string; readonly state: LifeState }
   /** A node's process has started, or a kernel host's commands have run, with the configuration in `as`. */
   | { readonly kind: 'started'; readonly node: string; readonly as: NodeStart }
   /** A running node has applied the links, routes and names of the changed file. */
@@ -66,6 +85,9 @@ export type JournalEntry =
   | { readonly kind: 'up' }
   /** A link was cut or joined on purpose, or an impairment changed. Shown by `lab status`. */
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown; readonly us?: number }
+
+export type LifeOrder = 'start' | 'pause' | 'continue' | 'stop' | 'kill' | 'power-off'
+export type LifeState = 'running' | 'paused' | 'ended'
 
 /** The settings that take effect only when a node starts. Other changes are applied to the running node. */
 export type NodeStart = Omit<LabNode, 'dependsOn'>
@@ -129,6 +151,10 @@ export function readJournal(path: string): JournalEntry[] {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
     throw error
   }
+  return entriesIn(text)
+}
+
+export function entriesIn(text: string): JournalEntry[] {
   return text
     .split('\n')
     .filter(line => line !== '')
@@ -140,6 +166,20 @@ export interface ProcessRecord {
   readonly pid: number
   /** Field 22 of `/proc/PID/stat` on Linux: distinguishes a process from a later one with the same number. */
   readonly startTime: string
+}
+
+export interface SharedProcessRecord extends ProcessRecord {
+  /** Names its log, and addresses its orders. */
+  readonly name: string
+}
+
+/** The time of a node in a shared process, from one start to the next end. */
+export interface SharedLifeRecord {
+  readonly id: string
+  readonly node: string
+  readonly process: SharedProcessRecord
+  /** The last state that the process has reported. The process may have died since. */
+  readonly state: LifeState
 }
 
 interface CableRecord extends ProcessRecord {
@@ -171,8 +211,14 @@ export interface JournalSummary {
   readonly changer: ProcessRecord | null
   /** False if the last change did not complete. */
   readonly isWhole: boolean
-  /** The latest process of each node. */
+  /** The latest process of each node that has its own. */
   readonly processes: ReadonlyMap<string, ProcessRecord>
+  /** In a lab with shared processes, the reason for each of those. */
+  readonly ownReasons: ReadonlyMap<string, string>
+  /** Every shared process ever recorded, by name. */
+  readonly sharedProcesses: ReadonlyMap<string, SharedProcessRecord>
+  /** The latest life of each node in a shared process. */
+  readonly sharedLives: ReadonlyMap<string, SharedLifeRecord>
   /** Every process ever recorded. */
   readonly allProcesses: readonly ProcessRecord[]
   /** Nodes that were ended on purpose and not started again. */
@@ -193,6 +239,7 @@ export function summarize(entries: readonly JournalEntry[]): JournalSummary {
     summary.followLab(entry)
     summary.followPieces(entry)
     summary.followNodes(entry)
+    summary.followShared(entry)
   }
   return summary
 }
@@ -215,6 +262,9 @@ class Summary implements JournalSummary {
   changer: ProcessRecord | null = null
   isWhole = true
   readonly processes = new Map<string, ProcessRecord>()
+  readonly ownReasons = new Map<string, string>()
+  readonly sharedProcesses = new Map<string, SharedProcessRecord>()
+  readonly sharedLives = new Map<string, SharedLifeRecord>()
   readonly allProcesses: ProcessRecord[] = []
   readonly stopped = new Set<string>()
   readonly paused = new Set<string>()
@@ -285,5 +335,21 @@ class Summary implements JournalSummary {
     } else if (entry.kind === 'settled') this.newInterfaces.delete(entry.node)
     else if (entry.kind === 'stopped') this.stopped.add(entry.node)
     else if (entry.kind === 'signalled') this.paused[entry.action === 'pause' ? 'add' : 'delete'](entry.node)
+  }
+
+  followShared(entry: JournalEntry): void {
+    if (entry.kind === 'shared') {
+      this.sharedProcesses.set(entry.name, { name: entry.name, ...recordIn(entry) })
+      this.allProcesses.push(recordIn(entry))
+    } else if (entry.kind === 'order' && entry.action === 'start') {
+      const process = this.sharedProcesses.get(entry.to)!
+      this.sharedLives.set(entry.node, { id: entry.life, node: entry.node, process, state: 'running' })
+    } else if (entry.kind === 'life') {
+      const life = this.sharedLives.get(entry.node)
+      if (life?.id === entry.life) this.sharedLives.set(entry.node, { ...life, state: entry.state })
+    } else if (entry.kind === 'process' || entry.kind === 'left') {
+      this.sharedLives.delete(entry.node)
+      this.ownReasons.delete(entry.node)
+    } else if (entry.kind === 'pid' && entry.reason !== undefined) this.ownReasons.set(entry.node, entry.reason)
   }
 }

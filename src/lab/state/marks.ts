@@ -27,14 +27,18 @@ export function spawnMarked(mark: string, program: string, args: string[]): Chil
   return child
 }
 
-/** As {@link spawnMarked}, for a Node.js program whose output and end go to `log`. */
-export const spawnHelper = (mark: string, args: string[], log: string): WatchedProcess =>
+/** As {@link spawnMarked}, for a command whose output and end go to `log`. @param env - further variables */
+export const spawnCommand = (mark: string, command: string[], log: string, env = {}): WatchedProcess =>
   spawnWatched(
     (program, words, options) =>
-      spawn(program, words, { ...options, env: { ...process.env, ...options.env, [MARK_VARIABLE]: mark } }),
-    [process.execPath, ...args],
+      spawn(program, words, { ...options, env: { ...process.env, ...options.env, ...env, [MARK_VARIABLE]: mark } }),
+    command,
     log,
   )
+
+/** As {@link spawnCommand}, for a Node.js program. */
+export const spawnHelper = (mark: string, args: string[], log: string): WatchedProcess =>
+  spawnCommand(mark, [process.execPath, ...args], log)
 
 /** @param id - generated anew each time a lab is brought up */
 export function labMark(lab: string, id: string): string {

@@ -133,6 +133,10 @@ export const nodeEntries = {
     v.description('Under load, UDP datagrams of one flow are written to the TUN device as one packet'),
   ),
   processors: processorsSchema,
+  ownProcess: v.pipe(
+    v.optional(v.boolean()),
+    v.description('In a lab with shareProcesses, keeps this node in a process of its own'),
+  ),
   routes: routesSchema,
   tcp: v.optional(tcpSchema),
   services: v.optional(services),
@@ -255,6 +259,8 @@ const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
 
 const linkDefaults = v.strictObject(linkDefaultEntries)
 
+const SHARING_FORMS = `must be true, false, or a number of processes from 1 to ${NODES_MAX}`
+
 const labEntries = {
   version: v.pipe(v.literal(1), v.description('Version of this format')),
   name,
@@ -272,6 +278,20 @@ const labEntries = {
   ethernet: v.pipe(
     v.optional(v.boolean()),
     v.description('Links carry Ethernet frames between the stacks themselves, without a kernel between them'),
+  ),
+  shareProcesses: v.pipe(
+    v.optional(
+      v.union(
+        [
+          v.boolean(),
+          v.pipe(v.number(), v.integer(SHARING_FORMS), v.minValue(1, SHARING_FORMS), v.maxValue(NODES_MAX, SHARING_FORMS)),
+        ],
+        SHARING_FORMS,
+      ),
+    ),
+    v.description(
+      'In mode netns, the stacks share this many processes, or one for each core with true. They start faster and need less memory',
+    ),
   ),
   uplink: v.pipe(
     v.optional(

@@ -49,6 +49,8 @@ export interface LabNode {
   readonly joinDatagrams?: boolean
   /** As in a node file; absent for one. Only a node in a namespace has several. */
   readonly processors?: number | 'auto'
+  /** Keeps the node out of shared processes; absent for false. */
+  readonly ownProcess?: true
   /** Services, in the format of a node file. */
   readonly services: Readonly<Record<string, boolean | string | Readonly<Record<string, unknown>>>>
   /** Modules in the format of a node file, nearest to IP first. */
@@ -238,6 +240,8 @@ export interface Topology {
   readonly portOffset?: number
   /** Whether links carry frames between the stacks. Absent if they carry packets, or a kernel forwards them. */
   readonly ethernet?: boolean
+  /** Number of processes that the stacks on a machine share, or true for one per core. Absent for a process each. */
+  readonly shareProcesses?: true | number
   /** Absent for fixed routes along the shortest paths. */
   readonly routing?: LabRouting
   /** The routes that the file gives its nodes; absent for none. */

@@ -4,18 +4,17 @@ import { isImpairedAlike } from '../../lab/file/events/differences.ts'
 import { optionTexts } from '../../lab/file/events/events.ts'
 import { IMPAIR_FAULT, impairedNow } from '../../lab/file/impairments.ts'
 import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/link-faults.ts'
-import { type JournalEntry, type ProcessRecord, readJournal, summarize } from '../../lab/state/journal.ts'
-import { isAlive, isPaused } from '../../lab/state/marks.ts'
+import { type JournalEntry, type LifeState, readJournal, summarize } from '../../lab/state/journal.ts'
+import { lifeOf, type NodeLife, stateOfLife } from '../../lab/state/node-life.ts'
 import { findLink, type Topology } from '../../lab/topology/topology.ts'
 import type { FaultEntry } from '../../node/watch/entries.ts'
 
 type Happening = Pick<FaultEntry, 'action' | 'targets' | 'options'>
-type NodeLife = 'runs' | 'paused' | 'dead'
 
 /** A hangup within this time before a node is found dead is taken as its death, in µs. */
 const DYING_US = 1_000_000
 
-const LIFE_AFTER: Readonly<Record<string, NodeLife>> = { start: 'runs', continue: 'runs', pause: 'paused' }
+const LIFE_AFTER: Readonly<Record<string, LifeState>> = { start: 'running', continue: 'running', pause: 'paused' }
 
 const on = (action: string, target: string, options = {}): Happening => ({
   action,
@@ -35,10 +34,10 @@ export class JournalFaults {
   private labId: string | null = null
   private readBytes = 0
   private readEntries = 0
-  private readonly processes = new Map<string, ProcessRecord>()
+  private readonly lives = new Map<string, NodeLife>()
   /** The state of each node as the timeline has it, and as its process had it at the last look. */
-  private readonly shown = new Map<string, NodeLife>()
-  private readonly seen = new Map<string, NodeLife>()
+  private readonly shown = new Map<string, LifeState>()
+  private readonly seen = new Map<string, LifeState>()
   /** Faults that were shown when they began. */
   private readonly applying = new Set<string>()
   private readonly hangups = new Map<string, { readonly action: string; readonly us: number }>()
@@ -49,7 +48,7 @@ export class JournalFaults {
   }
 
   isDead(node: string): boolean {
-    return this.shown.get(node) === 'dead'
+    return this.shown.get(node) === 'ended'
   }
 
   /** Notes that a node's control port has closed, which shows when and how it has ended. */
@@ -84,7 +83,7 @@ export class JournalFaults {
   /** A kernel host has no process that would show its state. */
   private ofHosts(us: number): FaultEntry[] {
     const { stopped, paused } = summarize(readJournal(this.path))
-    const hosts = [...stopped, ...paused].filter(node => !this.processes.has(node))
+    const hosts = [...stopped, ...paused].filter(node => !this.lives.has(node))
     return hosts.flatMap(node => this.ofNode(stopped.has(node) ? 'kill' : 'pause', node, us))
   }
 
@@ -117,10 +116,14 @@ export class JournalFaults {
     this.readEntries = entries.length
     for (const entry of news) {
       if (entry.kind === 'changed') this.changes++
-      if (entry.kind === 'pid') this.processes.set(entry.node, entry)
       if (entry.kind !== 'process') continue
-      this.processes.delete(entry.node)
+      this.lives.delete(entry.node)
       this.seen.delete(entry.node)
+    }
+    const summary = summarize(entries)
+    for (const { name } of this.topology.nodes) {
+      const life = lifeOf(summary, name)
+      if (life !== null) this.lives.set(name, life)
     }
     return news
   }
@@ -144,12 +147,12 @@ export class JournalFaults {
 
   /** Only a change counts, since a command writes to the journal shortly before or after it sends its signal. */
   private ofProcesses(nowUs: number): FaultEntry[] {
-    return [...this.processes].flatMap(([node, record]) => {
-      const life = !isAlive(record) ? 'dead' : isPaused(record) ? 'paused' : 'runs'
-      const before = this.seen.get(node) ?? 'runs'
+    return [...this.lives].flatMap(([node, latest]) => {
+      const life = stateOfLife(latest)
+      const before = this.seen.get(node) ?? 'running'
       this.seen.set(node, life)
       if (life === before) return []
-      if (life !== 'dead') return this.ofNode(life === 'paused' ? 'pause' : 'continue', node, nowUs)
+      if (life !== 'ended') return this.ofNode(life === 'paused' ? 'pause' : 'continue', node, nowUs)
       const hangup = this.hangups.get(node)
       const isRecent = hangup !== undefined && nowUs - hangup.us < DYING_US
       return isRecent ? this.ofNode(hangup.action, node, hangup.us) : this.ofNode('kill', node, nowUs)
@@ -158,9 +161,9 @@ export class JournalFaults {
 
   /** @returns nothing if the timeline has that state already */
   private ofNode(action: string, node: string, us: number): FaultEntry[] {
-    const life = LIFE_AFTER[action] ?? 'dead'
-    const before = this.shown.get(node) ?? 'runs'
-    const isNews = action === 'start' || (life !== before && before !== 'dead')
+    const life = LIFE_AFTER[action] ?? 'ended'
+    const before = this.shown.get(node) ?? 'running'
+    const isNews = action === 'start' || (life !== before && before !== 'ended')
     if (!isNews || !this.topology.nodes.some(({ name }) => name === node)) return []
     this.shown.set(node, life)
     if (action === 'start') this.startsUs.set(node, us)

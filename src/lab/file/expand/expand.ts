@@ -182,6 +182,7 @@ function expandNode(
     offload,
     ...(joinDatagrams ? { joinDatagrams } : {}),
     ...((node.processors ?? 1) === 1 ? {} : { processors: node.processors! }),
+    ...(node.ownProcess === true && node.kind !== 'linux' ? { ownProcess: true } : {}),
     services,
     modules: node.modules ?? [],
     ...(node.autopush === undefined ? {} : { autopush: node.autopush }),

@@ -3,7 +3,7 @@
  * Node.js process for each node would cost gigabytes in a lab of 256 nodes.
  */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
-import { closeSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { appendFileSync, closeSync, linkSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { shellQuoted } from '../../base/text/shell.ts'
@@ -107,6 +107,21 @@ export function spawnWatched(
     Atomics.wait(sleeper, 0, 0, 1)
   const record = readRecord(log).started
   return { record, ended: () => (hasGone() && !runs(record?.pid ?? 0) ? endText(readRecord(log).end) : null) }
+}
+
+/** Makes the end of a watched process that of a node in it too. The arguments are their logs. */
+export function shareEnd(ofProcess: string, ofNode: string): void {
+  rmSync(endRecordPath(ofNode), { force: true })
+  linkSync(endRecordPath(ofProcess), endRecordPath(ofNode))
+}
+
+/** Records that a node has ended before its process. @param end - as from {@link endText} */
+export function recordEnd(log: string, end: string): void {
+  const path = endRecordPath(log)
+  appendFileSync(log, `${new Date().toISOString()} info process.ended: ${end}\n`, { mode: 0o600 })
+  // Writing in place would change the record of the process.
+  writeFileSync(`${path}.new`, `ended: ${end}\n`, { mode: 0o600 })
+  renameSync(`${path}.new`, path)
 }
 
 /** Debian's /bin/sh drops variables with names such as `my-key`, which bash passes on. */

@@ -88,6 +88,12 @@ const up: CommandSpec = {
         'add N to the number of each port that the lab publishes on this machine (the key "ports"), so ' +
         'that two copies of a lab can run at once',
     },
+    'share-processes': {
+      type: 'flag',
+      summary:
+        'in netns mode: run the stacks in about as many processes as there are cores, so that a large lab ' +
+        'starts faster and needs less memory',
+    },
     reconfigure: {
       type: 'flag',
       summary:

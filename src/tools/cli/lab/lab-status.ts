@@ -19,13 +19,22 @@ import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { isAmong, showVerdict, verdictRules } from '../verdict.ts'
 
+/** One line for each reason. */
+function ownProcessLines({ nodes }: LabStatus): string[] {
+  const reasons = new Set(nodes.flatMap(({ ownProcess }) => ownProcess ?? []))
+  return [...reasons].map(reason => {
+    const names = nodes.flatMap(({ name, ownProcess }) => (ownProcess === reason ? name : []))
+    return `${names.join(', ')}: own process, because ${reason}`
+  })
+}
+
 function statusText(status: LabStatus, out: Output): string {
   const nodes = status.nodes.map(node => [
     node.name,
     node.kind,
     ...(node.machine === undefined ? [] : [node.machine]),
     node.healthy || !['running', 'up'].includes(node.state) ? node.state : 'not healthy',
-    node.pid === null ? '-' : String(node.pid),
+    `${node.pid ?? '-'}${node.sharesProcess ? ' (shared)' : ''}`,
     node.namespace,
     node.addresses.join(' '),
   ])
@@ -40,6 +49,7 @@ function statusText(status: LabStatus, out: Output): string {
     `${out.style('bold', status.name)} (${status.mode})`,
     tableText([['NODE', 'KIND', ...machine, 'STATE', 'PID', 'NAMESPACE', 'ADDRESSES'], ...nodes]),
   ]
+  parts.push(...ownProcessLines(status))
   for (const { name, problem } of status.nodes) if (problem !== undefined) parts.push(`${name}: ${problem}`)
   if (status.cableProblem !== undefined) parts.push(status.cableProblem)
   if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))

@@ -56,6 +56,7 @@ function readTopology({ args, out }: Invocation): Topology {
     variables: variablesOf(args.strings('set')),
     portOffset: args.number('port-offset'),
     onMachines,
+    shareProcesses: args.flag('share-processes'),
     // Keep the running lab's addresses where the file does not specify any.
     running: name => new LabDirectory(name).readTopology(),
     // Skip warnings when this command was re-run inside the lab: the outer command has already printed them.
@@ -117,9 +118,21 @@ async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<vo
   }
 }
 
+/** Smallest number of stacks for which `lab up` suggests shared processes. */
+const MANY_STACKS = 50
+
+function adviseOnSharing({ name, mode, nodes, shareProcesses }: Topology, { args, out }: Invocation): void {
+  const { length } = nodes.filter(({ kind, load, ownProcess }) => kind !== 'linux' && !load && !ownProcess)
+  if (mode !== 'netns') {
+    if (args.flag('share-processes')) out.warn('--share-processes has no effect without --mode netns')
+  } else if (shareProcesses === undefined && length >= MANY_STACKS && !new LabDirectory(name).exists)
+    out.note(`${length} stacks get a process each; with --share-processes they start faster and need less memory`)
+}
+
 async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
   const { args, out, signal } = invocation
   if (!isInside()) await warnOfTrials(topology, invocation)
+  if (!isInside()) adviseOnSharing(topology, invocation)
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
   await checkOwnOptions(args.required('FILE'), topology)

@@ -1,0 +1,10 @@
+/** A process that a lab's nodes share. Its arguments are the lab, the state directory, its name, and the folder of namespaces. */
+import './with-plugins.ts'
+import { SharedProcess } from '../lab/netns/shared/main.ts'
+import { LabDirectory } from '../lab/state/lab-directory.ts'
+import { claimProcess } from '../stack/host/process/own-process.ts'
+
+const [lab = '', state, name = '', namespaces = ''] = process.argv.slice(2)
+
+claimProcess()
+new SharedProcess(new LabDirectory(lab, state), name, namespaces).start()

@@ -1,0 +1,93 @@
+/** Ends, pauses and resumes one node: by signals in a process of its own, and by orders in a shared one. */
+import { RESUME_SIGNAL } from '../../stack/machine/host.ts'
+import { pluginKeysOf, supervisorOf } from '../file/plugin-settings.ts'
+import type { ProcessRecord, SharedLifeRecord } from '../state/journal.ts'
+import type { LabDirectory } from '../state/lab-directory.ts'
+import {
+  endProcesses,
+  guardedBy,
+  isAlive,
+  isPaused,
+  keptBy,
+  markedProcesses,
+  signalProcess,
+} from '../state/marks.ts'
+import { lifeOf, stateOfLife } from '../state/node-life.ts'
+import type { RunningLab } from './running-lab.ts'
+import { PendingOrder } from './shared/orders.ts'
+import { refuseFrozen } from './shared/processes.ts'
+
+/** Each action has taken effect when it returns. */
+export interface LifeControl {
+  /** @throws StackError `ERR_BUSY` if the node cannot be ended or paused now */
+  check(): void
+  /** Ends the node in order, and kills it if that takes longer than `patienceMs`. */
+  stop(patienceMs: number): Promise<void>
+  /** Ends the node like a crash. Its guard resets its connections. */
+  kill(): Promise<void>
+  /** Ends the node and its guard, so that no peer is notified. */
+  powerOff(): Promise<void>
+  pause(): void
+  resume(): void
+}
+
+/** @returns null if the node does not run */
+export function lifeControl(lab: RunningLab, node: string): LifeControl | null {
+  const life = lifeOf(lab.summary(), node)
+  if (life === null || stateOfLife(life) === 'ended') return null
+  if (life.shared !== null) return byOrders(lab.directory, life.shared)
+  const { mark } = lab.site
+  // A change may have dropped the node from the topology already.
+  const keys = lab.topology.nodes.filter(({ name }) => name === node).map(pluginKeysOf)[0] ?? {}
+  // A supervisor runs the node in a child.
+  const children = supervisorOf(keys) ? markedProcesses(mark).filter(one => keptBy(one) === life.process.pid) : []
+  return bySignals(mark, [life.process, ...children])
+}
+
+function resumeProcess(record: ProcessRecord): void {
+  signalProcess(record, RESUME_SIGNAL)
+  signalProcess(record, 'SIGCONT')
+}
+
+function bySignals(mark: string, records: readonly ProcessRecord[]): LifeControl {
+  const stop = async (patienceMs: number): Promise<void> => {
+    await endProcesses(() => records.filter(isAlive), patienceMs)
+  }
+  const pause = (): void => {
+    for (const record of records) signalProcess(record, 'SIGSTOP')
+  }
+  return {
+    check() {},
+    stop,
+    kill: () => stop(0),
+    async powerOff() {
+      // Stop the node first, or it would replace its killed guard.
+      pause()
+      const guards = markedProcesses(mark).filter(one => records.some(({ pid }) => pid === guardedBy(one)))
+      await endProcesses(() => guards.filter(isAlive), 0)
+      await stop(0)
+    },
+    pause,
+    resume: () => records.forEach(resumeProcess),
+  }
+}
+
+function byOrders(directory: LabDirectory, life: SharedLifeRecord): LifeControl {
+  const end = async (how: 'kill' | 'power-off'): Promise<void> => {
+    await new PendingOrder(directory, life, how).wait()
+  }
+  return {
+    check: () => refuseFrozen(life.process, `${directory.lab}/${life.node}`),
+    async stop(patienceMs) {
+      if (!(await new PendingOrder(directory, life, 'stop').wait(patienceMs))) await end('kill')
+    },
+    kill: () => end('kill'),
+    powerOff: () => end('power-off'),
+    pause: () => new PendingOrder(directory, life, 'pause').block(),
+    resume() {
+      // The status shows all nodes of a frozen process as paused, and `lab fault reset` must be able to resume them.
+      if (isPaused(life.process)) resumeProcess(life.process)
+      new PendingOrder(directory, life, 'continue').block()
+    },
+  }
+}

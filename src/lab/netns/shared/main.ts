@@ -1,0 +1,88 @@
+/** A shared process of a lab. It carries out the orders that the lab's journal has for it; see orders.ts. */
+import { type SharedLife, SharedNodes } from '../../../node/process/shared-nodes.ts'
+import { netnsPath } from '../../../stack/host/namespace.ts'
+import { recordEnd } from '../../../stack/host/process/process-end.ts'
+import { Journal, type JournalEntry, type LifeState } from '../../state/journal.ts'
+import { JournalTail } from '../../state/journal-tail.ts'
+import type { LabDirectory } from '../../state/lab-directory.ts'
+import { namespaceName } from '../../topology/topology.ts'
+import { ORDER_SIGNAL } from './orders.ts'
+
+/** Interval of checks for a lab that is gone, and for the order of a command that died before its signal, in ms. */
+const CHECK_MS = 1_000
+
+type OrderEntry = Extract<JournalEntry, { kind: 'order' }>
+
+export class SharedProcess {
+  private readonly directory: LabDirectory
+  private readonly name: string
+  private readonly namespaces: string
+  private readonly orders: JournalTail
+  private readonly answers: Journal
+  private readonly nodes = new SharedNodes()
+  /** The lives that have not ended, by id. */
+  private readonly lives = new Map<string, SharedLife>()
+  private isClosing = false
+
+  /** @param namespaces - the folder of the lab's network namespaces */
+  constructor(directory: LabDirectory, name: string, namespaces: string) {
+    this.directory = directory
+    this.name = name
+    this.namespaces = namespaces
+    this.orders = new JournalTail(directory.journal, 'start')
+    this.answers = new Journal(directory.journal)
+  }
+
+  /** Runs until a signal ends the process, or the lab's journal is gone. */
+  start(): void {
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => void this.close())
+    process.on(ORDER_SIGNAL, () => this.readOrders())
+    setInterval(() => (this.orders.isRemoved ? void this.close() : this.readOrders()), CHECK_MS)
+    this.readOrders()
+  }
+
+  private async close(): Promise<void> {
+    if (this.isClosing) return
+    this.isClosing = true
+    await this.nodes.close()
+    process.exit()
+  }
+
+  private readOrders(): void {
+    for (const entry of this.isClosing ? [] : this.orders.read())
+      if (entry.kind === 'order' && entry.to === this.name) this.obey(entry)
+  }
+
+  private obey(order: OrderEntry): void {
+    const { action } = order
+    const life = this.lives.get(order.life)
+    if (action === 'start') this.begin(order)
+    else if (life === undefined) this.answer(order, 'ended')
+    else if (action === 'pause') {
+      life.pause()
+      this.answer(order, 'paused')
+    } else if (action === 'continue') {
+      life.resume()
+      this.answer(order, 'running')
+    } else life.end(action)
+  }
+
+  private begin(order: OrderEntry): void {
+    const { directory } = this
+    const log = directory.log(order.node)
+    const namespace = netnsPath(namespaceName(directory.lab, order.node), this.namespaces)
+    const life = this.nodes.start({ file: directory.nodeFile(order.node), log, namespace })
+    this.lives.set(order.life, life)
+    void life.ended.then(end => {
+      this.lives.delete(order.life)
+      // The end of the whole process is recorded by its shell.
+      if (this.isClosing) return
+      recordEnd(log, end)
+      this.answer(order, 'ended')
+    })
+  }
+
+  private answer({ node, life }: OrderEntry, state: LifeState): void {
+    this.answers.write({ kind: 'life', node, life, state })
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * The channel from commands to a shared process. A command appends an order to the lab's journal, and the process
+ * answers there with the node's state. So an order needs no event loop, and all commands see the same state.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../../stack/base/errors.ts'
+import { Journal, type LifeOrder, type LifeState, type SharedLifeRecord } from '../../state/journal.ts'
+import { JournalTail } from '../../state/journal-tail.ts'
+import type { LabDirectory } from '../../state/lab-directory.ts'
+import { isAlive, signalProcess } from '../../state/marks.ts'
+
+/**
+ * Makes a shared process read the journal. A process that has no handler yet ignores this signal. Unlike inotify, it
+ * has no limit for each user.
+ */
+export const ORDER_SIGNAL = 'SIGWINCH'
+
+/** Longest wait for a shared process to carry out an order, in ms. */
+const ORDER_MS = 30_000
+const POLL_MS = 2
+
+type OrderedLife = Omit<SharedLifeRecord, 'state'>
+
+export function sendOrder(journal: Journal, { id, node, process }: OrderedLife, action: LifeOrder): void {
+  journal.write({ kind: 'order', to: process.name, node, life: id, action })
+  signalProcess(process, ORDER_SIGNAL)
+}
+
+/** An order that has been sent. One of its two waits must follow. */
+export class PendingOrder {
+  private readonly lab: string
+  private readonly life: OrderedLife
+  private readonly action: LifeOrder
+  private readonly answers: JournalTail
+  private readonly deadline = performance.now() + ORDER_MS
+
+  constructor(directory: LabDirectory, life: OrderedLife, action: Exclude<LifeOrder, 'start'>) {
+    this.lab = directory.lab
+    this.life = life
+    this.action = action
+    this.answers = new JournalTail(directory.journal, 'end')
+    const journal = new Journal(directory.journal)
+    try {
+      sendOrder(journal, life, action)
+    } finally {
+      journal.close()
+    }
+  }
+
+  /**
+   * Waits until the order has taken effect, or the node has ended.
+   * @returns false if `patienceMs` have passed first
+   * @throws StackError `ERR_TIMED_OUT`
+   */
+  async wait(patienceMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const end = performance.now() + patienceMs
+    try {
+      for (; !this.isDone(); await delay(POLL_MS)) if (performance.now() >= end) return false
+      return true
+    } finally {
+      this.answers.close()
+    }
+  }
+
+  /** As {@link wait}, but blocks this thread. */
+  block(): void {
+    const sleeper = new Int32Array(new SharedArrayBuffer(4))
+    try {
+      while (!this.isDone()) Atomics.wait(sleeper, 0, 0, POLL_MS)
+    } finally {
+      this.answers.close()
+    }
+  }
+
+  private isDone(): boolean {
+    const { id, node, process } = this.life
+    const wanted: LifeState[] = ['ended']
+    if (this.action === 'pause') wanted.push('paused')
+    if (this.action === 'continue') wanted.push('running')
+    const entries = this.answers.read()
+    if (entries.some(one => one.kind === 'life' && one.life === id && wanted.includes(one.state))) return true
+    if (!isAlive(process)) return true
+    if (performance.now() < this.deadline) return false
+    throw new StackError(
+      'ERR_TIMED_OUT',
+      `the shared process ${process.pid} has not confirmed "${this.action}" for ${this.lab}/${node} within ${ORDER_MS / 1_000} s`,
+      {
+        hint: `it is overloaded or hangs, and obeys if it recovers; "kill -KILL ${process.pid}" ends it with all its nodes`,
+      },
+    )
+  }
+}

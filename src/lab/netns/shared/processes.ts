@@ -1,0 +1,102 @@
+/** Starts and ends the shared processes of a lab on this machine, and places nodes in them. */
+import { randomBytes } from 'node:crypto'
+import { dirname, resolve } from 'node:path'
+import { StackError } from '../../../stack/base/errors.ts'
+import { enterWords } from '../../../stack/host/enter.ts'
+import { endOf, endText, shareEnd } from '../../../stack/host/process/process-end.ts'
+import { BOARD_VARIABLE } from '../../../stack/machine/host.ts'
+import { compiledFile } from '../../base/compiled-file.ts'
+import type { Journal, JournalSummary, SharedProcessRecord } from '../../state/journal.ts'
+import { endProcesses, isAlive, isPaused, spawnCommand } from '../../state/marks.ts'
+import { nodesHere } from '../../topology/placement.ts'
+import { FABRIC, type LabNode } from '../../topology/topology.ts'
+import { beginLife, cannotStart, configOf, type LabPlace, nodeStart, type StartedNode } from '../node-process.ts'
+import { sendOrder } from './orders.ts'
+import { sharedProcessesMax, sharesProcess } from './sharing.ts'
+
+const newId = (): string => randomBytes(6).toString('hex')
+
+function startProcess({ directory, site }: LabPlace, journal: Journal): SharedProcessRecord {
+  // A name is never used again, so the record of a dead process stays for the nodes that died with it.
+  const name = `${FABRIC}.shared-${newId()}`
+  const args = [directory.lab, resolve(dirname(directory.path)), name, resolve(site.directory)]
+  // In an empty network namespace, a socket that is opened by mistake reaches neither the host nor a node.
+  const command = [...enterWords(['network']), process.execPath, compiledFile('lab/shared.js'), ...args]
+  const env = { [BOARD_VARIABLE]: directory.loadBoard }
+  const { record } = spawnCommand(site.mark, command, directory.log(name), env)
+  if (record === null) throw cannotStart('a shared process')
+  journal.write({ kind: 'shared', name, ...record })
+  return { name, ...record }
+}
+
+/** Starts the processes of a new lab, so that they load their code while the namespaces are made. */
+export function startSharedEarly(place: LabPlace, journal: Journal): void {
+  const { topology } = place
+  let missing = sharedProcessesMax(topology)
+  for (const node of nodesHere(topology)) {
+    if (missing === 0) return
+    if (node.kind === 'linux' || !sharesProcess(topology, node, configOf(place, node))) continue
+    startProcess(place, journal)
+    missing--
+  }
+}
+
+/** @throws StackError `ERR_BUSY` if a signal has stopped the process, which then obeys no order */
+export function refuseFrozen(process: SharedProcessRecord, node: string): void {
+  if (!isPaused(process)) return
+  throw new StackError('ERR_BUSY', `the shared process ${process.pid} of ${node} was stopped by a signal`, {
+    hint: `resume all its nodes with: kill -CONT ${process.pid}`,
+  })
+}
+
+/** Ends the shared processes that have no nodes. A stopped node keeps its place. */
+export async function endUnused({ sharedProcesses, sharedLives }: JournalSummary): Promise<void> {
+  const used = new Set([...sharedLives.values()].map(({ process }) => process))
+  const unused = [...sharedProcesses.values()].filter(process => !used.has(process))
+  await endProcesses(() => unused.filter(isAlive))
+}
+
+export class SharedProcesses {
+  private readonly place: LabPlace
+  private readonly summary: JournalSummary
+  /** The number of nodes in each process that runs. */
+  private readonly counts: Map<SharedProcessRecord, number>
+
+  constructor(place: LabPlace, summary: JournalSummary) {
+    this.place = place
+    this.summary = summary
+    this.counts = new Map([...summary.sharedProcesses.values()].filter(isAlive).map(one => [one, 0]))
+    for (const { process } of summary.sharedLives.values())
+      if (this.counts.has(process)) this.counts.set(process, this.counts.get(process)! + 1)
+  }
+
+  /** Starts a node whose file is written. @throws StackError `ERR_HOST`, `ERR_BUSY` */
+  start(journal: Journal, node: LabNode): StartedNode {
+    const { directory } = this.place
+    const process = this.processFor(journal, node)
+    refuseFrozen(process, `${directory.lab}/${node.name}`)
+    const log = directory.log(node.name)
+    beginLife(directory, journal, node)
+    shareEnd(directory.log(process.name), log)
+    sendOrder(journal, { id: newId(), node: node.name, process }, 'start')
+    journal.write({ kind: 'started', node: node.name, as: nodeStart(node) })
+    const ended = async (): Promise<string | null> => {
+      const hasDied = !isAlive(process)
+      const end = await endOf(log)
+      return hasDied || end !== null ? endText(end) : null
+    }
+    return { record: { pid: process.pid, startTime: process.startTime }, ended }
+  }
+
+  /** A node returns to its earlier process. Any other node gets the process with the fewest nodes. */
+  private processFor(journal: Journal, node: LabNode): SharedProcessRecord {
+    const { counts, place } = this
+    const earlier = this.summary.sharedLives.get(node.name)?.process
+    if (earlier !== undefined && counts.has(earlier)) return earlier
+    if (counts.size < sharedProcessesMax(place.topology) && ![...counts.values()].includes(0))
+      counts.set(startProcess(place, journal), 0)
+    const [process, count] = [...counts].reduce((least, one) => (one[1] < least[1] ? one : least))
+    counts.set(process, count + 1)
+    return process
+  }
+}

@@ -1,0 +1,40 @@
+/** Starts the stacks and switches of a lab, each in a process of its own or in a shared one. */
+import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { HostPorts } from '../state/host-ports.ts'
+import type { Journal, JournalSummary } from '../state/journal.ts'
+import type { LabNode } from '../topology/topology.ts'
+import { completeLog } from './node-log.ts'
+import { type LabPlace, type StartedNode, startNode } from './node-process.ts'
+import { SharedProcesses } from './shared/processes.ts'
+import { ownProcessReason } from './shared/sharing.ts'
+
+export class StackStarter {
+  private readonly place: LabPlace
+  private readonly summary: JournalSummary
+  private readonly shared: SharedProcesses
+
+  /** @param summary - the journal's state before the first start */
+  constructor(place: LabPlace, summary: JournalSummary) {
+    this.place = place
+    this.summary = summary
+    this.shared = new SharedProcesses(place, summary)
+  }
+
+  /**
+   * @param config - from `prepareNode`
+   * @param published - sockets from `openHostPorts`
+   */
+  start(
+    journal: Journal,
+    node: LabNode,
+    config: NodeConfigInput,
+    published: HostPorts['published'],
+  ): StartedNode {
+    const { place } = this
+    completeLog(place.directory, this.summary, node.name)
+    const reason = place.topology.shareProcesses === undefined ? undefined : ownProcessReason(node, config)
+    return reason === null
+      ? this.shared.start(journal, node)
+      : startNode(place, journal, node, published, reason)
+  }
+}

@@ -1,0 +1,233 @@
+/** Labs whose stacks share processes, as a kernel's TCP sees them. The cases of a group share one lab, in order. */
+import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { LabStatus } from '../../src/lab/inspect/status.ts'
+import { continueNode, pauseNode } from '../../src/lab/netns/node-faults.ts'
+import { RunningLab } from '../../src/lab/netns/running-lab.ts'
+import { isAlive } from '../../src/lab/state/marks.ts'
+import { namespaceOf } from '../../src/stack/host/namespace.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { connectInside } from '../support/connect-inside.ts'
+import { eventually } from '../support/eventually.ts'
+import { until } from '../support/until.ts'
+import { hostState, NO_STATE, temporaryState } from './host-state.ts'
+
+const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
+const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
+const NAME = 'pnshared'
+const ECHO = { services: ['echo'] }
+const MODULE = `export default { name: 'pass', read: {}, write: {} }`
+const ECHO_PORT = 7
+
+let state = NO_STATE
+const labs = (): string => `${state.path}/s`
+const running = (): RunningLab => new RunningLab(NAME, shim!, labs())
+
+function tryLab(line: string): { code: number | null; stdout: string; stderr: string } {
+  const env = { ...process.env, PUTNEXT_STATE_DIR: labs() }
+  const words = [CLI, 'lab', ...line.split(' ')]
+  const { status, ...rest } = spawnSync(process.execPath, words, { cwd: state.path, env, encoding: 'utf8' })
+  return { code: status, ...rest }
+}
+
+function lab(line: string): string {
+  const { code, stdout, stderr } = tryLab(line)
+  expect(code, `lab ${line}\n${stdout}${stderr}`).toBe(0)
+  return stdout + stderr
+}
+
+/** Writes a lab in which every node has a link to the kernel host `h`. */
+function writeLab(nodes: Record<string, object>, keys: object): void {
+  const links = Object.keys(nodes).map(node => `${node} -- h`)
+  const file = { version: 1, name: NAME, nodes: { ...nodes, h: { kind: 'linux' } }, links, ...keys }
+  writeFileSync(`${state.path}/lab.yaml`, JSON.stringify(file))
+}
+
+function status(): LabStatus & { readonly node: Record<string, LabStatus['nodes'][number]> } {
+  const found: LabStatus = JSON.parse(tryLab(`status ${NAME} --json`).stdout).result.labs[0]
+  return { ...found, node: Object.fromEntries(found.nodes.map(node => [node.name, node])) }
+}
+
+const pidOf = (node: string): number => running().process(node)!.pid
+
+function expectNothingLeft(): void {
+  expect(hostState(shim!, NAME, labs())).toEqual({ namespaces: [], links: [], processes: [], files: [] })
+}
+
+/** A connection from `h` to a node's echo service. */
+class Peer {
+  static readonly all: Peer[] = []
+  received = ''
+  /** The error's code, or `closed`; null while the connection lasts. */
+  end: string | null = null
+  readonly socket: Socket
+
+  private constructor(node: string) {
+    const address = running().node(node).addresses[0]!.split('/')[0]!
+    this.socket = connectInside(shim!, `${NAME}-h`, address, ECHO_PORT)
+      .on('data', bytes => (this.received += bytes))
+      .on('error', (error: NodeJS.ErrnoException) => (this.end ??= error.code!))
+      .on('close', () => (this.end ??= 'closed'))
+    Peer.all.push(this)
+  }
+
+  static async of(node: string): Promise<Peer> {
+    const peer = new Peer(node)
+    await once(peer.socket, 'connect')
+    await peer.echo()
+    return peer
+  }
+
+  async echo(): Promise<void> {
+    const wanted = `${this.received}x`
+    this.socket.write('x')
+    await until(() => this.received === wanted || this.end !== null, 'the echo')
+    expect(this.end).toBeNull()
+  }
+
+  async ended(): Promise<string> {
+    await until(() => this.end !== null, 'the end of the connection')
+    return this.end!
+  }
+}
+
+/** `a` and `c` share a process. */
+function faultCases(): void {
+  it('pauses one node, which has stopped answering when the call returns', async () => {
+    const [paused, neighbour] = [await Peer.of('a'), await Peer.of('c')]
+    pauseNode(running(), 'a')
+    paused.socket.write('late')
+    await neighbour.echo()
+    expect(status().node).toMatchObject({ a: { state: 'paused' }, c: { state: 'running', healthy: true } })
+    await neighbour.echo()
+    expect(paused.received).toBe('x')
+    continueNode(running(), 'a')
+    await eventually(() => paused.received).toBe('xlate')
+  })
+
+  it('resets the connections of a killed node, and none of a node that is powered off', async () => {
+    const pid = pidOf('a')
+    const [killed, silent, neighbour] = [await Peer.of('a'), await Peer.of('b'), await Peer.of('c')]
+    lab('fault power-off b')
+    lab('fault kill a')
+    expect(await killed.ended()).toBe('ECONNRESET')
+    expect(status().node).toMatchObject({ a: { state: 'stopped', pid: null }, b: { state: 'stopped' } })
+    await neighbour.echo()
+    expect(silent.end).toBeNull()
+    lab('fault reset')
+    for (const node of ['a', 'b']) await Peer.of(node)
+    await neighbour.echo()
+    expect(pidOf('a')).toBe(pid)
+  })
+}
+
+function lifeCases(): void {
+  it('stops a paused node in order, and keeps the verdict of each life', async () => {
+    const neighbour = await Peer.of('c')
+    for (const fault of ['pause', 'stop', 'start']) lab(`fault ${fault} a`)
+    expect(lab('logs a')).toMatch(/process.ended: signal SIGKILL\n.*arena is whole\n.*process.ended: exit code 0\n/s)
+    await neighbour.echo()
+    lab('fault restart a')
+    const unread = status().verdict!.deviations.filter(({ place }) => place.startsWith('verdict'))
+    expect(unread).toEqual([])
+  })
+
+  it('reports all nodes of a frozen process, and refuses to kill one of them', async () => {
+    process.kill(pidOf('a'), 'SIGSTOP')
+    const frozen = { state: 'paused', problem: expect.stringContaining('stopped by a signal') }
+    await eventually(() => status().node).toMatchObject({ a: frozen, b: { healthy: true }, c: frozen })
+    expect(tryLab('fault kill a')).toMatchObject({ code: 1, stderr: expect.stringContaining('kill -CONT') })
+    lab('fault reset')
+    await Peer.of('a')
+  })
+
+  it('reports all nodes of a killed process, resets their connections, and starts them again', async () => {
+    const [first, second, other] = [await Peer.of('a'), await Peer.of('c'), await Peer.of('b')]
+    process.kill(pidOf('a'), 'SIGKILL')
+    expect([await first.ended(), await second.ended()]).toEqual(['ECONNRESET', 'ECONNRESET'])
+    const dead = { state: 'dead', ended: { signal: 'SIGKILL' }, problem: expect.stringContaining('shared process') }
+    expect(status()).toMatchObject({ condition: 'damaged', node: { a: dead, b: { healthy: true }, c: dead } })
+    expect(lab('logs c')).toMatch(/process.ended: signal SIGKILL\n$/)
+    for (const node of ['a', 'c']) {
+      lab(`fault start ${node}`)
+      await Peer.of(node)
+    }
+    expect(new Set(['a', 'b', 'c'].map(pidOf)).size).toBe(2)
+    await other.echo()
+  })
+}
+
+describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
+  beforeAll(() => {
+    state = temporaryState()
+    writeFileSync(`${state.path}/pass.mjs`, MODULE)
+  })
+  afterAll(() => {
+    for (const { socket } of Peer.all) socket.destroy()
+    tryLab('prune --all')
+    state.remove()
+  })
+
+  describe('in a mixed lab', () => {
+    const nodes = { a: ECHO, b: ECHO, c: ECHO, mine: { modules: ['./pass.mjs'] } }
+
+    it('shows the process of each node, and the reason for an own one', () => {
+      writeLab(nodes, { shareProcesses: 2 })
+      expect(lab('up lab.yaml')).toContain('3 nodes in 2 shared processes, and 1 in a process each')
+      const { a, b, c, mine } = status().node
+      expect([a, c]).toMatchObject([{ sharesProcess: true }, { sharesProcess: true, pid: a!.pid }])
+      expect(new Set([a!.pid, b!.pid, mine!.pid]).size).toBe(3)
+      expect(mine).toMatchObject({ healthy: true, ownProcess: 'it runs a module of yours' })
+      expect(lab('status')).toMatch(/\d \(shared\).*^mine: own process, because it runs a module of yours$/ms)
+      const devices = readFileSync(`/proc/${a!.pid}/net/dev`, 'utf8')
+      expect(devices).not.toMatch(/tun0|eth0/)
+      expect(namespaceOf(a!.pid!)).not.toBe(namespaceOf(process.pid))
+    })
+
+    faultCases()
+    lifeCases()
+
+    it('moves and removes nodes without touching their neighbours, and ends an empty process', async () => {
+      const [stays, emptied] = [await Peer.of('c'), running().process('b')!]
+      writeLab({ a: { ...ECHO, ownProcess: true }, c: ECHO }, { shareProcesses: 2 })
+      lab('up --reconfigure lab.yaml')
+      await stays.echo()
+      await Peer.of('a')
+      expect(status().node['a']).toMatchObject({ ownProcess: 'it has "ownProcess: true"' })
+      expect(isAlive(emptied)).toBe(false)
+    })
+
+    it('leaves nothing after the death of a process and lab prune', async () => {
+      const record = running().process('c')!
+      process.kill(record.pid, 'SIGKILL')
+      await until(() => !isAlive(record))
+      expect(lab('prune')).toContain('damaged')
+      expectNothingLeft()
+    })
+  })
+
+  describe('in an Ethernet lab', () => {
+    it('comes up', () => {
+      writeLab({ a: ECHO, b: ECHO, c: ECHO }, { ethernet: true, shareProcesses: 2 })
+      expect(lab('up lab.yaml')).toContain('3 nodes in 2 shared processes\n')
+    })
+
+    faultCases()
+
+    it('leaves nothing after lab down, also of a paused and a killed node', () => {
+      for (const line of ['fault pause a', 'fault kill c', `down ${NAME}`]) lab(line)
+      expectNothingLeft()
+    })
+  })
+
+  it('reports a node that cannot start with the end of its log, and leaves nothing', () => {
+    writeLab({ a: ECHO, b: { services: { echo: true, discard: { port: ECHO_PORT } } } }, {})
+    const { code, stderr } = tryLab('up --share-processes lab.yaml')
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/b has ended \(exit code 1\); its log ends:.*port 7/s)])
+    expectNothingLeft()
+  })
+})
