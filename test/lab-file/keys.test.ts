@@ -43,6 +43,8 @@ it.each([
   ['uplink: a\nnodes: {a: }', 'inproc sim'],
   ['nodes: {a: {ports: ["8080:80"]}}', 'sim'],
   ['nodes: {a: {ipc: true}}', 'sim'],
+  ['shareProcesses: 2\nnodes: {a: }', 'inproc sim'],
+  ['nodes: {a: {ownProcess: true}}', 'inproc sim'],
   ['nodes: {a: {machine: 2}}', 'netns inproc sim'],
   ['nodes: {a: {processors: 2}}', 'inproc sim'],
   ['nodes: {a: {joinDatagrams: true}}', 'inproc sim'],
@@ -82,4 +84,17 @@ it('a copy has its own ports and folders', () => {
   })
   expect(() => read('../y')).toThrow('cannot be the name of a lab')
   expect(() => read('y', 60_000)).toThrow('beyond 65535')
+})
+
+it('a lab has shareProcesses only if it asks for them, so that it equals the stored lab of an older release', () => {
+  const read = (key: string, options = {}) =>
+    parseLab('f', `version: 1\nname: x\n${key}\nnodes: {a: }`, options)
+  expect(read('shareProcesses: false\ndefaults: {node: {ownProcess: false}}')).toStrictEqual(read(''))
+  expect(read('', { shareProcesses: false })).not.toHaveProperty('shareProcesses')
+  const flagged = ['', 'shareProcesses: false', 'shareProcesses: 3'].map(key =>
+    read(key, { shareProcesses: true }),
+  )
+  expect(flagged.map(({ shareProcesses }) => shareProcesses)).toEqual([true, true, 3])
+  for (const value of ['0', '1.5', '2000', 'many'])
+    expect(() => read(`shareProcesses: ${value}`)).toThrow('must be true, false, or a number of processes')
 })

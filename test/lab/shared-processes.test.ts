@@ -20,7 +20,8 @@ const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
 const NAME = 'pnshared'
 const ECHO = { services: ['echo'] }
-const MODULE = `export default { name: 'pass', read: {}, write: {} }`
+const MODULE = `import { definePacketModule } from 'putnext'
+export default definePacketModule({ name: 'pass', open: () => null })`
 const ECHO_PORT = 7
 
 let state = NO_STATE
@@ -129,7 +130,9 @@ function lifeCases(): void {
   it('stops a paused node in order, and keeps the verdict of each life', async () => {
     const neighbour = await Peer.of('c')
     for (const fault of ['pause', 'stop', 'start']) lab(`fault ${fault} a`)
-    expect(lab('logs a')).toMatch(/process.ended: signal SIGKILL\n.*arena is whole\n.*process.ended: exit code 0\n/s)
+    expect(lab('logs a')).toMatch(
+      /process.ended: signal SIGKILL\n.*arena is whole\n.*process.ended: exit code 0\n/s,
+    )
     await neighbour.echo()
     lab('fault restart a')
     const unread = status().verdict!.deviations.filter(({ place }) => place.startsWith('verdict'))
@@ -149,7 +152,11 @@ function lifeCases(): void {
     const [first, second, other] = [await Peer.of('a'), await Peer.of('c'), await Peer.of('b')]
     process.kill(pidOf('a'), 'SIGKILL')
     expect([await first.ended(), await second.ended()]).toEqual(['ECONNRESET', 'ECONNRESET'])
-    const dead = { state: 'dead', ended: { signal: 'SIGKILL' }, problem: expect.stringContaining('shared process') }
+    const dead = {
+      state: 'dead',
+      ended: { signal: 'SIGKILL' },
+      problem: expect.stringContaining('shared process'),
+    }
     expect(status()).toMatchObject({ condition: 'damaged', node: { a: dead, b: { healthy: true }, c: dead } })
     expect(lab('logs c')).toMatch(/process.ended: signal SIGKILL\n$/)
     for (const node of ['a', 'c']) {
@@ -227,7 +234,10 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
   it('reports a node that cannot start with the end of its log, and leaves nothing', () => {
     writeLab({ a: ECHO, b: { services: { echo: true, discard: { port: ECHO_PORT } } } }, {})
     const { code, stderr } = tryLab('up --share-processes lab.yaml')
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/b has ended \(exit code 1\); its log ends:.*port 7/s)])
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/b has ended \(exit code 1\); its log ends:.*port 7/s),
+    ])
     expectNothingLeft()
   })
 })

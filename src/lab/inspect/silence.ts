@@ -1,12 +1,12 @@
 /** Says why a process of a lab runs but does not answer, and what to do. */
 import { deathText } from '../../node/base/dead-node.ts'
 import type { ProcessEnd } from '../../stack/host/process/process-end.ts'
-import type { SharedLifeRecord } from '../state/journal.ts'
-import { isAlive, isPaused } from '../state/marks.ts'
 import { cableState } from '../netns/cable.ts'
 import { controlAnswers } from '../netns/health.ts'
 import { logTail } from '../netns/node-process.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
+import type { SharedLifeRecord } from '../state/journal.ts'
+import { isAlive, isPaused } from '../state/marks.ts'
 import { FABRIC } from '../topology/topology.ts'
 
 /** The stall monitor's report, unless the process has gone on since. */

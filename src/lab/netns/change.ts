@@ -5,20 +5,19 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
+import { graceMsOf } from '../file/dependencies.ts'
 import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
 import { type Difference, differenceOf, type LabPiece, pieceKey } from '../file/pieces.ts'
 import type { Journal, JournalSummary } from '../state/journal.ts'
 import { endProcesses, PATIENCE_MS, processesInside } from '../state/marks.ts'
 import { lifeOf, lifeState } from '../state/node-life.ts'
-import { lifeControl } from './life-control.ts'
-import { sharesProcess } from './shared/sharing.ts'
-import { graceMsOf } from '../file/dependencies.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { announceChangedMacs } from './announce.ts'
 import { updateCable } from './cable.ts'
 import { removeContainers } from './hosts/container.ts'
 import { updateHosts } from './hosts/life.ts'
 import { removeStaleRoutes, setRoutes } from './kernel-routes.ts'
+import { lifeControl } from './life-control.ts'
 import { applyLinkFaults, LINK_FAULT, startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { multipathNote } from './multipath-routes.ts'
@@ -26,6 +25,7 @@ import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './n
 import { configOf, nodeStart, prepareNode } from './node-process.ts'
 import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
+import { sharesProcess } from './shared/sharing.ts'
 import { startNodes } from './start-nodes.ts'
 import type { UpOptions } from './up.ts'
 import { updateUplink } from './uplink.ts'
@@ -54,7 +54,9 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   const runs = ({ name }: LabNode): boolean => lifeState(summary, name) !== 'ended'
   // A changed link may bring a module that needs a process of its own.
   const mustMove = (node: LabNode): boolean =>
-    sharedLives.has(node.name) && runs(node) && !sharesProcess(topology, node, configOf({ ...lab.place, topology }, node))
+    sharedLives.has(node.name) &&
+    runs(node) &&
+    !sharesProcess(topology, node, configOf({ ...lab.place, topology }, node))
   const goesOn = (node: LabNode): boolean => {
     if (!difference.stay.has(spaceOf(node.name))) return false
     if (node.kind === 'linux') return true

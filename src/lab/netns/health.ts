@@ -9,9 +9,9 @@ import { netnsPath } from '../../stack/host/namespace.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { findUnreachable } from '../base/reach.ts'
 import { readJournal, summarize } from '../state/journal.ts'
-import { completeLog } from './node-log.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabNode, namespaceName } from '../topology/topology.ts'
+import { completeLog } from './node-log.ts'
 import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
 
 /**

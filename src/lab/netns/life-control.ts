@@ -40,7 +40,9 @@ export function lifeControl(lab: RunningLab, node: string): LifeControl | null {
   // A change may have dropped the node from the topology already.
   const keys = lab.topology.nodes.filter(({ name }) => name === node).map(pluginKeysOf)[0] ?? {}
   // A supervisor runs the node in a child.
-  const children = supervisorOf(keys) ? markedProcesses(mark).filter(one => keptBy(one) === life.process.pid) : []
+  const children = supervisorOf(keys)
+    ? markedProcesses(mark).filter(one => keptBy(one) === life.process.pid)
+    : []
   return bySignals(mark, [life.process, ...children])
 }
 

@@ -7,15 +7,15 @@ import { openHostPorts } from '../state/host-ports.ts'
 import type { ProcessRecord } from '../state/journal.ts'
 import { PATIENCE_MS } from '../state/marks.ts'
 import { lifeState } from '../state/node-life.ts'
-import { type LifeControl, lifeControl } from './life-control.ts'
-import { StackStarter } from './stack-starter.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { signalHost, startHostAgain, stopHost } from './hosts/life.ts'
 import { hostState } from './hosts/state.ts'
+import { type LifeControl, lifeControl } from './life-control.ts'
 import { startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow } from './live-impairments.ts'
 import { prepareNode } from './node-process.ts'
 import type { RunningLab } from './running-lab.ts'
+import { StackStarter } from './stack-starter.ts'
 import { saveVerdict } from './verdicts.ts'
 
 const notRunning = (lab: RunningLab, name: string): StackError =>
@@ -38,11 +38,17 @@ function controlOf(lab: RunningLab, name: string): LifeControl {
 }
 
 /** Records that a stack is about to be ended on purpose. */
-async function prepareEnd(lab: RunningLab, name: string, action?: 'stop' | 'power-off'): Promise<LifeControl> {
+async function prepareEnd(
+  lab: RunningLab,
+  name: string,
+  action?: 'stop' | 'power-off',
+): Promise<LifeControl> {
   const control = controlOf(lab, name)
   control.check()
   await saveVerdict(lab, name)
-  lab.record(journal => journal.write({ kind: 'stopped', node: name, ...(action && { action }), us: hostNowUs() }))
+  lab.record(journal =>
+    journal.write({ kind: 'stopped', node: name, ...(action && { action }), us: hostNowUs() }),
+  )
   return control
 }
 

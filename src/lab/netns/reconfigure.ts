@@ -6,7 +6,6 @@ import { checkModuleFiles } from '../file/module-files.ts'
 import { Journal, readJournal } from '../state/journal.ts'
 import { isAlive, recordOf } from '../state/marks.ts'
 import { lifeState } from '../state/node-life.ts'
-import { lifeControl } from './life-control.ts'
 import { hasCable } from '../topology/stacked-links.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { cableState } from './cable.ts'
@@ -18,6 +17,7 @@ import {
   nodeChanges,
   planChange,
 } from './change.ts'
+import { lifeControl } from './life-control.ts'
 import { removeLab } from './remove.ts'
 import { routerState } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'

@@ -54,7 +54,11 @@ export class NamespaceRouter {
     )
     const isDead = ({ name, kind }: LabNode): boolean => {
       if (kind === 'linux') return summary.stopped.has(name)
-      return summary.stopped.has(name) || lifeState(summary, name) === 'ended' || !existsSync(directory.socket(name))
+      return (
+        summary.stopped.has(name) ||
+        lifeState(summary, name) === 'ended' ||
+        !existsSync(directory.socket(name))
+      )
     }
     return {
       down: cut.map(({ name }) => name),

@@ -3,8 +3,8 @@
  * does not grow with the lab.
  */
 import { setMaxListeners } from 'node:events'
+import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { counted } from '../../stack/base/text/counted.ts'
-import { endUnused } from './shared/processes.ts'
 import { grantedCpus } from '../../stack/host/process/granted.ts'
 import { LabProgress } from '../base/progress.ts'
 import { Turns } from '../base/turns.ts'
@@ -20,9 +20,9 @@ import { startHost } from './hosts/life.ts'
 import { untilServing } from './late-services.ts'
 import { reserveNeighbours } from './neighbours.ts'
 import { type LabPlace, nodeStart, prepareNode } from './node-process.ts'
+import { endUnused } from './shared/processes.ts'
 import { sharedProcessesMax, sharesProcess } from './shared/sharing.ts'
 import { StackStarter } from './stack-starter.ts'
-import type { NodeConfigInput } from '../../node/config/schema.ts'
 
 interface StartOptions {
   readonly say: (text: string) => void
@@ -55,7 +55,8 @@ async function settleSharing({ directory, topology }: LabPlace, say: StartOption
   const summary = summarize(readJournal(directory.journal))
   const { sharedLives, ownReasons } = summary
   const { size } = new Set([...sharedLives.values()].map(({ process }) => process))
-  const own = ownReasons.size === 0 ? '' : `, and ${ownReasons.size} in a process each ("lab status" says why)`
+  const own =
+    ownReasons.size === 0 ? '' : `, and ${ownReasons.size} in a process each ("lab status" says why)`
   say(`${counted(sharedLives.size, 'node')} in ${counted(size, 'shared process')}${own}`)
   await endUnused(summary)
 }
@@ -99,7 +100,8 @@ function stackStarts(
     turns.take(async () => {
       signal?.throwIfAborted()
       const config = await prepareNode(place, node)
-      if (sharesProcess(place.topology, node, config)) return `shared ${await start(node, config, hasStarted)}`
+      if (sharesProcess(place.topology, node, config))
+        return `shared ${await start(node, config, hasStarted)}`
       return await ownTurns.take(() => start(node, config, hasStarted))
     })
 }

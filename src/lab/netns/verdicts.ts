@@ -38,12 +38,7 @@ function readSaved(lab: RunningLab): ProcessVerdict[] {
 }
 
 /** @returns null if the process has ended, is paused, or does not answer */
-async function ask(
-  lab: RunningLab,
-  node: string,
-  life: NodeLife,
-  ms: number,
-): Promise<Verdict | null> {
+async function ask(lab: RunningLab, node: string, life: NodeLife, ms: number): Promise<Verdict | null> {
   if (stateOfLife(life) !== 'running') return null
   return await new ControlClient(lab.directory.socket(node), ms).verdict().catch(() => null)
 }

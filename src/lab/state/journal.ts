@@ -350,6 +350,7 @@ class Summary implements JournalSummary {
     } else if (entry.kind === 'process' || entry.kind === 'left') {
       this.sharedLives.delete(entry.node)
       this.ownReasons.delete(entry.node)
-    } else if (entry.kind === 'pid' && entry.reason !== undefined) this.ownReasons.set(entry.node, entry.reason)
+    } else if (entry.kind === 'pid' && entry.reason !== undefined)
+      this.ownReasons.set(entry.node, entry.reason)
   }
 }

@@ -31,7 +31,10 @@ export function spawnMarked(mark: string, program: string, args: string[]): Chil
 export const spawnCommand = (mark: string, command: string[], log: string, env = {}): WatchedProcess =>
   spawnWatched(
     (program, words, options) =>
-      spawn(program, words, { ...options, env: { ...process.env, ...options.env, ...env, [MARK_VARIABLE]: mark } }),
+      spawn(program, words, {
+        ...options,
+        env: { ...process.env, ...options.env, ...env, [MARK_VARIABLE]: mark },
+      }),
     command,
     log,
   )

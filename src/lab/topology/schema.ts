@@ -284,7 +284,12 @@ const labEntries = {
       v.union(
         [
           v.boolean(),
-          v.pipe(v.number(), v.integer(SHARING_FORMS), v.minValue(1, SHARING_FORMS), v.maxValue(NODES_MAX, SHARING_FORMS)),
+          v.pipe(
+            v.number(),
+            v.integer(SHARING_FORMS),
+            v.minValue(1, SHARING_FORMS),
+            v.maxValue(NODES_MAX, SHARING_FORMS),
+          ),
         ],
         SHARING_FORMS,
       ),

@@ -14,7 +14,11 @@ type Happening = Pick<FaultEntry, 'action' | 'targets' | 'options'>
 /** A hangup within this time before a node is found dead is taken as its death, in µs. */
 const DYING_US = 1_000_000
 
-const LIFE_AFTER: Readonly<Record<string, LifeState>> = { start: 'running', continue: 'running', pause: 'paused' }
+const LIFE_AFTER: Readonly<Record<string, LifeState>> = {
+  start: 'running',
+  continue: 'running',
+  pause: 'paused',
+}
 
 const on = (action: string, target: string, options = {}): Happening => ({
   action,

@@ -10,7 +10,14 @@ import type { Journal, JournalSummary, SharedProcessRecord } from '../../state/j
 import { endProcesses, isAlive, isPaused, spawnCommand } from '../../state/marks.ts'
 import { nodesHere } from '../../topology/placement.ts'
 import { FABRIC, type LabNode } from '../../topology/topology.ts'
-import { beginLife, cannotStart, configOf, type LabPlace, nodeStart, type StartedNode } from '../node-process.ts'
+import {
+  beginLife,
+  cannotStart,
+  configOf,
+  type LabPlace,
+  nodeStart,
+  type StartedNode,
+} from '../node-process.ts'
 import { sendOrder } from './orders.ts'
 import { sharedProcessesMax, sharesProcess } from './sharing.ts'
 

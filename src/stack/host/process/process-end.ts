@@ -3,7 +3,16 @@
  * Node.js process for each node would cost gigabytes in a lab of 256 nodes.
  */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
-import { appendFileSync, closeSync, linkSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  closeSync,
+  linkSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { shellQuoted } from '../../base/text/shell.ts'

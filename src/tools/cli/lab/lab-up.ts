@@ -126,7 +126,9 @@ function adviseOnSharing({ name, mode, nodes, shareProcesses }: Topology, { args
   if (mode !== 'netns') {
     if (args.flag('share-processes')) out.warn('--share-processes has no effect without --mode netns')
   } else if (shareProcesses === undefined && length >= MANY_STACKS && !new LabDirectory(name).exists)
-    out.note(`${length} stacks get a process each; with --share-processes they start faster and need less memory`)
+    out.note(
+      `${length} stacks get a process each; with --share-processes they start faster and need less memory`,
+    )
 }
 
 async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
