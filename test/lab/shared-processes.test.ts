@@ -20,8 +20,8 @@ const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 const reason = missing('shim', 'namespaces', 'tun') || (existsSync(CLI) ? '' : 'dist is not built')
 const NAME = 'pnshared'
 const ECHO = { services: ['echo'] }
-const MODULE = `import { definePacketModule } from 'putnext'
-export default definePacketModule({ name: 'pass', open: () => null })`
+const MODULE = `import { definePacketModule } from 'putnext/packet'
+export default definePacketModule({ name: 'pass', open: () => null, up() {} })`
 const ECHO_PORT = 7
 
 let state = NO_STATE

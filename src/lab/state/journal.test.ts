@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Journal, type JournalEntry, readJournal, summarize } from './journal.ts'
+import { JournalTail } from './journal-tail.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from './lab-directory.ts'
 import { recordOf } from './marks.ts'
 
@@ -35,6 +36,19 @@ describe('lab/journal', () => {
     journal.write({ kind: 'up' })
     expect(readJournal(path).map(entry => entry.kind)).toEqual(['lab', 'up'])
     expect(readJournal(join(folder, 'none'))).toEqual([])
+  })
+
+  it('a follower gets each entry once, and a half-written one when it is complete', () => {
+    const path = join(folder, 'journal')
+    using journal = new Journal(path)
+    journal.write(FIRST)
+    const tail = new JournalTail(path, 'end')
+    journal.write({ kind: 'namespace', name: 'ä' })
+    appendFileSync(path, '{"kind":')
+    expect(tail.read()).toEqual([{ kind: 'namespace', name: 'ä' }])
+    appendFileSync(path, '"up"}\n')
+    expect([tail.read(), tail.read()]).toEqual([[{ kind: 'up' }], []])
+    tail.close()
   })
 
   it('sums up: the latest process of a node, who was ended on purpose, the latest fault of a kind', () => {
