@@ -166,6 +166,14 @@ function lifeCases(): void {
     expect(new Set(['a', 'b', 'c'].map(pidOf)).size).toBe(2)
     await other.echo()
   })
+
+  it('starts a node again after SIGTERM for its process', async () => {
+    const record = running().process('b')!
+    process.kill(record.pid, 'SIGTERM')
+    await until(() => !isAlive(record))
+    lab('fault start b')
+    await Peer.of('b')
+  })
 }
 
 describe.skipIf(reason !== '')(titled('shared processes', reason), () => {

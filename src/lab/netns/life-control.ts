@@ -36,41 +36,43 @@ export function lifeControl(lab: RunningLab, node: string): LifeControl | null {
   const life = lifeOf(lab.summary(), node)
   if (life === null || stateOfLife(life) === 'ended') return null
   if (life.shared !== null) return byOrders(lab.directory, life.shared)
-  const { mark } = lab.site
-  // A change may have dropped the node from the topology already.
-  const keys = lab.topology.nodes.filter(({ name }) => name === node).map(pluginKeysOf)[0] ?? {}
-  // A supervisor runs the node in a child.
-  const children = supervisorOf(keys)
-    ? markedProcesses(mark).filter(one => keptBy(one) === life.process.pid)
-    : []
-  return bySignals(mark, [life.process, ...children])
+  return bySignals(lab.site.mark, life.process, isSupervised(lab, node))
 }
+
+/** False for a node that an interrupted change has dropped from the topology. */
+const isSupervised = ({ topology }: RunningLab, node: string): boolean =>
+  topology.nodes.some(one => one.name === node && supervisorOf(pluginKeysOf(one)) !== undefined)
 
 function resumeProcess(record: ProcessRecord): void {
   signalProcess(record, RESUME_SIGNAL)
   signalProcess(record, 'SIGCONT')
 }
 
-function bySignals(mark: string, records: readonly ProcessRecord[]): LifeControl {
-  const stop = async (patienceMs: number): Promise<void> => {
-    await endProcesses(() => records.filter(isAlive), patienceMs)
-  }
-  const pause = (): void => {
-    for (const record of records) signalProcess(record, 'SIGSTOP')
-  }
+async function endAll(records: readonly ProcessRecord[], patienceMs = 0): Promise<void> {
+  await endProcesses(() => records.filter(isAlive), patienceMs)
+}
+
+function freeze(records: readonly ProcessRecord[]): void {
+  for (const record of records) signalProcess(record, 'SIGSTOP')
+}
+
+/** @param hasChild - true for a supervisor, which runs the node in a child */
+function bySignals(mark: string, process: ProcessRecord, hasChild: boolean): LifeControl {
+  const family = (): ProcessRecord[] =>
+    hasChild ? [process, ...markedProcesses(mark).filter(one => keptBy(one) === process.pid)] : [process]
   return {
     check() {},
-    stop,
-    kill: () => stop(0),
+    stop: patienceMs => endAll(family(), patienceMs),
+    kill: () => endAll(family()),
     async powerOff() {
+      const records = family()
       // Stop the node first, or it would replace its killed guard.
-      pause()
-      const guards = markedProcesses(mark).filter(one => records.some(({ pid }) => pid === guardedBy(one)))
-      await endProcesses(() => guards.filter(isAlive), 0)
-      await stop(0)
+      freeze(records)
+      await endAll(markedProcesses(mark).filter(one => records.some(({ pid }) => pid === guardedBy(one))))
+      await endAll(records)
     },
-    pause,
-    resume: () => records.forEach(resumeProcess),
+    pause: () => freeze(family()),
+    resume: () => family().forEach(resumeProcess),
   }
 }
 

@@ -42,7 +42,8 @@ export class SharedProcess {
   }
 
   private async close(): Promise<void> {
-    if (this.isClosing) return
+    // As in a node's own process, a second signal ends it at once.
+    if (this.isClosing) process.exit(1)
     this.isClosing = true
     await this.nodes.close()
     process.exit()
