@@ -163,7 +163,7 @@ function lifeCases(): void {
       lab(`fault start ${node}`)
       await Peer.of(node)
     }
-    expect(new Set(['a', 'b', 'c'].map(pidOf)).size).toBe(2)
+    expect(pidOf('c')).toBe(pidOf('a'))
     await other.echo()
   })
 

@@ -102,7 +102,8 @@ export class SharedProcesses {
     if (earlier !== undefined && counts.has(earlier)) return earlier
     if (counts.size < sharedProcessesMax(place.topology) && ![...counts.values()].includes(0))
       counts.set(startProcess(place, journal), 0)
-    const [process, count] = [...counts].reduce((least, one) => (one[1] < least[1] ? one : least))
+    // The newest wins a tie, so that the nodes of a dead process come together again in its successor.
+    const [process, count] = [...counts].reduce((least, one) => (one[1] <= least[1] ? one : least))
     counts.set(process, count + 1)
     return process
   }
