@@ -18,7 +18,7 @@ import { PendingOrder } from './shared/orders.ts'
 import { refuseFrozen } from './shared/processes.ts'
 
 /** Each action has taken effect when it returns. */
-export interface LifeControl {
+export interface NodeLifeControl {
   /** @throws StackError `ERR_BUSY` if the node cannot be ended or paused now */
   check(): void
   /** Ends the node in order, and kills it if that takes longer than `patienceMs`. */
@@ -32,7 +32,7 @@ export interface LifeControl {
 }
 
 /** @returns null if the node does not run */
-export function lifeControl(lab: RunningLab, node: string): LifeControl | null {
+export function lifeControl(lab: RunningLab, node: string): NodeLifeControl | null {
   const life = lifeOf(lab.summary(), node)
   if (life === null || stateOfLife(life) === 'ended') return null
   if (life.shared !== null) return byOrders(lab.directory, life.shared)
@@ -57,7 +57,7 @@ function freeze(records: readonly ProcessRecord[]): void {
 }
 
 /** @param hasChild - true for a supervisor, which runs the node in a child */
-function bySignals(mark: string, process: ProcessRecord, hasChild: boolean): LifeControl {
+function bySignals(mark: string, process: ProcessRecord, hasChild: boolean): NodeLifeControl {
   const family = (): ProcessRecord[] =>
     hasChild ? [process, ...markedProcesses(mark).filter(one => keptBy(one) === process.pid)] : [process]
   return {
@@ -76,7 +76,7 @@ function bySignals(mark: string, process: ProcessRecord, hasChild: boolean): Lif
   }
 }
 
-function byOrders(directory: LabDirectory, life: SharedLifeRecord): LifeControl {
+function byOrders(directory: LabDirectory, life: SharedLifeRecord): NodeLifeControl {
   const end = async (how: 'kill' | 'power-off'): Promise<void> => {
     await new PendingOrder(directory, life, how).wait()
   }

@@ -10,7 +10,7 @@ import { lifeState } from '../state/node-life.ts'
 import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { signalHost, startHostAgain, stopHost } from './hosts/life.ts'
 import { hostState } from './hosts/state.ts'
-import { type LifeControl, lifeControl } from './life-control.ts'
+import { type NodeLifeControl, lifeControl } from './life-control.ts'
 import { startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow } from './live-impairments.ts'
 import { prepareNode } from './node-process.ts'
@@ -31,7 +31,7 @@ function isRunningHost(lab: RunningLab, name: string): boolean {
 }
 
 /** @throws StackError `ERR_NOT_FOUND` if the node does not run */
-function controlOf(lab: RunningLab, name: string): LifeControl {
+function controlOf(lab: RunningLab, name: string): NodeLifeControl {
   const control = lifeControl(lab, name)
   if (control === null) throw notRunning(lab, name)
   return control
@@ -42,7 +42,7 @@ async function prepareEnd(
   lab: RunningLab,
   name: string,
   action?: 'stop' | 'power-off',
-): Promise<LifeControl> {
+): Promise<NodeLifeControl> {
   const control = controlOf(lab, name)
   control.check()
   await saveVerdict(lab, name)
