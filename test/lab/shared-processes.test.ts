@@ -240,11 +240,11 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
   })
 
   it('reports a node that cannot start with the end of its log, and leaves nothing', () => {
-    writeLab({ a: ECHO, b: { services: { echo: true, discard: { port: ECHO_PORT } } } }, {})
+    writeLab({ a: ECHO, b: { services: { files: { directory: 'pass.mjs/none' } } } }, {})
     const { code, stderr } = tryLab('up --share-processes lab.yaml')
     expect([code, stderr]).toEqual([
       1,
-      expect.stringMatching(/b has ended \(exit code 1\); its log ends:.*port 7/s),
+      expect.stringMatching(/b has ended \(exit code 1\); its log ends:.*there is no directory/s),
     ])
     expectNothingLeft()
   })
