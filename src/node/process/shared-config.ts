@@ -24,7 +24,7 @@ export class SharedConfigs {
    */
   async check(value: unknown, namespace: string, file?: string): Promise<NodeConfig> {
     const written = value as NodeConfigInput
-    const text = JSON.stringify(written?.hosts ?? {})
+    const text = JSON.stringify([written?.hosts])
     const known = this.hosts?.text === text ? this.hosts.table : undefined
     const rest = known === undefined ? written : { ...written, hosts: {} }
     const config =

@@ -8,6 +8,8 @@ import { checkSharedRequest } from './sharing.ts'
 
 /** Connections that may wait during a pause, as many as in the backlog of a stopped process. */
 const BACKLOG = 511
+/** Interval between checks for clients that send no request, in ms. Each check of each node wakes the process. */
+const SLOW_CLIENTS_MS = 30_000
 /** The events by which a server takes on work. */
 const WORK = ['connection', 'request', 'upgrade']
 
@@ -34,6 +36,7 @@ export class SharedControl implements ControlGate {
   attach(server: Server): void {
     this.server = server
     this.connectionsMax = server.maxConnections
+    Object.assign(server, { connectionsCheckingInterval: SLOW_CLIENTS_MS })
     const emit = server.emit.bind(server) as (name: string, ...args: unknown[]) => boolean
     server.emit = (name: string, ...args: unknown[]): boolean => {
       const socket = name === 'connection' ? this.adopt(args[0] as Socket) : null

@@ -2,6 +2,7 @@
 import { close } from 'node:fs'
 import type { PortId, Shim } from '../../stack/host/shim.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
+import { PreciseAlarm } from '../../stack/machine/precise-alarm.ts'
 
 /** The descriptors that the event loop polls for one node. */
 class NodePorts {
@@ -82,6 +83,11 @@ export class SharedMachine extends PausableHost {
   override resume(): void {
     if (this.isPaused) this.ports.setPaused(false)
     super.resume()
+  }
+
+  /** Spinning would keep the other nodes waiting. A pause stops the alarm with the node's other ports. */
+  override preciseAlarm(ring: () => void): PreciseAlarm {
+    return new PreciseAlarm(this.shim!, this.clock, ring, false)
   }
 
   /** Call it when the node begins to end. Its devices then close on other threads. */

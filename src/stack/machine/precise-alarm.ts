@@ -29,12 +29,16 @@ export class PreciseAlarm {
   private at = Number.POSITIVE_INFINITY
   private rangAt = 0
   /** Estimate of the median time that waking takes, in µs. */
-  lead = LEAD_US_MAX / 4
+  lead: number
+  private readonly leadMax: number
   /** Time spent spinning, in µs. */
   spunUs = 0
   private isLeading = false
 
-  constructor(shim: Shim, clock: Clock, ring: () => void) {
+  /** @param spins - false wakes at the deadline, and so a little late */
+  constructor(shim: Shim, clock: Clock, ring: () => void, spins = true) {
+    this.leadMax = spins ? LEAD_US_MAX : 0
+    this.lead = this.leadMax / 4
     this.shim = shim
     this.clock = clock
     this.ring = ring
@@ -70,8 +74,8 @@ export class PreciseAlarm {
     const { shim, clock, at } = this
     let now = clock.now()
     if (this.isLeading) this.lead = towardsMedian(this.lead, this.lead + now - at, LEAD_US_MAX)
-    if (now < at && at - now <= LEAD_US_MAX) this.spunUs += at - now
-    while (now < at && at - now <= LEAD_US_MAX) now = clock.now()
+    if (now < at && at - now <= this.leadMax) this.spunUs += at - now
+    while (now < at && at - now <= this.leadMax) now = clock.now()
     this.rangAt = now
     this.at = Number.POSITIVE_INFINITY
     this.ring()
