@@ -191,27 +191,33 @@ static napi_value call_memory_map(napi_env env, napi_callback_info info) {
   return base == MAP_FAILED ? result_int(&a, -errno) : mapped_buffer(env, base, (size_t)bytes);
 }
 
+/* Zeroed memory that costs only addresses. A huge page would turn the first byte of each region into 2 MiB. */
+static void *reserve(void *at, size_t bytes, int flags) {
+  void *base = mmap(at, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | flags, -1, 0);
+  if (base != MAP_FAILED) (void)madvise(base, bytes, MADV_NOHUGEPAGE);
+  return base;
+}
+
 /* memoryReserve(bytes) -> ArrayBuffer, unmapped when it is garbage, or -errno */
 static napi_value call_memory_reserve(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   int32_t bytes = arg_int(&a);
   if (a.failed) return NULL;
   if (bytes <= 0) return result_int(&a, -EINVAL);
-  void *base = mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (base == MAP_FAILED) return result_int(&a, -errno);
-  /* A huge page would turn the first byte of each region into 2 MiB. */
-  (void)madvise(base, (size_t)bytes, MADV_NOHUGEPAGE);
-  return mapped_buffer(env, base, (size_t)bytes);
+  void *base = reserve(NULL, (size_t)bytes, 0);
+  return base == MAP_FAILED ? result_int(&a, -errno) : mapped_buffer(env, base, (size_t)bytes);
 }
 
-/* memoryDiscard(bytes) -> 0 or -errno; frees the pages that lie wholly within the array */
-static napi_value call_memory_discard(napi_env env, napi_callback_info info) {
+/* memoryReplace(bytes, fd) -> 0 or -errno; maps the file, or with -1 zeros, over whole pages of reserved memory */
+static napi_value call_memory_replace(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
   struct region r = arg_bytes(&a);
+  int32_t fd = arg_int(&a);
   if (a.failed) return NULL;
-  const uintptr_t mask = (uintptr_t)sysconf(_SC_PAGESIZE) - 1;
-  const uintptr_t from = ((uintptr_t)r.base + mask) & ~mask, to = ((uintptr_t)r.base + r.length) & ~mask;
-  return result_int(&a, to <= from || madvise((void *)from, to - from, MADV_DONTNEED) == 0 ? 0 : -errno);
+  if (r.base == NULL || r.length % (size_t)sysconf(_SC_PAGESIZE) != 0) return result_int(&a, -EINVAL);
+  void *base = fd < 0 ? reserve(r.base, r.length, MAP_FIXED)
+                      : mmap(r.base, r.length, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, fd, 0);
+  return result_int(&a, base == MAP_FAILED ? -errno : 0);
 }
 
 static const struct method methods[] = {
@@ -225,7 +231,7 @@ static const struct method methods[] = {
     {"memoryMake", call_memory_make},
     {"memoryMap", call_memory_map},
     {"memoryReserve", call_memory_reserve},
-    {"memoryDiscard", call_memory_discard},
+    {"memoryReplace", call_memory_replace},
 };
 
 bool define_ipc(napi_env env, napi_value exports, struct shim *shim) {

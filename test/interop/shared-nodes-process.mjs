@@ -7,6 +7,7 @@ import { SharedNodes } from '../../dist/node/shared-nodes.js'
 const nodes = new SharedNodes()
 const lives = new Map()
 
+/** @type {Record<string, (name: string, argument: any) => unknown>} */
 const calls = {
   start: (name, plan) => void lives.set(name, nodes.start(plan)),
   end: (name, how) => lives.get(name).end(how),
@@ -16,12 +17,14 @@ const calls = {
   close: () => nodes.close(),
   throw: text => void setImmediate(() => Promise.reject(new Error(text))),
   async usage() {
-    for (let round = 0; round < 3; round++) await delay(10).then(() => globalThis.gc())
+    for (let round = 0; round < 3; round++) await delay(10).then(() => globalThis.gc?.())
     const listeners = process.eventNames().reduce((sum, name) => sum + process.listenerCount(name), 0)
     const { heapUsed, external } = process.memoryUsage()
     return { descriptors: readdirSync('/proc/self/fd').length, listeners, heapUsed, external }
   },
 }
 
-process.on('message', async ({ id, call, args }) => process.send({ id, result: await calls[call](...args) }))
+process.on('message', async ({ id, call, args: [name, argument] }) =>
+  process.send?.({ id, result: await calls[call]?.(name, argument) }),
+)
 process.on('disconnect', () => process.exit())

@@ -12,11 +12,11 @@ import { controlSocketPath } from '../base/state-dir.ts'
 import { ControlPort } from '../control/control.ts'
 import { Node } from '../node.ts'
 import { earlyWatcher, leakText } from './node-life.ts'
-import type { SharedArenas } from './shared-arenas.ts'
 import type { SharedConfigs } from './shared-config.ts'
 import { SharedControl } from './shared-control.ts'
 import type { LoadedNode } from './shared-load.ts'
 import { SharedMachine } from './shared-machine.ts'
+import { NodeMemory, type SharedSlabs } from './shared-slabs.ts'
 
 export interface SharedNodePlan {
   /** The node file, as a lab writes it for `node run`. */
@@ -46,7 +46,7 @@ export interface SharedLife {
 export interface LifeHome {
   readonly shim: Shim
   readonly configs: SharedConfigs
-  readonly arenas: SharedArenas
+  readonly slabs: SharedSlabs
   count(): number
   /** Resolves when it is this node's turn to start. */
   turnToStart(): Promise<void>
@@ -58,13 +58,13 @@ const KILLED = 'signal SIGKILL'
 export class NodeInProcess implements SharedLife {
   readonly ended: Promise<string>
   private readonly home: LifeHome
+  private readonly memory: NodeMemory
   private readonly machine: SharedMachine
   /** Aborted by every kind of end. */
   private readonly ending = new AbortController()
   private readonly killing = new AbortController()
   private write: ((text: string) => void) | null = null
   private logFd = -1
-  private memory: Uint8Array | null = null
   /** Null until the node has started, and after its end. */
   private node: Node | null = null
   private control: SharedControl | null = null
@@ -73,7 +73,8 @@ export class NodeInProcess implements SharedLife {
 
   constructor(plan: SharedNodePlan, home: LifeHome) {
     this.home = home
-    this.machine = new SharedMachine(home.shim, plan.namespace, () => home.count())
+    this.memory = new NodeMemory(home.shim, home.slabs)
+    this.machine = new SharedMachine(home.shim, this.memory, plan.namespace, () => home.count())
     this.ended = this.live(plan)
   }
 
@@ -142,8 +143,7 @@ export class NodeInProcess implements SharedLife {
     if (path !== null) await assertFree(path)
     const events = new EventLog()
     events.listen(({ time, level, name, text }) => this.log(`${time} ${level} ${name}: ${text}`))
-    this.memory = home.arenas.take(config.arena.size)
-    const arena = new Arena({ memory: this.memory })
+    const arena = new Arena({ memory: this.memory.take(config.arena.size & ~63) })
     const onCreated = await earlyWatcher(path)
     const node = await Node.start(config, { machine, arena, events, directory: dirname(file), onCreated })
     this.node = node
@@ -191,9 +191,9 @@ export class NodeInProcess implements SharedLife {
     // Close the socket last: a client that sees it disappear knows that the node has ended.
     await this.port?.close()
     await setImmediate()
-    if (this.memory !== null) this.home.arenas.giveBack(this.memory)
+    this.memory.free()
     if (this.logFd >= 0) closeSync(this.logFd)
-    this.node = this.port = this.control = this.memory = this.write = null
+    this.node = this.port = this.control = this.write = null
   }
 }
 

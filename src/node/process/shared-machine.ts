@@ -3,6 +3,7 @@ import { close } from 'node:fs'
 import type { PortId, Shim } from '../../stack/host/shim.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
 import { PreciseAlarm } from '../../stack/machine/precise-alarm.ts'
+import type { NodeMemory } from './shared-slabs.ts'
 
 /** The descriptors that the event loop polls for one node. */
 class NodePorts {
@@ -46,8 +47,9 @@ class NodePorts {
 }
 
 /** The addon for one node. The calls of the data path are inherited, so they cost nothing more. */
-function shimOfNode(shim: Shim, ports: NodePorts, namespace: string): Shim {
+function shimOfNode(shim: Shim, ports: NodePorts, memory: NodeMemory, namespace: string): Shim {
   const own: Partial<Shim> = {
+    mapForNode: (fd, bytes) => memory.take(bytes, fd),
     attach: (fd, ...rest) => ports.attached(shim.attach(fd, ...rest), fd),
     detach: port => ports.detach(port),
     pollStart: (port, events) => ports.poll(port, events),
@@ -68,9 +70,9 @@ export class SharedMachine extends PausableHost {
   private readonly ports: NodePorts
 
   /** @param namespace - path of the node's network namespace */
-  constructor(shim: Shim, namespace: string, nodesInProcess: () => number) {
+  constructor(shim: Shim, memory: NodeMemory, namespace: string, nodesInProcess: () => number) {
     const ports = new NodePorts(shim)
-    super(shimOfNode(shim, ports, namespace))
+    super(shimOfNode(shim, ports, memory, namespace))
     this.ports = ports
     this.nodesInProcess = nodesInProcess
   }

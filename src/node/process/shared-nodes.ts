@@ -8,10 +8,10 @@ import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import { tuneCompiler } from '../loop/tune-compiler.ts'
-import { SharedArenas } from './shared-arenas.ts'
 import { SharedConfigs } from './shared-config.ts'
 import { type LifeHome, NodeInProcess, type SharedLife, type SharedNodePlan } from './shared-life.ts'
 import { LOAD_CHECK_MS, SharedLoad } from './shared-load.ts'
+import { SharedSlabs } from './shared-slabs.ts'
 
 export type { SharedLife, SharedNodePlan }
 
@@ -29,7 +29,7 @@ export class SharedNodes {
   constructor() {
     const shim = loadShim()
     // A clone's own build comes before the prebuilt addon.
-    if ((shim as Partial<Shim>).memoryReserve === undefined)
+    if ((shim as Partial<Shim>).memoryReplace === undefined)
       throw new StackError('ERR_SHIM_MISSING', 'the native addon is too old for shared processes', {
         hint: `remove build/putnext.node, or ${shimHint()}`,
       })
@@ -38,7 +38,7 @@ export class SharedNodes {
     this.home = {
       shim,
       configs: new SharedConfigs(),
-      arenas: new SharedArenas(shim),
+      slabs: new SharedSlabs(shim),
       count: () => this.lives.size,
       turnToStart: () => this.turnToStart(),
       onStarted: () => {

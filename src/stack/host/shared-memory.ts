@@ -41,6 +41,7 @@ export function makeSharedMemory(shim: Shim, size: number): SharedMemory {
 
 /** Maps memory that another process made. @throws StackError, also if it is smaller than `size` */
 export function mapSharedMemory(shim: Shim, fd: number, size: number): Uint8Array {
+  if (shim.mapForNode !== undefined) return shim.mapForNode(fd, size)
   const mapped = shim.memoryMap(fd, size)
   if (typeof mapped === 'number') throw hostError('map shared memory', -mapped)
   return new Uint8Array(mapped)

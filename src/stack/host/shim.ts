@@ -208,8 +208,10 @@ export interface ShimIpc {
   memoryMap(fd: number, bytes: number): ArrayBuffer | number
   /** Like {@link memoryMap}, for zeroed memory of this process alone. The kernel accounts only the pages in use. */
   memoryReserve(bytes: number): ArrayBuffer | number
-  /** Returns the whole pages within `bytes` to the kernel. Their content is lost. */
-  memoryDiscard(bytes: Uint8Array): number
+  /** Maps a file over whole pages of {@link memoryReserve}. With -1 for `fd`, it frees them, and they read as zeros. */
+  memoryReplace(pages: Uint8Array, fd: number): number
+  /** Not in the addon: takes the place of {@link memoryMap} for a node that shares its process. @throws StackError */
+  mapForNode?(fd: number, bytes: number): Uint8Array
 }
 
 /** Starting and ending other programs. */
