@@ -14,9 +14,8 @@ if (bun || deno) {
   )
   process.exitCode = 1
 } else if (major > OLDEST[0] || (major === OLDEST[0] && minor >= OLDEST[1])) {
-  const { existsSync } = process.getBuiltinModule('node:fs')
-  const isCloneOn20 = major === 20 && existsSync(`${import.meta.dirname}/../../build/code-cache`)
-  await (isCloneOn20 ? import('./node-20-start.ts') : import('./cached-start.ts'))
+  const { start } = await import('./start/start.ts')
+  await start('cli/run-process.js')
 } else {
   process.stderr.write(
     `putnext needs Node.js ${OLDEST.join('.')} or later, and this is ${process.versions.node}; install a newer one from nodejs.org\n`,

@@ -2,18 +2,22 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
+import { Script } from 'node:vm'
+import { parseSync } from 'rolldown/utils'
 import { describe, expect, it } from 'vitest'
 import { sourcesOf } from '../../scripts/measure/lib/loaded-code.mjs'
 import { bindNames, RUN_ONCE } from '../../scripts/project/build/bind.mjs'
 import { planChunks } from '../../scripts/project/build/chunks.mjs'
 import {
   buildInputs,
+  CACHED_PROGRAMS,
   PROGRAMS,
   URGENT,
   URGENT_RUNS,
   WITH_EFFECTS,
 } from '../../scripts/project/build/inputs.mjs'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
+import { asScript } from '../../src/entry/start/as-script.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 
@@ -88,6 +92,32 @@ describe.skipIf(reason !== '')(titled('the compiled form', reason), () => {
     expect({ status, stdout, stderr }).toEqual({ status: 0, stdout: '', stderr: '' })
   })
 
+  it('becomes scripts in which all that a parser finds is rewritten, and nothing else', () => {
+    const programs = ['cli/run-process', ...CACHED_PROGRAMS.map(name => `${name}.run`)].map(
+      name => `dist/${name}.js`,
+    )
+    const left: string[] = []
+    for (const path of [...filesUnder(ROOT, 'dist/chunks', /\.js$/), ...programs]) {
+      const code = read(path)
+      const { imports, script } = asScript(code, programs.includes(path)) ?? {}
+      if (script === undefined) {
+        left.push(path)
+        continue
+      }
+      const before = parseSync('chunk.mjs', code).module
+      const sources = [...before.staticImports, ...before.staticExports.flatMap(one => one.entries)]
+      expect(new Set(imports), path).toEqual(new Set(sources.flatMap(one => one.moduleRequest?.value ?? [])))
+      // If this fails, a text in the sources looks like `import(name)` or `import.meta.url`. Write it in another way.
+      expect(script.split('$later(').length - 1, path).toBe(before.dynamicImports.length)
+      expect(script.split('$importMeta.url').length - 1, path).toBe(before.importMetas.length)
+      expect(parseSync('chunk.js', script).module.dynamicImports, path).toEqual([])
+      expect(script.split('\n').length, path).toBe(code.split('\n').length + 1)
+      new Script(script, { filename: path })
+    }
+    // It waits at its top level. The command does not load it.
+    expect(left).toEqual([expect.stringContaining('/entry.commands-')])
+  })
+
   it('exports at each entry point the names of its source, and no others', async () => {
     const describe = async (path: string): Promise<string[]> =>
       Object.entries(await import(join(ROOT, path)))
@@ -147,7 +177,7 @@ describe('the names of a chunk', () => {
 
   it('become constants, and all other lines stay', () => {
     expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e, c };\n`)).toBe(
-      'import { a as $_0,b as $_1 } from "./d.js"; const a=$_0,c=$_1;\n' +
+      'import * as $_0 from "./d.js"; const {a,b:c}=$_0;\n' +
         `const $chunk = ${RUN_ONCE}((function () { ${body}return { text, e: a, c }; }), import.meta.url); ` +
         'const { text, e: $out1, c: $out2 } = $chunk; export { text, $out1 as e, $out2 as c };\n',
     )

@@ -1,5 +1,5 @@
-/** The start of the command with Node's compile cache, with a small program in its place. */
-import { spawnSync } from 'node:child_process'
+/** The start of the command from its compile cache, with a small program in its place. */
+import { execFile, spawnSync } from 'node:child_process'
 import {
   chmodSync,
   chownSync,
@@ -7,56 +7,91 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   rmSync,
+  statSync,
   symlinkSync,
+  truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
-import module from 'node:module'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { NEWER_NODE, titled } from '../../src/stack/host/testing/requirements.ts'
+import { bindNames } from '../../scripts/project/build/bind.mjs'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from './tree.ts'
 
-const COMMAND = `import module from "node:module";
-import { dirname } from "node:path";
-const folder = module.getCompileCacheDir?.();
-console.log(folder ? dirname(folder) : "none");
+const CHUNK = `import { hostname } from "node:os";
+globalThis.runs = (globalThis.runs ?? 0) + 1;
+class Thing {}
+const word = "old €";
+const hostNow = () => hostname();
+const isScript = typeof $imported !== "undefined";
+const url = import.meta.url;
+const fail = () => [import.meta.url, new Error().stack][1];
+export { Thing, fail, hostNow, isScript, url, word };
 `
-/**
- * Timers of equal length fire in the order in which they were set. A shell sends the signal, because Node writes the
- * cache before it kills itself.
- */
-const KILLED = `import { execSync } from "node:child_process";
-if (process.env.KILL) setTimeout(() => execSync("kill -KILL " + process.pid), 1000);
+const COMMAND = `import os from "node:os";
+import { syncBuiltinESMExports } from "node:module";
+import { Thing, fail, hostNow, isScript, url, word } from "../chunks/a.js";
+os.hostname = () => "replaced";
+syncBuiltinESMExports();
+const user = await import(new URL("../../user.js", import.meta.url).href);
+const place = /:(\\d+:\\d+)/.exec(fail().split(url)[1])[1];
+console.log(JSON.stringify({ isScript, word, host: hostNow(), isShared: user.Thing === Thing, runs, place }));
 `
+const AS_A_MODULE = {
+  isScript: false,
+  word: 'old €',
+  host: 'replaced',
+  isShared: true,
+  runs: 1,
+  place: '8:38',
+}
+const AS_A_SCRIPT = { ...AS_A_MODULE, isScript: true }
+const CACHE = 'users/anne/.cache/putnext'
 const NOBODY = 65_534
-const noCache = 'flushCompileCache' in module ? '' : NEWER_NODE
 const notRoot = process.geteuid?.() === 0 ? '' : 'not root'
 
 let root = ''
 const at = (path: string): string => join(root, path)
 const namesIn = (path: string): string[] => readdirSync(at(path), { recursive: true, encoding: 'utf8' })
 
-function start(variables: NodeJS.ProcessEnv = {}) {
+function start(variables: NodeJS.ProcessEnv = {}, ...before: string[]): typeof AS_A_MODULE {
   const env = { HOME: at('users/anne'), ...variables }
-  return spawnSync(process.execPath, [at('dist/cli/main.js')], { cwd: root, env, encoding: 'utf8' })
+  const [program, ...args] = [...before, process.execPath, at('dist/cli/main.js')]
+  const { status, stdout, stderr } = spawnSync(program, args, { cwd: root, env, encoding: 'utf8' })
+  expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
+  return JSON.parse(stdout)
 }
+
+const entriesIn = (path: string): string[] => namesIn(path).filter(name => /(^|\/)a\.[\da-f]+$/.test(name))
+const entryOfChunk = (): string => at(`${CACHE}/${entriesIn(CACHE)[0]}`)
+/** An entry that is written again is a new file. */
+const versionsOfEntries = (): string[] =>
+  namesIn(CACHE).map(name => `${name} ${statSync(at(`${CACHE}/${name}`)).ctimeMs}`)
 
 /** The folder that the command uses, from the root of the test. */
 function cacheOf(variables: NodeJS.ProcessEnv = {}): string {
-  const { status, stdout, stderr } = start(variables)
-  expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
-  return stdout.trim().replace(`${root}/`, '')
+  const { isScript } = start(variables)
+  const entries = entriesIn('.').map(name => realpathSync(at(name)))
+  for (const entry of entries) rmSync(entry, { force: true })
+  expect(isScript).toBe(entries.length > 0)
+  return isScript ? dirname(entries[0]!).replace(`${root}/`, '') : 'none'
 }
 
 beforeEach(() => {
-  root = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-compile-')))
+  root = realpathSync(mkdtempSync(join(tmpdir(), 'putnext compile ')))
   mkdirSync(at('users/anne'), { recursive: true, mode: 0o755 })
-  for (const path of ['dist/cli/main.js', 'dist/cli/cached-start.js']) cpSync(join(ROOT, path), at(path))
+  for (const path of ['dist/cli/main.js', 'dist/cli/start.js']) cpSync(join(ROOT, path), at(path))
   writeFileSync(at('package.json'), '{ "type": "module" }')
   writeFileSync(at('dist/cli/run-process.js'), COMMAND)
+  mkdirSync(at('dist/chunks'))
+  writeFileSync(at('dist/chunks/a.js'), bindNames(CHUNK))
+  writeFileSync(at('user.js'), 'export { Thing } from "./dist/chunks/a.js"')
 })
 afterEach(() => rmSync(root, { recursive: true }))
 
@@ -66,16 +101,101 @@ it('starts without a home, and makes none', () => {
   expect(namesIn('users/anne')).toEqual([])
 })
 
-describe.skipIf(noCache !== '')(titled('the compile cache', noCache), () => {
-  it('is written even by a process that is killed, and serves the next one', () => {
-    writeFileSync(at('dist/cli/run-process.js'), KILLED)
-    expect(start({ KILL: '1' }).signal).toBe('SIGKILL')
-    expect(start({ NODE_DEBUG_NATIVE: 'COMPILE_CACHE' }).stderr).toMatch(/run-process\.js was accepted/)
+describe('cached code', () => {
+  it("acts as its module does, shares its classes with a user's module, and is written once", () => {
+    expect(start({ NODE_DISABLE_COMPILE_CACHE: '1' })).toEqual(AS_A_MODULE)
+    expect(start()).toEqual(AS_A_SCRIPT)
+    const written = versionsOfEntries()
+    expect(written).toHaveLength(2)
+    expect(start()).toEqual(AS_A_SCRIPT)
+    expect(versionsOfEntries()).toEqual(written)
   })
 
+  it('is kept for each set of flags of V8', () => {
+    const command = `import { setFlagsFromString } from "node:v8";
+if (process.env.TUNE) setFlagsFromString("--heap-growing-percent=300");
+console.log((await import("../chunks/a.js")).isScript);`
+    writeFileSync(at('dist/cli/run-process.js'), command)
+    const both = () => [start(), start({ TUNE: '1' }), versionsOfEntries()]
+    expect(both()).toEqual(both())
+    expect(entriesIn(CACHE)).toHaveLength(2)
+  })
+
+  it('gives way to the modules for source maps, hooks and coverage, but not for a larger heap', () => {
+    for (const NODE_OPTIONS of ['--enable-source-maps', '--no-warnings --import=node:os'])
+      expect(start({ NODE_OPTIONS })).toEqual(AS_A_MODULE)
+    expect(start({ NODE_V8_COVERAGE: at('coverage') })).toEqual(AS_A_MODULE)
+    expect(start({ NODE_OPTIONS: '--max-old-space-size=500' })).toEqual(AS_A_SCRIPT)
+  })
+
+  it('stops at a breakpoint of a debugger that comes later', () => {
+    const command = `import { Session } from "node:inspector";
+import { hostNow, isScript, url } from "../chunks/a.js";
+const session = new Session();
+session.connect();
+session.on("Debugger.paused", ({ params }) => console.log(JSON.stringify([isScript, params.callFrames[0].functionName])));
+session.post("Debugger.enable");
+session.post("Debugger.setBreakpointByUrl", { url, lineNumber: 4, columnNumber: 22 });
+hostNow();`
+    writeFileSync(at('dist/cli/run-process.js'), command)
+    expect([start(), start()]).toEqual([
+      [true, 'hostNow'],
+      [true, 'hostNow'],
+    ])
+  })
+
+  it('follows a change of its file, even one that keeps the size and the time', () => {
+    for (const word of ['old €', 'new €']) {
+      writeFileSync(at('dist/chunks/a.js'), bindNames(CHUNK.replace('old €', word)))
+      utimesSync(at('dist/chunks/a.js'), 1, 1)
+      expect(start()).toEqual({ ...AS_A_SCRIPT, word })
+    }
+    expect(entriesIn(CACHE)).toHaveLength(1)
+  })
+
+  it('is replaced if it is cut off or has a wrong byte', () => {
+    start()
+    const whole = readFileSync(entryOfChunk())
+    const changed = [0, whole.indexOf('hostname'), whole.lastIndexOf('runs'), whole.length - 40].map(place =>
+      whole.map((byte, index) => (index === place ? byte ^ 1 : byte)),
+    )
+    for (const damaged of [...changed, whole.subarray(0, 0), whole.subarray(0, -100)]) {
+      writeFileSync(entryOfChunk(), damaged)
+      expect(start()).toEqual(AS_A_SCRIPT)
+      expect(readFileSync(entryOfChunk()).equals(damaged)).toBe(false)
+    }
+  })
+
+  it('leaves nothing behind if there is no room for it', () => {
+    expect(start({}, '/bin/sh', '-c', 'ulimit -f 1; exec "$@"', 'sh')).toEqual(AS_A_SCRIPT)
+    expect(namesIn(CACHE)).toEqual([])
+  })
+
+  it('may be written by many processes at once', async () => {
+    const options = { env: { HOME: at('users/anne') } }
+    const run = () => promisify(execFile)(process.execPath, [at('dist/cli/main.js')], options)
+    for (const { stdout } of await Promise.all(Array.from({ length: 8 }, run)))
+      expect(JSON.parse(stdout)).toEqual(AS_A_SCRIPT)
+    expect(namesIn(CACHE)).toHaveLength(2)
+  })
+
+  it('pushes out the oldest entries beyond 100 MB', () => {
+    mkdirSync(at(CACHE), { recursive: true, mode: 0o700 })
+    for (const time of [1, 2, 3]) {
+      const path = at(`${CACHE}/old-${time}`)
+      writeFileSync(path, '')
+      truncateSync(path, 40_000_000)
+      utimesSync(path, time, time)
+    }
+    start()
+    expect(namesIn(CACHE).filter(name => name.startsWith('old'))).toEqual(['old-2', 'old-3'])
+  })
+})
+
+describe('the compile cache', () => {
   it('lies where the variables say', () => {
     expect(cacheOf({ NODE_DISABLE_COMPILE_CACHE: '1' })).toBe('none')
-    expect(cacheOf({ NODE_COMPILE_CACHE: at('chosen') })).toBe('chosen')
+    expect(cacheOf({ NODE_COMPILE_CACHE: at('chosen') })).toBe('chosen/putnext')
     expect(cacheOf({ XDG_CACHE_HOME: at('caches') })).toBe('caches/putnext')
     expect(namesIn('users/anne')).toEqual([])
     expect(cacheOf()).toBe('users/anne/.cache/putnext')

@@ -64,8 +64,6 @@ const labOf = ({ root, main, node, env }, kind, title) => ({
       return (Date.now() - began) / 1_000
     }
     const up = time('up', file)
-    // A node writes its compile cache a second after its start.
-    if (count === WARM_UP_NODES) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500)
     return { up, down: time('down', name) }
   },
 })

@@ -38,11 +38,8 @@ export async function runCommand(words, variables, root = ROOT) {
 
 /** @param {string} file @returns {string[]} paths from the root */
 export function sourcesOf(file) {
-  if (!existsSync(file)) return []
-  const inline = /\n\/\/# sourceMappingURL=data:[^,]*,(\S+)/.exec(read(file))?.[1] ?? ''
-  const map = existsSync(`${file}.map`) ? read(`${file}.map`) : Buffer.from(inline, 'base64').toString()
   /** @type {string[]} */
-  const sources = map === '' ? [] : JSON.parse(map).sources
+  const sources = existsSync(`${file}.map`) ? JSON.parse(read(`${file}.map`)).sources : []
   return sources.map(source => relative(ROOT, join(dirname(file), source)))
 }
 

@@ -12,7 +12,7 @@ const VARIABLE = /^let ([\w$]+)(?![\w$]| = (?:[\w$]+ = )?class | = (?:\/\* @__PU
 /** Statements that cannot stand in a function. */
 const ONLY_IN_MODULES = /^(?:const [^=\n]+ = await [\w$]+\(\)|export \{.*\} from ".*");$/m
 
-/** src/entry/node-20-start.ts defines this function. */
+/** src/entry/start/start.ts defines this function. */
 export const RUN_ONCE = '(globalThis[Symbol.for("putnext.runOnce")] ?? (run => run()))'
 
 /** @param {string} list as `a, b as c` @returns {[string, string][]} the names before and after each `as` */
@@ -22,14 +22,13 @@ const pairsOf = list =>
     return [first, second]
   })
 
-/** The aliases are short, because a node loads thousands of them at its start. @param {string} lines */
+/** Each name stands only once, because a node loads thousands of them at its start. @param {string} lines */
 function bindImports(lines) {
   let count = 0
   return lines.replace(IMPORT, (_, list, source) => {
-    const pairs = pairsOf(list).map(([outer, inner]) => [outer, inner, `$_${(count++).toString(36)}`])
-    const names = pairs.map(([outer, , alias]) => `${outer} as ${alias}`)
-    const constants = pairs.map(([, inner, alias]) => `${inner}=${alias}`)
-    return `import { ${names.join()} } ${source} const ${constants.join()};`
+    const alias = `$_${(count++).toString(36)}`
+    const names = pairsOf(list).map(([outer, inner]) => (outer === inner ? inner : `${outer}:${inner}`))
+    return `import * as ${alias} ${source} const {${names.join()}}=${alias};`
   })
 }
 

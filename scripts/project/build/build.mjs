@@ -8,10 +8,10 @@ import { filesUnder } from '../check/source-text.mjs'
 const HELP = `usage: scripts/build [--if-changed] [--no-types]
 
 Replaces dist/ with the compiled code, its source maps, the page of "putnext view" and the type declarations.
-It also empties build/code-cache, from which the command starts faster. On Node 20 it fills that folder too.
+It also empties build/code-cache, from which the command starts faster.
 It does not check types: "npm run check" does.
 
-  --if-changed   if dist/ was built from the same sources, only add a missing cache
+  --if-changed   keep dist/ if it was built from the same sources
   --no-types     leave out the declarations, which take most of the time and which no running program needs
 `
 
@@ -19,14 +19,6 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 /** Holds the hash of the sources, and whether there are declarations. It is written last. */
 const STAMP = `${root}dist/.built-from`
 const CODE_CACHE = `${root}build/code-cache`
-
-/** Later versions of Node fill the folder themselves, as the command runs. */
-async function cacheCode() {
-  mkdirSync(CODE_CACHE, { recursive: true })
-  if (!process.version.startsWith('v20.') || existsSync(`${CODE_CACHE}/${process.version}`)) return
-  const { buildCache } = await import('./cache.mjs')
-  buildCache(root)
-}
 
 /** The hash of the names and contents of all that dist/ is made from. */
 function hashSources() {
@@ -47,7 +39,7 @@ function hashSources() {
 async function build({ ifChanged, withTypes }) {
   const stamp = hashSources() + (withTypes ? ' with types' : '')
   if (ifChanged && existsSync(STAMP) && readFileSync(STAMP, 'utf8').startsWith(stamp)) {
-    await cacheCode()
+    mkdirSync(CODE_CACHE, { recursive: true })
     return 0
   }
   console.error('build: compiling TypeScript to dist/')
@@ -62,7 +54,7 @@ async function build({ ifChanged, withTypes }) {
   const failures = results.filter(result => result.status === 'rejected')
   for (const { reason } of failures) console.error(`build: ${reason.message}`)
   if (failures.length > 0) return 1
-  await cacheCode()
+  mkdirSync(CODE_CACHE, { recursive: true })
   writeFileSync(STAMP, stamp)
   return 0
 }

@@ -1,12 +1,12 @@
 // Compiles src/ to dist/ in one run of the bundler. Every program, thread and user's module shares this one copy of the code.
 
-import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { build } from 'rolldown'
 import { bindNames } from './bind.mjs'
 import { planChunks } from './chunks.mjs'
-import { writeEntryFiles } from './entry-files.mjs'
-import { buildInputs, PROGRAMS, URGENT, URGENT_RUNS, WITH_EFFECTS } from './inputs.mjs'
+import { writeEntryFiles, writeStarter } from './entry-files.mjs'
+import { buildInputs, CACHED_PROGRAMS, PROGRAMS, URGENT, URGENT_RUNS, WITH_EFFECTS } from './inputs.mjs'
 import { thinMap } from './maps.mjs'
 
 /** @typedef {import('./chunks.mjs').SourceModule} SourceModule */
@@ -30,12 +30,12 @@ const BUNDLED = new Map([
 ])
 /** @param {string} id @returns {string | undefined} the name of the bundled package that has this file */
 const packageOf = id => [...BUNDLED.keys()].find(name => id.includes(join(sep, 'node_modules', name, sep)))
+/** These modules are in no planned chunk, so the bundler puts them into the one file that imports them. */
+const START = join(sep, 'src/entry/start', sep)
 /** Modules of Node that cost next to nothing to load. */
 const CHEAP = /^(node:)?(buffer|events|fs|module|os|path|process|timers\/promises|url|util|util\/types)$/
 /** Any other module of Node takes about as long to load as so many bytes of our code. */
 const BUILTIN_BYTES = 40_000
-/** Largest map that stands in its script, as a comment that V8 only scans. */
-const INLINE_MAP_BYTES = 20_000
 /** A file that only passes on names of one chunk, unchanged. */
 const GO_BETWEEN = /^export \{ [\w$]+(?:, [\w$]+)* \} from "\.\/([^"]+)";\s*$/
 /** The bundler imports its helpers even into files that use none. */
@@ -63,7 +63,7 @@ function readGraph(bundler, inputs, programs, withEffects) {
       bytes: own?.code?.length ?? BUILTIN_BYTES,
       imports,
       lazyImports,
-      isAlone: own === null || isProgram,
+      isAlone: own === null || isProgram || id.includes(START),
       isCostly: isProgram || isPackage || withEffects.includes(id),
     })
     for (const next of [...imports, ...lazyImports]) ids.add(next)
@@ -120,26 +120,6 @@ function addLicences(file, root) {
 }
 
 /**
- * Moves the map of each small script into it, so that fewer files are installed. Scripts whose start is urgent stay lean.
- * @param {string} root @param {readonly import('rolldown').OutputChunk[]} scripts
- */
-function inlineSmallMaps(root, scripts) {
-  const starts = [...URGENT, ...URGENT_RUNS.flat()].map(path => join(root, path))
-  const urgent = new Set(scripts.filter(one => one.moduleIds.some(id => starts.includes(id))))
-  for (const { imports } of urgent)
-    for (const one of scripts) if (imports.includes(one.fileName)) urgent.add(one)
-  for (const { fileName } of scripts.filter(one => !one.isEntry && !urgent.has(one))) {
-    const script = join(root, 'dist', fileName)
-    const path = `${script}.map`
-    const map = existsSync(path) ? readFileSync(path) : null
-    if (map === null || map.length > INLINE_MAP_BYTES) continue
-    const url = `data:application/json;base64,${map.toString('base64')}`
-    writeFileSync(script, readFileSync(script, 'utf8').replace(/(?<=\/\/# sourceMappingURL=)\S+\s*$/, url))
-    rmSync(path)
-  }
-}
-
-/**
  * Fills in the facts that the code needs after a user's bundler has moved it: see src/stack/host/package-path.ts.
  * @param {import('rolldown').OutputChunk} file @param {string} version of the package
  */
@@ -153,7 +133,10 @@ export async function buildCode(root) {
   const { version } = JSON.parse(readFileSync(`${root}package.json`, 'utf8'))
   const sourceOf = (/** @type {string} */ path) => join(root, path)
   const input = Object.fromEntries(
-    Object.entries(buildInputs(root)).map(([name, path]) => [name, sourceOf(path)]),
+    Object.entries(buildInputs(root)).map(([name, path]) => [
+      CACHED_PROGRAMS.includes(name) ? `${name}.run` : name,
+      sourceOf(path),
+    ]),
   )
   const inputs = Object.values(input)
   const programs = Object.values(PROGRAMS).map(sourceOf)
@@ -214,9 +197,9 @@ export async function buildCode(root) {
     const path = join(root, 'dist', `${fileName}.map`)
     if (existsSync(path)) writeFileSync(path, thinMap(readFileSync(path, 'utf8'), code))
   }
-  inlineSmallMaps(root, scripts)
   for (const file of output)
     if (file.type === 'chunk' && file.fileName === 'simulate/index.js')
       writeEntryFiles(`${root}dist/simulate`, file.exports)
+  for (const name of CACHED_PROGRAMS) writeStarter(`${root}dist`, name)
   chmodSync(`${root}dist/cli/main.js`, 0o755)
 }

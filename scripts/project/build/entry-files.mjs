@@ -1,6 +1,4 @@
-// Writes the two files through which programs reach putnext/simulate. The simulator patches Node itself, so it must
-// run in Node's main context. Jest and vitest's VM pools load these files into the context of a test file.
-// src/lab/simulate/runner/context.ts goes on from there.
+// Writes the small files of dist/ that only lead to another one.
 
 import { writeFileSync } from 'node:fs'
 
@@ -10,7 +8,12 @@ main[Symbol.for('putnext.testGlobal')] = new WeakRef(globalThis)
 if (main.Object !== Object) globalThis[Symbol.for('putnext.jest')] = ${jest}
 const load = () => main.process.getBuiltinModule('node:module').createRequire(${file})('./index.js')`
 
-/** @param {string} folder of the simulator's index.js @param {readonly string[]} names that it exports */
+/**
+ * Writes the two files through which programs reach putnext/simulate. The simulator patches Node itself, so it must
+ * run in Node's main context. Jest and vitest's VM pools load these files into the context of a test file.
+ * src/lab/simulate/runner/context.ts goes on from there.
+ * @param {string} folder of the simulator's index.js @param {readonly string[]} names that it exports
+ */
 export function writeEntryFiles(folder, names) {
   const common = `const vm = require('node:vm')
 function findJest() {
@@ -32,4 +35,11 @@ export const { ${names.join(', ')} } = main.Object === Object ? here : load()
 `
   writeFileSync(`${folder}/entry.cjs`, common)
   writeFileSync(`${folder}/entry.mjs`, module)
+}
+
+/** @param {string} dist @param {string} name of a program that starts from the compile cache */
+export function writeStarter(dist, name) {
+  const up = '../'.repeat(name.split('/').length - 1)
+  const code = `import { start } from "${up}cli/start.js";\nawait start("${name}.run.js");\n`
+  writeFileSync(`${dist}/${name}.js`, code)
 }

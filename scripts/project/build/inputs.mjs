@@ -13,12 +13,11 @@ export const PROGRAMS = {
   'bench/rpcbind-end': 'src/tools/distributed/bench/nfs/rpcbind-end.ts',
   'bench/store-end': 'src/tools/distributed/bench/store/store-end.ts',
   'bench/tls-end': 'src/tools/distributed/bench/tls/tls-end.ts',
-  'cli/node-20-start': 'src/entry/node-20-start.ts',
-  'cli/cached-start': 'src/entry/cached-start.ts',
   'cli/main': 'src/entry/main.ts',
   'cli/module/trial-import-thread': 'src/entry/trial-import-thread.ts',
   'cli/run-process': 'src/entry/run-process.ts',
   'cli/run/socks-connect': 'src/tools/cli/run/socks-connect.ts',
+  'cli/start': 'src/entry/start/start.ts',
   'course/check-process': 'src/tools/distributed/course/check-process.ts',
   'host/program-guard': 'src/stack/host/process/program-guard.ts',
   'host/stall-thread': 'src/stack/host/process/stall-thread.ts',
@@ -40,6 +39,16 @@ export const PROGRAMS = {
   'sweep/sim-thread': 'src/entry/sim-thread.ts',
   'view/kernel-probe': 'src/tools/view/kernel-probe.ts',
 }
+
+/** Programs that start from the compile cache, as the command does. Each file only starts another, which ends in `.run.js`. */
+export const CACHED_PROGRAMS = [
+  'lab/cable',
+  'lab/kernel-flows',
+  'lab/relay',
+  'lab/router',
+  'lab/uplink',
+  'node/guard/main',
+]
 
 /**
  * Loading these changes the process, waits for other modules, or works only in a certain thread. Like packages and programs, they
@@ -97,13 +106,20 @@ const EXEC_RUN = [
 ]
 
 /**
- * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`.
+ * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`,
+ * without and with faults.
  * `scripts/measure/time-start` shows what an `import()` costs that is missing here.
  */
 export const URGENT_RUNS = [
   [...NODE_RUN, 'src/node/dns/queries.ts'],
   [...NODE_RUN, 'src/node/config/config.ts'],
   EXEC_RUN,
+  [
+    ...EXEC_RUN,
+    'src/node/gateway/faults/fault-options.ts',
+    'src/stack/module/impair/link-timing.ts',
+    'src/node/loop/rate-watch.ts',
+  ],
 ]
 
 /** Hooks that Node loads in the thread of its module loader. */

@@ -94,7 +94,7 @@ function sizesOfDependencies() {
 
 /** @param {string} script @returns {string[]} the file of its source map, if it names one */
 const mapOf = script =>
-  /\n\/\/# sourceMappingURL=(?!data:)/.test(readFileSync(script, 'utf8')) ? [`${script}.map`] : []
+  /\n\/\/# sourceMappingURL=/.test(readFileSync(script, 'utf8')) ? [`${script}.map`] : []
 
 /** @param {Manifest} manifest */
 function judgeCommands(manifest) {

@@ -50,7 +50,6 @@ export const INTERNALS = [
   // Loaders
   'src/distributed/trust/signatures/memory-import.',
   'src/node/modules/',
-  'test/project/code-cache.',
   'test/project/compile-cache.',
   // Node's versions truncate the times of files differently
   'src/stack/host/file/times.',

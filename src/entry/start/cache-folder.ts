@@ -1,27 +1,11 @@
-/**
- * Starts the command with Node's compile cache, which Node 20 lacks. Node runs whatever bytecode it finds there, so no
- * other user may be able to write to the folder. Node's default, in /tmp, does not ensure that.
- * This file imports nothing, since that would be loaded without the cache.
- */
-
-interface CompileCache {
-  enableCompileCache(folder: string): unknown
-  flushCompileCache(): void
-}
+/** Finds the folder of the compile cache. The command runs whatever bytecode lies there, so no other user may be able to write to it. */
 
 const { existsSync, lstatSync, mkdirSync, realpathSync } = process.getBuiltinModule('node:fs')
-const { basename, dirname, isAbsolute, join } = process.getBuiltinModule('node:path')
-const { enableCompileCache, flushCompileCache } = process.getBuiltinModule(
-  'node:module',
-) as Partial<CompileCache>
+const { basename, dirname, isAbsolute, join, resolve } = process.getBuiltinModule('node:path')
 
 const WRITABLE_BY_OTHERS = 0o022
 const OPEN_TO_OTHERS = 0o077
 const STICKY = 0o1000
-/** Node itself writes the cache only at an orderly exit. The second time is for code that a node loads later. */
-const FLUSH_AFTER_MS = [1_000, 60_000]
-/** With these the user has chosen a cache, or none, or needs exact coverage, which cached code does not give. */
-const CHOICES = ['NODE_COMPILE_CACHE', 'NODE_DISABLE_COMPILE_CACHE', 'NODE_V8_COVERAGE']
 
 const user = process.geteuid?.()
 
@@ -47,15 +31,14 @@ function makeFolder(path: string): string | null {
 }
 
 /** A clone has a folder of its own, which each build empties. An installed package uses that of the user. */
-function folderOfCaches(): string {
-  const inClone = join(import.meta.dirname, '../../build/code-cache')
+function folderOfCaches(root: string): string {
+  const inClone = join(root, 'build/code-cache')
   const { HOME = '', XDG_CACHE_HOME } = process.env
   return existsSync(inClone) ? inClone : XDG_CACHE_HOME || join(HOME, '.cache')
 }
 
 /** @returns the real path of `putnext` in the folder of caches, or null if another user could write to it */
-function privateFolder(): string | null {
-  const caches = folderOfCaches()
+function privateFolder(caches: string): string | null {
   if (!isAbsolute(caches) || makeFolder(caches) === null) return null
   const folder = makeFolder(join(caches, 'putnext'))
   if (folder === null) return null
@@ -63,17 +46,14 @@ function privateFolder(): string | null {
   return found.isDirectory() && found.uid === user && (found.mode & OPEN_TO_OTHERS) === 0 ? folder : null
 }
 
-function useCompileCache(): void {
-  if (!enableCompileCache || !flushCompileCache || CHOICES.some(name => process.env[name])) return
-  const folder = privateFolder()
-  if (folder === null) return
-  enableCompileCache(folder)
-  for (const ms of FLUSH_AFTER_MS) setTimeout(flushCompileCache, ms).unref()
+/** @param root - the folder of the package @returns null if the command has to start without a cache */
+export function cacheFolder(root: string): string | null {
+  const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env
+  if (NODE_DISABLE_COMPILE_CACHE) return null
+  try {
+    return privateFolder(NODE_COMPILE_CACHE ? resolve(NODE_COMPILE_CACHE) : folderOfCaches(root))
+  } catch {
+    // The home is missing or read-only.
+    return null
+  }
 }
-
-try {
-  useCompileCache()
-} catch {
-  // The home is missing or read-only. The command then starts without a cache.
-}
-await import('./run-process.ts')
