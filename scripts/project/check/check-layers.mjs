@@ -85,6 +85,8 @@ export const ALLOWED = {
   'tools/sweep': [...CORE, ...on('tools', 'plot timeline')],
   'tools/cli': [...CORE, ...on('tools', 'timeline view copies bench sweep')],
   'tools/distributed': [...CORE, ...LAYER, ...on('tools', 'timeline view bench cli')],
+  // All that it imported would be loaded without the compile cache.
+  'entry/start': [],
 }
 
 /**
