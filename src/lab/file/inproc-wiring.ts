@@ -35,15 +35,15 @@ export function wiresOf(topology: Topology): PlannedWire[] {
   return wires
 }
 
-/**
- * A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires.
- * @param wires - this node's wires, or all wires of the lab
- */
-export function wireLinkName(wires: readonly PlannedWire[], wire: PlannedWire, node: string): string {
-  const name = wire.link.ends.find(end => end.node === node)!.interface
-  if (wire.link.kind === 'pair') return name
-  const same = wires.filter(one => one.link === wire.link && one.nodes.includes(node))
-  const number = `.${same.indexOf(wire)}`
+/** A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires. */
+export function wireLinkName({ link, nodes }: PlannedWire, node: string): string {
+  const placeOf = (name: string): number => link.ends.findIndex(end => end.node === name)
+  const own = placeOf(node)
+  const name = link.ends[own]!.interface
+  if (link.kind === 'pair') return name
+  // The wires are numbered by the order of the other members.
+  const other = placeOf(nodes[0] === node ? nodes[1] : nodes[0])
+  const number = `.${other < own ? other : other - 1}`
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
 }
 
@@ -51,7 +51,7 @@ export function wireFinder(wires: readonly PlannedWire[], node: string): WireFin
   const own = wires.filter(wire => wire.nodes.includes(node))
   return (link, to) => {
     const wire = own.find(one => one.link === link && one.nodes.includes(to))
-    return wire === undefined ? null : wireLinkName(own, wire, node)
+    return wire === undefined ? null : wireLinkName(wire, node)
   }
 }
 
@@ -71,7 +71,7 @@ export function inprocConfigOf(
     const first = own.find(one => one.link === wire.link) === wire
     const { addresses, mac } = wire.link.ends.find(end => end.node === node.name)!
     return {
-      name: wireLinkName(own, wire, node.name),
+      name: wireLinkName(wire, node.name),
       ...(hasCable(wire.link)
         ? { driver: 'wire' as const, wire: wire.name, mtu: wire.link.mtu }
         : driverKeys(topology, wire.link, node.name)),

@@ -35,7 +35,7 @@ function streamOwners(topology: Topology): Map<string, LinkSender> {
     const wires = wiresOf({ ...topology, links: [link] })
     for (const { node } of link.ends) {
       const own = wires.filter(({ nodes }) => nodes.includes(node))
-      for (const wire of own) owners.set(`${node} ${wireLinkName(own, wire, node)}`, [link, node])
+      for (const wire of own) owners.set(`${node} ${wireLinkName(wire, node)}`, [link, node])
     }
   }
   return owners

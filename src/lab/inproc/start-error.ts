@@ -7,6 +7,6 @@ export function withPlace(error: unknown, node: string, wires: readonly PlannedW
   const [, device] = /^link (\S+): /.exec((error as Error).message) ?? []
   if (device === undefined) return error
   const own = wires.filter(({ nodes }) => nodes.includes(node))
-  const wire = own.find(one => wireLinkName(own, one, node) === device)
+  const wire = own.find(one => wireLinkName(one, node) === device)
   return withContext(wire === undefined ? `node ${node}` : `node ${node} on ${wire.link.name}`, error)
 }

@@ -85,7 +85,7 @@ export class WireFaults {
   restartTrace(link: string, from?: string): void {
     for (const wire of this.wires.filter(one => one.link.name === link))
       for (const name of wire.nodes.filter(one => one === (from ?? one))) {
-        const end = this.nodeOf(name)?.links.get(wireLinkName(this.wires, wire, name))
+        const end = this.nodeOf(name)?.links.get(wireLinkName(wire, name))
         const instance: Queue<Impair> | null = end ? this.instanceAt(end.stream, wire, name) : null
         instance?.state.restartTrace('out')
       }
@@ -177,7 +177,7 @@ export class WireFaults {
   }
 
   private applyTo(wire: PlannedWire, name: string, impair: ImpairInput | null): void {
-    const endOf = (node: string) => this.nodeOf(node)?.links.get(wireLinkName(this.wires, wire, node))
+    const endOf = (node: string) => this.nodeOf(node)?.links.get(wireLinkName(wire, node))
     const far = endOf(wire.nodes.find(node => node !== name)!)
     if (far !== undefined) impairInFlight(far.stream, impair)
     const end = endOf(name)

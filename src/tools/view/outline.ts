@@ -21,7 +21,7 @@ export function outlineOf(topology: Topology): Outline {
   if (isInOneProcess(topology)) for (const wire of wiresOf(topology)) wires.get(wire.link)!.push(wire)
   const interfacesOf = (link: LabLink, end: LinkEnd): string[] => {
     const own = wires.get(link)!.filter(wire => wire.nodes.includes(end.node))
-    return isInOneProcess(topology) ? own.map(wire => wireLinkName(own, wire, end.node)) : [end.interface]
+    return isInOneProcess(topology) ? own.map(wire => wireLinkName(wire, end.node)) : [end.interface]
   }
   // Between namespaces without Ethernet, the ends of a stack's links are its kernel's. The stack sees none of their packets.
   const isKernelEnd = ({ node }: LinkEnd): boolean =>
