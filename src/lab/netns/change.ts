@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
+import { giveWay } from '../base/long-work.ts'
 import { graceMsOf } from '../file/dependencies.ts'
 import { IMPAIR_FAULT, impairSteps } from '../file/impairments.ts'
 import { type Difference, differenceOf, type LabPiece, pieceKey } from '../file/pieces.ts'
@@ -21,7 +22,7 @@ import { lifeControl } from './life-control.ts'
 import { applyLinkFaults, LINK_FAULT, startDespiteCuts } from './link-faults.ts'
 import { asImpairedNow, impairStacks } from './live-impairments.ts'
 import { multipathNote } from './multipath-routes.ts'
-import { giveWay, makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
+import { makePieces, ownNamespaces, removeLink, removePiece } from './namespaces.ts'
 import { configOf, nodeStart, prepareNode } from './node-process.ts'
 import { asRoutedNow, startRouter, stopRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
@@ -103,7 +104,7 @@ export async function changeLab(
   for (const node of topology.nodes.filter(stays)) removeStaleRoutes(lab.site, routedBefore, routed, node)
   await changeImpairments(lab, topology, plan, say)
   lab.directory.writeTopology(topology)
-  await makePieces(lab.site, journal, plan.difference.missing, signal)
+  await makePieces(lab.site, journal, plan.difference.missing, options)
   const after = new RunningLab(topology.name, shim, state)
   for (const node of topology.nodes) setRoutes(lab.site, routed, node, stays(node))
   applyLinkFaults(after)

@@ -10,19 +10,23 @@ export type LiveAddresses = ReadonlyMap<string, readonly string[]>
 
 /** @returns null if the node does not answer */
 export async function askAddresses(control: string): Promise<readonly string[] | null> {
-  const status = await new ControlClient(control).status().catch(() => null)
-  return status?.links.flatMap(({ addresses }) => addresses.filter(isReachable).map(usualHost)) ?? null
+  const links = await new ControlClient(control).links().catch(() => null)
+  return links?.flatMap(({ addresses }) => addresses.filter(isReachable).map(usualHost)) ?? null
 }
 
 /** A node's addresses: those from the file that it still has, then those that it got elsewhere. */
 export function nodeAddressesNow(topology: Topology, node: LabNode, live: LiveAddresses): string[] {
   const now = live.get(node.name)
   if (now === undefined) return node.addresses.map(cidrAddress)
-  const ends = linksOf(topology, node.name).flatMap(link => link.ends)
-  const known = [...node.addresses, ...ends.flatMap(({ addresses }) => addresses)].map(usualHost)
+  const own = node.addresses.map(usualHost)
+  // Mostly the node has only its own addresses, and a segment has many ends.
+  const isOnLink = (address: string): boolean =>
+    linksOf(topology, node.name).some(({ ends }) =>
+      ends.some(({ addresses }) => addresses.map(usualHost).includes(address)),
+    )
   return [
     ...node.addresses.filter(address => now.includes(usualHost(address))).map(cidrAddress),
-    ...now.filter(address => !known.includes(address)),
+    ...now.filter(address => !own.includes(address) && !isOnLink(address)),
   ]
 }
 

@@ -16,6 +16,7 @@ import {
 import { LinkControl, type LinkSettings } from '../../stack/host/netlink/links.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { setSysctl } from '../../stack/host/sysctl.ts'
+import { type LongWork, stepThrough } from '../base/long-work.ts'
 import { macBytes, macOfEnd } from '../file/end-mac.ts'
 import { type CableEnd, cableEnds, type LabPiece } from '../file/pieces.ts'
 import type { Journal } from '../state/journal.ts'
@@ -226,12 +227,9 @@ export async function makePieces(
   site: NamespaceSite,
   journal: Journal,
   pieces: readonly LabPiece[],
-  signal?: AbortSignal,
+  work: LongWork,
 ): Promise<void> {
-  for (const piece of pieces) {
-    await giveWay(signal)
-    makePiece(site, journal, piece)
-  }
+  await stepThrough(pieces, 'namespaces and devices are made', work, piece => makePiece(site, journal, piece))
   for (const end of pieces.flatMap(cableEnds)) if (end.isHost) detectDuplicates(site, end)
 }
 
@@ -241,12 +239,6 @@ export async function makePieces(
  */
 const detectDuplicates = (site: NamespaceSite, { namespace, interface: device }: CableEnd): void =>
   setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
-
-/** Yields, so that an interrupt is noticed. @throws the signal's reason */
-export async function giveWay(signal: AbortSignal | undefined): Promise<void> {
-  await new Promise(resolve => setImmediate(resolve))
-  signal?.throwIfAborted()
-}
 
 /** Removes a piece, if it still exists. A namespace's processes must have ended first. */
 export function removePiece(site: NamespaceSite, piece: LabPiece): void {
@@ -268,9 +260,9 @@ function ownerOf(site: NamespaceSite, name: string): NamespaceOwner {
   if (!namespaceExists(name, site.directory)) return 'gone'
   try {
     return using(site, name, control => {
-      const links = control.list()
       const alias = loopbackAlias(control)
       if (alias === site.mark) return 'ours'
+      const links = control.list()
       // An unused, unmarked namespace is left over from a command that was killed before it could set the mark.
       const untouched = alias === '' && links.length === 1 && !links[0]!.up
       return untouched && namespacePids(name, site.directory).length === 0 ? 'unmarked' : 'other'

@@ -52,6 +52,9 @@ function addressesOfEnd({ site, topology }: Pick<LabPlace, 'site' | 'topology'>,
   return addresses
 }
 
+/** The addresses of ends whose MAC address no command can change. Each kernel host asks for those of its neighbours. */
+const fixedAddresses = new WeakMap<Topology, Map<LinkEnd, Uint8Array[]>>()
+
 /**
  * Reserves an entry for each neighbour of these nodes, unless the lab is small. Call it again whenever the kernel has
  * emptied an interface's table: after the interface was down, or its MAC address was set.
@@ -59,8 +62,10 @@ function addressesOfEnd({ site, topology }: Pick<LabPlace, 'site' | 'topology'>,
 export function reserveNeighbours(place: Pick<LabPlace, 'site' | 'topology'>, nodes: Iterable<string>): void {
   const lab = asRouted(place.topology)
   if (!exceedsShare(lab)) return
-  const known = new Map<LinkEnd, Uint8Array[]>()
+  if (!fixedAddresses.has(lab)) fixedAddresses.set(lab, new Map())
+  const current = new Map<LinkEnd, Uint8Array[]>()
   const addressesOf = (end: LinkEnd): Uint8Array[] => {
+    const known = nodeOf(lab, end.node).exec.length === 0 ? fixedAddresses.get(lab)! : current
     if (!known.has(end)) known.set(end, addressesOfEnd(place, end))
     return known.get(end)!
   }

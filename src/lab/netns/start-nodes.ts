@@ -6,6 +6,7 @@ import { setMaxListeners } from 'node:events'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import { grantedCpus } from '../../stack/host/process/granted.ts'
+import { stepThrough } from '../base/long-work.ts'
 import { LabProgress } from '../base/progress.ts'
 import { Turns } from '../base/turns.ts'
 import { reportIfSlow } from '../base/waiting.ts'
@@ -66,7 +67,9 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
   const nodes = options.nodes ?? nodesHere(place.topology)
   if (nodes.length === 0) return await settleSharing(place, options.say)
   const stacks = nodes.filter(({ kind }) => kind !== 'linux')
-  reserveNeighbours(place, namesOf(stacks))
+  await stepThrough(stacks, 'nodes have their neighbour entries', options, ({ name }) =>
+    reserveNeighbours(place, [name]),
+  )
   await startInOrder(place, journal, { ...options, nodes })
   await settleSharing(place, options.say)
   // Commands may have changed MAC addresses, or taken interfaces down and up.

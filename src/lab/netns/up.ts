@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Shim } from '../../stack/host/shim.ts'
+import { stepThrough } from '../base/long-work.ts'
 import { Journal, type JournalEntry, type JournalHook, readJournal, summarize } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { forgetEnd } from '../state/launcher-state.ts'
@@ -13,7 +14,7 @@ import { endsHere, isSpread, nodesHere } from '../topology/placement.ts'
 import type { Topology } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'
 import { setRoutes } from './kernel-routes.ts'
-import { giveWay, makePieces } from './namespaces.ts'
+import { makePieces } from './namespaces.ts'
 import { type LabPlace, startHolder } from './node-process.ts'
 import { checkHolder } from './privileges.ts'
 import { removeLab } from './remove.ts'
@@ -149,13 +150,10 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   if (inUserNamespace) startHolder(journal, mark)
   const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
   startSharedEarly({ site, directory, topology, memories: new Map() }, journal)
-  await makePieces(site, journal, piecesOf(topology), signal)
+  await makePieces(site, journal, piecesOf(topology), options)
   const nodes = nodesHere(topology)
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)
-  for (const node of nodes) {
-    await giveWay(signal)
-    setRoutes(site, topology, node)
-  }
+  await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
   say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
   const { memories } = summarize(readJournal(directory.journal))
   const place: LabPlace = { site, directory, topology, memories }

@@ -13,6 +13,7 @@ import {
   type LabNode,
   type LinkEnd,
   namespaceName,
+  nodeOf,
   type Topology,
 } from '../topology/topology.ts'
 
@@ -27,10 +28,8 @@ const namespaceOf = (lab: string, node: LabNode): LabPiece => ({
 })
 
 /** True if a stack, or a switch, is at each end of the cable. */
-function joinsStacks({ nodes }: Topology, { kind, ends }: LabLink): boolean {
-  const isStack = (name: string): boolean => nodes.find(node => node.name === name)!.kind !== 'linux'
-  return kind === 'pair' && ends.every(({ node }) => isStack(node))
-}
+const joinsStacks = (topology: Topology, { kind, ends }: LabLink): boolean =>
+  kind === 'pair' && ends.every(({ node }) => nodeOf(topology, node).kind !== 'linux')
 
 export function piecesOf(topology: Topology): LabPiece[] {
   const { name: lab, nodes, links, ethernet } = topology

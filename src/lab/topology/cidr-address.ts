@@ -2,5 +2,6 @@
 
 /** Strips the prefix length: `10.77.1.2/24` gives `10.77.1.2`. */
 export function cidrAddress(cidr: string): string {
-  return cidr.split('/')[0]!
+  const slash = cidr.indexOf('/')
+  return slash < 0 ? cidr : cidr.slice(0, slash)
 }

@@ -145,6 +145,11 @@ export class ControlClient {
     return (await this.json<NodeStatus>('GET', '/status?only=services')).services
   }
 
+  /** Returns the node's links, without the routes and hosts of {@link status}. */
+  async links(): Promise<NodeStatus['links']> {
+    return (await this.json<NodeStatus>('GET', '/status?only=links')).links
+  }
+
   /** Returns the modules that have failed, and were neither replaced nor dismissed. */
   async failedModules(): Promise<readonly FailedModule[]> {
     return (await this.json<NodeStatus>('GET', '/status?only=failedModules')).failedModules ?? []

@@ -23,7 +23,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/status',
-    summary: 'the node, its links and its network; ?only=services, ?only=failedModules',
+    summary: 'the node, its links and its network; ?only=links, ?only=services, ?only=failedModules',
     run: getStatus,
   },
   {
@@ -163,6 +163,7 @@ const readWhole = <Result>(
 function getStatus({ node, url }: ControlContext): unknown {
   const only = url.searchParams.get('only')
   if (only === 'services') return { services: withoutSecrets(node.config.services, ['services']) }
+  if (only === 'links') return readWhole(node, ['status'], () => ({ links: node.status().links }))
   if (only === 'failedModules')
     return readWhole(node, ['failures'], () => ({ failedModules: node.failedModules() }))
   return readWhole(node, ['status'], () => node.status())

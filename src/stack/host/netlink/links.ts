@@ -60,6 +60,20 @@ const REPLY = new Uint8Array(REPLY_BYTES)
 /** Maximum routes per request. At 64 bytes each, they fit easily in the socket buffer. */
 const ROUTES_AT_ONCE = 256
 
+/** Most addresses whose bytes are remembered. The routes of a lab's nodes name the same ones again and again. */
+const KNOWN_MAX = 8_192
+
+function remembering<T>(parse: (text: string) => T): (text: string) => T {
+  const known = new Map<string, T>()
+  return text => {
+    if (known.size >= KNOWN_MAX) known.clear()
+    return known.get(text) ?? known.set(text, parse(text)).get(text)!
+  }
+}
+
+const knownAddress = remembering(addressBytes)
+const knownPrefix = remembering(prefixBytes)
+
 const ADVICE: Advice = {
   EPERM: {
     meaning: 'it needs CAP_NET_ADMIN in the user namespace that owns the network namespace',
@@ -354,9 +368,9 @@ export class LinkControl {
     const { to, via, device, source, ...rest } = route
     return {
       ...rest,
-      to: prefixBytes(to),
-      ...(via === undefined ? {} : { via: addressBytes(via) }),
-      ...(source === undefined ? {} : { source: addressBytes(source) }),
+      to: knownPrefix(to),
+      ...(via === undefined ? {} : { via: knownAddress(via) }),
+      ...(source === undefined ? {} : { source: knownAddress(source) }),
       ...(device === undefined ? {} : { link: indexOf(device) }),
     }
   }
@@ -455,8 +469,7 @@ export class LinkControl {
 
 /** Clears NLM_F_ACK. The kernel still reports errors. @see netlink_rcv_skb, net/netlink/af_netlink.c */
 function withoutAcknowledgement(message: Uint8Array): void {
-  const view = new DataView(message.buffer, message.byteOffset)
-  view.setUint16(6, view.getUint16(6, LITTLE_ENDIAN) & ~NLM_F_ACK, LITTLE_ENDIAN)
+  message[LITTLE_ENDIAN ? 6 : 7]! &= ~NLM_F_ACK
 }
 
 /** Builds the error and appends the kernel's message, which names the rejected attribute. */

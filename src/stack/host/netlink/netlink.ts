@@ -37,9 +37,20 @@ const FIRST_CAPACITY = 512
 const align = (bytes: number): number => (bytes + 3) & ~3
 const text = new TextDecoder()
 
+/** A zeroed buffer that the last writer has given back. To allocate one takes longer than to write a message. */
+let spare: Uint8Array<ArrayBuffer> | null = null
+/** Makes a finished writer throw, so that it cannot write into the next message. */
+const USED = new DataView(new ArrayBuffer(0))
+
+function takeBuffer(): Uint8Array<ArrayBuffer> {
+  const bytes = spare ?? new Uint8Array(FIRST_CAPACITY)
+  spare = null
+  return bytes
+}
+
 /** Writes one message: header, fixed part, attributes. */
 export class NetlinkWriter {
-  #bytes = new Uint8Array(FIRST_CAPACITY)
+  #bytes = takeBuffer()
   #view = new DataView(this.#bytes.buffer)
   #length = NLMSG_HEADER_SIZE
 
@@ -108,10 +119,13 @@ export class NetlinkWriter {
     return this
   }
 
-  /** @returns a copy of the message's bytes */
+  /** Ends the use of this writer. @returns the message's bytes */
   finish(): Uint8Array {
     this.#view.setUint32(0, this.#length, LITTLE_ENDIAN)
-    return this.#bytes.slice(0, this.#length)
+    const message = this.#bytes.slice(0, this.#length)
+    spare = this.#bytes.fill(0, 0, this.#length)
+    this.#view = USED
+    return message
   }
 }
 
