@@ -1,111 +1,109 @@
-// The measurements of scripts/measure/time-labs. Each time includes the start or the exit of its interpreter.
+// The measurements of scripts/measure/time-labs. The labs of all rows take turns, and a lab may serve several rows.
 
-import { execFileSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { buildCommit } from '../../project/build/built-commit.mjs'
 import { install } from '../../project/build/installed.mjs'
 import { loadBench } from '../../project/figures/machine.mjs'
 import { LAST_RELEASE } from '../../project/figures/releases.mjs'
+import { MEMORY, runLab, runMininet, UP, WHOLE } from './lab-run.mjs'
 
-/** @typedef {{ up: number, down: number }} LabTimes in seconds */
-/** @typedef {{ name: string, title: string, run: (nodes: number) => LabTimes }} Arm */
+/** @typedef {import('./lab-run.mjs').LabFigures} LabFigures */
+/** @typedef {{ title: string, segments?: number, run: (size: number) => Promise<LabFigures> }} Arm */
+/** @typedef {[figure: string, over: ArmName, under: ArmName, text: string]} LabRatio */
+/** @typedef {keyof typeof ARMS} ArmName */
 
-const [kinds = '', nodes = '', rounds = ''] = process.argv.slice(2)
-/** Nodes of the first lab, which is not timed. */
+const [rows = '', nodes = '', rounds = ''] = process.argv.slice(2)
+/** Nodes on each segment of the first lab, which is not timed. */
 const WARM_UP_NODES = 2
-/** Pause before each run, in ms: the kernel destroys namespaces in the background. */
+/** Pause after a run, in ms for each segment: the kernel destroys namespaces in the background. */
 const SETTLE_MS = 2_000
-const MININET = `
-import sys, time
-from mininet.net import Mininet
-from mininet.nodelib import LinuxBridge
-from mininet.topo import SingleSwitchTopo
-Mininet.inited = True  # Otherwise it raises limits of the whole machine, and leaves them so.
-net = Mininet(SingleSwitchTopo(int(sys.argv[1])), switch=LinuxBridge, controller=None)
-net.start()
-print(time.time() * 1000)
-net.stop()
-`
+const LARGE_SEGMENTS = 10
 const bench = await loadBench()
+const current = install()
 
-/** @type {Arm} */
-const mininet = {
-  name: 'mininet',
-  title: 'Mininet',
-  run(count) {
-    const began = Date.now()
-    const upAt = Number(execFileSync('unshare', ['--net', '/usr/bin/python3', '-c', MININET, `${count}`]))
-    return { up: (upAt - began) / 1_000, down: (Date.now() - upAt) / 1_000 }
-  },
-}
-
-/**
- * @param {import('../../project/build/installed.mjs').Installed} putnext
- * @param {string} kind of the nodes @param {string} title @returns {Arm}
- */
-const labOf = ({ root, main, node, env }, kind, title) => ({
-  name: kind,
+/** @param {string} title @param {import('./lab-run.mjs').LabShape} shape @returns {Arm} */
+const labOf = (title, shape, putnext = current) => ({
   title,
-  run(count) {
-    const name = `time-${process.pid}`
-    const members = Array.from({ length: count }, (_, i) => `n${i + 1}`)
-    const all = Object.fromEntries(members.map(member => [member, { kind }]))
-    const file = join(root, '../../lab.yaml')
-    writeFileSync(
-      file,
-      JSON.stringify({ version: 1, name, nodes: all, links: [{ segment: 'lan', members }] }),
-    )
-    /** @param {string[]} words */
-    const time = (...words) => {
-      const began = Date.now()
-      execFileSync(node, [main, '--quiet', 'lab', ...words], { env })
-      return (Date.now() - began) / 1_000
-    }
-    const up = time('up', file)
-    return { up, down: time('down', name) }
-  },
+  ...shape,
+  run: size => runLab(putnext, shape, size),
 })
 
-/** @param {readonly Arm[]} arms @returns {Promise<import('../../../src/tools/bench/harness/scenario-run.ts').SuiteReport>} */
-async function measure(arms) {
-  const machine = bench.describeMachine()
-  for (const arm of arms) arm.run(WARM_UP_NODES)
-  const runs = arms.map(arm => ({ ...arm, times: /** @type {LabTimes[]} */ ([]) }))
-  for (let round = 0; round < Number(rounds); round++)
-    for (const { run, times } of round % 2 === 0 ? runs : runs.toReversed()) {
-      await delay(SETTLE_MS)
-      times.push(run(Number(nodes)))
-    }
-  const results = runs.map(({ name, title, times }) => ({
+/** @satisfies {Record<string, () => Arm>} */
+const ARMS = {
+  linux: () => labOf('kernel hosts', { kind: 'linux' }),
+  stack: () => labOf('stacks', { kind: 'stack' }),
+  shared: () => labOf('stacks in shared processes', { kind: 'stack', shareProcesses: true }),
+  large: () =>
+    labOf(`the same on ${LARGE_SEGMENTS} segments`, {
+      kind: 'stack',
+      shareProcesses: true,
+      segments: LARGE_SEGMENTS,
+    }),
+  released: () =>
+    labOf(`stacks of ${LAST_RELEASE.version}`, { kind: 'stack' }, install(buildCommit(LAST_RELEASE.commit))),
+  mininet: () => ({ title: 'Mininet', run: runMininet }),
+}
+
+const large = `${LARGE_SEGMENTS * Number(nodes)} stacks against ${nodes}`
+/** @type {Record<string, LabRatio[]>} */
+const ROWS = {
+  shared: [[UP, 'mininet', 'shared', 'speed of coming up, stacks in shared processes against Mininet']],
+  memory: [[MEMORY, 'shared', 'stack', 'PSS, a stack in a shared process against one with its own']],
+  large: [
+    [UP, 'large', 'shared', `time to come up, ${large}`],
+    [WHOLE, 'large', 'shared', `time to come up and go down, ${large}`],
+  ],
+  stacks: [
+    [UP, 'stack', 'released', `time to come up, stacks with a process each against ${LAST_RELEASE.version}`],
+  ],
+  hosts: [[UP, 'mininet', 'linux', 'speed of coming up, kernel hosts against Mininet']],
+}
+
+/** @param {readonly ArmName[]} names @returns {Promise<import('../../../src/tools/bench/harness/scenario-run.ts').SuiteReport>} */
+async function measure(names) {
+  const arms = names.map(name => ({
     name,
-    title,
-    figures: {
-      'up, s': bench.summarizeSamples(times.map(({ up }) => up)),
-      'down, s': bench.summarizeSamples(times.map(({ down }) => down)),
-    },
+    .../** @type {Arm} */ (ARMS[name]()),
+    runs: /** @type {LabFigures[]} */ ([]),
   }))
+  const machine = bench.describeMachine()
+  for (const { run } of arms) await run(WARM_UP_NODES)
+  let pauseMs = SETTLE_MS
+  for (let round = 0; round < Number(rounds); round++)
+    for (const { run, runs, segments = 1 } of round % 2 === 0 ? arms : arms.toReversed()) {
+      await delay(pauseMs)
+      runs.push(await run(Number(nodes)))
+      pauseMs = SETTLE_MS * segments
+    }
+  const results = arms.map(({ name, title, runs }) => {
+    const summaryOf = (/** @type {string} */ figure) =>
+      bench.summarizeSamples(runs.map(one => Number(one[figure])))
+    return {
+      name,
+      title,
+      figures: Object.fromEntries(Object.keys(runs[0] ?? {}).map(one => [one, summaryOf(one)])),
+    }
+  })
   const scenario = { name: 'segment', title: `${nodes} nodes on a segment`, arms: results, ratios: [] }
   const settings = { rounds: Number(rounds), seconds: 0, placement: 'no process is pinned' }
   return { kind: 'labs', machine, ...settings, scenarios: [scenario], requirements: [], warnings: [] }
 }
 
-/** @param {Arm} own @param {Arm} other */
-async function compare(own, other) {
-  const run = bench.runOf(await measure([own, { ...other, name: 'other' }]))
-  const upOf = (/** @type {string} */ arm) => bench.roundsOf(run.figures, 'segment', arm, 'up, s') ?? []
-  const { medianOfRatios, min, max } = bench.compareCommon(upOf(own.name), upOf('other'))
+/** @param {readonly string[]} chosen names of rows */
+async function compare(chosen) {
+  const ratios = chosen.flatMap(row => (ROWS[row] ?? []).map(ratio => ({ row, ratio })))
+  const run = bench.runOf(
+    await measure([...new Set(ratios.flatMap(({ ratio: [, over, under] }) => [over, under]))]),
+  )
   for (const scenario of run.scenarios) console.log(bench.textTable(bench.scenarioTable(run, scenario)))
-  const [ratio, low, high] = [medianOfRatios, min, max].map(bench.digits)
-  console.log(`${nodes} nodes come up in ${ratio} (${low}–${high}) of the time of ${other.title}\n`)
+  for (const { row, ratio } of ratios) {
+    const [figure, over, under, text] = ratio
+    const roundsOf = (/** @type {string} */ arm) => bench.roundsOf(run.figures, 'segment', arm, figure) ?? []
+    const { medianOfRatios, min, max } = bench.compareCommon(roundsOf(over), roundsOf(under))
+    const [median, low, high] = [medianOfRatios, min, max].map(bench.digits)
+    console.log(`${row}: ${median} (${low}–${high}): ${text}`)
+  }
 }
 
-const current = install()
-const [hosts, stacks] = [labOf(current, 'linux', 'kernel hosts'), labOf(current, 'stack', 'stacks')]
-if (kinds === 'json') console.log(JSON.stringify(await measure([hosts, stacks, mininet])))
-if (kinds.includes('hosts')) await compare(hosts, mininet)
-if (kinds.includes('stacks')) {
-  const { version, commit } = LAST_RELEASE
-  await compare(stacks, labOf(install(buildCommit(commit)), 'stack', `stacks of ${version}`))
-}
+if (rows === 'json') console.log(JSON.stringify(await measure(['linux', 'stack', 'shared', 'mininet'])))
+else await compare(rows.split(','))

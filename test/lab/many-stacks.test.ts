@@ -1,0 +1,91 @@
+/** Stacks in shared processes, on segments with routers between them: a dozen, and 1,000 before a release. */
+import { spawnSync } from 'node:child_process'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { LabStatus } from '../../src/lab/inspect/status.ts'
+import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { MAIN } from '../interop/guide/shell.ts'
+import { sized } from '../support/run-size.ts'
+import { hostState, NO_STATE, temporaryState } from './host-state.ts'
+
+const LAB = 'pnmany'
+const [SEGMENTS, MEMBERS, PAIRS] = [sized(3, 10), sized(4, 100), sized(2, 20)]
+const NODES = SEGMENTS * MEMBERS
+const TIMEOUT_MS = 900_000
+const lacks = missing('shim', 'namespaces', 'tun') || (existsSync(MAIN) ? '' : 'dist is not built')
+
+/** The first member of each segment is its router. */
+function labFile(): string {
+  const routers = Array.from({ length: SEGMENTS }, (_, i) => 1 + i * MEMBERS)
+  const lans = routers.map(first => ({
+    segment: `lan${first}`,
+    members: Array.from({ length: MEMBERS }, (_, i) => `n${first + i}`),
+  }))
+  return JSON.stringify({
+    version: 1,
+    name: LAB,
+    shareProcesses: 2,
+    nodes: { [`n1..${NODES}`]: { services: { echo: true } } },
+    links: [...lans, { segment: 'core', members: routers.map(first => `n${first}`) }],
+  })
+}
+
+describe.skipIf(lacks !== '')(
+  titled(`${NODES} stacks in shared processes`, lacks),
+  { timeout: TIMEOUT_MS },
+  () => {
+    let folder = NO_STATE
+    const state = (): string => join(folder.path, 's')
+    const run = (command: readonly string[], input = '') =>
+      spawnSync(command[0]!, command.slice(1), {
+        cwd: folder.path,
+        env: { ...process.env, PUTNEXT_STATE_DIR: state() },
+        input,
+        encoding: 'utf8',
+        maxBuffer: 2 ** 26,
+      })
+    const putnext = (line: string, input = ''): string => {
+      const { status, stdout, stderr } = run([process.execPath, MAIN, ...line.split(' ')], input)
+      expect(status, `${line}: ${stderr}${stdout.slice(-2_000)}`).toBe(0)
+      return stdout
+    }
+
+    beforeAll(() => {
+      folder = temporaryState()
+      writeFileSync(join(folder.path, 'lab.yaml'), labFile())
+    })
+
+    afterAll(() => {
+      run([process.execPath, MAIN, 'lab', 'prune', '--all'])
+      folder.remove()
+    }, TIMEOUT_MS)
+
+    it('come up healthy, in two processes', () => {
+      putnext('lab up lab.yaml')
+      const { nodes, verdict }: LabStatus = JSON.parse(putnext(`lab status ${LAB} --json`)).result.labs[0]
+      expect(nodes.filter(({ healthy, addresses }) => healthy && addresses.length === 2)).toHaveLength(NODES)
+      expect(new Set(nodes.map(({ pid }) => pid)).size).toBe(2)
+      expect(verdict?.deviations).toEqual([])
+    })
+
+    it('carry TCP between sampled pairs, by name and in both families', () => {
+      for (let pair = 0; pair < PAIRS; pair++) {
+        const from = 1 + Math.floor(((pair + 0.5) * NODES) / PAIRS)
+        const data = `from n${from}\n`.repeat(20_000)
+        const family = pair % 2 === 0 ? '' : '-6 '
+        const echo = putnext(`nc -w 60s ${family}${LAB}/n${from} n${NODES + 1 - from} 7`, data)
+        expect(echo === data, `n${from} got ${echo.length} of ${data.length} bytes back`).toBe(true)
+      }
+    })
+
+    it('each reach a sample of the others', () => {
+      expect(putnext(`lab ping ${LAB} --sample 4`)).toContain(`${8 * NODES} of ${8 * NODES} pings answered`)
+    })
+
+    it('go down, and leave nothing behind', () => {
+      putnext(`lab down ${LAB}`)
+      expect(hostState(shim!, LAB, state())).toEqual({ namespaces: [], links: [], processes: [], files: [] })
+    })
+  },
+)
