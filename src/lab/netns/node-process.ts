@@ -24,6 +24,7 @@ import { type LabNode, namespaceName, type Topology } from '../topology/topology
 import { withLinkMemory } from './link-memory.ts'
 import type { NamespaceSite } from './namespaces.ts'
 import { asRoutedNow } from './router-state.ts'
+import { sharesProcess } from './shared/sharing.ts'
 
 const LOG_TAIL_LINES = 8
 /** Largest lab whose nodes have stall monitors. In a larger one, their threads would take gigabytes. */
@@ -60,8 +61,9 @@ export async function certify({ topology, directory }: LabPlace, node: LabNode):
 /** Certifies a stack, and writes its node file. @returns the file's content */
 export async function prepareNode(place: LabPlace, node: LabNode): Promise<NodeConfigInput> {
   const config = { ...configOf(place, node), ...(await certify(place, node)) } as NodeConfigInput
+  const file = sharesProcess(place.topology, node, config) ? { ...config, hosts: undefined } : config
   // JSON is YAML, too.
-  writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 })
+  writeFileSync(place.directory.nodeFile(node.name), `${JSON.stringify(file, null, 2)}\n`, { mode: 0o600 })
   return config
 }
 

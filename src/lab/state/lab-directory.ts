@@ -21,7 +21,7 @@ import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
 import { endRecordPath } from '../../stack/host/process/process-end.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { makeStateDirectory, SOCKET_PATH_BYTES_HERE } from '../../stack/host/socket-file.ts'
-import { hostsText, resolvText } from '../file/hosts.ts'
+import { hostsOf, hostsText, resolvText } from '../file/hosts.ts'
 import type { Topology } from '../topology/topology.ts'
 import { foreignLab, ownOrigin } from './foreign-lab.ts'
 import { Journal, type JournalEntry, type ProcessRecord, readJournal, summarize } from './journal.ts'
@@ -92,6 +92,11 @@ export class LabDirectory {
 
   nodeFile(node: string): string {
     return join(this.path, `${node}.yaml`)
+  }
+
+  /** The table of hosts of the nodes that share processes, whose files leave it out. */
+  get sharedHosts(): string {
+    return join(this.path, `${HOSTS}.json`)
   }
 
   log(node: string): string {
@@ -188,6 +193,8 @@ export class LabDirectory {
 
   writeTopology(topology: Topology): void {
     writeForPrograms(join(this.path, HOSTS), hostsText(topology))
+    if (topology.shareProcesses !== undefined)
+      replaceFile(this.sharedHosts, JSON.stringify(hostsOf(topology)), 0o600)
     for (const { dns, name } of topology.nodes) {
       const { resolv } = this.namesOf(name)
       if (dns === undefined) rmSync(resolv, { force: true })

@@ -1,4 +1,5 @@
 /** Reads the configurations of the nodes that share a process. */
+import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { validNodeConfig } from '../config/meaning.ts'
@@ -10,23 +11,32 @@ export class SharedConfigs {
   /** The last table of hosts, and its JSON. All nodes of a lab have the same, so it is checked and kept once. */
   private hosts: { readonly text: string; readonly table: NodeConfig['hosts'] } | null = null
 
-  /** @param file - written by a lab, in JSON @throws StackError */
-  read(file: string, namespace: string): Promise<NodeConfig> {
+  /**
+   * @param file - written by a lab, in JSON
+   * @param hostsFile - the value of its key `hosts`, in JSON
+   * @throws StackError
+   */
+  read(file: string, namespace: string, hostsFile?: string): Promise<NodeConfig> {
     const text = readTextFile(file, { maxBytes: NODE_FILE_BYTES_MAX })
     const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
-    return this.check(JSON.parse(text), namespace, lacksTraces ? file : undefined)
+    const written: NodeConfigInput = JSON.parse(text)
+    const hasHostsApart = hostsFile !== undefined && written.kind !== 'switch'
+    const hosts = hasHostsApart ? readFileSync(hostsFile, 'utf8') : undefined
+    return this.check(written, namespace, lacksTraces ? file : undefined, hosts)
   }
 
   /**
    * Checks the content of a node file, and puts its devices into `namespace`.
    * @param file - its path, if it may name trace files
+   * @param hosts - JSON that replaces its table of hosts
    * @throws StackError, also if the node may not share a process
    */
-  async check(value: unknown, namespace: string, file?: string): Promise<NodeConfig> {
+  async check(value: unknown, namespace: string, file?: string, hosts?: string): Promise<NodeConfig> {
     const written = value as NodeConfigInput
-    const text = JSON.stringify([written?.hosts])
+    const text = hosts === undefined ? JSON.stringify([written?.hosts]) : `[${hosts}]`
     const known = this.hosts?.text === text ? this.hosts.table : undefined
-    const rest = known === undefined ? written : { ...written, hosts: {} }
+    const table = known === undefined ? hosts && JSON.parse(hosts) : {}
+    const rest = table === undefined ? written : { ...written, hosts: table }
     const config =
       (file === undefined ? validNodeConfig(rest) : null) ??
       // Only mistakes and traces need the YAML parser.

@@ -25,6 +25,8 @@ export interface SharedNodePlan {
   readonly log: string
   /** Path of the node's network namespace. */
   readonly namespace: string
+  /** A file with the node's key `hosts`, in JSON. In a large lab, that table would be most of each node file. */
+  readonly hosts?: string
 }
 
 export type SharedEnd = 'stop' | 'kill' | 'power-off'
@@ -136,9 +138,9 @@ export class NodeInProcess implements SharedLife {
     return this.killing.signal.aborted ? KILLED : `exit code ${isClean ? 0 : 1}`
   }
 
-  private async start({ file, namespace }: SharedNodePlan): Promise<void> {
+  private async start({ file, namespace, hosts }: SharedNodePlan): Promise<void> {
     const { home, machine } = this
-    const config = await home.configs.read(file, namespace)
+    const config = await home.configs.read(file, namespace, hosts)
     const path = config.control === false ? null : (config.control ?? controlSocketPath(config.name))
     if (path !== null) await assertFree(path)
     const events = new EventLog()

@@ -72,7 +72,8 @@ export class SharedProcess {
     const { directory } = this
     const log = directory.log(order.node)
     const namespace = netnsPath(namespaceName(directory.lab, order.node), this.namespaces)
-    const life = this.nodes.start({ file: directory.nodeFile(order.node), log, namespace })
+    const file = directory.nodeFile(order.node)
+    const life = this.nodes.start({ file, log, namespace, hosts: directory.sharedHosts })
     this.lives.set(order.life, life)
     void life.ended.then(end => {
       this.lives.delete(order.life)
