@@ -1,6 +1,6 @@
 /** Stacks in shared processes, on segments with routers between them: a dozen, and 1,000 before a release. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
@@ -12,8 +12,19 @@ import { hostState, NO_STATE, temporaryState } from './host-state.ts'
 const LAB = 'pnmany'
 const [SEGMENTS, MEMBERS, PAIRS] = [sized(3, 10), sized(4, 100), sized(2, 20)]
 const NODES = SEGMENTS * MEMBERS
+/** Open files of each of the two processes, as docs/reference/lab-file.md gives them. */
+const FILES = 64 + (14 * NODES) / 2
+const NOTHING = { namespaces: [], links: [], processes: [], files: [] }
 const TIMEOUT_MS = 900_000
 const lacks = missing('shim', 'namespaces', 'tun') || (existsSync(MAIN) ? '' : 'dist is not built')
+
+const limited = (files: number, line: string): string[] => [
+  'sh',
+  '-c',
+  `ulimit -n ${files} && exec "$0" "$1" ${line}`,
+  process.execPath,
+  MAIN,
+]
 
 /** The first member of each segment is its router. */
 function labFile(): string {
@@ -61,12 +72,21 @@ describe.skipIf(lacks !== '')(
       folder.remove()
     }, TIMEOUT_MS)
 
-    it('come up healthy, in two processes', () => {
-      putnext('lab up lab.yaml')
+    it('are refused before anything is made if the limit of open files is too low', () => {
+      const { status, stderr } = run(limited(FILES - 1, 'lab up lab.yaml'))
+      expect(stderr).toContain(`a process needs ${FILES} open files, but the limit is ${FILES - 1}`)
+      expect(stderr).toContain('or set "shareProcesses: 3"')
+      expect(status).toBe(1)
+      expect(hostState(shim!, LAB, state())).toEqual(NOTHING)
+    })
+
+    it('come up healthy in two processes, with the open files that they ask for', () => {
+      expect(run(limited(FILES, 'lab up lab.yaml'))).toMatchObject({ status: 0 })
       const { nodes, verdict }: LabStatus = JSON.parse(putnext(`lab status ${LAB} --json`)).result.labs[0]
       expect(nodes.filter(({ healthy, addresses }) => healthy && addresses.length === 2)).toHaveLength(NODES)
       expect(new Set(nodes.map(({ pid }) => pid)).size).toBe(2)
       expect(verdict?.deviations).toEqual([])
+      expect(nodes.filter(({ log }) => / (warn|error) /.test(readFileSync(log, 'utf8')))).toEqual([])
     })
 
     it('carry TCP between sampled pairs, by name and in both families', () => {
@@ -85,7 +105,7 @@ describe.skipIf(lacks !== '')(
 
     it('go down, and leave nothing behind', () => {
       putnext(`lab down ${LAB}`)
-      expect(hostState(shim!, LAB, state())).toEqual({ namespaces: [], links: [], processes: [], files: [] })
+      expect(hostState(shim!, LAB, state())).toEqual(NOTHING)
     })
   },
 )

@@ -16,10 +16,12 @@ import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
 
 /**
  * Time in ms that a node may take to become healthy, from its own start. Only a hung node reaches it, since an exit is
- * noticed at once; it is long to allow for a busy machine.
+ * noticed early; it is long to allow for a busy machine.
  */
 export const HEALTH_TIMEOUT_MS = 60_000
 const POLL_MS = 20
+/** Polls for each look at a node's end. That reads several files, and dozens of nodes may be starting. */
+const POLLS_AN_END = 25
 const FAILURE_POLL_MS = 2_000
 /** Timeout in ms for a node's control port. Querying a hundred nodes at once takes seconds on a busy machine. */
 export const CONTROL_TIMEOUT_MS = 10_000
@@ -61,11 +63,13 @@ export async function untilHealthy(
   signal?: AbortSignal,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs
-  while (!(await controlAnswers(place.directory.socket(node.name)))) {
+  const socket = place.directory.socket(node.name)
+  for (let polls = 1; !(await controlAnswers(socket)); polls++) {
     signal?.throwIfAborted()
-    const end = await started.ended()
+    const isLate = performance.now() > deadline
+    const end = isLate || polls % POLLS_AN_END === 0 ? await started.ended() : null
     if (end !== null) throw nodeFailure(place, node, `has ended (${end})`)
-    if (performance.now() > deadline) throw nodeFailure(place, node, 'does not answer on its control port')
+    if (isLate) throw nodeFailure(place, node, 'does not answer on its control port')
     await delay(POLL_MS)
   }
   // Skip the address check on an Ethernet, where the namespace's kernel cannot reach the node.

@@ -18,6 +18,7 @@ import {
   nodeStart,
   type StartedNode,
 } from '../node-process.ts'
+import { checkOpenFiles } from './open-files.ts'
 import { sendOrder } from './orders.ts'
 import { sharedProcessesMax, sharesProcess } from './sharing.ts'
 
@@ -39,6 +40,7 @@ function startProcess({ directory, site }: LabPlace, journal: Journal): SharedPr
 /** Starts the processes of a new lab, so that they load their code while the namespaces are made. */
 export function startSharedEarly(place: LabPlace, journal: Journal): void {
   const { topology } = place
+  checkOpenFiles(place)
   let missing = sharedProcessesMax(topology)
   for (const node of nodesHere(topology)) {
     if (missing === 0) return
