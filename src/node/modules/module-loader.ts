@@ -17,30 +17,13 @@ import { checkedControl, isCongestionControl } from '../../stack/transport/conge
 import { type CodeGate, type CodeSource, type SigningConfig, signatures } from '../base/code-source.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
+import { isModuleInfo } from './module-shape.ts'
 import { providePutnext } from './own-package.ts'
 import { importNamed, nameScriptsOnOldNode } from './script-name.ts'
 
 let hasImported = false
 /** True once this thread has run a user's file, whose variables then last as long as the thread. */
 export const hasImportedFiles = (): boolean => hasImported
-
-const isSide = (value: unknown): boolean =>
-  typeof value === 'object' && value !== null && typeof (value as { put?: unknown }).put === 'function'
-
-/** Whether a value has the shape of a ModuleInfo or DriverInfo. */
-export function isModuleInfo(value: unknown): value is AnyModule {
-  if (typeof value !== 'object' || value === null) return false
-  const { name, hiwat, lowat, open, close, read, write } = value as Record<string, unknown>
-  return (
-    typeof name === 'string' &&
-    typeof hiwat === 'number' &&
-    typeof lowat === 'number' &&
-    typeof open === 'function' &&
-    typeof close === 'function' &&
-    isSide(read) &&
-    isSide(write)
-  )
-}
 
 /** The result of loading a module file. */
 interface ModuleFile {

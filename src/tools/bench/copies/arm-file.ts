@@ -1,6 +1,7 @@
 /** Loads and checks the files of `--arm`. */
 import { inspect } from 'node:util'
-import { importFile, isModuleInfo } from '../../../node/modules/module-loader.ts'
+import { importFile } from '../../../node/modules/module-loader.ts'
+import { isModuleInfo } from '../../../node/modules/module-shape.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { builtinModules, type OwnPush } from '../end/stack.ts'

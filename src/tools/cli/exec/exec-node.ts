@@ -9,7 +9,6 @@ import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
 import { LIMIT_SCHEMAS } from '../../../node/gateway/network/network-options.ts'
 import type { NetworkPlan, OpenNetwork } from '../../../node/gateway/network/open-network.ts'
 import { tuneCompiler } from '../../../node/loop/tune-compiler.ts'
-import { importFile } from '../../../node/modules/module-loader.ts'
 import { blameModules } from '../../../node/modules/stray-faults.ts'
 import { nodeName } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -21,6 +20,7 @@ import type { Output } from '../output.ts'
 export { NODE_CODE } from '../../../node/gateway/network/guest-node.ts'
 
 async function readConnect(file: string): Promise<NetworkPlan['connect']> {
+  const { importFile } = await import('../../../node/modules/module-loader.ts')
   const { path, exported } = await importFile(file, '.')
   const connect = (exported['connect'] ?? exported['default']) as NetworkPlan['connect']
   if (typeof connect === 'function') return connect
