@@ -46,6 +46,7 @@ export const CACHED_PROGRAMS = [
   'lab/kernel-flows',
   'lab/relay',
   'lab/router',
+  'lab/shared',
   'lab/uplink',
   'node/guard/main',
 ]
