@@ -9,6 +9,7 @@ import type { LabStatus } from '../../src/lab/inspect/status.ts'
 import { continueNode, pauseNode } from '../../src/lab/netns/node-faults.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { isAlive } from '../../src/lab/state/marks.ts'
+import { ControlClient } from '../../src/node/control/client.ts'
 import { namespaceOf } from '../../src/stack/host/namespace.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { connectInside } from '../support/connect-inside.ts'
@@ -167,10 +168,19 @@ function lifeCases(): void {
     await other.echo()
   })
 
-  it('starts a node again after SIGTERM for its process', async () => {
+  it('refuses to capture to a pipe, which would block the neighbours', async () => {
+    const file = `${state.path}/pipe`
+    spawnSync('mkfifo', [file])
+    const client = new ControlClient(running().directory.socket('a'))
+    await expect(client.json('POST', '/capture/start', { file })).rejects.toThrow('"ownProcess: true"')
+    await Peer.of('c')
+  })
+
+  it('removes the devices on SIGTERM for a process, and starts its node again', async () => {
     const record = running().process('b')!
     process.kill(record.pid, 'SIGTERM')
     await until(() => !isAlive(record))
+    expect(lab('exec b -- cat /proc/net/dev')).not.toContain('tun0')
     lab('fault start b')
     await Peer.of('b')
   })

@@ -6,7 +6,7 @@ import { namespaceIdentity, netnsPath } from '../../stack/host/namespace.ts'
 import { type Shim, shimHint } from '../../stack/host/shim.ts'
 import { reportIfSlow } from '../base/waiting.ts'
 import { endingTurn, graceMsOf } from '../file/dependencies.ts'
-import { type JournalSummary, type ProcessRecord, readJournal, summarize } from '../state/journal.ts'
+import { Journal, type JournalSummary, type ProcessRecord, readJournal, summarize } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import {
   endProcesses,
@@ -117,6 +117,7 @@ export async function removeLab(
   const living = (): ProcessRecord[] => livingProcesses(lab, summary, namespaces)
   const count = living().filter(record => !isAttendant(record)).length
   await removeContainers(directory, directory.readTopology()?.nodes.map(({ name }) => name) ?? [], say)
+  if (summary.sharedLives.size > 0) announceRemoval(directory)
   const ended = endProcesses(() => nextToEnd(living(), summary), patienceIn(summary))
   const left = await reportIfSlow(say, `${count} processes of ${lab} to end`, ended)
   if (left.length > 0) {
@@ -134,6 +135,20 @@ export async function removeLab(
   directory.remove()
   if (failure !== undefined) throw failure
   return { processes: count, namespaces: summary.namespaces.length - foreign.length, foreign }
+}
+
+/** Lets shared processes leave their devices to the namespaces. */
+function announceRemoval(directory: LabDirectory): void {
+  try {
+    const journal = new Journal(directory.journal)
+    try {
+      journal.write({ kind: 'removing' })
+    } finally {
+      journal.close()
+    }
+  } catch {
+    // The disk is full, or the lab is another user's. The processes then only end more slowly.
+  }
 }
 
 /** @returns null for a lab that has no namespaces */

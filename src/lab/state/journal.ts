@@ -81,6 +81,8 @@ export type JournalEntry =
     }
   /** A fault begins that takes a while to apply. A `fault` entry follows, or another one of these that takes it back. */
   | { readonly kind: 'applying'; readonly what: string; readonly value: unknown; readonly us: number }
+  /** The lab's shared processes are about to be ended, and then its namespaces removed. */
+  | { readonly kind: 'removing' }
   /** The lab is completely up. */
   | { readonly kind: 'up' }
   /** A link was cut or joined on purpose, or an impairment changed. Shown by `lab status`. */

@@ -15,6 +15,7 @@ const WORK = ['connection', 'request', 'upgrade']
 
 export class SharedControl implements ControlGate {
   readonly checkConfig: (file: unknown) => Promise<NodeConfig>
+  onRequest: (() => void) | null = null
   private readonly node: string
   private readonly machine: Machine
   private readonly sockets = new Set<Socket>()
@@ -40,6 +41,7 @@ export class SharedControl implements ControlGate {
     const emit = server.emit.bind(server) as (name: string, ...args: unknown[]) => boolean
     server.emit = (name: string, ...args: unknown[]): boolean => {
       const socket = name === 'connection' ? this.adopt(args[0] as Socket) : null
+      if (name === 'request') this.onRequest?.()
       if (!this.machine.isPaused || !WORK.includes(name)) return emit(name, ...args)
       this.held.push(() => {
         if (socket?.destroyed) return

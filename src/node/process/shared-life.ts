@@ -53,6 +53,8 @@ export interface LifeHome {
   /** Resolves when it is this node's turn to start. */
   turnToStart(): Promise<void>
   onStarted(): void
+  /** Called for each request to a control port. */
+  onRequest(): void
 }
 
 const KILLED = 'signal SIGKILL'
@@ -152,6 +154,7 @@ export class NodeInProcess implements SharedLife {
     home.onStarted()
     if (this.killing.signal.aborted) return this.die()
     const gate = new SharedControl(config.name, machine, changed => home.configs.check(changed, namespace))
+    gate.onRequest = home.onRequest
     this.control = gate
     if (path !== null)
       this.port = await ControlPort.open(node, { path, gate, onShutdown: () => this.ending.abort() })

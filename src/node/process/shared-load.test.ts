@@ -51,13 +51,22 @@ describe('the load of a shared process', () => {
 
   it.each([
     ['with time to spare', 500, 40, 0.7, 100],
-    ['without traffic', 500, 40, 1, 0],
     ['for a moment', 500, 3, 1, 100],
     ['for a node that is alone', 1, 40, 1, 10_000],
   ])('is not reported %s', (_, count, periods, busy, packets) => {
     const { run, found } = processOf(count)
     run(periods, busy, packets)
     expect(found()).toEqual([])
+  })
+
+  it('is reported without traffic on the devices, unless requests explain it', () => {
+    const { load, run, found } = processOf(500)
+    run(40, 1, 0, () => load.noteRequest())
+    expect(found()).toEqual([])
+    run(4, 1, 0)
+    expect(found()).toMatchObject([{ count: 1_000 }])
+    run(4, 1, 100, () => load.noteRequest())
+    expect(found()).toMatchObject([{ count: 2_000 }])
   })
 
   it('is not reported while nodes start', () => {

@@ -29,6 +29,8 @@ export class SharedLoad {
   private reporter: WeakRef<object> | null = null
   private last: { readonly at: number; readonly times: ThreadTimes } | null = null
   private settledAt = 0
+  /** Requests to control ports since the last check. */
+  private requests = 0
   private shortUs = 0
   private reportedUs = 0
 
@@ -43,9 +45,14 @@ export class SharedLoad {
     this.settledAt = this.machine.clock.now() + SETTLE_US
   }
 
+  noteRequest(): void {
+    this.requests++
+  }
+
   /** Judges the time since the last call. @param readNodes - called only if the process is busy */
   check(readNodes: () => readonly LoadedNode[]): void {
-    const { last, machine } = this
+    const { last, machine, requests } = this
+    this.requests = 0
     const at = machine.clock.now()
     const times = { ...machine.threadTimes(), polledUs: 0 }
     this.last = { at, times }
@@ -53,7 +60,8 @@ export class SharedLoad {
     const us = at - last.at
     const nodes = isSaturated(between(last.times, times), us) ? readNodes() : []
     // Requests to all control ports also keep the process busy, but without traffic they falsify nothing.
-    if (!this.hasHeavyTraffic(nodes, us) || nodes.length < 2 || last.at < this.settledAt) {
+    const isOnlyAsked = !this.hasHeavyTraffic(nodes, us) && requests > 0
+    if (isOnlyAsked || nodes.length < 2 || last.at < this.settledAt) {
       this.shortUs = Math.max(0, Math.min(this.shortUs, SHORT_US_MIN) - us / 2)
       this.reportedUs = Math.min(this.reportedUs, this.shortUs)
       return

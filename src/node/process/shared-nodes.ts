@@ -7,6 +7,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
+import { refuseCapturePipes } from '../../stack/module/capture/capture-file.ts'
 import { tuneCompiler } from '../loop/tune-compiler.ts'
 import { SharedConfigs } from './shared-config.ts'
 import { type LifeHome, NodeInProcess, type SharedLife, type SharedNodePlan } from './shared-life.ts'
@@ -33,6 +34,7 @@ export class SharedNodes {
       throw new StackError('ERR_SHIM_MISSING', 'the native addon is too old for shared processes', {
         hint: `remove build/putnext.node, or ${shimHint()}`,
       })
+    refuseCapturePipes()
     this.load = new SharedLoad(new HostMachine(shim))
     this.faults.others = error => this.fail(error)
     this.home = {
@@ -41,6 +43,7 @@ export class SharedNodes {
       slabs: new SharedSlabs(shim),
       count: () => this.lives.size,
       turnToStart: () => this.turnToStart(),
+      onRequest: () => this.load.noteRequest(),
       onStarted: () => {
         this.load.noteStart()
         tuneCompiler()
@@ -62,10 +65,15 @@ export class SharedNodes {
     return life
   }
 
-  /** Ends all nodes in order. Their TUN devices stay, so remove their namespaces afterwards. */
-  async close(): Promise<void> {
+  /**
+   * Ends all nodes in order.
+   * @param keepDevices - faster, but only right if the namespaces are removed afterwards
+   */
+  async close(keepDevices = false): Promise<void> {
     const lives = [...this.lives]
-    for (const life of lives) life.endWithNamespace()
+    for (const life of lives)
+      if (keepDevices) life.endWithNamespace()
+      else life.end('stop')
     await Promise.all(lives.map(({ ended }) => ended))
     this.faults.forget()
   }

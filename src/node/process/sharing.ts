@@ -77,7 +77,7 @@ function reasonOfService(name: string, options: unknown): string | null {
 /** The error for something that a node cannot do while it shares a process. @param what - such as "load a module" */
 export const needsOwnProcess = (node: string, what: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${node} shares its process with other nodes, so it cannot ${what}`, {
-    hint: `give ${node} "ownProcess: true" in the lab file, and run "putnext lab up" with that file again`,
+    hint: `give ${node} "ownProcess: true" in the lab file, and repeat your "putnext lab up" with --reconfigure`,
   })
 
 /** Checks a POST request or an upgrade on the control port. @throws StackError `ERR_NOT_SUPPORTED` */

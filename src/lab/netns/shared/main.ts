@@ -23,6 +23,7 @@ export class SharedProcess {
   /** The lives that have not ended, by id. */
   private readonly lives = new Map<string, SharedLife>()
   private isClosing = false
+  private isLabEnding = false
 
   /** @param namespaces - the folder of the lab's network namespaces */
   constructor(directory: LabDirectory, name: string, namespaces: string) {
@@ -44,14 +45,18 @@ export class SharedProcess {
   private async close(): Promise<void> {
     // As in a node's own process, a second signal ends it at once.
     if (this.isClosing) process.exit(1)
+    this.readOrders()
     this.isClosing = true
-    await this.nodes.close()
+    await this.nodes.close(this.isLabEnding)
     process.exit()
   }
 
   private readOrders(): void {
-    for (const entry of this.isClosing ? [] : this.orders.read())
+    for (const entry of this.isClosing ? [] : this.orders.read()) {
+      // After an interrupted removal, the lab may be used again.
+      if (entry.kind === 'removing' || entry.kind === 'order') this.isLabEnding = entry.kind === 'removing'
       if (entry.kind === 'order' && entry.to === this.name) this.obey(entry)
+    }
   }
 
   private obey(order: OrderEntry): void {

@@ -1,9 +1,16 @@
 /** Captures that go to files. */
 
-import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs'
 import { StackError } from '../../base/errors.ts'
 import { makeCaptureModule } from './capture.ts'
 import type { CaptureSink } from './capture-options.ts'
+
+let allowsPipes = true
+
+/** For a process of many nodes: a pipe blocks the thread while its reader is absent or slow. */
+export function refuseCapturePipes(): void {
+  allowsPipes = false
+}
 
 /**
  * Opens a file for a capture, truncating it.
@@ -26,6 +33,8 @@ export function openCaptureFile(path: string): CaptureSink {
 
 function open(path: string): number {
   try {
+    if (!allowsPipes && statSync(path, { throwIfNoEntry: false })?.isFIFO())
+      throw new Error('a node that writes to a pipe needs "ownProcess: true"')
     return openSync(path, 'w', 0o644)
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
