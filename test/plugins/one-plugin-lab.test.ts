@@ -22,7 +22,9 @@ it("a plug-in's player prolongs the run and has results, beside those of the cor
   const lines = stdout.trimEnd().split('\n')
   const report = JSON.parse(lines.pop()!)
   expect(lines.slice(-2)).toEqual(['4.000 s: awake', 'slept well'])
-  expect(Object.keys(report).join(' ')).toBe('seed seconds traffic iperf packets trace commands verdict')
+  expect(Object.keys(report).join(' ')).toBe(
+    'seed seconds traffic iperf flows total links packets trace commands verdict',
+  )
   expect(report).toMatchObject({ seconds: 4, traffic: [{ kind: 'ping' }, { kind: 'ping' }] })
 })
 
