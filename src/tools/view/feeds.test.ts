@@ -111,7 +111,7 @@ it.each([
   ['page', (topology: Topology) => simFeed(topology, { pace: 1_000 })],
 ])('the %s has the result of a test that ends long after its event', async (_, feedOf) => {
   const text = `version: 1\nname: x\nnodes: {a: , b: }
-links: [{endpoints: [a, b], impair: {delay: 1s}}]\nevents: [at 0s: iperf a b rate=100kbit]`
+links: [{endpoints: [a, b], impair: {delay: 4s}}]\nevents: [at 0s: iperf a b rate=100kbit]`
   const feed = new FollowedFeed(feedOf(parseLab('f', text, { mode: 'sim' })))
   const result = await feed.one('finding', ({ text }) => text.includes('iperf'))
   expect(result).toMatchObject({ isProblem: false, text: expect.stringContaining('bit/s') })
