@@ -54,7 +54,7 @@ describe('lab/flows: flows with a size', () => {
     expect(Math.min(...starts)).toBeGreaterThanOrEqual(2_000)
     expect(report).toMatchObject({ unfinished: 0, received: 5_000 * starts.length })
     expect(report!.retransmits).toBeGreaterThan(0.01 * 4 * starts.length)
-    // Of exponential gaps, 1 - 1/e are shorter than their mean.
+    // An exponential gap is shorter than the mean with a probability of 1 - 1/e.
     const short = starts.filter((ms, i) => ms - starts[i - 1]! < 10)
     expect(short.length / starts.length).toBeCloseTo(0.63, 1)
   })

@@ -37,7 +37,7 @@ export class DeadNode {
   private readonly timers: readonly NodeJS.Timeout[]
   private readonly onEnd: () => void
   private isLeaving = false
-  /** Whether a node has taken the devices, and with them the duty to return those that are borrowed. */
+  /** True once a restarted node has taken over the devices. That node then returns the borrowed ones. */
   private hasSuccessor = false
   private isGraceOver = false
   private isScheduled = false

@@ -4,7 +4,7 @@ import type { AnyModule } from '../../stack/streams/module.ts'
 const isSide = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && typeof (value as { put?: unknown }).put === 'function'
 
-/** Whether a value has the shape of a ModuleInfo or DriverInfo. */
+/** Checks that a value has the shape of a ModuleInfo or DriverInfo. */
 export function isModuleInfo(value: unknown): value is AnyModule {
   if (typeof value !== 'object' || value === null) return false
   const { name, hiwat, lowat, open, close, read, write } = value as Record<string, unknown>

@@ -142,8 +142,8 @@ function isOvertakenAck(tcb: Tcb, seg: Segment): boolean {
 }
 
 /**
- * Whether a segment lies beyond a gap and is one tick too old: a retransmission has overtaken it. Linux accepts it too.
- * Dropping it would turn slight reordering during a recovery into further losses.
+ * Detects an out-of-order segment whose timestamp is one tick too old, because a retransmission has overtaken it.
+ * Linux accepts such a segment too. Dropping it would turn slight reordering during a recovery into further losses.
  */
 function isOvertakenData(tcb: Tcb, seg: Segment): boolean {
   return ((tcb.tsRecent - seg.tsValue) | 0) === 1 && ((seg.seq - tcb.rcvNxt) | 0) > 0
