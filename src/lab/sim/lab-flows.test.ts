@@ -138,6 +138,23 @@ describe('lab/flows: datagrams', () => {
     expect(report).toMatchObject({ lostPercent: 0, seconds: 1, bitsPerSecond: 4e6 })
   })
 
+  it.each([
+    [1_280, '10.0.1.2/24', '10.0.2.2/24'],
+    [1_280, 'fd01::2/64', 'fd02::2/64'],
+    [1_500, 'fd01::2/64', 'fd02::2/64'],
+  ])(
+    'of the largest size are reassembled at an MTU of %i from %s, also in a mixed order',
+    async (mtu, a, b) => {
+      const lab = `version: 1
+name: x
+nodes: {a: {addresses: ['${a}']}, b: {addresses: ['${b}']}}
+links: [{endpoints: [a, b], mtu: ${mtu}, impair: {delay: 50ms, reorder: 20%}}]
+events: [at 3s: flows a b udp=yes rate=20mbit datagram=65507 for=500ms]`
+      const [report] = (await simulateLab(parseLab('f', lab, { mode: 'sim' }))).flows
+      expect(report).toMatchObject({ lostPercent: 0, received: 20 * 65_507 })
+    },
+  )
+
   it('are not lost because an event has lengthened their path', async () => {
     const events = ['at 0s: iperf a b udp=yes rate=100kbit for=2s', 'at 1500ms: impair a--b delay=3s']
     expect((await play('delay: 5ms', events)).iperf).toMatchObject([{ lostPercent: 0 }])

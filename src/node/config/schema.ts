@@ -336,7 +336,7 @@ const limits = v.strictObject({
   ),
   reassemblyBytes: v.pipe(
     v.optional(size(65_536, 2 ** 30)),
-    described('Maximum memory for fragment reassembly (256KiB)'),
+    described('Maximum memory for fragment reassembly (1MiB)'),
   ),
   reassemblyDatagrams: v.optional(integer(2, 65_536, 'Maximum number of incomplete datagrams (512)')),
   reassemblyTimeout: v.pipe(

@@ -35,6 +35,8 @@ import type { PacketBalancer } from './packet-balancer.ts'
  * much.
  */
 const REASSEMBLY_SHARE = 0.75
+/** Default of that limit, and its floor in a small arena. One datagram of 64 KiB can pin 512 KiB in its fragments. */
+const [REASSEMBLY_BYTES, REASSEMBLY_BYTES_MIN] = [2 ** 20, 2 ** 18]
 
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
 
@@ -57,7 +59,7 @@ export class InetNetwork implements Network {
     this.runtime = runtime
     // The node chooses the congestion control after it has loaded its files.
     const { congestion: _, ...tcp } = config.tcp
-    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp })
+    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits, runtime), tcp })
     this.stack.setForwarding(config.forwarding)
     this.ports = Switch === undefined ? null : new Switch(runtime)
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
@@ -70,7 +72,7 @@ export class InetNetwork implements Network {
     if (forwarding && !before.forwarding) checkForwarding(stack.runtime)
     if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
     if (!isDeepStrictEqual(limits, before.limits))
-      stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits))
+      stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits, stack.runtime))
     const changed = (Object.keys({ ...before.tcp, ...tcp }) as (keyof TcpSettings)[])
       .filter(name => tcp[name] !== before.tcp[name])
       .map(name => [name, tcp[name] ?? TCP_SETTINGS[name]])
@@ -192,16 +194,18 @@ export class InetNetwork implements Network {
   }
 }
 
-function ipOptions({
-  reassemblyBytes,
-  reassemblyDatagrams,
-  reassemblyTimeout,
-}: NodeConfig['limits']): IpOptions {
-  const bytes = reassemblyBytes
-  const share = bytes === undefined ? 0 : Math.floor(bytes * REASSEMBLY_SHARE)
+function ipOptions(
+  { reassemblyBytes, reassemblyDatagrams, reassemblyTimeout }: NodeConfig['limits'],
+  { arena }: Runtime,
+): IpOptions {
+  const bytes =
+    reassemblyBytes ?? Math.max(REASSEMBLY_BYTES_MIN, Math.min(REASSEMBLY_BYTES, arena.bytes.length >> 3))
+  const share = Math.floor(bytes * REASSEMBLY_SHARE)
   return {
     reassembly: {
-      ...(bytes === undefined ? {} : { bytesHigh: bytes, bytesLow: share, sourceBytes: share }),
+      bytesHigh: bytes,
+      bytesLow: share,
+      sourceBytes: share,
       ...(reassemblyDatagrams === undefined ? {} : { datagrams: reassemblyDatagrams }),
       ...(reassemblyTimeout === undefined ? {} : { timeout: milliseconds(reassemblyTimeout) }),
     },
