@@ -93,6 +93,17 @@ describe('a simulated lab', () => {
     const last = entries.findLast(entry => entry?.type === 'finding' && entry.deviation)
     expect(last).toMatchObject({ isWarning: true, key: 'cap a probe', deviation: { kind: 'cap', node: 'a' } })
   })
+
+  it.each(['--mode sim', '--mode inproc --seconds 1'])(
+    'gives the deviations that it asks for in the result of a recording with %s',
+    async options => {
+      const said = await putnext(
+        `lab record @asking.yaml ${options} --set noted=memory -o @asked.jsonl --json`,
+      )
+      expect([said.code, placesOf(resultOf(said).verdict)]).toEqual([0, ['memory a']])
+      expect(said.stderr).not.toContain('probe')
+    },
+  )
 })
 
 it.each([

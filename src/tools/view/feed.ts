@@ -17,7 +17,7 @@ export interface Feed {
   hasPackets?: boolean
   /** The kinds of deviation that the lab asks for. */
   readonly expect?: readonly DeviationKind[] | undefined
-  /** Reads the verdict of a lab or node that runs without this feed. It never rejects. */
+  /** Reads the verdict, and never rejects. For a lab that this feed runs itself, it is complete when `run` has ended. */
   verdict?(): Promise<Verdict>
   /** Does the slow first steps of {@link run}, for a caller that limits its time. `run` must follow. */
   prepare?(signal: AbortSignal): Promise<void>

@@ -17,8 +17,11 @@ import { followVerdict } from './verdict-follower.ts'
  */
 export function inprocFeed(topology: Topology, state: string | null, say: (text: string) => void): Feed {
   const controls = new OwnControls('inproc', null)
+  let lastRead = CLEAN_VERDICT
   return {
     outline: outlineOf(topology),
+    expect: topology.expect,
+    verdict: async () => lastRead,
     origin: 'one process',
     controls,
     started: controls.attached,
@@ -29,7 +32,7 @@ export function inprocFeed(topology: Topology, state: string | null, say: (text:
       try {
         const onUp = (lab: InprocLab): Promise<void> => {
           controls.attach(lab, lab)
-          const source = { expect: topology.expect, verdict: async () => lab.verdict() }
+          const source = { expect: topology.expect, verdict: async () => (lastRead = lab.verdict()) }
           return followVerdict(source, sink, signal, CLEAN_VERDICT)
         }
         if (state !== null) await runInForeground(topology, { say, signal, state, watch, onUp })

@@ -5,6 +5,7 @@ import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import { Simulation, type SimulationReport } from '../../lab/sim/lab.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
+import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import type { Feed } from './feed.ts'
 import { outlineOf } from './outline.ts'
 import { OwnControls } from './own-controls.ts'
@@ -21,9 +22,10 @@ export interface SimFeedOptions {
   readonly say?: (text: string) => void
 }
 
-const describe = (topology: Topology): Pick<Feed, 'outline' | 'origin'> => ({
+const describe = (topology: Topology): Pick<Feed, 'outline' | 'origin' | 'expect'> => ({
   outline: outlineOf(topology),
   origin: `virtual time, seed ${topology.seed}`,
+  expect: topology.expect,
 })
 
 function start(
@@ -73,9 +75,11 @@ export function fastSimFeed(
   hasRoom: () => Promise<unknown> = setImmediate,
   onReport?: (report: SimulationReport) => void,
 ): Feed {
+  let verdict = CLEAN_VERDICT
   return {
     ...describe(topology),
     controls: null,
+    verdict: async () => verdict,
     async run(sink, signal) {
       const simulation = await start(topology, sink, () => {}, { hasPackets: this.hasPackets })
       let ms = 0
@@ -87,6 +91,7 @@ export function fastSimFeed(
       }
       await (seconds === undefined ? simulation.runToEnd(runTo) : runTo(seconds * 1_000))
       const report = await simulation.end()
+      verdict = report.verdict
       onReport?.(report)
     },
   }

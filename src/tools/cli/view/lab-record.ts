@@ -1,5 +1,6 @@
 /** `putnext lab record`. */
 
+import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { EntrySink } from '../../../node/watch/entries.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
 import { CLEAN_VERDICT, deviationKey, verdictBetween } from '../../../stack/base/verdict-sum.ts'
@@ -82,9 +83,13 @@ export const labRecord: CommandRun = async invocation => {
   if (isSeries && file.entries === 0)
     out.warn('nothing was sampled: no TCP connection was open, and no link has a rate')
   // The deviations are those of the recording, which are known even if the lab has gone down.
-  const { lateness } = before === null ? CLEAN_VERDICT : verdictBetween(await before, await readVerdict())
-  const verdict = { deviations: [...deviations.values()], lateness }
-  showVerdict(out, verdict, {})
+  const read = before === null ? CLEAN_VERDICT : verdictBetween(await before, await readVerdict())
+  // Accepted deviations are not on the timeline.
+  const expect = expectedKinds(feed.expect)
+  const accepted = read.deviations.filter(({ kind }) => expect.includes(kind))
+  for (const one of accepted) deviations.set(deviationKey(one), one)
+  const verdict = { deviations: [...deviations.values()], lateness: read.lateness }
+  showVerdict(out, verdict, { expect })
   out.report(
     { file: path, entries: file.entries, seconds: file.seconds, verdict },
     isSeries ? sum() : `${sum()}; see them with: putnext view ${path}`,
