@@ -17,6 +17,8 @@ const QUEUES = 'lease/farm%2F'
 /** Values of entries. The entries of 0.5.0 are empty. */
 const MEMBER = 'member'
 const GUARD = 'guard'
+/** Value of the key that records a list. */
+const SEEN = '{"version":1}'
 /** Most lists that the store remembers for one list's addresses. */
 const LISTS_MAX = 16
 /** Longest wait of one request for changes, in ms. */
@@ -112,7 +114,7 @@ export class Rivals {
     const unrecorded = [...this.known].filter(list => list.includes(',') && !this.recorded.includes(list))
     await Promise.all([
       ...missing.map(list => this.store.put(entryKey(`${QUEUES}${list}/`, lease), GUARD, { lease })),
-      ...unrecorded.map(list => this.store.put(`farm/${list}/seen`, '')),
+      ...unrecorded.map(list => this.store.put(`farm/${list}/seen`, SEEN)),
     ])
     this.recorded = [...this.recorded, ...unrecorded]
     return missing.length > 0

@@ -22,19 +22,21 @@ import { statFields, withholdDescriptors } from './processes.ts'
 /** Gives the waiting shell its command, so that a search of command lines finds only the process itself. */
 export const WAITER_VARIABLE = 'PUTNEXT_WAITS_FOR'
 
+const RECORD_HEAD = 'version 1'
+
 /**
- * Stdout is the log. Stderr is the record, whose path is $0. Its lines are this shell's id with the process's
- * /proc/PID/stat, the shell's own remark if a signal ended the process, and the result. Only that remark tells signal 9
- * from exit code 137, and bash makes it only outside its POSIX mode. The record is emptied first, because a shell may
- * start with a warning, as of a missing locale.
+ * Stdout is the log. Stderr is the record, whose path is $0. Its lines are the format's version, this shell's id with
+ * the process's /proc/PID/stat, the shell's own remark if a signal ended the process, and the result. Only that remark
+ * tells signal 9 from exit code 137, and bash makes it only outside its POSIX mode. The first line replaces the
+ * record's text, because a shell may start with a warning, as of a missing locale.
  */
 const WAITER = `trap : HUP INT TERM
-: >"$0"
+echo ${RECORD_HEAD} >"$0"
 command set +o posix 2>/dev/null
 (read -r putnext_stat </proc/self/stat && echo "$$ $putnext_stat" >&2 &&
 eval "unset ${WAITER_VARIABLE}; exec $${WAITER_VARIABLE} 2>&1")
 code=$? remark=
-{ read -r _; read -r remark; } <"$0"
+{ read -r _; read -r _; read -r remark; } <"$0"
 if [ $code -gt 128 ] && [ -n "$remark" ]; then end="signal SIG$(kill -l $code)"; else end="exit code $code"; fi
 echo "$(date -u +%Y-%m-%dT%H:%M:%SZ) info process.ended: $end"
 echo "ended: $end" >&2`
@@ -64,6 +66,7 @@ function readRecord(path: string): EndRecord {
   try {
     text = readFileSync(endRecordPath(path), 'utf8')
   } catch {}
+  text = text.startsWith(`${RECORD_HEAD}\n`) ? text.slice(RECORD_HEAD.length + 1) : ''
   const [, waiter = 0, pid, fields = ''] = /^(\d+) (\d+) .*\) (.*)\n/.exec(text) ?? []
   const [, signal, code] = /^ended: (?:signal (\S+)|exit code (\d+))\n/m.exec(text) ?? []
   return {
@@ -129,7 +132,7 @@ export function recordEnd(log: string, end: string): void {
   const path = endRecordPath(log)
   appendFileSync(log, `${new Date().toISOString()} info process.ended: ${end}\n`, { mode: 0o600 })
   // Writing in place would change the record of the process.
-  writeFileSync(`${path}.new`, `ended: ${end}\n`, { mode: 0o600 })
+  writeFileSync(`${path}.new`, `${RECORD_HEAD}\nended: ${end}\n`, { mode: 0o600 })
   renameSync(`${path}.new`, path)
 }
 

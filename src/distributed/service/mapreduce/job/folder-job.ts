@@ -23,6 +23,7 @@ const SOURCES = 'sources'
 const OUTPUT = 'output'
 /** File that exists once this job has published its output. */
 const ENDED = 'ended'
+const SIZE_VERSION = 1
 
 export class FolderJob {
   readonly spec: JobSpec
@@ -67,6 +68,21 @@ export class FolderJob {
     return join(this.folder, `${partName(task)}.size`)
   }
 
+  private recordSize(task: number, size: number): void {
+    replaceFile(this.sizeFile(task), JSON.stringify({ version: SIZE_VERSION, size }))
+  }
+
+  /** @returns the bytes of a task's output; undefined for a task of 0.5.0, which has recorded none */
+  private recordedSize(task: number): number | undefined {
+    const path = this.sizeFile(task)
+    if (!existsSync(path)) return undefined
+    const { version, size } = JSON.parse(readFileSync(path, 'utf8'))
+    if (version === SIZE_VERSION) return size
+    throw new StackError('ERR_NOT_SUPPORTED', `${path} is from a newer release`, {
+      hint: 'install the same release of Putnext on all machines',
+    })
+  }
+
   get maps(): number {
     return splitsOf(this.spec.files, this.spec.maps).length
   }
@@ -86,7 +102,7 @@ export class FolderJob {
     const draft = join(this.folder, `draft-${attempt}`)
     const order = { kind: 'map', spec, ...split, skip: [], isLast, into: draft, isShared: true } as const
     const { parts, size } = await this.run<MapResult>(order)
-    if (isOutput) replaceFile(this.sizeFile(task), String(size))
+    if (isOutput) this.recordSize(task, size)
     else replaceFile(join(this.folder, `${name}.index`), this.xdr.encode(mapIndexXdr, { parts }))
     renameSync(draft, join(this.folder, name))
   }
@@ -111,7 +127,7 @@ export class FolderJob {
       isLast,
       into: draft,
     })
-    replaceFile(this.sizeFile(task), String(size))
+    this.recordSize(task, size)
     renameSync(draft, join(folder, OUTPUT, partName(task)))
   }
 
@@ -149,12 +165,10 @@ export class FolderJob {
   /** Publishes the job's output. */
   async end(): Promise<void> {
     const count = this.spec.reduces === 0 ? this.maps : this.spec.reduces
-    const parts = Array.from({ length: count }, (_, task) => {
-      // Tasks of 0.5.0 have recorded no size.
-      const path = this.sizeFile(task)
-      const size = existsSync(path) ? Number(readFileSync(path, 'utf8')) : undefined
-      return [partName(task), partName(task), size] as const
-    })
+    const parts = Array.from(
+      { length: count },
+      (_, task) => [partName(task), partName(task), this.recordedSize(task)] as const,
+    )
     await publishFolder(join(this.folder, OUTPUT), this.spec.output, parts)
     replaceFile(join(this.folder, ENDED), '')
   }
