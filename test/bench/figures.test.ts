@@ -41,7 +41,7 @@ it.each(HEADLINES)('the plan takes "%s" twice, with the same loads', (_, path) =
   const [kind = '', scenario = ''] = path.split(' / ')
   const takes = PLAN.filter(({ command }) => {
     const [own, ...scenarios] = command.split(' --')[0]!.split(' ')
-    if (kind === 'labs') return /time-labs json/.test(command)
+    if (kind === 'labs') return /time-labs json /.test(command)
     return own === kind && (scenarios.length === 0 || scenarios.includes(scenario))
   })
   expect(takes.map(({ save }) => save.startsWith('again/'))).toEqual([false, true])

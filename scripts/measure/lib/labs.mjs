@@ -60,7 +60,7 @@ const ROWS = {
 }
 
 /** @param {readonly ArmName[]} names @returns {Promise<import('../../../src/tools/bench/harness/scenario-run.ts').SuiteReport>} */
-async function measure(names) {
+async function measure(names, scenarioName = 'segment') {
   const arms = names.map(name => ({
     name,
     .../** @type {Arm} */ (ARMS[name]()),
@@ -84,7 +84,7 @@ async function measure(names) {
       figures: Object.fromEntries(Object.keys(runs[0] ?? {}).map(one => [one, summaryOf(one)])),
     }
   })
-  const scenario = { name: 'segment', title: `${nodes} nodes on a segment`, arms: results, ratios: [] }
+  const scenario = { name: scenarioName, title: `${nodes} nodes on a segment`, arms: results, ratios: [] }
   const settings = { rounds: Number(rounds), seconds: 0, placement: 'no process is pinned' }
   return { kind: 'labs', machine, ...settings, scenarios: [scenario], requirements: [], warnings: [] }
 }
@@ -106,4 +106,5 @@ async function compare(chosen) {
 }
 
 if (rows === 'json') console.log(JSON.stringify(await measure(['linux', 'stack', 'shared', 'mininet'])))
+else if (rows === 'json-large') console.log(JSON.stringify(await measure(['shared', 'large'], 'segments')))
 else await compare(rows.split(','))

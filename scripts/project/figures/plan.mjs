@@ -45,6 +45,12 @@ export const PARTS = [
     { save: 'first-tcp', command: 'tcp first --rounds 5', minutes: 0.6 },
     { save: 'hold-tcp', command: 'tcp hold --rounds 1', minutes: 1.4 },
     { save: 'capacity-farm', command: 'farm capacity --rounds 1', minutes: 0.7 },
+    {
+      save: 'large-labs',
+      command: 'scripts/measure/time-labs json-large 100 2',
+      quick: 'scripts/measure/time-labs json-large 3 1',
+      minutes: 2.2,
+    },
     { save: 'simulate', command: 'scripts/measure/time-simulate.mjs', minutes: 0.2, printsTable: true },
     {
       save: 'vxlan',

@@ -45,6 +45,7 @@ const ROWS = {
   hosts: ['Starting a lab of 100 Linux hosts', 'labs / segment / linux / up, s', ' s', MININET],
   stacks: ['Starting a lab of 100 Putnext stacks', 'labs / segment / stack / up, s', ' s', MININET],
   shared: ['Starting 100 stacks in shared processes', 'labs / segment / shared / up, s', ' s', MININET],
+  large: ['Starting 1,000 stacks in shared processes', 'labs / segments / large / up, s', ' s', {}],
   memory: [
     'Memory of a stack with its own process',
     'labs / segment / stack / PSS per node, MiB',
