@@ -25,7 +25,7 @@ const YARN_4 = `${PACKAGE_ROOT}test/node_modules/@yarnpkg/cli-dist/bin/yarn.js`
 const TOOLS = {
   'npm-11': 'npm:npm@11.21.3',
   'npm-12': 'npm:npm@12.2.3',
-  'pnpm-10': 'npm:pnpm@10.34.10',
+  'pnpm-10': 'npm:pnpm@10.34.11',
   'pnpm-12': 'npm:@pnpm/exe.linux-x64@12.31.0',
   'yarn-1': 'npm:yarn@1.22.22',
   bun: 'npm:@oven/bun-linux-x64@1.5.0',
