@@ -35,6 +35,27 @@ it.each([
   expect(warningsOf(withEvent(`impair ${words}`))).toMatch(warning)
 })
 
+const FORWARD_CHAIN =
+  'filter: "table inet f { chain c { type filter hook forward priority 0; policy drop; }; }"'
+it.each([
+  [
+    'modules: [capture]',
+    'links: [a -- r, r -- b]',
+    /^f:3:.*nodes.r.modules: has no effect on the packets that r/,
+  ],
+  [
+    FORWARD_CHAIN,
+    'links: [{ segment: s, members: [r, a] }, r -- b]',
+    /nodes.r.filter: .*add "ethernet: true"$/,
+  ],
+  [FORWARD_CHAIN.replace('forward', 'input'), 'links: [a -- r, r -- b]', /^$/],
+  ['modules: [capture]', 'links: [a -- r, r -- b, a -- b]', /^$/],
+  ['modules: [capture]', 'links: [a -- r, r -- b]\nethernet: true', /^$/],
+  ['modules: [capture]', 'links: [a -- r, r -- b]\nmode: sim', /^$/],
+])('warns only if Linux forwards beside a stack with %s, in %j', (keys, rest, warning) => {
+  expect(warningsOf(`version: 1\nname: t\nnodes: { a: , b: , r: { ${keys} } }\n${rest}`)).toMatch(warning)
+})
+
 it('warns of a burst that is less than a packet', () => {
   expect(warningsOf(FILE.replace('1mbit', '1mbit, burst: 4'))).toContain('use lossBurst')
 })

@@ -12,6 +12,7 @@ import type { Complain, Complaint } from '../topology/complaints.ts'
 import { hostField } from '../topology/kernel-host.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, Topology } from '../topology/topology.ts'
+import { bypassedStacks } from './bypassed-stacks.ts'
 import { asCopy } from './copies.ts'
 import { droppedByEvents } from './events/dropped-by-events.ts'
 import { expandLab } from './expand/expand.ts'
@@ -108,6 +109,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
       ...unitlessNumbers(file.value),
       ...idleImpairKeys(file.value),
       ...droppedByEvents(input, placed),
+      ...bypassedStacks(placed),
       ...idleKeys(file.value as LabInput, mode, options.onMachines),
     ])
       options.warn(problemText(name, file.problem(path, message)))

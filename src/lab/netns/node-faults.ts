@@ -81,7 +81,9 @@ export async function startStackAgain(
 ): Promise<ProcessRecord> {
   const node = lab.stackNode(name)
   if (lab.process(node.name) !== null)
-    throw new StackError('ERR_ALREADY', `the node ${node.name} of ${lab.name} runs already`)
+    throw new StackError('ERR_ALREADY', `the node ${node.name} of ${lab.name} runs already`, {
+      hint: 'if it is paused, "lab fault continue" resumes it',
+    })
   await saveVerdict(lab, name)
   const place = { ...lab.place, topology: asImpairedNow(lab.topology, lab.summary()) }
   const config = await prepareNode(place, node)

@@ -59,6 +59,10 @@ async function settleSharing({ directory, topology }: LabPlace, say: StartOption
   const own =
     ownReasons.size === 0 ? '' : `, and ${ownReasons.size} in a process each ("lab status" says why)`
   say(`${counted(sharedLives.size, 'node')} in ${counted(size, 'shared process')}${own}`)
+  if ((topology.code?.load?.length ?? 0) > 0)
+    say(
+      `every stack loads the lab's "modules", so none shares; give their paths only to the nodes that need them`,
+    )
   await endUnused(summary)
 }
 

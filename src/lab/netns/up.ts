@@ -122,6 +122,14 @@ export async function alreadyUp(
       hint: `"lab up --reconfigure" finishes the change; "lab down ${topology.name}" removes it`,
     })
   if (isDeepStrictEqual(running, topology)) return true
+  if (isDeepStrictEqual({ ...running, shareProcesses: 0 }, { ...topology, shareProcesses: 0 }))
+    throw new StackError(
+      'ERR_ALREADY',
+      `the lab ${topology.name} is up, but shares its processes differently`,
+      {
+        hint: 'repeat the "shareProcesses" or --share-processes of its start; --reconfigure restarts its stacks',
+      },
+    )
   throw new StackError(
     'ERR_ALREADY',
     `a lab ${topology.name} is up, from another file or another version of it`,

@@ -105,7 +105,9 @@ export async function startHostAgain(lab: RunningLab, name: string, signal?: Abo
   const node = lab.node(name)
   if (node.kind !== 'linux') throw new StackError('ERR_BAD_ARGUMENT', `${name} is not a kernel host`)
   if (['up', 'paused'].includes(hostState(lab.summary(), name)) && hostProblem(lab.directory, name) === null)
-    throw new StackError('ERR_ALREADY', `the node ${name} of ${lab.name} runs already`)
+    throw new StackError('ERR_ALREADY', `the node ${name} of ${lab.name} runs already`, {
+      hint: 'if it is paused, "lab fault continue" resumes it',
+    })
   await endPrograms(lab, name, false)
   silence(lab, name, false)
   lab.record(journal => journal.write({ kind: 'process', node: name, us: hostNowUs() }))
