@@ -16,8 +16,10 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs'
+import * as nodeModule from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { bindNames } from '../../scripts/project/build/bind.mjs'
@@ -171,12 +173,42 @@ hostNow();`
     expect(namesIn(CACHE)).toEqual([])
   })
 
-  it('may be written by many processes at once', async () => {
+  it('may be written by many processes at once, and is whole afterwards', async () => {
     const options = { env: { HOME: at('users/anne') } }
     const run = () => promisify(execFile)(process.execPath, [at('dist/cli/main.js')], options)
-    for (const { stdout } of await Promise.all(Array.from({ length: 8 }, run)))
-      expect(JSON.parse(stdout)).toEqual(AS_A_SCRIPT)
-    expect(namesIn(CACHE)).toHaveLength(2)
+    for (const { stdout, stderr } of await Promise.all(Array.from({ length: 8 }, run)))
+      expect([JSON.parse(stdout), stderr]).toEqual([AS_A_SCRIPT, ''])
+    const written = versionsOfEntries()
+    expect(written).toHaveLength(2)
+    expect(start()).toEqual(AS_A_SCRIPT)
+    expect(versionsOfEntries()).toEqual(written)
+  })
+
+  it('may be read-only for an ordinary user, with entries that are current, stale or missing', () => {
+    // Root may write anywhere, so it becomes another user.
+    const isRoot = notRoot === ''
+    const drop = isRoot ? `process.setgid(${NOBODY}); process.setuid(${NOBODY});` : ''
+    writeFileSync(
+      at('dist/cli/main.js'),
+      `${drop} await (await import("./start.js")).start("cli/run-process.js")`,
+    )
+    if (isRoot) for (const name of ['.', ...namesIn('.')]) chownSync(at(name), NOBODY, NOBODY)
+    const startReadOnly = (): typeof AS_A_MODULE => {
+      const before = versionsOfEntries()
+      chmodSync(at(CACHE), 0o500)
+      try {
+        return start()
+      } finally {
+        chmodSync(at(CACHE), 0o700)
+        expect(versionsOfEntries()).toEqual(before)
+      }
+    }
+    start()
+    expect(startReadOnly()).toEqual(AS_A_SCRIPT)
+    writeFileSync(at('dist/chunks/a.js'), bindNames(CHUNK.replace('old €', 'new €')))
+    expect(startReadOnly()).toEqual({ ...AS_A_SCRIPT, word: 'new €' })
+    rmSync(entryOfChunk())
+    expect(startReadOnly()).toEqual({ ...AS_A_SCRIPT, word: 'new €' })
   })
 
   it('pushes out the oldest entries beyond 100 MB', () => {
@@ -191,6 +223,58 @@ hostNow();`
     expect(namesIn(CACHE).filter(name => name.startsWith('old'))).toEqual(['old-2', 'old-3'])
   })
 })
+
+const noHooks = 'registerHooks' in nodeModule ? '' : 'needs Node 22.15'
+
+it.skipIf(noHooks !== '')(
+  titled("a user's file gets each entry point from the cache", noHooks),
+  () => {
+    const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+    const names = Object.keys(exports)
+      .filter(name => !/simulate|testing|json/.test(name))
+      .map(name => `putnext${name.slice(1)}`)
+    const imports = names.map((name, index) => `import * as e${index} from '${name}'`).join('\n')
+    const list = `console.log(JSON.stringify([${names.map((_, index) => `Object.keys(e${index})`)}]))`
+    // A chunk that Node loads as a module is listed, and so spoils the output. The hook sees only the later imports.
+    const listChunks = `import { registerHooks } from 'node:module'
+registerHooks({ load: (url, context, next) => (url.includes('/chunks/') && console.log(url), next(url, context)) })
+await import('./entries.mjs')`
+    writeFileSync(at('entries.mjs'), `${imports}\n${list}`)
+    writeFileSync(at('module.mjs'), `/*\n${imports}\n*/\n${listChunks}\nprocess.exit()`)
+    mkdirSync(at('node_modules'))
+    symlinkSync(ROOT, at('node_modules/putnext'))
+    writeFileSync(at('n1.yaml'), 'version: 1\nname: n1\nmodules: [./module.mjs]\n')
+    const env = { HOME: at('users/anne'), NODE_COMPILE_CACHE: at('chosen'), PUTNEXT_STATE_DIR: root }
+    const output = (...args: string[]): string =>
+      spawnSync(process.execPath, args, { cwd: root, env, encoding: 'utf8', timeout: 60_000 }).stdout
+    const plain = output('entries.mjs')
+    expect(plain).toContain('definePacketModule')
+    expect(output(join(ROOT, 'dist/cli/main.js'), 'node', 'run', 'n1.yaml')).toBe(plain)
+  },
+  120_000,
+)
+
+const noTypes = noHooks || (Reflect.get(process.features, 'typescript') ? '' : 'Node strips no types')
+
+it.skipIf(noTypes !== '')(
+  titled("a user's TypeScript is stripped once for each text", noTypes),
+  () => {
+    const loader = pathToFileURL(join(ROOT, 'dist/node/module-loader.js'))
+    const command = `const { importFile } = await import("${loader}");
+const { word } = (await importFile("./user.mts", ".")).exported;
+console.log(JSON.stringify([word, process.moduleLoadList.some(name => name.includes("amaro"))]));`
+    writeFileSync(at('dist/cli/run-process.js'), command)
+    for (const word of ['old €', 'new €']) {
+      writeFileSync(at('user.mts'), `export const word: string = '${word}'`)
+      utimesSync(at('user.mts'), 1, 1)
+      expect([start(), start()]).toEqual([
+        [word, true],
+        [word, false],
+      ])
+    }
+  },
+  60_000,
+)
 
 describe('the compile cache', () => {
   it('lies where the variables say', () => {

@@ -48,7 +48,7 @@ async function build({ ifChanged, withTypes }) {
     withTypes && import('./types.mjs').then(({ buildTypes }) => buildTypes(root)),
     import('./code.mjs').then(({ buildCode }) => buildCode(root)),
     import('./page.mjs').then(({ buildPage }) => buildPage(root)),
-    import('./preload.mjs').then(({ buildPreload }) => buildPreload(root)),
+    import('./standalone.mjs').then(({ buildStandalone }) => buildStandalone(root)),
     import('./templates.mjs').then(({ buildTemplates }) => buildTemplates(root)),
   ])
   const failures = results.filter(result => result.status === 'rejected')

@@ -20,7 +20,6 @@ export const PROGRAMS = {
   'cli/start': 'src/entry/start/start.ts',
   'course/check-process': 'src/tools/distributed/course/check-process.ts',
   'host/program-guard': 'src/stack/host/process/program-guard.ts',
-  'host/stall-thread': 'src/stack/host/process/stall-thread.ts',
   'ipc/program/preload': 'src/stack/ipc/program/preload.ts',
   'ipc/program/relay': 'src/stack/ipc/program/relay.ts',
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
@@ -87,6 +86,7 @@ export const URGENT = [
   'src/tools/cli/node/node-status.ts',
   'src/tools/cli/node/ping.ts',
   'src/entry/run-process.ts',
+  'src/entry/simulate.ts',
   'src/stack/ipc/program/preload.ts',
 ]
 
@@ -107,13 +107,21 @@ const EXEC_RUN = [
 ]
 
 /**
- * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, and that of `exec`,
- * without and with faults.
+ * All that a command imports on its way to a node with a device: one of a lab, one with a hand-written file, one with a user's
+ * module, and that of `exec`, without and with faults.
  * `scripts/measure/time-start` shows what an `import()` costs that is missing here.
  */
 export const URGENT_RUNS = [
   [...NODE_RUN, 'src/node/dns/queries.ts'],
   [...NODE_RUN, 'src/node/config/config.ts'],
+  [
+    ...NODE_RUN,
+    'src/node/modules/module-loader.ts',
+    'src/stack/host/process/stall-monitor.ts',
+    'src/node/modules/reload.ts',
+    'src/node/modules/drain-wait.ts',
+    'src/stack/packet/index.ts',
+  ],
   EXEC_RUN,
   [
     ...EXEC_RUN,

@@ -51,7 +51,8 @@ function readUnnoticed(path: string): Buffer {
   }
 }
 
-function readEntry(entry: string, key: string, url: string): CompiledFile | null {
+/** @returns null if the entry is missing, damaged or stale */
+function readEntry(entry: string, key: string): (AsScript & { readonly bytecode: Buffer }) | null {
   try {
     const whole = readUnnoticed(entry)
     const bytes = whole.subarray(CHECKSUM_BYTES)
@@ -60,12 +61,21 @@ function readEntry(entry: string, key: string, url: string): CompiledFile | null
     const header = JSON.parse(bytes.toString('utf8', 0, start)) as EntryHeader
     if (header.key !== key) return null
     const end = start + header.scriptBytes
-    const cachedData = bytes.subarray(end)
-    const compiled = new Script(bytes.toString('utf8', start, end), { filename: url, cachedData })
-    return compiled.cachedDataRejected ? null : { imports: header.imports, code: compiled.runInThisContext() }
+    return {
+      imports: header.imports,
+      script: bytes.toString('utf8', start, end),
+      bytecode: bytes.subarray(end),
+    }
   } catch {
     return null
   }
+}
+
+function readCompiled(entry: string, key: string, url: string): CompiledFile | null {
+  const found = readEntry(entry, key)
+  if (found === null) return null
+  const compiled = new Script(found.script, { filename: url, cachedData: found.bytecode })
+  return compiled.cachedDataRejected ? null : { imports: found.imports, code: compiled.runInThisContext() }
 }
 
 /** No reader sees half of an entry. A failure only costs the next start some time. */
@@ -141,7 +151,7 @@ export function compileFile(
   const entry = `${folder}${path.slice(path.lastIndexOf('/'), -'.js'.length)}.${crc32(place).toString(16)}`
   const { size, mtimeMs, ctimeMs } = statSync(path)
   const key = [place, size, mtimeMs, ctimeMs].join()
-  const cached = readEntry(entry, key, url)
+  const cached = readCompiled(entry, key, url)
   if (cached !== null) return cached
   const source = asScript(readFileSync(path, 'utf8'), isProgram)
   if (source === null) return null
@@ -149,4 +159,25 @@ export function compileFile(
   const compiled = canWrite ? compileWhole(source.script, url) : new Script(source.script, { filename: url })
   if (canWrite) writeEntry(entry, key, source, compiled.createCachedData())
   return { imports: source.imports, code: compiled.runInThisContext() }
+}
+
+/**
+ * Keeps a user's file of TypeScript without its types, in an entry without bytecode. The key holds the whole text, so no
+ * edit goes unnoticed.
+ */
+export function strippedFile(
+  folder: string,
+  url: string,
+  text: string,
+  strip: () => string | null,
+): string | null {
+  const place = [FORMAT_VERSION, process.execPath, process.version, url].join()
+  const entry = `${folder}/stripped.${crc32(place).toString(16)}`
+  const key = `${place},${text}`
+  const cached = readEntry(entry, key)
+  if (cached !== null) return cached.script
+  const script = strip()
+  canWrite ??= prepareToWrite(folder)
+  if (script !== null && canWrite) writeEntry(entry, key, { imports: [], script }, Buffer.alloc(0))
+  return script
 }

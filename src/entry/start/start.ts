@@ -4,11 +4,12 @@
  */
 import { RUN_ONCE } from './as-script.ts'
 import { cacheFolder } from './cache-folder.ts'
-import { type CompiledFile, compileFile } from './code-cache.ts'
+import { type CompiledFile, compileFile, strippedFile } from './code-cache.ts'
+import { preloadEntries } from './entry-points.ts'
 
 const modules = process.getBuiltinModule('node:module')
 const { dirname, join } = process.getBuiltinModule('node:path')
-const { pathToFileURL } = process.getBuiltinModule('node:url')
+const { fileURLToPath, pathToFileURL } = process.getBuiltinModule('node:url')
 
 const DIST = dirname(import.meta.dirname)
 const DIST_URL = pathToFileURL(`${DIST}/`).href
@@ -65,6 +66,13 @@ function load(cache: string, folder: string, name: string, options?: ImportCallO
   return loading.get(path)!
 }
 
+/** An entry point only passes on the names of chunks, so it does not call {@link runOnce} itself. */
+async function evaluateEntry(cache: string, url: string): Promise<object> {
+  const exported = await loadFile(cache, fileURLToPath(url), false)
+  evaluated.set(url, exported)
+  return exported as object
+}
+
 function needsModules(): boolean {
   const { NODE_OPTIONS = '', NODE_V8_COVERAGE } = process.env
   const options = [...process.execArgv, ...NODE_OPTIONS.split(' ').filter(Boolean)]
@@ -76,6 +84,12 @@ export async function start(program: string): Promise<void> {
   const cache = needsModules() ? null : cacheFolder(dirname(DIST))
   if (cache === null) return void (await import(DIST_URL + program))
   Object.defineProperty(globalThis, Symbol.for(RUN_ONCE), { value: runOnce })
+  // src/stack/host/compile-cache.ts describes this object.
+  const forUsers = {
+    preloadEntries: (code: string) => preloadEntries(url => evaluateEntry(cache, url), code),
+    stripped: strippedFile.bind(null, cache),
+  }
+  Object.defineProperty(globalThis, Symbol.for('putnext.compileCache'), { value: forUsers })
   const sync = modules.syncBuiltinESMExports
   modules.syncBuiltinESMExports = (): void => {
     sync()

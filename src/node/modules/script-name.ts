@@ -3,8 +3,10 @@
  * URL of its import has a query, which makes Node load an edited file again. Before Node 22.15, this file also runs in
  * the loader's thread.
  */
+import { readFileSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { pathToFileURL } from 'node:url'
+import { compileCache } from '../../stack/host/compile-cache.ts'
 import { CODE_URL, distFile, IS_BUNDLED } from '../../stack/host/package-path.ts'
 import { stripQuietly } from '../../stack/host/strip-types.ts'
 import { isTypeScript } from './module-path.ts'
@@ -30,13 +32,20 @@ const hasNodesLoader = (): boolean => !IS_BUNDLED && !isTypeScript(CODE_URL)
 export const withScriptName = (code: string, url: string): string =>
   VERSION_QUERY.test(url) ? `${code}\n//# sourceURL=${url.replace(VERSION_QUERY, '')}\n` : code
 
+/** Loading Node's stripper of types takes half as long as the start of a node. */
+function stripped(text: string, url: string): string | null {
+  const strip = (): string | null => stripQuietly(text, url)
+  const cache = compileCache()
+  return cache === undefined ? strip() : cache.stripped(url, text, strip)
+}
+
 function named(url: string, loaded: Loaded): Loaded {
   const { format, source } = loaded
   // CommonJS is named by its path already.
   if (!source || (format !== 'module' && format !== 'module-typescript')) return loaded
   const text = typeof source === 'string' ? source : new TextDecoder().decode(source)
   // If Node stripped the types itself, it would append the whole URL as the name.
-  const code = format === 'module' ? text : stripQuietly(text, url.replace(VERSION_QUERY, ''))
+  const code = format === 'module' ? text : stripped(text, url.replace(VERSION_QUERY, ''))
   return code === null ? loaded : { ...loaded, format: 'module', source: withScriptName(code, url) }
 }
 
@@ -65,6 +74,7 @@ export function nameScriptsOnOldNode(): void {
 
 /** @param query - `?changed=NUMBER` */
 export async function importNamed(path: string, query: string): Promise<Record<string, unknown>> {
+  await compileCache()?.preloadEntries(readFileSync(path, 'utf8'))
   const load: LoadHook = (url, context, next) => {
     if (!url.endsWith(query)) return next(url, context)
     // The file's own imports load as they would without Putnext.

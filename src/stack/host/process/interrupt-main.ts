@@ -5,7 +5,6 @@
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { PACKAGE_ROOT } from '../package-path.ts'
 
 /** Longest wait for the main thread, in ms. It cannot be interrupted in a system call. */
 const ANSWER_MS = 2_000
@@ -38,13 +37,13 @@ const evaluate = (expression: string): Promise<unknown> =>
   ask(async session => (await session.post('Runtime.evaluate', { expression, silent: true })).result.value)
 
 /** The innermost `FILE:LINE` of a user's code that the main thread runs; null if it runs none, or does not say. */
-export async function placeInUsersCode(): Promise<string | null> {
+export async function placeInUsersCode(ownFolder: string): Promise<string | null> {
   const frames = String(await evaluate(STACK)).matchAll(
     /^ +at (?:.*?\()?((?:file:)?\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm,
   )
   for (const [, name, line] of frames) {
     const file = name!.startsWith('file:') ? fileURLToPath(name!) : name!
-    if (!file.startsWith(`${PACKAGE_ROOT}dist/`)) return `${file}:${line}`
+    if (!file.startsWith(ownFolder)) return `${file}:${line}`
   }
   return null
 }

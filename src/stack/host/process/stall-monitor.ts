@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { isatty } from 'node:tty'
 import { Worker } from 'node:worker_threads'
-import { distFile } from '../package-path.ts'
+import { distFile, PACKAGE_ROOT } from '../package-path.ts'
 import { SLOT } from './stall-slots.ts'
 
 /** Interval of the main thread's heartbeat, and of the monitor's checks, in ms. */
@@ -15,6 +15,8 @@ export interface MonitorData {
   readonly shared: Int32Array
   /** The signals that the main thread listens for. Each message to the monitor replaces them. */
   readonly signals: readonly NodeJS.Signals[]
+  /** The folder of Putnext's own code, ending in a slash. */
+  readonly ownFolder: string
 }
 
 /**
@@ -44,9 +46,9 @@ function countSignals(shared: Int32Array): () => NodeJS.Signals[] {
 export async function startStallMonitor(shared: Int32Array): Promise<void> {
   const countedSignals = countSignals(shared)
   let signals = countedSignals()
-  const thread = new Worker(distFile('host/stall-thread.js'), {
+  const thread = new Worker(distFile('host/stall-thread.cjs'), {
     name: 'stall monitor',
-    workerData: { shared, signals } satisfies MonitorData,
+    workerData: { shared, signals, ownFolder: `${PACKAGE_ROOT}dist/` } satisfies MonitorData,
     // Node has no public way for a thread to receive signals. The option holds only for this thread.
     execArgv: ['--expose-internals'],
     env: {},

@@ -1,6 +1,7 @@
 /**
  * The thread of the stall monitor. It logs where a stalled main thread is, and ends the process for a signal that the
  * main thread cannot handle. A signal that was handled has begun an orderly shutdown, which may take any time.
+ * The build makes it one file of CommonJS.
  */
 import { write } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -17,7 +18,7 @@ const STALL_CHECKS = 5
 const GRACE_MS = 250
 const STDERR = 2
 
-const { shared, signals } = workerData as MonitorData
+const { shared, signals, ownFolder } = workerData as MonitorData
 const read = (slot: number): number => Atomics.load(shared, slot)
 
 let listened: readonly NodeJS.Signals[] = []
@@ -58,7 +59,7 @@ async function checkStall(): Promise<void> {
   const isSignalled = (): boolean => signalsBefore > read(SLOT.handledSignals)
   if (!isSignalled() && (reported === 'place' || read(SLOT.reports) === 0)) return
   if (isSignalled()) await delay(GRACE_MS)
-  const place = await placeInUsersCode()
+  const place = await placeInUsersCode(ownFolder)
   if (read(SLOT.beats) !== beats) return
   if (place !== null && reported !== 'place') await reportPlace(place)
   if (!isSignalled()) return
@@ -72,22 +73,22 @@ async function checkStall(): Promise<void> {
   }
 }
 
+async function watchBeats(): Promise<never> {
+  for (let beats = read(SLOT.beats); ; beats = read(SLOT.beats)) {
+    await delay(BEAT_MS)
+    if (read(SLOT.beats) === beats && ++missedBeats >= STALL_CHECKS) await checkStall()
+    if (read(SLOT.beats) === beats) continue
+    missedBeats = 0
+    if (reported !== 'nothing') await log('info', 'node.resumed', 'the process answers again')
+    reported = 'nothing'
+  }
+}
+
 // Node connects `process.on` to signals only on the main thread, with these two functions.
-const { startListeningIfSignal, stopListeningIfSignal } = createRequire(import.meta.url)(
-  'internal/process/signal',
-)
+const { startListeningIfSignal, stopListeningIfSignal } = createRequire(__filename)('internal/process/signal')
 ;(process as NodeJS.EventEmitter)
   .on('newListener', startListeningIfSignal)
   .on('removeListener', stopListeningIfSignal)
 listenFor(signals)
 parentPort!.on('message', listenFor).postMessage('listening')
-
-for (let beats = read(SLOT.beats); ; beats = read(SLOT.beats)) {
-  await delay(BEAT_MS)
-
-  if (read(SLOT.beats) === beats && ++missedBeats >= STALL_CHECKS) await checkStall()
-  if (read(SLOT.beats) === beats) continue
-  missedBeats = 0
-  if (reported !== 'nothing') await log('info', 'node.resumed', 'the process answers again')
-  reported = 'nothing'
-}
+void watchBeats()

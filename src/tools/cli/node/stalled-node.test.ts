@@ -51,6 +51,14 @@ describe
       expect(state()).toEqual([])
     })
 
+    it('a loop during the import is named too, and SIGTERM ends it', async context => {
+      const spin = moduleWith(`loaded: (() => ${loop('true')})()`)
+      const { folder, start } = commandSite(context, { 'spin.mjs': spin, 'n1.yaml': NODE })
+      const node = start('node', 'run', 'n1.yaml')
+      await node.prints(`error node.stalled: the process is stuck at ${folder}/spin.mjs:4,`)
+      context.expect(await node.end('SIGTERM')).toBe('SIGTERM')
+    })
+
     it('a shutdown that has begun goes on, however long a module takes', async context => {
       const { expect } = context
       const spin = moduleWith(`close() ${loop("!existsSync('go-on')")}`)
