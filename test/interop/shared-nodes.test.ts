@@ -18,6 +18,7 @@ const here = (path: string): string => fileURLToPath(new URL(path, import.meta.u
 const reason =
   missing('shim', 'namespaces', 'tun', 'ip') ||
   missingProgram('python3') ||
+  missingProgram('prlimit') ||
   (existsSync(here('../../dist/node/shared-nodes.js')) ? '' : 'dist is not built')
 
 const MARK = `pxs-${process.pid}`
@@ -190,6 +191,18 @@ describe.skipIf(reason !== '')(titled('nodes that share a process', reason), () 
     expect(await Promise.race([other.result, knock('b')])).toBe('ok')
     await start(name)
     expect(await knock(name)).toBe('ok')
+  })
+
+  it('a kill without a free descriptor logs that it resets no peer, and leaves no device', async () => {
+    const prlimit = (...words: string[]): string =>
+      execFileSync('prlimit', [`--pid=${child.pid}`, ...words], { encoding: 'utf8' }).trim()
+    const before = prlimit('--nofile', '--output=SOFT', '--noheadings')
+    // Polling needs no free descriptor, and each one that the node closes is above the limit.
+    prlimit('--nofile=3:')
+    await end('a', 'kill').finally(() => prlimit(`--nofile=${before}:`))
+    expect(log('a')).toMatch(/warn node.no-guard: .*too many open files/)
+    expect(ip('a', 'link show')).not.toContain('l0')
+    await start('a')
   })
 
   it('a power-off takes the device away, and tells no peer', async () => {

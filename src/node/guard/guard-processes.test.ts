@@ -5,6 +5,9 @@ import { type GuardSeat, takeSeat } from './guard-processes.ts'
 
 const reason = missing('shim')
 
+/** Far more seats than an inbox has. */
+const SEATS_MAX = 6_000
+
 describe.skipIf(reason !== '')(titled('guard/guard-processes', reason), () => {
   it('starts a further guard only when an inbox is full, uses vacant seats again, and ends each with its last node', async () => {
     const others = descendantsOf(process.pid)
@@ -13,7 +16,7 @@ describe.skipIf(reason !== '')(titled('guard/guard-processes', reason), () => {
     const take = (): GuardSeat => takeSeat({ shim: shim!, name: 'n', warn: error => warnings.push(error) })
     const seats: GuardSeat[] = []
     try {
-      while (guards() < 2) for (let i = 0; i < 50; i++) seats.push(take())
+      while (guards() < 2 && seats.length < SEATS_MAX) for (let i = 0; i < 50; i++) seats.push(take())
       expect([guards(), seats.length > 100]).toEqual([2, true])
       for (let i = 0; i < 1_000; i++) {
         await seats.shift()!.leave()

@@ -7,6 +7,8 @@ import { orThrow } from '../../stack/host/host-error.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 
 const PARK = 'hand a device to the guard'
+/** Node has no name for ETOOMANYREFS. */
+const ADVICE = { 'errno 109': { meaning: 'the parked descriptors of this user exceed "ulimit -Hn"' } }
 
 /** Takes all descriptors out of a mailbox. The caller owns them. */
 export function receiveAll(shim: Shim, receiver: number): number[] {
@@ -33,14 +35,18 @@ export class Mailbox {
   /** Parks a copy of a descriptor. @returns false if the mailbox is full @throws StackError */
   offer(fd: number): boolean {
     const result = this.shim.sendDescriptor(this.sender, fd)
-    return result !== -constants.errno.EAGAIN && orThrow(result, PARK) === 0
+    return result !== -constants.errno.EAGAIN && orThrow(result, PARK, ADVICE) === 0
   }
 
   /** Replaces the contents with copies of `descriptors`. @throws StackError */
   hold(descriptors: readonly number[]): void {
     const { shim } = this
-    for (const fd of receiveAll(shim, this.receiver)) shim.fdClose(fd)
-    for (const fd of descriptors) orThrow(shim.sendDescriptor(this.sender, fd), PARK)
+    // Without a free descriptor, the kernel drops the parked one, and only its byte arrives.
+    for (let fd = 0; fd >= 0 || fd === -constants.errno.EBADMSG; ) {
+      fd = shim.receiveDescriptor(this.receiver)
+      if (fd >= 0) shim.fdClose(fd)
+    }
+    for (const fd of descriptors) orThrow(shim.sendDescriptor(this.sender, fd), PARK, ADVICE)
   }
 
   close(): void {

@@ -146,7 +146,12 @@ export class NodeInProcess implements SharedLife {
     const path = config.control === false ? null : (config.control ?? controlSocketPath(config.name))
     if (path !== null) await assertFree(path)
     const events = new EventLog()
-    events.listen(({ time, level, name, text }) => this.log(`${time} ${level} ${name}: ${text}`))
+    events.listen(({ time, level, name, text }) => {
+      const line = `${time} ${level} ${name}: ${text}`
+      // The kill itself may fail to get a guard, and the peers then see a power-off.
+      if (name === 'node.no-guard') this.write?.(`${line}\n`)
+      else this.log(line)
+    })
     const arena = new Arena({ memory: this.memory.take(config.arena.size & ~63) })
     const onCreated = await earlyWatcher(path)
     const node = await Node.start(config, { machine, arena, events, directory: dirname(file), onCreated })

@@ -54,7 +54,7 @@ export type Advice = Readonly<Record<string, ErrnoAdvice>>
 
 const TOO_MANY_FILES: ErrnoAdvice = {
   meaning: 'the process has too many open files or devices',
-  hint: 'raise the limit of "ulimit -Hn"; a process also drives at most 1,024 devices',
+  hint: 'raise the limit of "ulimit -Hn"; a process also drives at most 16,384 devices',
 }
 
 /**
