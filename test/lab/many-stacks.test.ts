@@ -27,7 +27,7 @@ const limited = (files: number, line: string): string[] => [
 ]
 
 /** The first member of each segment is its router. */
-function labFile(): string {
+function labFile(more: object = {}): string {
   const routers = Array.from({ length: SEGMENTS }, (_, i) => 1 + i * MEMBERS)
   const lans = routers.map(first => ({
     segment: `lan${first}`,
@@ -39,6 +39,7 @@ function labFile(): string {
     shareProcesses: 2,
     nodes: { [`n1..${NODES}`]: { services: { echo: true } } },
     links: [...lans, { segment: 'core', members: routers.map(first => `n${first}`) }],
+    ...more,
   })
 }
 
@@ -87,6 +88,19 @@ describe.skipIf(lacks !== '')(
       expect(new Set(nodes.map(({ pid }) => pid)).size).toBe(2)
       expect(verdict?.deviations).toEqual([])
       expect(nodes.filter(({ log }) => / (warn|error) /.test(readFileSync(log, 'utf8')))).toEqual([])
+    })
+
+    it('refuse a change that needs more open files, and go on running', () => {
+      const change = (more: object, files: number): string => {
+        writeFileSync(join(folder.path, 'more.yaml'), labFile(more))
+        return run(limited(files, 'lab up --reconfigure more.yaml')).stderr
+      }
+      const refusal = `open files, but the limit is ${FILES}\n`
+      expect(change({ shareProcesses: 1 }, FILES)).toContain(refusal)
+      // The running processes keep their limit.
+      const grown = change({ nodes: { [`n1..${NODES + 1}`]: { services: { echo: true } } } }, FILES + 14)
+      expect(grown).toContain(refusal)
+      expect(grown).toContain('start the lab again')
     })
 
     it('carry TCP between sampled pairs, by name and in both families', () => {

@@ -97,11 +97,12 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
   function putnext(...args: string[]): { code: number; text: string } {
     return run('setpriv', [...asUser(), ...environment(), ...args])
   }
-  /** As the user, where the device may be opened. */
-  function putnextWithDevice(...args: string[]): { code: number; text: string } {
+  const putnextWithDevice = (...args: string[]): { code: number; text: string } => withDevice(':', args)
+  /** As the user, where the device may be opened. @param setUp - a shell command that runs first */
+  function withDevice(setUp: string, args: readonly string[]): { code: number; text: string } {
     const device = join(folder.path, 'tun')
     if (!existsSync(device)) run('mknod', ['-m', '666', device, 'c', TUN.major, TUN.minor])
-    const script = `mount --bind ${device} /dev/net/tun && exec "$@"`
+    const script = `${setUp} && mount --bind ${device} /dev/net/tun && exec "$@"`
     return run('unshare', ['-m', 'sh', '-c', script, 'sh', 'setpriv', ...asUser(), ...environment(), ...args])
   }
 
@@ -111,6 +112,12 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(putnext('lab', 'up', file()).code).toBe(0)
     expect(putnext('lab', 'up', '--play', file()).code).toBe(0)
     expect(putnext('lab', 'status').text).toContain('n1--host is cut')
+  })
+
+  it('refuses shared processes whose guards would exceed the limit of open files together', () => {
+    writeFileSync(file(), 'version: 1\nname: pnuser\nshareProcesses: 20\nnodes: {n1..20: {}}\n')
+    const { text } = withDevice('ulimit -n 183', ['lab', 'up', file()])
+    expect(text).toContain('needs 184 open files, but the limit is 183')
   })
 
   it('comes up in a user namespace, is found by later commands, and leaves nothing', async () => {

@@ -21,6 +21,7 @@ import { lifeControl } from './life-control.ts'
 import { removeLab } from './remove.ts'
 import { routerState } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
+import { checkOpenFiles } from './shared/open-files.ts'
 import { bringUp, type UpOptions } from './up.ts'
 import { withUplink } from './uplink.ts'
 import { gatewayState } from './uplink-gateway.ts'
@@ -42,7 +43,9 @@ export async function reconfigure(
   const lab = new RunningLab(topology.name, shim, state)
   const plan = planChange(lab, topology)
   const reason = wholeReason(lab.topology, topology, plan)
+  const place = { ...lab.place, topology }
   if (reason !== null) {
+    checkOpenFiles(place)
     await checkModuleFiles(topology, topology.nodes)
     say?.(`${reason}: the whole lab starts again, with ${namesOf(lab.topology.nodes)}`)
     await removeLab(lab.directory, shim, say)
@@ -52,6 +55,7 @@ export async function reconfigure(
     plan.summary.isWhole && ![cableState(lab), routerState(lab), gatewayState(lab)].includes('dead')
   if (isWhole && isDeepStrictEqual(lab.topology, topology)) return 'already'
   refusePaused(lab, plan)
+  checkOpenFiles(place, [...plan.summary.sharedProcesses.values()])
   await checkModuleFiles(topology, plan.starting)
   const journal = new Journal(lab.directory.journal, options.onJournal)
   try {
