@@ -1,5 +1,5 @@
 /** Labs whose stacks share processes, as a kernel's TCP sees them. The cases of a group share one lab, in order. */
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -247,6 +247,22 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
       for (const line of ['fault pause a', 'fault kill c', `down ${NAME}`]) lab(line)
       expectNothingLeft()
     })
+  })
+
+  it('rolls back on Ctrl-C while its shared nodes run, and leaves nothing', async () => {
+    const h = { kind: 'linux', depends_on: { a: 'healthy' }, exec: ['touch up; sleep 600'] }
+    writeLab({ a: ECHO }, { shareProcesses: 1, nodes: { a: ECHO, h } })
+    const env = { ...process.env, PUTNEXT_STATE_DIR: labs() }
+    const up = spawn(process.execPath, [CLI, 'lab', 'up', 'lab.yaml'], {
+      cwd: state.path,
+      env,
+      stdio: 'ignore',
+    })
+    await until(() => existsSync(`${state.path}/up`) || up.exitCode !== null, 'the command of h').finally(
+      () => up.kill('SIGINT'),
+    )
+    await eventually(() => up.exitCode).toBe(130)
+    expectNothingLeft()
   })
 
   it('reports a node that cannot start with the end of its log, and leaves nothing', () => {

@@ -11,6 +11,7 @@ describe('reasonForOwnProcess', () => {
     {},
     { services: ['echo', 'iperf', 'metrics'], processors: 1, ipc: '/run/a.ipc' },
     { services: { files: { directory: '.' }, app: false } },
+    { links: [{ ...TUN, modules: [{ integrity: { secret: 'x' } }] }] },
     { links: [{ name: 'eth0', driver: 'ethernet', modules: ['ether', { impair: { delay: '1ms' } }] }] },
   ])('lets %j share', more => expect(reasonForOwnProcess(nodeWith(more))).toBeNull())
 

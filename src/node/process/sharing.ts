@@ -18,7 +18,7 @@ const DRIVERS = words('tun tap ethernet wire')
 const LINK_KEYS =
   words(`name driver addresses silent modules mtu device offload txqueuelen joinDatagrams kernel mac
   dhcp leaseFile slaac eager ignoreDown memory wire ethernet`)
-const MODULES = words('ether impair capture filter null')
+const MODULES = words('ether impair capture filter integrity null')
 /** The control port's POST requests and upgrades. A GET changes nothing. */
 const REQUESTS =
   words(`/plumbing /inject /ping /reach /capture /capture/start /capture/stop /tcp/listen /serve /iperf
@@ -77,7 +77,7 @@ function reasonOfService(name: string, options: unknown): string | null {
 /** The error for something that a node cannot do while it shares a process. @param what - such as "load a module" */
 export const needsOwnProcess = (node: string, what: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${node} shares its process with other nodes, so it cannot ${what}`, {
-    hint: `give ${node} "ownProcess: true" in the lab file, and repeat your "putnext lab up" with --reconfigure`,
+    hint: `give ${node} "ownProcess: true" in the lab file, and repeat "lab up" with --reconfigure or after "lab down"`,
   })
 
 /** Checks a POST request or an upgrade on the control port. @throws StackError `ERR_NOT_SUPPORTED` */
