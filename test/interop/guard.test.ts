@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { compiledFile } from '../../src/lab/base/compiled-file.ts'
 import { guardedBy, isAlive, markedProcesses, signalProcess } from '../../src/lab/state/marks.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
@@ -261,10 +261,12 @@ describe.skipIf(reason !== '')(titled('the guard of a node', reason), () => {
       const shellOf = (pid: number): boolean => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'sh\n'
       const answering = guards().find(({ pid }) => !shellOf(pid))!
       signalProcess(answering, 'SIGSTOP')
-      onTestFinished(() => void signalProcess(answering, 'SIGKILL'))
-      await order('begin', 1)
-      expect(await knock(at(2))).toBe('ok')
-      signalProcess(answering, 'SIGCONT')
+      try {
+        await order('begin', 1)
+        expect(await knock(at(2))).toBe('ok')
+      } finally {
+        signalProcess(answering, 'SIGCONT')
+      }
       await order('await', 1)
       expect(await knock(at(1))).toBe('ok')
       await order('close', 1, 2)
