@@ -22,6 +22,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 import { freePort } from '../support/free-port.ts'
+import { cacheOfUser } from '../support/user-cache.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -89,6 +90,7 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     '-i',
     `PATH=${process.env['PATH']}`,
     'HOME=/nonexistent',
+    `NODE_COMPILE_CACHE=${cacheOfUser(USER)}`,
     `XDG_RUNTIME_DIR=${state}`,
     process.execPath,
     CLI,

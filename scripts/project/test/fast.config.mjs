@@ -5,7 +5,7 @@
 // unit tests share their workers. Coverage and watch mode cannot see the source then, and scripts/test offers neither.
 // Vitest's experimental `viteModuleRunner: false` is as fast, but cannot load our source on Node 20 and 22.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import plain from '../../../vitest.config.ts'
@@ -21,6 +21,8 @@ const OWN_PROCESS_SECONDS = 10
 // Vitest loads this file once for each project.
 if (process.env['PUTNEXT_TEST_BYTECODE'] === undefined) {
   const bytecode = mkdtempSync(join(tmpdir(), 'putnext-bytecode-'))
+  // Other users have folders in it: see test/support/user-cache.ts.
+  chmodSync(bytecode, 0o711)
   process.env['PUTNEXT_TEST_BYTECODE'] = bytecode
   process.once('exit', () => rmSync(bytecode, { recursive: true, force: true, maxRetries: 3 }))
 }

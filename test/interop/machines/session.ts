@@ -1,8 +1,6 @@
 /** A user at the head of a test cluster, with one engine. */
 import { existsSync } from 'node:fs'
-import { dirname } from 'node:path'
 import { expect } from 'vitest'
-import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../../support/eventually.ts'
 import {
@@ -102,15 +100,8 @@ export class HeadSession {
   }
 
   private inventory(): string[] {
-    const { all, folder } = this.cluster
-    const ignored = [
-      folder,
-      PACKAGE_ROOT,
-      dirname(process.execPath),
-      '/run/slurmctld',
-      '/run/slurmd',
-      '/run/mount',
-    ]
+    const { all, shared } = this.cluster
+    const ignored = [...shared, '/run/slurmctld', '/run/slurmd', '/run/mount']
     return all.filter(({ isOn }) => isOn).flatMap(machine => inventoryOf(machine, ignored))
   }
 

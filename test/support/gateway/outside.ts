@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { cacheOfUser } from '../user-cache.ts'
 import { OutsideNameServer } from './name-server.ts'
 
 /** Addresses on which the test's servers can listen, with their names. */
@@ -98,7 +99,8 @@ export class Outside {
   asUser(...command: string[]): [string, ...string[]] {
     const variables = [`PATH=${process.env['PATH']}`, `HOME=${this.folder}`, `XDG_RUNTIME_DIR=${this.folder}`]
     const expected = `PUTNEXT_EXPECT=${process.env['PUTNEXT_EXPECT'] ?? ''}`
-    return ['setpriv', ...AS_USER, 'env', '-i', ...variables, expected, ...command]
+    const cache = `NODE_COMPILE_CACHE=${cacheOfUser(USER)}`
+    return ['setpriv', ...AS_USER, 'env', '-i', ...variables, expected, cache, ...command]
   }
 
   /** Runs a command as root. It does not block, so the servers of this process can answer. */

@@ -17,6 +17,7 @@ import { text } from 'node:stream/consumers'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
+import { cacheOfUser } from '../user-cache.ts'
 import { SYSTEM_PATH, TestMachine } from './machine.ts'
 
 export const ACCOUNTS = { root: 0, user: 41_071 } as const
@@ -49,10 +50,13 @@ export class TestCluster {
   readonly environment: NodeJS.ProcessEnv = { NO_COLOR: '1' }
   /** The head, and then the machines. */
   readonly all: TestMachine[] = []
-  private readonly shared: string[]
+  /** The folders that every machine sees, even in /tmp. */
+  readonly shared: string[]
+  /** Root uses the clone's compile cache. */
+  readonly caches = { root: '', user: cacheOfUser(ACCOUNTS.user) }
 
   private constructor(shared: readonly string[]) {
-    this.shared = [this.folder, PACKAGE_ROOT, dirname(process.execPath), ...shared]
+    this.shared = [this.folder, PACKAGE_ROOT, dirname(process.execPath), this.caches.user, ...shared]
   }
 
   get head(): TestMachine {
@@ -147,6 +151,7 @@ export class TestCluster {
       PATH: path,
       HOME: this.homeOf(account),
       USER: account,
+      NODE_COMPILE_CACHE: this.caches[account],
       ...expected,
       ...this.environment,
     }

@@ -12,7 +12,7 @@ const hostKeyOf = (cluster: TestCluster): string => join(cluster.homeOf('root'),
 
 /** Starts the server of one machine, as after it has booted again. */
 export async function startSshdOn(cluster: TestCluster, machine: TestMachine): Promise<void> {
-  const options = `-f /dev/null -h ${hostKeyOf(cluster)} -o StrictModes=no -o UsePAM=no`
+  const options = `-f /dev/null -h ${hostKeyOf(cluster)} -o StrictModes=no -o UsePAM=no -o AcceptEnv=NODE_COMPILE_CACHE`
   machine.sh(`mkdir /run/sshd; ${findProgram(['sshd'])} ${options}`)
   await until(() => machine.sh('ss -Hltn sport 22') !== '', `sshd on ${machine.name}`)
 }
@@ -25,6 +25,7 @@ export async function startSshd(cluster: TestCluster): Promise<void> {
       ${newKey} id_ed25519; cp id_ed25519.pub authorized_keys
       echo "* $(cat ${hostKeyOf(cluster)}.pub)" >known_hosts
       printf '%s\\n' 'BatchMode yes' 'KexAlgorithms curve25519-sha256' >config
+      echo 'SetEnv NODE_COMPILE_CACHE="${cluster.caches[account]}"' >>config
       chown -R ${account}: .`)
   }
   for (const machine of cluster.machines) await startSshdOn(cluster, machine)
