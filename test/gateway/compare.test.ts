@@ -25,6 +25,7 @@ import {
 } from '../support/gateway/compare-table.ts'
 import { OutsideNameServer } from '../support/gateway/name-server.ts'
 import { describeOutside, OTHER, type Outside, PUTNEXT, SERVER, USER } from '../support/gateway/outside.ts'
+import { cacheOfUser } from '../support/user-cache.ts'
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 const PROBE = ['python3', '-SE', pathOf('compare-probe.py')]
@@ -60,10 +61,19 @@ async function runOn(outside: Outside, host: ComparedHost, ...command: string[])
     if (text !== null) writeFileSync(join(etc, name), text)
   }
   const locked = account === 'container' ? 'mount --bind -o ro /proc/sys /proc/sys' : ''
+  const cache = `NODE_COMPILE_CACHE=${account === 'user' ? cacheOfUser(USER) : ''}`
   const { stdout, stderr } = await outside.run(
     ...['unshare', '-mu', 'sh', '-ec', [STAGE, script, locked, 'exec "$@"'].join('\n'), etc],
     ...['setpriv', ...ACCOUNTS[account], '--groups', `${TEAM}`],
-    ...['env', '-i', `PATH=${process.env['PATH']}`, `HOME=${outside.folder}`, 'GREETING=a b', ...prefix],
+    ...[
+      'env',
+      '-i',
+      `PATH=${process.env['PATH']}`,
+      `HOME=${outside.folder}`,
+      'GREETING=a b',
+      cache,
+      ...prefix,
+    ],
     ...command,
   )
   expect(stdout, stderr).not.toBe('')

@@ -7,6 +7,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
 import { until } from '../support/until.ts'
+import { cacheOfUser } from '../support/user-cache.ts'
 import { NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -70,6 +71,7 @@ for (const [who, id, why] of [
         '-iC',
         path,
         `PATH=${process.env['PATH']}`,
+        `NODE_COMPILE_CACHE=${cacheOfUser(id)}`,
         ...places,
         ...settings,
         ...words,

@@ -1,8 +1,8 @@
 /** `doctor` and `lab up` agree on other people's machines, and each printed remedy leads to a lab. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
@@ -25,10 +25,13 @@ nodes:
     kind: linux
     exec: ['[ $(hostname) = host ] && [ -e /sys/class/net/eth0 ] && grep -q n1 /etc/hosts']
 links: [n1 -- host]`
-const PREPARE = `export NODE_COMPILE_CACHE=/tmp/cache; echo "$0" >/tmp/lab.yaml`
+const PREPARE = 'export NODE_COMPILE_CACHE=$1/$(id -u); echo "$0" >/tmp/lab.yaml'
 const DOCTOR = 'node dist/cli/main.js doctor --json'
 /** The lab ends with the imitated machine. */
 const UP = 'node dist/cli/main.js lab up /tmp/lab.yaml --json'
+
+/** Folder of the users' compile caches. The machines share it, so it is outside their /tmp. */
+let caches = ''
 
 interface Answer {
   readonly code: number
@@ -40,7 +43,9 @@ interface Answer {
 function on(machine: string, ...commands: string[]): Answer[] {
   const script = [PREPARE, ...commands.map(command => `${command}; echo $?`)].join('\n')
   const imitate = `${PACKAGE_ROOT}scripts/project/elsewhere/imitate`
-  const { stdout, stderr } = spawnSync(imitate, [machine, 'sh', '-c', script, LAB], { encoding: 'utf8' })
+  const { stdout, stderr } = spawnSync(imitate, [machine, 'sh', '-c', script, LAB, caches], {
+    encoding: 'utf8',
+  })
   const lines = stdout.trim().split('\n')
   expect(lines, stdout + stderr).toHaveLength(2 * commands.length)
   return commands.map((_, i) => ({ ...JSON.parse(lines[2 * i]!), code: Number(lines[2 * i + 1]) }))
@@ -74,6 +79,12 @@ const ADVISED = optionsIn(dockerLine('install.md'))
 const DEVICE = '--device /dev/net/tun'
 
 describe.skipIf(reason !== '')(titled('labs on imitated machines', reason), () => {
+  beforeAll(() => {
+    caches = mkdtempSync('/var/tmp/putnext-caches-')
+    chmodSync(caches, 0o1777)
+    return () => rmSync(caches, { recursive: true })
+  })
+
   it.each([
     ['', 'a seccomp filter'],
     [`${DEVICE} --cap-add NET_ADMIN`, 'a seccomp filter'],

@@ -81,6 +81,9 @@ const PROJECTS = [
     name: 'interop',
     ...filesOf('interop'),
     ...apartWorkers,
+    // The workers share their bytecode, from Node 22 on. The campaigns must not: some count steps by V8's coverage,
+    // which is coarser for cached code.
+    env: { ...WORKER_ENVIRONMENT, NODE_COMPILE_CACHE: process.env['PUTNEXT_TEST_BYTECODE'] },
     setupFiles: ['scripts/project/test/worker-bytecode.mjs', LOADER, SET_UP],
   },
   { ...FAST, name: 'install', ...filesOf('install') },

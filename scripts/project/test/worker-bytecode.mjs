@@ -1,14 +1,8 @@
-// Lets the workers of one run share the bytecode of our modules, from Node 22 on. It is a set-up file of vitest.
-// The campaigns go without it: some count steps by V8's coverage, which is coarser for cached code.
+// Saves a worker's bytecode for the next workers of the run. It is a set-up file of vitest.
 
 import nodeModule from 'node:module'
 
-const { enableCompileCache, flushCompileCache } =
-  /** @type {{ enableCompileCache?: (folder?: string) => void, flushCompileCache?: () => void }} */ (
-    nodeModule
-  )
-
-enableCompileCache?.(process.env['PUTNEXT_TEST_BYTECODE'])
+const { flushCompileCache } = /** @type {{ flushCompileCache?: () => void }} */ (nodeModule)
 
 // Node writes the cache at a normal exit, but vitest kills a worker once that has answered this message.
 process.prependListener('message', message => {
