@@ -158,9 +158,9 @@ describe('the summary', () => {
       return [summaryText, twiceText].map(textOf => textOf(bench, runs, rows).split('\n')[2])
     }
 
-    it('shows only the first if they agree', () => {
+    it('shows only the first result if they agree, with the span of both intervals', () => {
       expect(linesWith([11, 13, 13, 13, 15])).toEqual([
-        '| job | 12 | | | A 0.60× (0.50–0.70) |',
+        '| job | 12 | | | A 0.60× (0.50–0.75) |',
         '| job | A | 0.60× (0.50–0.70) | 0.65× (0.55–0.75) | agree | 40 |',
       ])
     })

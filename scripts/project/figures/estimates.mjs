@@ -42,15 +42,15 @@ export function agreementOf(one, other) {
 }
 
 /**
+ * The interval spans those of both runs, so that an order is claimed only if both have it.
  * @param {Estimate} first @param {Estimate | null} second
- * @returns {{ values: number[], interval: Estimate['interval'] }} the first run, or the spread of two that do not agree
+ * @returns {{ values: number[], interval: Estimate['interval'] }} the first run's value, or both if they do not agree
  */
 export function spreadOf(first, second) {
-  if (second === null || agreementOf(first, second) === 'agree')
-    return { values: [first.value], interval: first.interval }
+  if (second === null) return { values: [first.value], interval: first.interval }
   const ends = [first, second].flatMap(({ value, interval }) => interval ?? [value])
   return {
-    values: [first.value, second.value],
+    values: agreementOf(first, second) === 'agree' ? [first.value] : [first.value, second.value],
     interval: first.interval && [Math.min(...ends), Math.max(...ends)],
   }
 }
