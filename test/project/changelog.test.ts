@@ -11,10 +11,19 @@ const releases = read('CHANGELOG.md')
   .slice(1)
   .map(text => ({ name: text.slice(0, text.indexOf('\n')), text }))
 
-it('the changelog has every release, the latest first, and that is the version of the package', () => {
-  const names = releases.map(({ name }) => name)
-  expect(names.slice(names[0] === 'Unreleased' ? 1 : 0)).toEqual(VERSIONS.toReversed())
-  expect(JSON.parse(read('package.json')).version).toBe(VERSIONS.at(-1))
+const names = releases.map(({ name }) => name)
+const hasUnreleased = names[0] === 'Unreleased'
+
+it('the changelog has every release, the latest first', () => {
+  expect(names.slice(hasUnreleased ? 1 : 0)).toEqual(VERSIONS.toReversed())
+})
+
+// A release gets its version before its figures are taken, and is recorded only after its tests.
+it('the package has the version of the latest release, or the next one if changes are unreleased', () => {
+  const latest = VERSIONS.at(-1)!
+  const [major, minor, patch] = latest.split('.').map(Number) as [number, number, number]
+  const next = [`${major}.${minor}.${patch + 1}`, `${major}.${minor + 1}.0`, `${major + 1}.0.0`]
+  expect(hasUnreleased ? [latest, ...next] : [latest]).toContain(JSON.parse(read('package.json')).version)
 })
 
 describe.each(releases)('the changes of $name', ({ text }) => {

@@ -75,7 +75,7 @@ describe('bench/compare', () => {
       expect(new Set(rows.map(row => row.name)).size).toBe(rows.length)
       expect(onlyInA).toEqual([])
       // The times of labs come from a script that has no limits.
-      expect(concluded > 0, name).toBe(name !== 'labs.json')
+      expect(concluded > 0, name).toBe(!['labs.json', 'large-labs.json'].includes(name))
     }
   })
 
