@@ -1,28 +1,41 @@
 /** Finds routers whose modules or rules miss the traffic through them, because Linux forwards it beside the stack. */
 
+import { cidrAddress } from '../topology/cidr-address.ts'
 import type { Complaint } from '../topology/complaints.ts'
-import { linksOf, type Topology } from '../topology/topology.ts'
+import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
+import { ShortestPaths } from './routes/paths.ts'
 
-/** True if two of a node's links lead to nodes that share no link. */
-function isRouter(topology: Topology, name: string): boolean {
-  const sides = linksOf(topology, name).map(
-    ({ ends }) => ends.find(({ node }) => node !== name)?.node ?? name,
+/** For each key, a test for the nodes on which it would act on forwarded packets. */
+const KEYS: Readonly<Record<string, (node: LabNode) => boolean>> = {
+  modules: ({ modules }) => modules.length > 0,
+  autopush: ({ autopush }) => (autopush?.['tun']?.length ?? 0) > 0,
+  filter: ({ filter }) => /\bhook\s+(?:prerouting|forward|postrouting)\b/.test(filter?.rules ?? ''),
+}
+
+/** The nodes that lie on a shortest path between two others, or are the next hop of a route in the file. */
+function routersOf(topology: Topology): Set<string> {
+  const { nodes, links, routes = [] } = topology
+  const vias = new Set(routes.map(({ route }) => route.via))
+  const ends = links.flatMap(link => link.ends)
+  const routers = new Set(
+    ends.filter(end => end.addresses.some(one => vias.has(cidrAddress(one)))).map(end => end.node),
   )
-  const areJoined = (a: string, b: string): boolean =>
-    linksOf(topology, a).some(({ ends }) => ends.some(({ node }) => node === b))
-  return sides.some((a, at) => sides.slice(0, at).some(b => !areJoined(a, b)))
+  for (const { name } of nodes)
+    for (const [to, hop] of new ShortestPaths(topology, name).firstHops.entries())
+      if (hop !== undefined && hop.node !== nodes[to]!.name) routers.add(hop.node)
+  return routers
 }
 
 /** Names each such key once, at its first router. */
 export function bypassedStacks(topology: Topology): Complaint[] {
   if (topology.mode !== 'netns' || topology.ethernet === true) return []
-  const stacks = topology.nodes.filter(({ kind }) => kind === 'stack')
-  const users = {
-    modules: stacks.filter(({ modules }) => modules.length > 0),
-    filter: stacks.filter(({ filter }) => /\bhook\s+forward\b/.test(filter?.rules ?? '')),
-  }
-  return Object.entries(users).flatMap(([key, nodes]) => {
-    const name = nodes.find(node => isRouter(topology, node.name))?.name
+  const stacks = topology.nodes.filter(
+    ({ kind, name }) => kind === 'stack' && linksOf(topology, name).length > 1,
+  )
+  // The search takes a while in a large lab.
+  let routers: Set<string> | undefined
+  return Object.entries(KEYS).flatMap(([key, isUsed]) => {
+    const name = stacks.filter(isUsed).find(node => (routers ??= routersOf(topology)).has(node.name))?.name
     const message = `has no effect on the packets that ${name} forwards, because Linux forwards them; to route through its stack, add "ethernet: true"`
     return name === undefined ? [] : { path: ['nodes', name, key], message }
   })
