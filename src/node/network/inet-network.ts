@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { milliseconds } from '../../stack/base/time.ts'
 import type { RuleFilter } from '../../stack/inet/filter/filter.ts'
 import type { RouteOptions } from '../../stack/inet/ip/control.ts'
+import { fragmentMemory } from '../../stack/inet/ip/fragments/reassembly.ts'
 import type { IpOptions } from '../../stack/inet/ip/ip.ts'
 import { InetStack, type StackView } from '../../stack/inet/stack.ts'
 import type { ConnectionMirror } from '../../stack/inet/tcp/tables/demux.ts'
@@ -30,14 +31,6 @@ import type {
 } from './network.ts'
 import type { PacketBalancer } from './packet-balancer.ts'
 
-/**
- * Fraction of the fragment memory limit. Eviction reduces usage to this level, and one sender may use at most this
- * much.
- */
-const REASSEMBLY_SHARE = 0.75
-/** Default of that limit, and its floor in a small arena. One datagram of 64 KiB can pin 512 KiB in its fragments. */
-const [REASSEMBLY_BYTES, REASSEMBLY_BYTES_MIN] = [2 ** 20, 2 ** 18]
-
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
 
 /** Loads the network of a switch, which most nodes never need. */
@@ -59,7 +52,7 @@ export class InetNetwork implements Network {
     this.runtime = runtime
     // The node chooses the congestion control after it has loaded its files.
     const { congestion: _, ...tcp } = config.tcp
-    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits, runtime), tcp })
+    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp })
     this.stack.setForwarding(config.forwarding)
     this.ports = Switch === undefined ? null : new Switch(runtime)
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
@@ -72,7 +65,7 @@ export class InetNetwork implements Network {
     if (forwarding && !before.forwarding) checkForwarding(stack.runtime)
     if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
     if (!isDeepStrictEqual(limits, before.limits))
-      stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits, stack.runtime))
+      stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits))
     const changed = (Object.keys({ ...before.tcp, ...tcp }) as (keyof TcpSettings)[])
       .filter(name => tcp[name] !== before.tcp[name])
       .map(name => [name, tcp[name] ?? TCP_SETTINGS[name]])
@@ -194,18 +187,14 @@ export class InetNetwork implements Network {
   }
 }
 
-function ipOptions(
-  { reassemblyBytes, reassemblyDatagrams, reassemblyTimeout }: NodeConfig['limits'],
-  { arena }: Runtime,
-): IpOptions {
-  const bytes =
-    reassemblyBytes ?? Math.max(REASSEMBLY_BYTES_MIN, Math.min(REASSEMBLY_BYTES, arena.bytes.length >> 3))
-  const share = Math.floor(bytes * REASSEMBLY_SHARE)
+function ipOptions({
+  reassemblyBytes,
+  reassemblyDatagrams,
+  reassemblyTimeout,
+}: NodeConfig['limits']): IpOptions {
   return {
     reassembly: {
-      bytesHigh: bytes,
-      bytesLow: share,
-      sourceBytes: share,
+      ...(reassemblyBytes === undefined ? {} : fragmentMemory(reassemblyBytes)),
       ...(reassemblyDatagrams === undefined ? {} : { datagrams: reassemblyDatagrams }),
       ...(reassemblyTimeout === undefined ? {} : { timeout: milliseconds(reassemblyTimeout) }),
     },

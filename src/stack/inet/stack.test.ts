@@ -106,6 +106,25 @@ describe('inet/stack', () => {
     t.finish()
   })
 
+  it.each([
+    [1, {}, 256],
+    [4, {}, 512],
+    [16, {}, 1_024],
+    [16, { datagrams: 8 }, 1_024],
+    [16, { bytesHigh: 200 * 1_024 }, 200],
+  ])(
+    'reassembly in an arena of %i MiB, with the limits %j, has %i KiB',
+    (mebibytes, reassembly, kibibytes) => {
+      const t = makeTestRuntime({ arenaOptions: { sizeBytes: mebibytes * 2 ** 20 } })
+      const stack = new InetStack(t.runtime, { ip: { reassembly } })
+      expect(stack['ip'].reassembly.limits.bytesHigh).toBe(kibibytes * 1_024)
+      stack.setLimits(undefined, undefined, { reassembly })
+      expect(stack['ip'].reassembly.limits.bytesHigh).toBe(kibibytes * 1_024)
+      stack.close()
+      t.finish()
+    },
+  )
+
   it('RFC 1122 §4.1.3.1: a port without a listener is answered by ICMP, and the sender, if connected, hears of it', () => {
     const t = makeTestRuntime()
     const stack = new InetStack(t.runtime)

@@ -120,6 +120,7 @@ export class Ip implements RoutingTables {
     this.errorLimit = new RateLimit(RATE_LIMIT_DEFAULTS, runtime.identity)
     this.reassembly = new Reassembly({
       ...(options.reassembly === undefined ? {} : { limits: options.reassembly }),
+      arenaBytes: runtime.arena.bytes.length,
       seed: runtime.identity.int32(),
       onExpire: first => sendError(this, first, ERROR_REASSEMBLY_TIME, 0),
       onParameterProblem: (mp, code, pointer) => {

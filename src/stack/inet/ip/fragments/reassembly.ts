@@ -94,11 +94,17 @@ export interface ReassemblyLimits {
   readonly timeout: Duration
 }
 
-/** The default limits of reassembly. */
+/** The limits of memory for a total in bytes. Eviction leaves three quarters of it, and one sender may use as much. */
+export function fragmentMemory(
+  bytes: number,
+): Pick<ReassemblyLimits, 'bytesHigh' | 'bytesLow' | 'sourceBytes'> {
+  const share = Math.floor(bytes * 0.75)
+  return { bytesHigh: bytes, bytesLow: share, sourceBytes: share }
+}
+
+/** The default limits of reassembly. If no limit of memory is set, a stack takes an eighth of its arena, up to 1 MiB. */
 export const REASSEMBLY_LIMITS: ReassemblyLimits = {
-  bytesHigh: 256 * 1024,
-  bytesLow: 192 * 1024,
-  sourceBytes: 192 * 1024,
+  ...fragmentMemory(256 * 1024),
   datagrams: 512,
   fragments: 128,
   timeout: seconds(30),
@@ -106,6 +112,8 @@ export const REASSEMBLY_LIMITS: ReassemblyLimits = {
 
 export interface ReassemblyOptions {
   readonly limits?: Partial<ReassemblyLimits>
+  /** The size of the arena, with which the default limits of memory grow. */
+  readonly arenaBytes?: number
   /** A secret number that becomes part of each key, in addition to the secret of V8's hash. */
   readonly seed?: number
   /** Called with the first fragment, owned, of a datagram that timed out, to send an ICMP time exceeded with code 1. */
@@ -119,6 +127,17 @@ export interface ReassemblyOptions {
 
 /** A fragment that pins more than this multiple of its size is copied into smaller blocks. */
 const WASTE_MAX = 2
+/** The largest default for the memory. One datagram of 64 KiB can pin 512 KiB in its fragments. */
+const DEFAULT_BYTES_MAX = 2 ** 20
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+function withDefaults(given: Partial<ReassemblyLimits> = {}, arenaBytes = 0): ReassemblyLimits {
+  const isSet = (given.bytesHigh ?? given.bytesLow ?? given.sourceBytes) !== undefined
+  const bytes = Math.max(REASSEMBLY_LIMITS.bytesHigh, Math.min(DEFAULT_BYTES_MAX, arenaBytes >>> 3))
+  const limits = { ...REASSEMBLY_LIMITS, ...(isSet ? {} : fragmentMemory(bytes)), ...given }
+  checkLimits(limits)
+  return limits
+}
 
 interface Sender {
   readonly key: string
@@ -164,8 +183,7 @@ export class Reassembly {
 
   /** @throws StackError `ERR_BAD_CONFIG` for invalid limits */
   constructor(options: ReassemblyOptions) {
-    this.limits = { ...REASSEMBLY_LIMITS, ...options.limits }
-    checkLimits(this.limits)
+    this.limits = withDefaults(options.limits, options.arenaBytes)
     const { seed = 0 } = options
     this.salt = String.fromCharCode(seed >>> 16, seed)
     this.options = options
@@ -173,9 +191,7 @@ export class Reassembly {
 
   /** Datagrams that wait already keep their deadlines. @throws StackError `ERR_BAD_CONFIG` */
   setLimits(given: Partial<ReassemblyLimits> = {}): void {
-    const limits = { ...REASSEMBLY_LIMITS, ...given }
-    checkLimits(limits)
-    Object.assign(this.limits, limits)
+    Object.assign(this.limits, withDefaults(given, this.options.arenaBytes))
   }
 
   /** Memory that waiting fragments pin, in bytes. */
