@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
 import { findProgram } from '../privilege.ts'
-import { endOf, spawnWatched, WAITER_VARIABLE, type WatchedProcess } from './process-end.ts'
+import { endOf, endRecordPath, spawnWatched, WAITER_VARIABLE, type WatchedProcess } from './process-end.ts'
 import { statFields } from './processes.ts'
 
 let log: string
@@ -62,6 +62,14 @@ describe.skipIf(process.platform !== 'linux')('a watched process', () => {
     for (const pid of [Number(fields[1]), record!.pid]) process.kill(pid, 'SIGKILL')
     await until(() => ended() !== null, 'the end')
     expect([ended(), await endOf(log)]).toEqual(['an unknown signal or exit code', null])
+  })
+
+  it.each([
+    ['version 1', { exitCode: 3 }],
+    ['version 2', null],
+  ])('has an end only in a record whose format is known: %s', async (head, end) => {
+    writeFileSync(endRecordPath(log), `${head}\nended: exit code 3\n`)
+    expect(await endOf(log)).toEqual(end)
   })
 
   it('is not mistaken if its shell starts with a warning', async () => {

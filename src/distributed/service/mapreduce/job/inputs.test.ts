@@ -69,6 +69,17 @@ describe.skipIf(!isBuilt)(titled('jobs on threads', !isBuilt ? 'dist is not buil
     expect(await run({ map: 'cat /dev/stdin', reduce: 'sum', inputs, maps: 4 })).toBe('Müller\t10\n😀\t4\n')
   })
 
+  it('an output is not published if a newer release has recorded its size', async () => {
+    const output = join(folder, 'newer')
+    const spec = jobSpec({ map: 'cat', reduces: 0, maps: 1, inputs: [write('one', 'a\n')], output })
+    const job = FolderJob.make(`${output}.work`, spec)
+    await job.map(0, 'm', true)
+    const path = join(`${output}.work`, 'part-00000.size')
+    writeFileSync(path, readFileSync(path, 'utf8').replace('"version":1', '"version":2'))
+    await expect(job.end()).rejects.toThrow('is from a newer release')
+    expect(existsSync(output)).toBe(false)
+  })
+
   it('a map that never returns names its line', async () => {
     const map = write('forever.mjs', "export function map(line) { while (line === 'b'); }")
     const job = run({ map, inputs: [write('lines', 'a\nb\nc\n')], maps: 1, timeoutMs: 3_000 })
