@@ -165,6 +165,7 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
     title: 'no count of instructions or system calls has grown by 3 % since the last release',
     command: ['scripts/count'],
     from: 'release',
+    usesRegistry: true,
   },
   {
     name: 'ns3',
@@ -178,6 +179,7 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
     title: 'no figure has fallen by a tenth since the last release',
     command: ['scripts/check-speed'],
     from: 'release',
+    usesRegistry: true,
     isAlone: true,
   },
 ]
