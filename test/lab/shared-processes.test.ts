@@ -1,5 +1,5 @@
 /** Labs whose stacks share processes, as a kernel's TCP sees them. The cases of a group share one lab, in order. */
-import { spawn, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -247,6 +247,24 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
       for (const line of ['fault pause a', 'fault kill c', `down ${NAME}`]) lab(line)
       expectNothingLeft()
     })
+  })
+
+  it('reports a saturated process, also after a change has removed the node that spoke for it', () => {
+    const pair = { b: { services: ['iperf'] }, c: { services: ['iperf'] } }
+    const saturated = (): unknown[] =>
+      status().verdict!.deviations.flatMap(({ kind, place, node }) =>
+        place === 'shared process' ? [kind, node] : [],
+      )
+    writeLab({ a: ECHO, ...pair }, { shareProcesses: 1 })
+    lab('up lab.yaml')
+    const env = { ...process.env, PUTNEXT_STATE_DIR: labs() }
+    // The first second after a start does not count, and a report needs 0.9 s more.
+    execFileSync(process.execPath, [CLI, 'iperf', `${NAME}/b`, '-c', 'c', '-t', '3s'], { env, stdio: 'pipe' })
+    expect(saturated()).toEqual(['cpu', 'a'])
+    writeLab(pair, { shareProcesses: 1 })
+    lab('up --reconfigure lab.yaml')
+    expect(saturated().slice(0, 2)).toEqual(['cpu', 'a'])
+    lab(`down ${NAME}`)
   })
 
   it('rolls back on Ctrl-C while its shared nodes run, and leaves nothing', async () => {

@@ -30,6 +30,7 @@ import { sharesProcess } from './shared/sharing.ts'
 import { startNodes } from './start-nodes.ts'
 import type { UpOptions } from './up.ts'
 import { updateUplink } from './uplink.ts'
+import { saveVerdicts } from './verdicts.ts'
 import { piecesOf } from './wanted-pieces.ts'
 
 export interface ChangePlan {
@@ -156,7 +157,9 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
     ...difference.gone.flatMap(piece => (piece.kind === 'namespace' ? [piece.name] : [])),
     ...unknown.map(({ name }) => namespaceName(lab.name, name)),
   ])
-  await Promise.all([...gone, ...starting.map(({ name }) => name)].map(stop))
+  const ending = [...gone, ...starting.map(({ name }) => name)]
+  await saveVerdicts(lab, ending)
+  await Promise.all(ending.map(stop))
   await endProcesses(() => processesInside(emptied))
 }
 

@@ -1,4 +1,4 @@
-/** The verdict of a lab's processes on this machine. That of a process is saved before a fault ends or pauses it. */
+/** The verdict of a lab's processes on this machine. That of a process is saved before it is ended or paused. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ControlClient } from '../../node/control/client.ts'
@@ -44,17 +44,30 @@ async function ask(lab: RunningLab, node: string, life: NodeLife, ms: number): P
 }
 
 /** Saves the verdict of a node or of the cable process, which is about to be ended, paused or replaced. */
-export async function saveVerdict(lab: RunningLab, node: string): Promise<void> {
+export const saveVerdict = (lab: RunningLab, node: string): Promise<void> =>
+  saveVerdicts(lab, [node], SAVE_MS)
+
+/** Saves the verdicts of several nodes. @param ms - the longest wait for their answers */
+export async function saveVerdicts(
+  lab: RunningLab,
+  nodes: readonly string[],
+  ms = CONTROL_TIMEOUT_MS,
+): Promise<void> {
   const summary = lab.summary()
-  const life = lifeIn(summary, node)
-  if (life === null || lab.topology.nodes.some(one => one.name === node && one.kind === 'linux')) return
-  const process = life.id
-  const answer = await ask(lab, node, life, SAVE_MS)
-  const saved = readSaved(lab).findLast(one => one.process === process)?.verdict
-  if (answer === null && saved !== undefined && isFaulted(summary, node, life)) return
-  const unread = verdictAt({ node }, unreadVerdict(Date.now(), LOST_PLACE))
-  const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
-  appendFileSync(fileOf(lab), `${JSON.stringify({ process, verdict } satisfies ProcessVerdict)}\n`)
+  const hosts = new Set(lab.topology.nodes.flatMap(({ name, kind }) => (kind === 'linux' ? name : [])))
+  const save = async (node: string): Promise<void> => {
+    const life = lifeIn(summary, node)
+    if (life === null || hosts.has(node)) return
+    const process = life.id
+    const answer = await ask(lab, node, life, ms)
+    const saved =
+      answer === null ? readSaved(lab).findLast(one => one.process === process)?.verdict : undefined
+    if (saved !== undefined && isFaulted(summary, node, life)) return
+    const unread = verdictAt({ node }, unreadVerdict(Date.now(), LOST_PLACE))
+    const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
+    appendFileSync(fileOf(lab), `${JSON.stringify({ process, verdict } satisfies ProcessVerdict)}\n`)
+  }
+  await Promise.all(nodes.map(save))
 }
 
 /**
