@@ -1,7 +1,7 @@
 /** Nodes share a process. They all have the same device name and addresses, so each must be in its own namespace. */
 import { type ChildProcess, execFile, execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -202,6 +202,23 @@ describe.skipIf(reason !== '')(titled('nodes that share a process', reason), () 
     await end('a', 'kill').finally(() => prlimit(`--nofile=${before}:`))
     expect(log('a')).toMatch(/warn node.no-guard: .*too many open files/)
     expect(ip('a', 'link show')).not.toContain('l0')
+    await start('a')
+  })
+
+  it('the device of a killed node goes when its namespace is replaced by one of the same name', async () => {
+    const old = openSync(netnsPath(netns('a')), 'r')
+    const args = [`--net=/proc/${process.pid}/fd/${old}`, 'cat', '/proc/net/dev']
+    const hasDevice = (): boolean => execFileSync('nsenter', args).includes('l0:')
+    try {
+      await end('a', 'kill')
+      // An answer shows that the guard runs.
+      expect([await knock('a'), hasDevice()]).toEqual(['ECONNREFUSED', true])
+      deleteNamespace(shim!, netns('a'))
+      createNamespace(shim!, netns('a'))
+      await until(() => !hasDevice(), 'the removal of the device')
+    } finally {
+      closeSync(old)
+    }
     await start('a')
   })
 

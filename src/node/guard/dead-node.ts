@@ -1,5 +1,5 @@
 /** A guard's work for one dead node: it answers on the node's devices, and holds them until the node is back. */
-import { close, existsSync, writevSync } from 'node:fs'
+import { close, statSync, writevSync } from 'node:fs'
 import { returnDevice } from '../../stack/host/device-loan.ts'
 import type { PortId, Shim } from '../../stack/host/shim.ts'
 import type { GuardPorts } from './guard-ports.ts'
@@ -22,12 +22,23 @@ export interface NodeRemains {
   readonly descriptors: readonly number[]
 }
 
+/** Tells a namespace from a later one with the same path. @returns null if there is none */
+function inodeOf(path: string): number | null {
+  try {
+    return statSync(path).ino
+  } catch {
+    return null
+  }
+}
+
 export class DeadNode {
   private readonly io: GuardPorts
   private readonly shim: Shim
   private readonly plan: GuardPlan
   private readonly memoryFd: number
   private readonly devices: readonly number[]
+  /** The inodes of the links' namespaces, by link index. */
+  private readonly namespaces: readonly (number | null)[]
   /** Ports by link index, for devices that still exist. */
   private readonly ports = new Map<number, PortId>()
   private readonly claims: readonly PortId[]
@@ -51,6 +62,7 @@ export class DeadNode {
     this.memoryFd = memoryFd
     this.onEnd = onEnd
     this.devices = descriptors.slice(0, plan.links.length)
+    this.namespaces = plan.links.map(({ namespace }) => inodeOf(namespace))
     this.responder = new Responder(plan, connections, (link, bytes) => this.write(link, bytes))
     for (const [link, fd] of this.devices.entries())
       this.ports.set(
@@ -115,8 +127,9 @@ export class DeadNode {
     this.responder.refill()
     for (const [link, port] of this.ports) {
       const { namespace } = this.plan.links[link]!
+      const inode = inodeOf(namespace)
       // An open device would keep a deleted namespace alive.
-      if (namespace !== '' && !existsSync(namespace)) this.close(link)
+      if (namespace !== '' && (inode === null || inode !== this.namespaces[link])) this.close(link)
       else this.io.resume(port)
     }
     this.advance()
