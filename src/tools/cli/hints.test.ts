@@ -29,6 +29,19 @@ async function expectUsageHint(line: string, hint: string): Promise<void> {
   expect(await run(line)).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(hint) })
 }
 
+it.each([
+  [49, '', /^(?!.*share-processes)/s],
+  [50, '', /50 stacks get a process each; with --share-processes they start faster/],
+  [50, ' --share-processes', /^(?!.*share-processes)/s],
+  [2, ' --share-processes --mode sim', /--share-processes has no effect without --mode netns/],
+])('advice on shared processes for %i stacks with "lab up%s"', async (count, flags, advice) => {
+  const names = Array.from({ length: count }, (_, at) => `n${at + 1}`)
+  const nodes = Object.fromEntries(names.map(name => [name, {}]))
+  const lab = { version: 1, name: 'many', nodes, links: [{ segment: 's', members: names }] }
+  const { code, stderr } = await run(`lab up --dry-run ${file('many.yaml', JSON.stringify(lab))}${flags}`)
+  expect([code, stderr]).toEqual([0, expect.stringMatching(advice)])
+})
+
 describe('the commands of other tools', () => {
   it('"version" is "--version", and "lab help" is "lab --help"', async () => {
     expect(await run('version')).toMatchObject({ code: 0, stdout: `${packageVersion()}\n` })
