@@ -285,12 +285,12 @@ describe('the compile cache', () => {
     expect(cacheOf()).toBe('users/anne/.cache/putnext')
   })
 
-  it('of a clone lies in the clone, and is not used if others can write there', () => {
+  it('of a clone lies in the clone, or in the home if others can write to the clone', () => {
     mkdirSync(at('build/code-cache'), { recursive: true, mode: 0o755 })
     expect(cacheOf()).toBe('build/code-cache/putnext')
-    chmodSync(at('build'), 0o777)
-    expect(cacheOf()).toBe('none')
     expect(namesIn('users/anne')).toEqual([])
+    chmodSync(at('build'), 0o775)
+    expect(cacheOf()).toBe('users/anne/.cache/putnext')
   })
 
   const FOLDERS = ['users', 'users/anne/.cache', 'users/anne/.cache/putnext']

@@ -142,6 +142,10 @@ async function main() {
 }
 
 restoreRunAtExit()
+// If others can write to the clone, Putnext would keep its compile cache in the user's home.
+const caches = mkdtempSync(join(tmpdir(), 'putnext-demo-cache-'))
+process.env['XDG_CACHE_HOME'] = caches
+process.once('exit', () => rmSync(caches, { recursive: true, force: true }))
 let interrupted = false
 function interrupt() {
   if (interrupted) return

@@ -36,6 +36,8 @@ function setEnvironment({ size, keepsTimes }, seed) {
   })
   // npm would leave its cache and its logs in the user's home.
   process.env['npm_config_cache'] ??= temporary
+  // So would Putnext, if others can write to the clone.
+  if (size === 'short') process.env['XDG_CACHE_HOME'] = temporary
   if (size !== 'short' || keepsTimes) countDetachedPrograms()
 }
 

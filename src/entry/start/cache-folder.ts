@@ -30,30 +30,29 @@ function makeFolder(path: string): string | null {
   return folder
 }
 
-/** A clone has a folder of its own, which each build empties. An installed package uses that of the user. */
-function folderOfCaches(root: string): string {
-  const inClone = join(root, 'build/code-cache')
-  const { HOME = '', XDG_CACHE_HOME } = process.env
-  return existsSync(inClone) ? inClone : XDG_CACHE_HOME || join(HOME, '.cache')
-}
-
 /** @returns the real path of `putnext` in the folder of caches, or null if another user could write to it */
 function privateFolder(caches: string): string | null {
-  if (!isAbsolute(caches) || makeFolder(caches) === null) return null
-  const folder = makeFolder(join(caches, 'putnext'))
-  if (folder === null) return null
-  const found = lstatSync(folder)
-  return found.isDirectory() && found.uid === user && (found.mode & OPEN_TO_OTHERS) === 0 ? folder : null
+  try {
+    if (!isAbsolute(caches) || makeFolder(caches) === null) return null
+    const folder = makeFolder(join(caches, 'putnext'))
+    if (folder === null) return null
+    const found = lstatSync(folder)
+    return found.isDirectory() && found.uid === user && (found.mode & OPEN_TO_OTHERS) === 0 ? folder : null
+  } catch {
+    // The parent is missing or read-only.
+    return null
+  }
 }
 
 /** @param root - the folder of the package @returns null if the command has to start without a cache */
 export function cacheFolder(root: string): string | null {
-  const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env
+  const { HOME = '', NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE, XDG_CACHE_HOME } = process.env
   if (NODE_DISABLE_COMPILE_CACHE) return null
-  try {
-    return privateFolder(NODE_COMPILE_CACHE ? resolve(NODE_COMPILE_CACHE) : folderOfCaches(root))
-  } catch {
-    // The home is missing or read-only.
-    return null
-  }
+  if (NODE_COMPILE_CACHE) return privateFolder(resolve(NODE_COMPILE_CACHE))
+  // A clone has a folder of its own, which each build empties. Under sudo, or with a umask of 002, it is not private.
+  const inClone = join(root, 'build/code-cache')
+  return (
+    (existsSync(inClone) ? privateFolder(inClone) : null) ??
+    privateFolder(XDG_CACHE_HOME || join(HOME, '.cache'))
+  )
 }
