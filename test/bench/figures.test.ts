@@ -180,6 +180,10 @@ describe('the summary', () => {
       ])
     })
 
+    it('shows both if they agree, but only one of them has an order', () => {
+      expect(linesWith([11, 13, 13, 13, 21])[0]).toBe('| job | 12 | | A 0.60× and 0.65× (0.50–1.1) | |')
+    })
+
     it('compares the figure itself if the row has no alternative', () => {
       expect(linesWith(five(24), {})[0]).toBe('| job | 12 and 24 | | | |')
     })

@@ -41,16 +41,24 @@ export function agreementOf(one, other) {
   return isInside ? 'agree' : 'overlap'
 }
 
+/** @param {readonly [number, number]} interval of a ratio @returns {'faster' | 'level' | 'slower'} */
+export const orderOf = ([low, high]) => (low > 1 ? 'faster' : high < 1 ? 'slower' : 'level')
+
 /**
  * The interval spans those of both runs, so that an order is claimed only if both have it.
- * @param {Estimate} first @param {Estimate | null} second
+ * @param {Estimate} first @param {Estimate | null} second @param {boolean} [areRatios]
  * @returns {{ values: number[], interval: Estimate['interval'] }} the first run's value, or both if they do not agree
+ *   or give another order
  */
-export function spreadOf(first, second) {
+export function spreadOf(first, second, areRatios = false) {
   if (second === null) return { values: [first.value], interval: first.interval }
   const ends = [first, second].flatMap(({ value, interval }) => interval ?? [value])
+  const orders = new Set([first, second].map(({ interval }) => areRatios && interval && orderOf(interval)))
   return {
-    values: agreementOf(first, second) === 'agree' ? [first.value] : [first.value, second.value],
+    values:
+      agreementOf(first, second) === 'agree' && orders.size === 1
+        ? [first.value]
+        : [first.value, second.value],
     interval: first.interval && [Math.min(...ends), Math.max(...ends)],
   }
 }

@@ -1,7 +1,7 @@
 // The table that opens docs/benchmarks.md, and its shorter copy in the README. The rows are chosen by use and not by
 // their results, and each shows every alternative that is listed for it.
 
-import { compareRow, estimateOf, intervalText, spreadOf, twoDigits } from './estimates.mjs'
+import { compareRow, estimateOf, intervalText, orderOf, spreadOf, twoDigits } from './estimates.mjs'
 
 /**
  * @typedef {import('./marks.mjs').Bench} Bench
@@ -58,6 +58,7 @@ const ROWS = {
     ' MiB',
     {},
   ],
+  shortDelay: ["Error of a link's delay of 200 µs", 'link / delay / 200µs / error µs', ' µs', {}],
   delay: ["Error of a link's delay of 20 ms", 'link / delay / 20ms / error µs', ' µs', {}],
   copy: [
     'Bulk TCP with one copy of each byte',
@@ -66,13 +67,13 @@ const ROWS = {
     { standard: 'no copy' },
   ],
   module: [
-    'One more built-in module in the path',
+    'An empty built-in module, for each message',
     'modules / modules / each module / nanoseconds',
     ' ns',
     {},
   ],
   ownModule: [
-    'One more module of your own in the path',
+    'An empty module of your own, for each message',
     'modules / modules / each module of your own / nanoseconds',
     ' ns',
     {},
@@ -100,7 +101,7 @@ export const ALL_ROWS = Object.values(ROWS)
  * @type {readonly Row[]}
  */
 export const HEADLINES = [
-  ...[ROWS.stacks, ROWS.shared, ROWS.delay, ROWS.plainReceive],
+  ...[ROWS.stacks, ROWS.shared, ROWS.shortDelay, ROWS.plainReceive],
   ...[ROWS.copy, ROWS.socket],
   ...[ROWS.module, ROWS.ownModule],
   ...[ROWS.http, ROWS.exec, ROWS.store],
@@ -138,13 +139,10 @@ function describeRow(bench, told, row) {
       if (gapOf(rival) === undefined) notes.push(`${title}, ${name}: ${NO_RUN}`)
       continue
     }
-    const { values, interval } = spreadOf(first, estimateOf(bench, told?.again?.run, row, rival))
+    const { values, interval } = spreadOf(first, estimateOf(bench, told?.again?.run, row, rival), true)
     const ratio = `${name} ${values.map(value => `${twoDigits(value)}×`).join(' and ')}`
     if (!interval) notes.push(`${title}, ${ratio}: too few rounds to tell`)
-    else {
-      const [low, high] = interval
-      columns[low > 1 ? 'faster' : high < 1 ? 'slower' : 'level'].push(`${ratio} ${intervalText(interval)}`)
-    }
+    else columns[orderOf(interval)].push(`${ratio} ${intervalText(interval)}`)
   }
   // In a row with ratios, the ratios are the result that a second run has to confirm.
   const { values } = spreadOf(
