@@ -126,7 +126,7 @@ describe('streams/testing: the cause of a broken rule', () => {
   it.each(Object.entries(MISTAKES))('%s', (mistake, [info, text, rule]) => {
     const line = LINES.findIndex(one => one.endsWith(`// ${mistake}`)) + 1
     expect(ruleOf(info, rule).run).toThrow(
-      new RegExp(`^\\S*compliance-cause.test.ts:${line}: .*${text.source}`),
+      new RegExp(`^[^:]*compliance-cause.test.ts:${line}: .*${text.source}`),
     )
   })
 
