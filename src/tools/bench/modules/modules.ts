@@ -66,6 +66,11 @@ const DEMAND: Demand = {
 /** Warm-up in seconds, capped at the measuring time of one point. */
 const WARMUP_SECONDS = 0.15
 const HEAP_MESSAGES = 1_000_000
+/**
+ * Factor by which the loads of a user's modules are longer. No other loads lie between their rounds, so short ones would
+ * all fall into one slow or fast phase of the host.
+ */
+const OWN_STRETCH = 5
 
 /** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
 export async function run(options: ModulesBenchOptions = {}): Promise<ModulesReport> {
@@ -156,7 +161,12 @@ async function priceOwnModule(runtime: Runtime, options: MeasureOptions): Promis
     const names = ['through no module', `through ${OWN_MODULES.length} modules of your own`]
     const arms = streams.map((stream, i) => priced(names[i]!, sender(stream)))
     await warmUp(arms, options)
-    const [without, through] = await measure([{ name: 'own modules', arms }], options)
+    const seconds = OWN_STRETCH * options.seconds
+    const [without, through] = await measure([{ name: 'own modules', arms }], {
+      ...options,
+      seconds,
+      stepSeconds: seconds,
+    })
     return summarizeSamples(through!.rounds.map((ns, i) => (ns - without!.rounds[i]!) / OWN_MODULES.length))
   } finally {
     for (const stream of streams) stream.close()

@@ -214,6 +214,7 @@ const benchModules: CommandSpec = {
   description:
     'Sends messages through a stack of 0 to 16 modules that do nothing, and reports the time that ' +
     'each extra module adds. It also reports the time of a module of your own, whose calls are checked. ' +
+    'That measurement lasts five times as long as the others. ' +
     'The benchmark runs in one process and needs no device.\n\n' +
     'For the method, see docs/benchmarks/scenarios.md.',
   options: {
@@ -229,9 +230,7 @@ const benchModules: CommandSpec = {
     decide: DECIDE,
     check: CHECK,
   },
-  examples: [
-    { command: 'bench modules', text: 'Run the benchmark (needs no root, takes less than a minute)' },
-  ],
+  examples: [{ command: 'bench modules', text: 'Run the benchmark (needs no root, takes about a minute)' }],
   load: measuring(() => import('../../bench/modules/modules.ts')),
 }
 
