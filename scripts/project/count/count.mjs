@@ -30,6 +30,9 @@ const NODE_FLAGS = [
   '--max-semi-space-size=1',
 ]
 
+/** Most counts of one kind of work, each with a longer warm-up. */
+const TRIES = 3
+
 const HELP = `usage: scripts/count [--only WORK,...] [--json] [BEFORE [AFTER]]
 
 Counts the instructions and system calls of fixed work after a warm-up, and compares two builds. Each is installed
@@ -55,14 +58,9 @@ function run(program, args, env) {
   return stdout
 }
 
-/** V8 compiles nothing during the count, so such a function stays slow. @param {string} trace @param {string} work */
-function warnOfDeoptimized(trace, work) {
-  const names = Array.from(trace.matchAll(/<(?:JSFunction|SharedFunctionInfo) ([^ >]*)/g), ([, name]) => name)
-  if (names.length > 0)
-    console.error(
-      `count: ${work} is counted too high, since V8 deoptimized ${names.join(', ')}; lengthen its warm-up`,
-    )
-}
+/** @param {string} trace @returns {string[]} the functions that V8 has deoptimized */
+const deoptimizedIn = trace =>
+  Array.from(trace.matchAll(/<(?:JSFunction|SharedFunctionInfo) ([^ >]*)/g), ([, name = '']) => name)
 
 /** @param {string} path a file that callgrind has written @returns {Counts} */
 function readCounts(path) {
@@ -78,9 +76,10 @@ function readCounts(path) {
  * @param {Omit<import('../build/installed.mjs').Installed, 'main'>} putnext
  * @param {keyof typeof WORK} work
  * @param {number} share of the usual amount of work
- * @returns {Counts} for one unit
+ * @param {number} moreWarmUps beyond the usual ones
+ * @returns {Counts & { deoptimized: string[] }} for one unit
  */
-export function count({ root, node, env }, work, share = 1) {
+export function count({ root, node, env }, work, share = 1, moreWarmUps = 0) {
   const scratch = mkdtempSync(join(tmpdir(), 'putnext-count-'))
   try {
     const [marks, out] = [join(scratch, 'marks.so'), join(scratch, 'counts')]
@@ -89,18 +88,36 @@ export function count({ root, node, env }, work, share = 1) {
       ...['--map-root-user', '--net', 'env', `LD_PRELOAD=${marks}`],
       ...['valgrind', '--quiet', '--tool=callgrind', '--instr-atstart=no', '--collect-systime=yes'],
       `--callgrind-out-file=${out}`,
-      ...[node, ...NODE_FLAGS, here('work.mjs'), root, work, `${share}`],
+      ...[node, ...NODE_FLAGS, here('work.mjs'), root, work, `${share}`, `${moreWarmUps}`],
     ]
-    warnOfDeoptimized(run('unshare', args, env), `${work} of ${root}`)
+    const deoptimized = deoptimizedIn(run('unshare', args, env))
     const [small, large] = [readCounts(`${out}.2`), readCounts(`${out}.3`)]
     const units = WORK[work].units * share
     return {
       instructions: (large.instructions - small.instructions) / units,
       systemCalls: (large.systemCalls - small.systemCalls) / units,
+      deoptimized,
     }
   } finally {
     rmSync(scratch, { recursive: true })
   }
+}
+
+/**
+ * V8 compiles nothing during the count, so a function that it deoptimizes stays slow. Such a count is too high: for the
+ * earlier build, it would hide a regression.
+ * @param {Parameters<typeof count>[0]} putnext @param {keyof typeof WORK} work @param {string} side
+ * @returns {Counts} the first count in which that did not happen
+ */
+export function steadyCount(putnext, work, side, take = count) {
+  for (let more = 0; more < TRIES; more++) {
+    const { deoptimized, ...counts } = take(putnext, work, 1, more)
+    if (deoptimized.length === 0) return counts
+    console.error(
+      `count: V8 deoptimized ${deoptimized.join(', ')} in the ${work} of ${side}, so that count is void`,
+    )
+  }
+  throw new Error(`${TRIES} counts of the ${work} of ${side} were void: lengthen its warm-up in work.mjs`)
 }
 
 /** @param {string} work @param {Counts} before @param {Counts} after @returns {Comparison} */
@@ -177,7 +194,7 @@ function main() {
   if (!json)
     console.log(row(['for each', 'instructions', 'after', 'ratio', 'system calls', 'after', 'ratio']))
   const comparisons = works.map(work => {
-    const comparison = compare(work, count(old, work), count(current, work))
+    const comparison = compare(work, steadyCount(old, work, before), steadyCount(current, work, after))
     if (work === 'user-module' && checksModules(current) !== checksModules(old)) comparison.isSlower = false
     if (!json) console.log(describe(comparison))
     return comparison

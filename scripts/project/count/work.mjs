@@ -162,13 +162,13 @@ export const WORK = {
 }
 
 if (isMain(import.meta.url)) {
-  const [folder = '', name = '', share = '1'] = process.argv.slice(2)
+  const [folder = '', name = '', share = '1', moreWarmUps = '0'] = process.argv.slice(2)
   const { exports: entries } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const work = WORK[/** @type {keyof typeof WORK} */ (name)]
   const units = work.units * Number(share)
   const run = await work.prepare(entry => import(pathToFileURL(join(folder, entries[entry].default)).href))
   getPriority(FIX_CLOCK)
-  for (let round = 0; round < work.warmUps * 4; round++) await run(units / 4)
+  for (let round = 0; round < (work.warmUps + Number(moreWarmUps)) * 4; round++) await run(units / 4)
   // Compiling one more function costs as much as thousands of units, and chance decides when V8 does it.
   setFlagsFromString('--no-turbofan --no-maglev --trace-deopt')
   getPriority(START_COUNTING)

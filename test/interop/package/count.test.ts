@@ -1,7 +1,7 @@
 /** scripts/count. */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
-import { compare, count } from '../../../scripts/project/count/count.mjs'
+import { compare, count, steadyCount } from '../../../scripts/project/count/count.mjs'
 import { WORK } from '../../../scripts/project/count/work.mjs'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
@@ -24,6 +24,18 @@ describe('scripts/count', () => {
   it('takes no notice of a stray system call', () => {
     const counts = (systemCalls: number) => ({ instructions: 200, systemCalls })
     expect(compare('module', counts(0), counts(0.0001)).isSlower).toBe(false)
+  })
+
+  it('uses no count in which V8 has deoptimized, and gives up after three', () => {
+    const clone = { root: PACKAGE_ROOT, node: process.execPath, env: {} }
+    const steadyFrom = (warmUps: number) => () =>
+      steadyCount(clone, 'segment', 'here', (_putnext, _work, _share, more = 0) => ({
+        instructions: 1_000 - more,
+        systemCalls: 1,
+        deoptimized: more < warmUps ? ['find'] : [],
+      }))
+    expect(steadyFrom(2)()).toEqual({ instructions: 998, systemCalls: 1 })
+    expect(steadyFrom(3)).toThrow('3 counts of the segment of here were void')
   })
 
   it.each([['--only', 'nothing'], ['--fast'], ['a', 'b', 'c']])('refuses %s %s', (...args) => {
