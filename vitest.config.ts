@@ -9,7 +9,8 @@ export default defineConfig({
     globalSetup: 'scripts/project/test/build-first.mjs',
     setupFiles: 'test/support/set-up.ts',
     runner: 'scripts/project/test/file-runner.mjs',
-    maxWorkers: availableParallelism(),
+    // A single worker would get all files at once, and grow until it runs out of memory.
+    maxWorkers: Math.max(2, availableParallelism()),
     sequence: { sequencer: LongestFirst },
     // These limits only end what hangs: no test depends on time, and a busy machine may be slow.
     testTimeout: 300_000,
