@@ -14,7 +14,7 @@
 export const LONGER = 3
 
 const HTTP = { save: 'http', command: 'http http1 --rounds 9 --seconds 2', minutes: 1.8 }
-const MODULES = { save: 'modules', command: 'modules --rounds 9 --seconds 0.2', minutes: 1.2 }
+const MODULES = { save: 'modules', command: 'modules --rounds 7 --seconds 0.2', minutes: 0.9 }
 const START = { save: 'start-exec', command: 'exec start --rounds 20', minutes: 0.8, warmsUp: true }
 const STORE = { save: 'members-store', command: 'store members --rounds 7 --seconds 1', minutes: 2.6 }
 const LABS = {
