@@ -1,7 +1,8 @@
 /** Our client of a cluster of etcd, when answers get lost and members are silent. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { RpcError } from '../../../src/distributed/rpc/outcome.ts'
 import { connectEtcd, EtcdApi } from '../../../src/distributed/service/etcd-client/connect.ts'
+import { GrpcClientCall } from '../../../src/distributed/service/grpc/client-call.ts'
 import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
 import {
   type Operation,
@@ -20,6 +21,24 @@ const reason = findProgram(['etcd']) === null ? 'no etcd' : ''
 function falseIfUnanswered(error: unknown): false {
   if (error instanceof RpcError && error.outcome !== 'answered') return false
   throw error
+}
+
+/** Until the test ends, etcd treats every event like one from the moment at which it sets up a watch. */
+function withoutPreviousValues(): void {
+  const { send } = GrpcClientCall.prototype
+  const spy = vi.spyOn(GrpcClientCall.prototype, 'send').mockImplementation(function (
+    this: never,
+    request,
+    isEnd,
+  ) {
+    const { createRequest } = request as { createRequest?: object }
+    return send.call(
+      this,
+      createRequest ? { createRequest: { ...createRequest, prevKv: false } } : request,
+      isEnd,
+    )
+  })
+  onTestFinished(() => spy.mockRestore())
 }
 
 describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
@@ -80,6 +99,31 @@ describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
     for (const { key } of values)
       expect((await watch.next()).value).toMatchObject({ changes: [{ now: { key } }] })
     await watch.return(undefined)
+    await client.close()
+  })
+
+  it('a watch has the previous values that etcd omits, unless they are compacted', async () => {
+    withoutPreviousValues()
+    const client = await connectEtcd(host, etcd.url)
+    const large = 'x'.repeat(300_000)
+    const first = await client.put('w/a', large)
+    await client.put('w/a', 'small')
+    await client.remove('w/a')
+    await client.put('w/a', 'anew')
+    const previous = async (since: bigint): Promise<(number | null)[]> => {
+      const lengths = []
+      for await (const { revision, changes } of client.watch('w/', since)) {
+        lengths.push(...changes.map(({ before }) => before?.value.length ?? null))
+        if (revision === first + 3n) break
+      }
+      return lengths
+    }
+    expect(await previous(first)).toEqual([null, large.length, 5, null])
+    // The previous value counts towards the size of an answer.
+    const one = await client.api.changes({ key: 'w/a', end: '', since: first + 1n, skip: 0, waitMs: 10_000 })
+    expect(one).toMatchObject({ told: { next: first + 2n } })
+    await client.api.compact(first + 1n)
+    expect(await previous(first + 1n)).toEqual([null, 5, null])
     await client.close()
   })
 

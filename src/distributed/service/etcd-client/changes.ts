@@ -4,15 +4,17 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { refuseIf, StoreRefusal } from '../../store/protocol/refusal.ts'
-import type { ChangesRequest, ChangesTold } from '../../store/protocol/store-types.ts'
+import type { ChangesRequest, ChangesTold, KeyValue } from '../../store/protocol/store-types.ts'
 import { kvMethods, rangeRequest } from '../etcd/messages/kv.ts'
 import type { GrpcClient } from '../grpc/client.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { make } from '../protobuf/fields.ts'
+import { ChangeBatch } from './change-batch.ts'
 import type { EtcdLink } from './link.ts'
-import { type ChangesFound, ChangesQuery, type ChangesRange } from './question.ts'
-import { etcdRefusal, isForLater } from './refusals.ts'
+import { ChangesQuery, type ChangesRange, type Compacted } from './question.ts'
+import { etcdRefusal, isForLater, reasonOf } from './refusals.ts'
 import { holderKey, rangeOf } from './reserved.ts'
+import { keyValueOf } from './results.ts'
 import type { EtcdSession } from './session.ts'
 
 /** Maximum time that a query waits, in ms. */
@@ -70,10 +72,13 @@ export class EtcdChanges {
     asked: ChangesRange,
     lateAt: Instant,
     signal: AbortSignal | null = null,
-  ): Promise<ChangesFound> {
+  ): Promise<ChangesTold | Compacted> {
     for (;;)
       try {
-        return await this.ask(await this.link.client(), asked, lateAt, signal)
+        const client = await this.link.client()
+        const found = await this.ask(client, asked, lateAt, signal)
+        if (!(found instanceof ChangeBatch)) return found
+        return await found.answer((key, revision) => this.readPast(client, key, revision))
       } catch (error) {
         if (error instanceof GrpcError && !isForLater(error)) throw etcdRefusal(error)
         if (!(error instanceof GrpcError || error instanceof StackError) || this.link.isClosed) throw error
@@ -88,7 +93,7 @@ export class EtcdChanges {
     asked: ChangesRange,
     lateAt: Instant,
     signal: AbortSignal | null,
-  ): Promise<ChangesFound> {
+  ): Promise<ChangeBatch | ChangesTold | Compacted> {
     const { timers } = this.link.host.runtime
     const question = new ChangesQuery(this.link, client, asked)
     let stop = (): void => {}
@@ -105,6 +110,16 @@ export class EtcdChanges {
       timers.cancel(timer)
       signal?.removeEventListener('abort', stop)
       question.end()
+    }
+  }
+
+  private async readPast(client: GrpcClient, key: string, revision: bigint): Promise<KeyValue | null> {
+    try {
+      const { kvs } = await this.link.once(client, kvMethods.range, make(rangeRequest, { key, revision }))
+      return kvs[0] === undefined ? null : keyValueOf(kvs[0])
+    } catch (error) {
+      if (error instanceof GrpcError && reasonOf(error) === 'compacted') return null
+      throw error
     }
   }
 

@@ -3,7 +3,6 @@
  * and its reply to a progress request may overtake events. So the query finally adds a "landmark": a second watch on a
  * key with known history. The landmark's events are queued after all events of the first watch.
  */
-import type { ChangesTold } from '../../store/protocol/store-types.ts'
 import type { KeyValueMessage } from '../etcd/messages/kv.ts'
 import {
   type WatchRequest,
@@ -29,8 +28,10 @@ export interface ChangesRange extends EtcdRange {
   readonly skip: number
 }
 
-/** The changes, or the revision before which they were compacted. */
-export type ChangesFound = ChangesTold | { readonly compacted: bigint }
+/** The revision before which the changes were compacted. */
+export interface Compacted {
+  readonly compacted: bigint
+}
 
 export class ChangesQuery {
   private readonly batch: ChangeBatch
@@ -39,8 +40,8 @@ export class ChangesQuery {
   private passed: (() => void) | null = null
   private lastId = MAIN
   /** Resolves with the changes, or with the compacted revision. */
-  readonly found: Promise<ChangesFound>
-  private resolve!: (found: ChangesFound) => void
+  readonly found: Promise<ChangeBatch | Compacted>
+  private resolve!: (found: ChangeBatch | Compacted) => void
   private reject!: (error: Error) => void
 
   constructor(link: EtcdLink, client: GrpcClient, { since, skip, ...range }: ChangesRange) {
@@ -78,7 +79,7 @@ export class ChangesQuery {
     else if (canceled) this.reject(gone(cancelReason))
     else {
       this.batch.add(events, fragment)
-      if (this.batch.isEnough) this.resolve(this.batch.answer())
+      if (this.batch.isEnough) this.resolve(this.batch)
     }
   }
 

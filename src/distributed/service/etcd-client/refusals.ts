@@ -39,9 +39,13 @@ export const mayFollowChange = ({ status, message }: GrpcError): boolean =>
   status === 'DATA_LOSS' ||
   (status === 'RESOURCE_EXHAUSTED' && ANSWER_TOO_LONG.test(message))
 
+/** Our store's reason for the same refusal, if it has one. */
+export const reasonOf = ({ message }: GrpcError): RefusalReason | undefined =>
+  REASONS[message.replace(/^etcdserver: /, '')]
+
 /** @returns an error that says why nothing was done */
 export function etcdRefusal(error: GrpcError): StackError {
-  const reason = REASONS[error.message.replace(/^etcdserver: /, '')]
+  const reason = reasonOf(error)
   if (reason !== undefined) return new StoreRefusal(reason)
   // A node of Putnext that serves the interface says which rule is missing.
   if (error.status === 'PERMISSION_DENIED' && !error.message.startsWith('etcdserver: '))
