@@ -5,7 +5,9 @@ import { drawLab, runLab } from '../../../test/support/links/random-lab.ts'
 import { sized } from '../../../test/support/run-size.ts'
 import { RUN_SEED } from '../../../test/support/seed.ts'
 
-const SEEDS = Array.from({ length: sized(30, 1_000) }, (_, i) => RUN_SEED + i)
+/** A packet leaves as the rate falls steeply; a segment's queue stands still for long. */
+const RARE_SEEDS = [240_185_280, 240_185_360]
+const SEEDS = [...Array.from({ length: sized(30, 1_000) }, (_, i) => RUN_SEED + i), ...RARE_SEEDS]
 
 it.each(SEEDS)('the link of lab %i keeps its settings', async seed => {
   const lab = drawLab(seed)

@@ -45,6 +45,12 @@ export function excessOf(lab: RandomLab, run: LabRun): string | null {
   return null
 }
 
+/** Bytes that a packet may still owe if it left at a change of rate: its time was rounded at the earlier rate. */
+function owedAt({ phases }: RandomLab, leftUs: number): number {
+  const earlier = phases.find((_, i) => phases[i + 1]?.atMs === leftUs / 1_000)
+  return ((earlier?.rate ?? 0) * (ROUNDING_US / 2)) / 8e6
+}
+
 /** While a packet waits, the next one leaves as soon as the rate allows. */
 export function idlenessOf(lab: RandomLab, run: LabRun): string | null {
   const left = departures(lab, run)
@@ -52,11 +58,12 @@ export function idlenessOf(lab: RandomLab, run: LabRun): string | null {
   for (let i = left.length - 1; i >= 0; i--) {
     const { bytes, leftUs, sentUs } = left[i]!
     waitsSinceUs = Math.min(waitsSinceUs, sentUs)
-    const fromUs = Math.max(waitsSinceUs, left[i - 1]?.leftUs ?? 0) + ROUNDING_US
+    const previousUs = left[i - 1]?.leftUs ?? 0
+    const fromUs = Math.max(waitsSinceUs, previousUs) + ROUNDING_US
     // Packets that leave at the same time may have been sent in any order.
     const most = Math.max(bytes, ...left.filter(one => one.leftUs === leftUs).map(one => one.bytes))
     const unused = capacity(lab, leftUs - ROUNDING_US, false) - capacity(lab, fromUs, false) - most
-    if (unused > 1) return `${Math.round(unused)} bytes unused until ${leftUs} µs`
+    if (unused > 1 + owedAt(lab, previousUs)) return `${Math.round(unused)} bytes unused until ${leftUs} µs`
   }
   return null
 }
@@ -71,13 +78,12 @@ export function unexplainedOf(lab: RandomLab, { packets, counts }: LabRun): numb
 }
 
 /** Drop-tail without chance drops a packet if, and only if, the queue is full. Only a limit in packets is per sender. */
-export function wrongLimitOf(lab: RandomLab, { packets, endUs }: LabRun): string | null {
+export function wrongLimitOf(lab: RandomLab, { packets, counts }: LabRun): string | null {
   const leftUs = ({ arrivedUs }: SeenPacket): number => arrivedUs! - 1_000 * lab.delayMs
   // A packet before the last one that arrived is no longer waiting. Each wire of a segment has its own order.
   const judged =
     lab.members === 2 ? packets.findLastIndex(({ arrivedUs }) => arrivedUs !== null) : packets.length
-  const hasDrained = packets.every(one => one.arrivedUs === null || one.arrivedUs < endUs - 100_000)
-  if (lab.members > 2 && !hasDrained) return null
+  if (lab.members > 2 && counts['waiting']! > 0) return null
   for (const [i, packet] of packets.slice(0, judged).entries()) {
     const held = packets
       .slice(0, i)

@@ -63,7 +63,6 @@ export interface SeenPacket {
 export interface LabRun {
   /** In the order in which they were sent. */
   readonly packets: readonly SeenPacket[]
-  readonly endUs: number
   /** The counters of all senders, and the number of packets that still wait. */
   readonly counts: Readonly<Record<string, number>>
   readonly deviations: readonly unknown[]
@@ -197,7 +196,7 @@ export async function runLab(plan: RandomLab, hasBystanders = false): Promise<La
   }
   await world.run(SENDING_MS + DRAINING_MS - nowMs)
   world.trace.listener = null
-  const run = { packets, endUs: clock.now() - beganUs, counts: countsOf(names.flatMap(wiresOf)) }
+  const run = { packets, counts: countsOf(names.flatMap(wiresOf)) }
   const { deviations } = world.verdict()
   await world.end()
   return { ...run, deviations }
