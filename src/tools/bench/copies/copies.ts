@@ -403,7 +403,7 @@ interface Beside {
   readonly missing: MissingArm[]
 }
 
-type RunningArm = Required<Omit<SharedArm, 'isRival'>> & ArmTransfer
+type RunningArm = Required<Omit<SharedArm, 'isRival' | 'verify'>> & ArmTransfer
 
 function missingArm(id: string, reason: string): MissingArm {
   return { id, title: ARM_TEXTS[id as CopiesArmId]?.title ?? id, reason }

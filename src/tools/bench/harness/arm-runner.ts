@@ -56,8 +56,18 @@ export class ArmRunner {
     for (const { parts } of this.running) for (const part of parts) void part.stop()
   }
 
+  /** Lets the running arms check their processes, and stops them. */
+  async finishAll(): Promise<void> {
+    for (const arm of [...this.running].reverse()) await this.finish(arm)
+  }
+
   async endAll(): Promise<void> {
     for (const arm of [...this.running].reverse()) await this.end(arm)
+  }
+
+  private async finish(arm: ArmSetup): Promise<void> {
+    if (arm.verify !== undefined) await this.attempt(arm, arm.verify)
+    await this.end(arm)
   }
 
   private async end(arm: ArmSetup): Promise<void> {
@@ -79,7 +89,7 @@ export class ArmRunner {
       while (rounds.length < round) rounds.push(Number.NaN)
       rounds.push(isStarved(figure, value) ? Number.NaN : value)
     }
-    if (!keep) await this.end(arm)
+    if (!keep) await this.finish(arm)
   }
 
   /** A rival that fails keeps the figures of its earlier rounds, and has no further turn in its scenario. */

@@ -34,6 +34,8 @@ export interface Arm {
   readonly begin?: (times: LoadTimes) => Promise<void>
   /** @returns figures by name */
   run(times: LoadTimes, round: number): Promise<Readonly<Record<string, number>>>
+  /** Unmeasured check after the last load of the processes. Between two loads, its unusual work would slow the second. */
+  readonly verify?: () => Promise<void>
   /** The arm is another project's program. If it fails, the report gives the reason and the other arms continue. */
   readonly isRival?: boolean
   /** Called if the arm fails; arms of other names then continue. Otherwise only a rival may fail. */

@@ -3,6 +3,11 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { type Arm, type ScenarioTiming, warmed } from './harness.ts'
 import { measure } from './rounds.ts'
 
+const TWO_ROUNDS = {
+  ...{ rounds: 2, seconds: 1, warmupSeconds: 0, stepSeconds: 1 },
+  ...{ signal: undefined, onProgress: undefined },
+}
+
 /** Measures two rounds of scenarios with the given arms. @returns all starts, loads with their warm-ups, and stops */
 async function eventsOf(...scenarios: readonly (readonly [string, ScenarioTiming])[]): Promise<string> {
   const events: string[] = []
@@ -16,7 +21,7 @@ async function eventsOf(...scenarios: readonly (readonly [string, ScenarioTiming
   })
   await measure(
     scenarios.map(([name, timing]) => ({ name, arms: [...name].map(armOf), ...timing })),
-    { rounds: 2, seconds: 1, warmupSeconds: 2, stepSeconds: 1, signal: undefined, onProgress: undefined },
+    { ...TWO_ROUNDS, warmupSeconds: 2 },
   )
   return events.join(' ')
 }
@@ -36,6 +41,32 @@ it('runs the arms that mostly wait side by side, once all have started, and neve
   expect(await eventsOf(['a', waits], ['b', {}], ['c', waits])).toBe(
     '+b b2 -b +b b2 -b +a +c a2 c2 -a -c +a +c a2 c2 -a -c',
   )
+})
+
+it.each([
+  [true, '+ warm-up load load verify -'],
+  [false, '+ warm-up load verify - + warm-up load verify -'],
+])('verifies processes only after their last load (kept: %s)', async (keep, expected) => {
+  const events: string[] = []
+  const note = async (event: string): Promise<void> => void events.push(event)
+  const arm: Arm = {
+    ...{ name: 'a', title: '', parts: [{ start: () => note('+'), stop: () => note('-') }] },
+    run: ({ warmupSeconds }) => note(warmupSeconds > 0 ? 'warm-up' : 'load').then(() => ({})),
+    verify: () => note('verify'),
+  }
+  await measure([{ name: 's', keep, arms: [warmed(arm)] }], TWO_ROUNDS)
+  expect(events.join(' ')).toBe(expected)
+})
+
+it.each([true, false])('gives no figures if an arm fails its check, and stops it (kept: %s)', async keep => {
+  const stop = vi.fn(async () => {})
+  const arm: Arm = {
+    ...{ name: 'a', title: '', parts: [{ start: async () => {}, stop }] },
+    run: async () => ({ 'Gbit/s': 1 }),
+    verify: () => Promise.reject(new StackError('ERR_PROTOCOL', 'other bytes arrived')),
+  }
+  await expect(measure([{ name: 's', keep, arms: [arm] }], TWO_ROUNDS)).rejects.toThrow('other bytes arrived')
+  expect(stop).toHaveBeenCalledOnce()
 })
 
 it.each([

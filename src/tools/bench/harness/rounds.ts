@@ -88,7 +88,7 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
         }
       }
       furtherMs += await decide(group, runner, options)
-      await runner.endAll()
+      await runner.finishAll()
     }
   } finally {
     restoreEnvironment()

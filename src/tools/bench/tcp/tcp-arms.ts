@@ -41,14 +41,14 @@ export function sendFrom(
   return end.ask<EndUsed>({ ask: 'send', bytes: CHUNK_BYTES, connections, drains, ...window }, limitMs)
 }
 
-/** One stream between two measuring processes. After the first round, they also compare the digest of a transfer. */
-export const checkedStream =
-  (sender: EndProcess): Arm['run'] =>
-  async (times, round) => {
+/** One stream between two measuring processes. At the end, they also compare the digest of a transfer. */
+export const checkedStream = (sender: EndProcess): Pick<Arm, 'run' | 'verify'> => ({
+  async run(times) {
     const { bytes, seconds } = await sendFrom(sender, times, 1, true)
-    if (round === 0) requireSameDigest(await sender.ask({ ask: 'check' }, PATIENCE_MS * 2))
     return { 'Gbit/s': gbitOf(bytes, seconds) }
-  }
+  },
+  verify: async () => requireSameDigest(await sender.ask({ ask: 'check' }, PATIENCE_MS * 2)),
+})
 
 /** Runs bulk transfers in both directions and ping-pong, from kernel sockets to the far end. */
 async function bulkLoads(
@@ -200,7 +200,7 @@ export function pairArm(
         },
       }),
   ) as [EndProcess, EndProcess]
-  return { name, title, parts: [right, left], run: checkedStream(left) }
+  return { name, title, parts: [right, left], ...checkedStream(left) }
 }
 
 /** More packets than a handshake and the kernel's own messages bring. */

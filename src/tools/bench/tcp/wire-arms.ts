@@ -59,7 +59,7 @@ function armOf(name: string, title: string, sender: EndProcess, others: Arm['par
     name,
     title,
     parts: [...others, sender],
-    run: checkedStream(sender),
+    ...checkedStream(sender),
   }
 }
 
