@@ -60,3 +60,10 @@ it('excuses a known difference only in its own figure, direction and size', () =
     false,
   ])
 })
+
+it("excuses no figure of a run with Linux's growth", () => {
+  const excused = EXPERIMENTS.flatMap(({ name, withLinuxGrowth = {} }) =>
+    Object.keys(withLinuxGrowth).map(figure => isKnown(name, figure, 1.2)),
+  )
+  expect(excused).toEqual([false])
+})

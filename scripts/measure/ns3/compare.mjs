@@ -35,7 +35,8 @@ about two minutes. docs/benchmarks/ns3.md describes the method.
   --json        print the figures of each run too, as JSON
 
 With --linux, exits with 3 if a figure is neither within ${100 * TOLERANCE} % of ns-3's or Linux's, nor between the two.
-The drops of long flows, a known difference, may reach twice Linux's.
+The drops of long flows, a known difference, may reach twice Linux's. For fq-codel, another run gives Putnext's
+CUBIC the slower growth of Linux's, and its drops have no such allowance.
 
 Needs a build, and Debian's g++ and libns3-dev.`
 
@@ -169,9 +170,10 @@ async function runNs3(program, { file, variables }, flows) {
 const summarize = values => ({ mean: values.reduce((sum, one) => sum + one) / values.length, values })
 
 /** @param {Experiment} experiment @param {string} program @param {ReturnType<typeof readOptions>} options */
-async function measure({ name, gapUs, figures }, program, { runs, reno, linux }) {
-  /** @type {Record<'putnext' | 'ns3' | 'linux', Run[]>} */
-  const all = { putnext: [], ns3: [], linux: [] }
+async function measure({ name, gapUs, figures, withLinuxGrowth }, program, { runs, reno, linux }) {
+  /** @type {Record<'putnext' | 'linuxGrowth' | 'ns3' | 'linux', Run[]>} */
+  const all = { putnext: [], linuxGrowth: [], ns3: [], linux: [] }
+  const more = reno ? undefined : withLinuxGrowth
   for (let seed = 1; seed <= Number(runs); seed++) {
     console.error(`${name}, run ${seed} of ${runs}`)
     const gap = gapUs === 0 ? {} : { gap: `${seed * gapUs}us` }
@@ -182,25 +184,32 @@ async function measure({ name, gapUs, figures }, program, { runs, reno, linux })
     }
     const own = runLab(trial)
     all.putnext.push(own)
+    if (more) all.linuxGrowth.push(runLab({ ...trial, variables: { ...gap, congestion: 'linux-growth' } }))
     all.ns3.push(await runNs3(program, trial, own.flows))
     if (linux) all.linux.push(runLinux(trial))
     // Lets a signal end the script, now that no lab is up.
     await nextTurn()
   }
   /** @param {string} figure @param {(run: Run) => number | null | undefined} read @param {boolean} hasLinux */
-  const row = (figure, read, hasLinux) => {
+  const row = (figure, read, hasLinux, own = all.putnext) => {
     const of = (/** @type {Run[]} */ side) => {
       const values = side.map(run => read(run) ?? Number.NaN)
       if (!values.every(Number.isFinite)) throw new Error(`a run of ${name} lacks "${figure}"`)
       return summarize(values)
     }
-    const sides = { putnext: of(all.putnext), ns3: of(all.ns3), linux: hasLinux ? of(all.linux) : null }
+    const sides = { putnext: of(own), ns3: of(all.ns3), linux: hasLinux ? of(all.linux) : null }
     return { experiment: name, figure, ...sides, ratio: sides.putnext.mean / sides.ns3.mean }
   }
-  const judged = Object.entries(figures)
-    .map(([figure, read]) => row(figure, ({ outcome }) => read(outcome), linux))
-    .map(one => ({ ...one, verdict: verdictOf(one.putnext.mean, one.ns3.mean, one.linux?.mean ?? null) }))
-  return [...judged, { ...row('CPU time, s', ({ cpuSeconds }) => cpuSeconds, false), verdict: null }]
+  /** @param {Experiment['figures']} some @param {Run[]} own */
+  const judge = (some, own) =>
+    Object.entries(some)
+      .map(([figure, read]) => row(figure, ({ outcome }) => read(outcome), linux, own))
+      .map(one => ({ ...one, verdict: verdictOf(one.putnext.mean, one.ns3.mean, one.linux?.mean ?? null) }))
+  return [
+    ...judge(figures, all.putnext),
+    ...judge(more ?? {}, all.linuxGrowth),
+    { ...row('CPU time, s', ({ cpuSeconds }) => cpuSeconds, false), verdict: null },
+  ]
 }
 
 /** @param {Awaited<ReturnType<typeof measure>>} rows */

@@ -16,6 +16,7 @@
  * @property {string} name of its lab file too
  * @property {number} gapUs time between the flows' starts in the first run; 0 if the seed decides the starts
  * @property {Readonly<Record<string, (outcome: Outcome) => number | null | undefined>>} figures by their titles
+ * @property {Experiment['figures']} [withLinuxGrowth] figures that Putnext gives in another run, with linux-growth.mjs
  */
 
 /** Largest relative difference at which two figures agree. */
@@ -27,8 +28,8 @@ const PROPAGATION_MS = 20
 const SUM = { 'sum, Mbit/s': ({ bitsPerSecond }) => bitsPerSecond / 1e6 }
 /** @type {Experiment['figures']} */
 const QUEUE = { 'mean queueing delay, ms': ({ queueDelay }) => queueDelay?.meanMs }
-/** @type {Experiment['figures']} */
-const DROPS = { 'drops, %': ({ drops, packets }) => (100 * drops) / (drops + packets) }
+const dropsOf = (/** @type {Outcome} */ { drops, packets }) => (100 * drops) / (drops + packets)
+const DROPS = { 'drops, %': dropsOf }
 /** @type {Experiment['figures']} */
 const MEDIAN = { 'median completion, ms': ({ completion }) => completion?.p50Ms }
 
@@ -63,6 +64,7 @@ export const EXPERIMENTS = [
       ...DROPS,
       "probes' mean wait, ms": ({ probeDelay }) => (probeDelay?.meanMs ?? Number.NaN) - PROPAGATION_MS,
     },
+    withLinuxGrowth: { "drops with Linux's growth, %": dropsOf },
   },
 ]
 
@@ -79,7 +81,7 @@ export function verdictOf(putnext, ns3, linux) {
 }
 
 /** Figures that are known to exceed Linux's. docs/benchmarks/ns3.md gives the reason. */
-const KNOWN = ['dumbbell: drops, %', 'step: drops, %']
+const KNOWN = ['dumbbell: drops, %', 'step: drops, %', 'fq-codel: drops, %']
 /** Largest ratio to Linux's figure that this reason covers. */
 const KNOWN_RATIO_MAX = 2
 

@@ -3,6 +3,7 @@ version: 1
 name: fq-codel
 mode: sim
 variables: { kind: stack, congestion: cubic, gap: 100ms }
+modules: [./linux-growth.mjs]
 defaults: { node: { kind: $kind } }
 nodes: { a: {}, r: {}, b: {} }
 links:
