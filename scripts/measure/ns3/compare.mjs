@@ -35,8 +35,8 @@ about two minutes. docs/benchmarks/ns3.md describes the method.
   --json        print the figures of each run too, as JSON
 
 With --linux, exits with 3 if a figure is neither within ${100 * TOLERANCE} % of ns-3's or Linux's, nor between the two.
-The drops of long flows, a known difference, may reach twice Linux's. For fq-codel, another run gives Putnext's
-CUBIC the slower growth of Linux's, and its drops have no such allowance.
+With CUBIC, the drops of long flows are a known difference, and may reach twice Linux's. For fq-codel, another run
+gives Putnext's CUBIC the slower growth of Linux's, and its drops have no such allowance.
 
 Needs a build, and Debian's g++ and libns3-dev.`
 
@@ -249,7 +249,7 @@ async function compare(options) {
     .filter(({ verdict }) => verdict === 'differs')
     .filter(
       ({ experiment, figure, putnext, linux }) =>
-        !isKnown(experiment, figure, putnext.mean / Number(linux?.mean)),
+        options.reno || !isKnown(experiment, figure, putnext.mean / Number(linux?.mean)),
     )
     .map(({ experiment, figure }) => `${experiment}: ${figure}`)
   if (missed.length > 0) fail(`these figures differ from both ns-3 and Linux: ${missed.join('; ')}`, 3)
