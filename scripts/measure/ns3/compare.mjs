@@ -170,7 +170,7 @@ async function runNs3(program, { file, variables }, flows) {
 const summarize = values => ({ mean: values.reduce((sum, one) => sum + one) / values.length, values })
 
 /** @param {Experiment} experiment @param {string} program @param {ReturnType<typeof readOptions>} options */
-async function measure({ name, gapUs, figures, withLinuxGrowth }, program, { runs, reno, linux }) {
+async function measure({ name, gapUs, figures, withLinuxGrowth, forLinux }, program, { runs, reno, linux }) {
   /** @type {Record<'putnext' | 'linuxGrowth' | 'ns3' | 'linux', Run[]>} */
   const all = { putnext: [], linuxGrowth: [], ns3: [], linux: [] }
   const more = reno ? undefined : withLinuxGrowth
@@ -186,7 +186,7 @@ async function measure({ name, gapUs, figures, withLinuxGrowth }, program, { run
     all.putnext.push(own)
     if (more) all.linuxGrowth.push(runLab({ ...trial, variables: { ...gap, congestion: 'linux-growth' } }))
     all.ns3.push(await runNs3(program, trial, own.flows))
-    if (linux) all.linux.push(runLinux(trial))
+    if (linux) all.linux.push(runLinux({ ...trial, variables: { ...trial.variables, ...forLinux } }))
     // Lets a signal end the script, now that no lab is up.
     await nextTurn()
   }

@@ -17,6 +17,7 @@
  * @property {number} gapUs time between the flows' starts in the first run; 0 if the seed decides the starts
  * @property {Readonly<Record<string, (outcome: Outcome) => number | null | undefined>>} figures by their titles
  * @property {Experiment['figures']} [withLinuxGrowth] figures that Putnext gives in another run, with linux-growth.mjs
+ * @property {Readonly<Record<string, string>>} [forLinux] variables of the lab file in the run with kernel hosts
  */
 
 /** Largest relative difference at which two figures agree. */
@@ -65,6 +66,8 @@ export const EXPERIMENTS = [
       "probes' mean wait, ms": ({ probeDelay }) => (probeDelay?.meanMs ?? Number.NaN) - PROPAGATION_MS,
     },
     withLinuxGrowth: { "drops with Linux's growth, %": dropsOf },
+    // Frames of 1,500 bytes, as in the simulators. A frame of 1,514 uses up a whole quantum, and changes the turns.
+    forLinux: { mtu: '1486' },
   },
 ]
 

@@ -2,9 +2,9 @@
 version: 1
 name: fq-codel
 mode: sim
-variables: { kind: stack, congestion: cubic, gap: 100ms }
+variables: { kind: stack, congestion: cubic, gap: 100ms, mtu: 1500 }
 modules: [./linux-growth.mjs]
-defaults: { node: { kind: $kind } }
+defaults: { node: { kind: $kind }, link: { mtu: $mtu } }
 nodes: { a: {}, r: {}, b: {} }
 links:
   - a -- r
