@@ -2,7 +2,7 @@
 import { lstatSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { noteReads, requiredFiles } from '../../../../stack/host/file/loaded-files.ts'
-import { distFile } from '../../../../stack/host/package-path.ts'
+import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 import type { PinnedInput, PinnedSpec } from '../job/pinned-spec.ts'
 import { type CodeFile, StepKind } from '../mapreduce-types.ts'
 import { loadSteps, type VerifiedSteps } from '../steps/load-steps.ts'
@@ -11,6 +11,8 @@ import { changedError, SubmittedFile } from './file-version.ts'
 
 /** Files that the kernel makes up, whose times say nothing. */
 const VIRTUAL = /^\/(?:proc|sys|dev)\//
+/** Putnext itself is not the job's code: a worker may install or upgrade it after the job was submitted. */
+const OWN = ['dist/', 'prebuilds/', 'build/putnext.node', 'package.json'].map(path => PACKAGE_ROOT + path)
 
 export class ThreadCode {
   private readonly spec: PinnedSpec
@@ -94,7 +96,7 @@ function checkStart(input: PinnedInput): void {
 
 /** True if a file changed after `thanMs`. A switched symbolic link in its path counts too. */
 function isNewer(path: string, thanMs: number): boolean {
-  if (VIRTUAL.test(path) || path.startsWith(distFile(''))) return false
+  if (VIRTUAL.test(path) || OWN.some(own => path.startsWith(own))) return false
   try {
     const stats = statSync(path)
     if (!stats.isFile()) return false

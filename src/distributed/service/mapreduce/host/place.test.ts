@@ -5,10 +5,12 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { until } from '../../../../../test/support/until.ts'
+import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 import { statFields } from '../../../../stack/host/process/processes.ts'
 import { titled } from '../../../../stack/host/testing/requirements.ts'
 import { codeOf } from '../job/code-files.ts'
 import { type GivenJob, jobSpec, stepWith } from '../job/given-job.ts'
+import type { PinnedSpec } from '../job/pinned-spec.ts'
 import type { JobSpec } from '../mapreduce-types.ts'
 import type { MapWork } from '../workplace.ts'
 import { HostPlace } from './place.ts'
@@ -108,6 +110,21 @@ describe.skipIf(!isBuilt)(titled('tasks on threads', isBuilt ? '' : 'dist is not
       name: 'Error',
       message: `${at(name)} has changed since the job was submitted`,
     })
+  })
+
+  it('a worker may have installed Putnext after the job was submitted', async () => {
+    fs.mkdirSync(at('node_modules'))
+    fs.symlinkSync(PACKAGE_ROOT, at('node_modules/putnext'))
+    const module = `import 'putnext'
+      import 'putnext/mapreduce'
+      import 'putnext/node'
+      export const map = (line, emit) => emit(line, 1)`
+    const early = (spec: PinnedSpec): PinnedSpec => ({ ...spec, code: { ...spec.code!, submittedMs: 1 } })
+    expect(await map(early(specOf(`sh ${write('map', 'cat')}`)))).toBe('a\t\nb\t\n')
+    expect(await map(early(specOf(write('uses.mjs', module))))).toBe('a\t1\nb\t1\n')
+    const example = join(PACKAGE_ROOT, 'docs/examples/labs/tour.yaml')
+    const reader = `${module}; (await import('node:fs')).readFileSync('${example}')`
+    await expect(map(early(specOf(write('reads.mjs', reader))))).rejects.toThrow(`${example} has changed`)
   })
 
   it('a table behind a link that was switched is named', async () => {
