@@ -15,6 +15,7 @@ const LABS = [
   ['0.2.0', 'farm.yaml'],
   ['0.3.0', 'trust.yaml'],
   ['0.4.0', 'transport.yaml'],
+  ['0.6.0', 'tour.yaml'],
 ] as const
 const reason = missing('shim', 'namespaces', 'tun')
 

@@ -15,6 +15,7 @@ it.each([
   ['0.4.0', 'lab.jsonl.gz', ['connection', 'finding', 'plumbing', 'queue']],
   ['0.4.0', 'simulated.jsonl.gz', ['connection']],
   ['0.5.0', 'lab.jsonl.gz', ['connection', 'finding', 'plumbing', 'queue', 'tunnel']],
+  ['0.6.0', 'lab.jsonl.gz', ['connection', 'finding', 'plumbing', 'queue']],
 ])('%s: %s gives its outline and every entry', (version, name, otherTypes) =>
   inTemporaryFolder(async folder => {
     await unpack(join(HERE, version, 'data/recordings/written.tar.gz'), folder)

@@ -9,7 +9,7 @@ import { describeSurface, missingFrom } from './surface.mjs'
 import { NOT_BUILT, ROOT } from './today.ts'
 
 it('every release is recorded', () => {
-  expect(VERSIONS).toEqual(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'])
+  expect(VERSIONS).toEqual(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'])
   expect(VERSIONS.at(-1)).toBe(LAST_RELEASE.version)
 })
 

@@ -40,6 +40,12 @@ export const RELEASES = [
       ]),
     ),
   },
+  {
+    version: '0.6.0',
+    commit: 'c07041e619ce58963aa7b45c4167c0da21857ef2',
+    date: '2027-01-03T13:39:08Z',
+    mayFall: {},
+  },
 ]
 
 export const LAST_RELEASE = /** @type {Release} */ (RELEASES.at(-1))
