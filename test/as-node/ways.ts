@@ -16,6 +16,8 @@ export interface ProbeReport {
   readonly kernelCalls: readonly string[]
 }
 
+const CLOSED_PORTS = { first: 23_611, last: 23_710 }
+
 const program = (name: string): string => fileURLToPath(new URL(`ways/${name}`, import.meta.url))
 
 /** @returns the report of each probe, by its title */
@@ -111,14 +113,22 @@ async function ready(node: ChildProcess, closed: Promise<unknown>): Promise<void
 
 /**
  * Returns a port of the kernel's loopback that refuses connections: that of a connected client. `putnext run` tries the
- * kernel when the node refuses, and must not find a stranger's server there.
+ * kernel when the node refuses, and must not find a stranger's server there. The port lies below the ephemeral ports,
+ * because our stack does not see the reservation, and could give the same number to a probe's server.
  */
 async function reserveClosedPort(cleanups: (() => unknown)[]): Promise<number> {
   const server = net.createServer(socket => socket.resume()).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as net.AddressInfo
-  const client = net.connect({ port, host: '127.0.0.1', localAddress: '127.0.0.1' })
-  await once(client, 'connect')
-  cleanups.push(() => server.close() && client.end())
-  return client.localPort!
+  cleanups.push(() => server.close())
+  for (let localPort = CLOSED_PORTS.first; ; localPort++) {
+    const client = net.connect({ port, host: '127.0.0.1', localAddress: '127.0.0.1', localPort })
+    try {
+      await once(client, 'connect')
+      cleanups.push(() => client.end())
+      return localPort
+    } catch (error) {
+      if (localPort === CLOSED_PORTS.last) throw error
+    }
+  }
 }
