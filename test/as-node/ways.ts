@@ -2,10 +2,10 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import net from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { freePort } from '../support/free-port.ts'
 import { MAIN } from '../support/kept-process.ts'
 import type { Way } from './probe.ts'
 
@@ -15,8 +15,6 @@ export interface ProbeReport {
   /** Calls that opened a TCP or UDP socket of the kernel. */
   readonly kernelCalls: readonly string[]
 }
-
-const CLOSED_PORTS = { first: 23_611, last: 23_710 }
 
 const program = (name: string): string => fileURLToPath(new URL(`ways/${name}`, import.meta.url))
 
@@ -33,7 +31,7 @@ export async function runProbes(way: Way | 'kernel', titles: string[]): Promise<
       PROBE_WAY: way,
       PROBE_JOB: job,
       PROBE_FIFO: makeFifo(join(directory, 'fifo')),
-      PROBE_CLOSED_PORT: String(await reserveClosedPort(cleanups)),
+      PROBE_CLOSED_PORT: String(await freePort()),
     }
     const reports = new Map<string, ProbeReport>()
     while (reports.size < titles.length) {
@@ -109,26 +107,4 @@ async function ready(node: ChildProcess, closed: Promise<unknown>): Promise<void
     closed.then(() => false),
   ])
   if (!isReady) throw new Error(`the node did not start: ${(await log).join('')}`)
-}
-
-/**
- * Returns a port of the kernel's loopback that refuses connections: that of a connected client. `putnext run` tries the
- * kernel when the node refuses, and must not find a stranger's server there. The port lies below the ephemeral ports,
- * because our stack does not see the reservation, and could give the same number to a probe's server.
- */
-async function reserveClosedPort(cleanups: (() => unknown)[]): Promise<number> {
-  const server = net.createServer(socket => socket.resume()).listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as net.AddressInfo
-  cleanups.push(() => server.close())
-  for (let localPort = CLOSED_PORTS.first; ; localPort++) {
-    const client = net.connect({ port, host: '127.0.0.1', localAddress: '127.0.0.1', localPort })
-    try {
-      await once(client, 'connect')
-      cleanups.push(() => client.end())
-      return localPort
-    } catch (error) {
-      if (localPort === CLOSED_PORTS.last) throw error
-    }
-  }
 }

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream'
 import tls from 'node:tls'
 import { describe, expect, it } from 'vitest'
 import { connectTls, createServer, netOn, serve } from '../../src/stack/socket/net/net.ts'
-import { Log, type Socket, thrown, watch } from '../support/socket/compare-net.ts'
+import { closedPort, Log, type Socket, thrown, watch } from '../support/socket/compare-net.ts'
 import { compareWorlds, IDENTITY, listen, names, type Scenario, stack, stop, TRUST } from './worlds.ts'
 
 /** One address is asked for; the types of TLS do not know the option. */
@@ -67,10 +67,8 @@ const scenarios: Record<string, Scenario> = {
     await stop(server)
   },
 
-  'nothing listens': async ({ tlsConnect, net }, log) => {
-    const server = net.createServer()
-    const port = await listen(log, server)
-    await stop(server)
+  'nothing listens': async ({ tlsConnect }, log) => {
+    const port = await closedPort(log)
     const client = watchSecure(log, 'client', tlsConnect({ port, host: '127.0.0.1' }))
     await new Promise(resolve => client.once('close', resolve))
   },

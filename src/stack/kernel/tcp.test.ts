@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import http from 'node:http'
 import net from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { freePort } from '../../../test/support/free-port.ts'
 import { Plain } from '../../../test/support/kernel/plain.ts'
 import { until } from '../../../test/support/until.ts'
 import type { StackError } from '../base/errors.ts'
@@ -189,8 +190,7 @@ describe('what goes wrong', () => {
     })
 
   it('nothing listens: refused', async () => {
-    const port = await plain.listen('127.0.0.1', () => {})
-    plain.close()
+    const port = await freePort()
     const connection = TcpConnection.connect(host.runtime, { address: '127.0.0.1', port })
     const [reason, error] = await fate(connection)
     expect(reason).toBe('refused')

@@ -13,6 +13,7 @@ import { Encoder } from '../../../src/distributed/service/protobuf/encode.ts'
 import { bytes, int64, make, messageType, string } from '../../../src/distributed/service/protobuf/fields.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { TcpListener } from '../../../src/stack/socket/index.ts'
+import { freePort } from '../../support/free-port.ts'
 
 const note = messageType('test.Note', { text: string(1), body: bytes(2), count: int64(3) })
 type Note = typeof note.none
@@ -245,9 +246,7 @@ describe('interop/etcd/grpc: our client', () => {
     })
     await expect(other.call(echo, {})).rejects.toMatchObject({ status: 'UNAVAILABLE' })
     lonely.close()
-    const nobody = await listen()
-    const { port } = nobody.local
-    nobody.close()
+    const port = await freePort()
     await expect(GrpcClient.connect(host, { address: '127.0.0.1', port })).rejects.toMatchObject({
       code: 'ERR_CONN_REFUSED',
     })

@@ -70,7 +70,7 @@ describe.skipIf(reason !== '')(titled("every type with C, on the kernel's socket
   })
 
   it.each(WAYS)('%s, %s: our client and a server in C', async (transport, address) => {
-    const port = await freePort(address)
+    const port = await freePort()
     const child = spawn(programs.server, [transport, address, String(port), BUFFER])
     ends.push(() => child.kill())
     await new Promise(resolve => child.stdout.once('data', resolve))

@@ -6,6 +6,7 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import { type Net, netOn } from '../../../src/stack/socket/net/net.ts'
+import { freePort } from '../free-port.ts'
 import { makeNetHost } from './host.ts'
 
 export type Module = typeof net
@@ -126,6 +127,9 @@ export async function listen(log: Log, server: Server, host = '127.0.0.1'): Prom
   await once(server, 'listening')
   return log.port((server.address() as net.AddressInfo).port)
 }
+
+/** @returns a port on which no server listens, in the kernel or in our stack */
+export const closedPort = async (log: Log): Promise<number> => log.port(await freePort())
 
 export const closed = (socket: Socket): Promise<unknown> =>
   new Promise(resolve => socket.once('close', resolve))

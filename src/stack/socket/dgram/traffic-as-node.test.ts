@@ -1,5 +1,6 @@
 /** See `test/support/socket/compare.ts`: what a program sees of a socket is the same on node:dgram and on ours. */
 import { describe, expect, it } from 'vitest'
+import { freePort } from '../../../../test/support/free-port.ts'
 import {
   bound,
   close,
@@ -16,9 +17,7 @@ import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
 const closedPort =
   (type: 'udp4' | 'udp6', address: string): Scenario =>
   async (module, log) => {
-    const server = await bound(module, log, 'server')
-    const { port } = server.address()
-    await close(server)
+    const port = await freePort()
     const client = await bound(module, log, 'client', type)
     client.connect(port, address)
     await event(client, 'connect')

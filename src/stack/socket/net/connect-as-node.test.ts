@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest'
 import {
   close,
   closed,
+  closedPort,
   listen,
   runOnBoth,
   type Scenarios,
@@ -44,9 +45,7 @@ const scenarios: Scenarios = {
   },
 
   'refused: the error, and the events': async (module, log) => {
-    const server = module.createServer()
-    const port = await listen(log, server)
-    await close(server)
+    const port = await closedPort(log)
     const client = watch(log, 'client', module.connect(port, '127.0.0.1'))
     client.on('error', () => log.add('client', 'at error', state(client)))
     await closed(client)
@@ -54,9 +53,7 @@ const scenarios: Scenarios = {
   },
 
   'refused on IPv6 (needs ::1)': async (module, log) => {
-    const server = module.createServer()
-    const port = await listen(log, server, '::1')
-    await close(server)
+    const port = await closedPort(log)
     const client = watch(log, 'client', module.connect(port, '::1'))
     await closed(client)
   },
@@ -188,9 +185,7 @@ const scenarios: Scenarios = {
   },
 
   'written before a connection that is refused': async (module, log) => {
-    const server = module.createServer()
-    const port = await listen(log, server)
-    await close(server)
+    const port = await closedPort(log)
     const client = module.connect(port, '127.0.0.1')
     client.write('one', error => log.add('client', 'one', error))
     client.write('two', error => log.add('client', 'two', error))
@@ -243,8 +238,7 @@ const scenarios: Scenarios = {
 
   'connected again after it was refused': async (module, log) => {
     const server = module.createServer(peer => peer.end('hello'))
-    const port = await listen(log, server)
-    await close(server)
+    const port = await closedPort(log)
     const client = watch(log, 'client', new module.Socket())
     client.on('data', data => log.add('client', 'data', String(data)))
     client.connect(port, '127.0.0.1')
@@ -276,10 +270,7 @@ const scenarios: Scenarios = {
   },
 
   'a local port in the error of a connection that is refused': async (module, log) => {
-    const [first, second] = [module.createServer(), module.createServer()]
-    const port = await listen(log, first)
-    const localPort = await listen(log, second)
-    await close(first, second)
+    const [port, localPort] = [await closedPort(log), await closedPort(log)]
     const options = { port, host: '127.0.0.1', localAddress: '127.0.0.1', localPort }
     await closed(watch(log, 'client', module.connect(options)))
   },

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import {
   close,
   closed,
+  closedPort,
   listen,
   runOnBoth,
   type Scenarios,
@@ -10,6 +11,7 @@ import {
   watch,
 } from '../../../../test/support/socket/compare-net.ts'
 import { skipWithoutIpv6 } from '../../../../test/support/socket/family.ts'
+import { HANG_MS } from '../../../../test/support/until.ts'
 
 const answer =
   (...all: { address: string; family: number }[]): LookupFunction =>
@@ -21,7 +23,7 @@ const V4 = { address: '127.0.0.1', family: 4 }
 const V6 = { address: '::1', family: 6 }
 
 /** On a busy machine an attempt may take longer than the 250 ms after which Node tries the next address beside it. */
-const PATIENT = { autoSelectFamilyAttemptTimeout: 20_000 }
+const PATIENT = { autoSelectFamilyAttemptTimeout: HANG_MS }
 
 const scenarios: Scenarios = {
   'the lookup function and its event': async (module, log) => {
@@ -82,9 +84,7 @@ const scenarios: Scenarios = {
   },
 
   'several addresses, each once, the families in turns (needs ::1)': async (module, log) => {
-    const server = module.createServer()
-    const port = await listen(log, server)
-    await close(server)
+    const port = await closedPort(log)
     const lookup = answer(V4, V4, { address: 'nonsense', family: 4 }, V6, { address: '::1', family: 5 }, V6)
     const client = watch(log, 'client', module.connect({ port, host: 'many', lookup, ...PATIENT }))
     await closed(client)
@@ -92,9 +92,7 @@ const scenarios: Scenarios = {
   },
 
   'several addresses that all fail: an AggregateError (needs ::1)': async (module, log) => {
-    const server = module.createServer()
-    const port = await listen(log, server)
-    await close(server)
+    const port = await closedPort(log)
     const client = module.connect({ port, host: 'both', lookup: answer(V4, V6), ...PATIENT })
     watch(log, 'client', client)
     await closed(client)

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { get } from 'node:http'
-import { type AddressInfo, createServer } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { untilPasses } from '../../../../test/support/eventually.ts'
+import { freePort } from '../../../../test/support/free-port.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Wires } from '../../../node/links/wires.ts'
 import { Node } from '../../../node/node.ts'
@@ -26,14 +26,6 @@ async function start(view: object, others = {}): Promise<readonly [Node, Node]> 
     return node
   }
   return [await one('n1', '10.0.0.1', { view }), await one('n2', '10.0.0.2', others)]
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  await once(server.close(), 'close')
-  return port
 }
 
 const statusFrom = (node: Node, port: number, headers = {}): Promise<number | undefined> =>

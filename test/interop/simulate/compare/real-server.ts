@@ -2,7 +2,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -12,6 +11,7 @@ import {
   type InstalledServer,
   type ServerPlace,
 } from '../../../../src/lab/simulate/server/description.ts'
+import { freePort } from '../../../support/free-port.ts'
 import { until } from '../../../support/until.ts'
 import type { StageServer } from './stage.ts'
 
@@ -47,14 +47,6 @@ function templateOf(server: InstalledServer): ServerPlace {
 export function removeTemplates(): void {
   for (const { directory } of templates.values()) rmSync(directory, { recursive: true })
   templates.clear()
-}
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, LOOPBACK)
-  await once(probe, 'listening')
-  const { port } = probe.address() as AddressInfo
-  await once(probe.close(), 'close')
-  return port
 }
 
 export class RealServer implements StageServer {

@@ -1,10 +1,10 @@
 /** A command that runs for long stays with its store, or continues with a restored one. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it, vi } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
+import { freePort } from '../../../../../test/support/free-port.ts'
 import { until } from '../../../../../test/support/until.ts'
 import { isAway } from '../../../../distributed/store/client/away.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
@@ -22,14 +22,6 @@ const env = { PUTNEXT_STATE_DIR: directory }
 const run = (line: string, signal = new AbortController().signal) =>
   runLine({ commands: COMMANDS, groups: GROUPS }, line, { env, signal })
 afterAll(() => rmSync(directory, { recursive: true }))
-
-const freePort = (): Promise<number> =>
-  new Promise(resolve => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as { port: number }
-      server.close(() => resolve(port))
-    })
-  })
 
 it.each([false, true])('calls reach only the first store and its successor (kernel: %s)', async kernel => {
   const port = await freePort()
