@@ -29,7 +29,6 @@ import { cacheOfUser } from '../support/user-cache.ts'
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 const PROBE = ['python3', '-SE', pathOf('compare-probe.py')]
-const TIMEOUT_MS = 180_000
 
 const rootWith = (bits: number[]): string[] => [
   '--inh-caps=-all',
@@ -132,54 +131,46 @@ describeOutside('alone and under exec', ['python3', 'bash', 'ssh', 'nohup'], out
     for (const server of servers) server.close()
   })
 
-  it.each(Object.entries(HOSTS))(
-    '%s',
-    async (_, host) => {
-      for (const [object, words] of host.network ?? []) {
-        const ip = (verb: string): void => void execFileSync('ip', [object, verb, ...words.split(' ')])
-        ip('add')
-        onTestFinished(() => ip('delete'))
-      }
-      const compare = async (title: string, expected: Results, ...before: string[]): Promise<void> => {
-        const printed = await runOn(outside, host, ...before, ...PROBE, ...Object.keys(expected))
-        expect.soft(JSON.parse(printed), title).toEqual(expected)
-      }
-      const alone = { ...ACTIONS, ...host.alone }
-      await compare('alone', alone)
+  it.each(Object.entries(HOSTS))('%s', async (_, host) => {
+    for (const [object, words] of host.network ?? []) {
+      const ip = (verb: string): void => void execFileSync('ip', [object, verb, ...words.split(' ')])
+      ip('add')
+      onTestFinished(() => ip('delete'))
+    }
+    const compare = async (title: string, expected: Results, ...before: string[]): Promise<void> => {
+      const printed = await runOn(outside, host, ...before, ...PROBE, ...Object.keys(expected))
+      expect.soft(JSON.parse(printed), title).toEqual(expected)
+    }
+    const alone = { ...ACTIONS, ...host.alone }
+    await compare('alone', alone)
 
-      const known: Results = Object.assign({}, ...differencesOn(host).map(({ underExec }) => underExec))
-      for (const [action, result] of Object.entries(known))
-        expect([result, undefined]).not.toContain(alone[action])
-      const exec = [...PUTNEXT, 'exec', ...(host.flags ?? [])]
-      await compare('under exec', { ...alone, ...known }, ...exec, '--')
-      if (!host.alsoWithConnect) return
+    const known: Results = Object.assign({}, ...differencesOn(host).map(({ underExec }) => underExec))
+    for (const [action, result] of Object.entries(known))
+      expect([result, undefined]).not.toContain(alone[action])
+    const exec = [...PUTNEXT, 'exec', ...(host.flags ?? [])]
+    await compare('under exec', { ...alone, ...known }, ...exec, '--')
+    if (!host.alsoWithConnect) return
 
-      // With `connect` every name has a stand-in, so a missing one fails only when it is called.
-      const calls = Object.entries({ ...alone, ...known })
-        .filter(([action]) => action.startsWith('call'))
-        .map(([action, result]) => [action, result === 'not found' ? 'ECONNREFUSED' : result])
-      await compare('with connect', Object.fromEntries(calls), ...exec, '--connect', '../pass.mjs', '--')
-    },
-    TIMEOUT_MS,
-  )
+    // With `connect` every name has a stand-in, so a missing one fails only when it is called.
+    const calls = Object.entries({ ...alone, ...known })
+      .filter(([action]) => action.startsWith('call'))
+      .map(([action, result]) => [action, result === 'not found' ? 'ECONNREFUSED' : result])
+    await compare('with connect', Object.fromEntries(calls), ...exec, '--connect', '../pass.mjs', '--')
+  })
 
   it.each<ComparedHost>([
     { account: 'user' },
     { account: 'container', etc: { 'nsswitch.conf': 'hosts: dns files\n' } },
-  ])(
-    'doctor names the differences that apply to $account',
-    async host => {
-      const text = (await runOn(outside, host, ...PUTNEXT, 'doctor')).split('under exec differs')[1]!
-      // Free low ports are named to all, although root has them on the host too.
-      for (const difference of DIFFERENCES.filter(
-        ({ named }) => named !== 'low ports' || host.account === 'user',
-      ))
-        expect
-          .soft(text.includes(difference.named), difference.row)
-          .toBe(differencesOn(host).includes(difference))
-    },
-    TIMEOUT_MS,
-  )
+  ])('doctor names the differences that apply to $account', async host => {
+    const text = (await runOn(outside, host, ...PUTNEXT, 'doctor')).split('under exec differs')[1]!
+    // Free low ports are named to all, although root has them on the host too.
+    for (const difference of DIFFERENCES.filter(
+      ({ named }) => named !== 'low ports' || host.account === 'user',
+    ))
+      expect
+        .soft(text.includes(difference.named), difference.row)
+        .toBe(differencesOn(host).includes(difference))
+  })
 })
 
 it('the manual lists each difference', () => {

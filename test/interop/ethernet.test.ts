@@ -12,7 +12,7 @@ import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
 import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
 const tools = ['arping', 'ndisc6', 'iperf3'].filter(name => findProgram([name]) === null)
@@ -63,8 +63,10 @@ describe.skipIf(reason !== '')(
     const kernelPing = async (address: string): Promise<number> =>
       (await inside('ping', '-c', '3', '-i', '0.05', '-W', '60', address)).code
 
-    const ping = (node: Node, address: string, bytes = 56) =>
-      node.network.ping({ address, sequence: 1, bytes, timeoutMs: 5_000 })
+    const ping = (node: Node, address: string, bytes = 56, timeoutMs = HANG_MS) =>
+      node.network.ping({ address, sequence: 1, bytes, timeoutMs })
+    /** A ping whose answer may never come. */
+    const tryPing = (node: Node, address: string) => ping(node, address, 56, 5_000)
 
     it('the kernel and a node find each other, in both families', async () => {
       const node = await start('n1', { links: [tap(2, { mac: MAC })] })
@@ -150,12 +152,12 @@ describe.skipIf(reason !== '')(
         }
         expect(deviceOf(node).counters['tx-errors']).toBe(0)
         control.setUp('v1', false)
-        expect(await ping(node, '10.77.1.1')).not.toMatchObject({ kind: 'reply' })
+        expect(await tryPing(node, '10.77.1.1')).not.toMatchObject({ kind: 'reply' })
         control.setUp('v1')
         // What was asked of the neighbour while the interface was down may fail for a moment.
-        await until(async () => (await ping(node, '10.77.1.1')).kind === 'reply')
+        await until(async () => (await tryPing(node, '10.77.1.1')).kind === 'reply')
         control.remove('v1')
-        await ping(node, '10.77.1.1')
+        await tryPing(node, '10.77.1.1')
         await until(() => node.status().links[0]!.state === 'device gone')
       },
     )

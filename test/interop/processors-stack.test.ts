@@ -9,6 +9,7 @@ import { Node } from '../../src/node/node.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { HANG_MS } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const reason = [
@@ -89,7 +90,7 @@ describe.skipIf(reason !== '')(titled('a node with several processors', reason),
       expect(node.network.counters()['share']!['received']).toBeGreaterThan(0)
       for (const address of ['10.77.1.1', 'fd77:1::1'])
         expect(
-          await node.network.ping({ address, sequence: 1, bytes: 4_000, timeoutMs: 20_000 }),
+          await node.network.ping({ address, sequence: 1, bytes: 4_000, timeoutMs: HANG_MS }),
         ).toMatchObject({
           kind: 'reply',
         })

@@ -14,7 +14,7 @@ import { shim as loaded, missing, missingProgram, titled } from '../../src/stack
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { flat } from '../../src/stack/streams/testing/messages.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const tools = ['iperf3', 'python3'].filter(name => findProgram([name]) === null).map(name => `no ${name}`)
 const reason = [missing('shim', 'namespaces', 'ip', 'packet'), ...tools].filter(Boolean).join(', ')
@@ -31,7 +31,7 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
   let node: Node | null = null
 
   const inside = async (netns: string, script: string): Promise<string> =>
-    (await promisify(execFile)('ip', ['netns', 'exec', netns, 'sh', '-ec', script], { timeout: 50_000 }))
+    (await promisify(execFile)('ip', ['netns', 'exec', netns, 'sh', '-ec', script], { timeout: HANG_MS }))
       .stdout
 
   beforeEach(async () => {
@@ -68,7 +68,7 @@ describe.skipIf(reason !== '')(titled('tunnels and VLANs of kernel hosts', reaso
     ['balancer', 'udpcsum', '10.5.2.2', '10.5.1.9'],
   ] as const)(
     'TCP inside VXLAN passes a %s (%s)',
-    { timeout: 60_000 },
+
     async ([role, sums, far, called], { skip }) => {
       const tunnel = (own: string, other: string, inner: number): string => `
       ip address add ${own}/24 dev eth0; ip route add default via ${own.replace(/\d+$/, '254')}

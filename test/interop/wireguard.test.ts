@@ -27,7 +27,7 @@ import {
   publicKeyOf,
 } from '../support/driver/wireguard.ts'
 import { seededBytes } from '../support/seed.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide/shell.ts'
 
 const tools = ['wireguard-go', 'wg', 'nc', 'ping', 'curl', 'setpriv', 'dnsmasq'].filter(
@@ -61,7 +61,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
 
   const sh = async (script: string, before: string[] = [], env = process.env): Promise<string> => {
     const [program = '', ...args] = [...before, 'sh', '-ec', script]
-    return (await promisify(execFile)(program, args, { cwd: directory, env, timeout: 55_000 })).stdout
+    return (await promisify(execFile)(program, args, { cwd: directory, env, timeout: HANG_MS })).stdout
   }
   const there = (script: string): Promise<string> => sh(script, ['ip', 'netns', 'exec', far])
   const pingFromThere = (): Promise<string> => there('ping -c 1 -w 50 -i 0.2 10.9.0.1')
@@ -287,7 +287,6 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       await until(
         () => events.includes('ready: office-vpn') || running.exitCode !== null,
         'the start of the node',
-        50_000,
       )
       expect(events).toContain('Office VPN.conf:5: PostUp is not run')
       const user = (script: string): Promise<string> => sh(script, AS_NOBODY, env)

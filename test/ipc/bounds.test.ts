@@ -9,7 +9,7 @@ import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { SUPER_BLOCK_BYTES } from '../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 import { echo, exchange, FAR, frame, hello, noise, Pair, sha } from './programs.ts'
 
 const reason = missing('shim')
@@ -217,7 +217,7 @@ describe.skipIf(reason !== '')(titled('ipc: what one client can hold', reason), 
     const blocks: Mblk[] = []
     while (arena.spares(SUPER_BLOCK_BYTES)) blocks.push(allocb(arena, SUPER_BLOCK_BYTES)!)
     try {
-      expect((await pair.attach({ timeoutMs: 25_000 })).node.name).toBe('near')
+      expect((await pair.attach({ timeoutMs: HANG_MS })).node.name).toBe('near')
     } finally {
       for (const block of blocks) freemsg(block)
     }

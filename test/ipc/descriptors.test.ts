@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { attach, type IpcClient } from '../../src/stack/ipc/index.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const reason = missing('shim')
@@ -43,7 +43,7 @@ describe.skipIf(reason !== '')(titled('ipc: no descriptor left', reason), () => 
 
     let refusal: unknown = null
     while (refusal === null && clients.length < ATTACHED_MAX)
-      await attach(path, { timeoutMs: 25_000 }).then(
+      await attach(path, { timeoutMs: HANG_MS }).then(
         client => clients.push(client),
         error => (refusal = error),
       )
@@ -52,12 +52,12 @@ describe.skipIf(reason !== '')(titled('ipc: no descriptor left', reason), () => 
       message: expect.stringContaining('no file descriptor left (EMFILE)'),
     })
     for (let i = 0; i < 3; i++)
-      await expect(attach(path, { timeoutMs: 25_000 })).rejects.toMatchObject({ code: 'ERR_BUSY' })
+      await expect(attach(path, { timeoutMs: HANG_MS })).rejects.toMatchObject({ code: 'ERR_BUSY' })
     expect(log.match(/no file descriptor/g)).toHaveLength(1)
 
     for (const client of clients.splice(0, 3)) await client.close()
     await until(async () => {
-      const client = await attach(path, { timeoutMs: 25_000 }).catch(() => null)
+      const client = await attach(path, { timeoutMs: HANG_MS }).catch(() => null)
       if (client !== null) clients.push(client)
       return client !== null
     }, 'a place')

@@ -24,7 +24,7 @@ import { verdictBetween } from '../../src/stack/base/verdict-sum.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { playEvents } from '../../src/tools/cli/lab/lab-play.ts'
-import { until } from '../support/until.ts'
+import { HANG_S, until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason =
@@ -90,7 +90,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
   const inside = (node: string, ...command: string[]) =>
     run('ip', ['netns', 'exec', `${LAB}-${node}`, ...command])
   /** Load only lengthens a round trip. @returns NaN without an answer */
-  const pingMs = (wait = '20', to = B): number =>
+  const pingMs = (wait = `${HANG_S}`, to = B): number =>
     Number(/time=([\d.]+)/.exec(inside('a', 'ping', '-c1', '-W', wait, to).text)?.[1])
   const counters = async (node: string, name: string): Promise<unknown[]> =>
     (await new ControlClient(lab().directory.socket(node)).plumbing()).streams.flatMap(({ instances }) =>
@@ -197,9 +197,9 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
       ['b', 'ip address add 10.9.0.2/24 dev eth0'],
       ['a', 'ip link add inner link eth0 up type macvlan'],
       ['a', 'ip address add 10.9.0.1/24 dev inner'],
-      ['a', 'ping -c1 -W20 10.9.0.2'],
+      ['a', `ping -c1 -W${HANG_S} 10.9.0.2`],
       ['b', 'sysctl net.ipv4.icmp_echo_ignore_broadcasts=0'],
-      ['a', 'ping -c1 -W20 -b 10.9.0.255'],
+      ['a', `ping -c1 -W${HANG_S} -b 10.9.0.255`],
     ] as const
     for (const [node, line] of commands) expect(inside(node, ...line.split(' ')).code, line).toBe(0)
     expect(await counters('fabric', 'tally')).toEqual([
@@ -320,7 +320,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
       '',
       '{offload: false}',
     )
-    expect(pingMs('20', '10.77.3.2')).toBeGreaterThanOrEqual(29)
+    expect(pingMs(`${HANG_S}`, '10.77.3.2')).toBeGreaterThanOrEqual(29)
     expect(await counters('c', 'tally')).toEqual([{ up: 0, down: 1 }])
     expect([lab().process('c')!.pid, await askCable(lab().directory)]).toEqual([pid, []])
   })

@@ -17,6 +17,7 @@ import { readParameters, type TestParameters } from '../../src/node/services/ipe
 import { TcpNetwork } from '../../src/node/services/iperf/tcp-network.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import type { Runtime } from '../../src/stack/streams/runtime.ts'
+import { HANG_MS } from '../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const FILE = here('../../docs/examples/labs/cipher.yaml')
@@ -51,7 +52,7 @@ async function measure(
       port: 5_201,
       parameters: read.parameters,
       intervalSeconds: 1,
-      timeoutMs: 30_000,
+      timeoutMs: HANG_MS,
       report: line => lines.push(line),
     },
     new AbortController().signal,
@@ -99,7 +100,7 @@ async function measureDatagrams(
     port: 5_201,
     parameters: { ...read.parameters, blockBytes: 0, bitsPerSecond: 2_000_000, ...changes },
     intervalSeconds: 1,
-    timeoutMs: 30_000,
+    timeoutMs: HANG_MS,
     report: (line: IperfLine) => lines.push(line),
   }
   await run(runClient(options, new AbortController().signal)).finally(() => network.close())
@@ -154,7 +155,7 @@ it('in one process, under iperf', async () => {
     test => test,
   )
   expect(
-    await lab.node('a').network.ping({ address: 'fd77:3::2', sequence: 1, bytes: 1_200, timeoutMs: 60_000 }),
+    await lab.node('a').network.ping({ address: 'fd77:3::2', sequence: 1, bytes: 1_200, timeoutMs: HANG_MS }),
   ).toMatchObject({ kind: 'reply' })
   const modules = lab
     .node('b')

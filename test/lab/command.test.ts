@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { HANG_S } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -106,7 +107,7 @@ describe.skipIf(compiled !== '')(titled('lab commands: mistakes', compiled), () 
     const lab = await starting(/is up in this process/, file())
     expect(putnext('lab', 'status').code).toBe(0)
     for (const name of ['10.77.2.2', 'b', 'b.pncmd'])
-      expect(putnext('ping', 'pncmd/a', name, '-c', '1')).toMatchObject({ code: 0 })
+      expect(putnext('ping', 'pncmd/a', name, '-c', '1', '-W', `${HANG_S}s`)).toMatchObject({ code: 0 })
     expect(putnext('lab', 'ping', 'pncmd').text).toContain('4 of 4 pings answered')
     expect(putnext('lab', 'fault', 'down', 'b--a')).toMatchObject({ code: 0 })
     expect(putnext('lab', 'status').text).toMatch(/a--b +down/)

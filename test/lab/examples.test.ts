@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { StreamView } from '../../src/node/plumbing/plumbing.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
-import { HANG_MS } from '../support/until.ts'
+import { HANG_MS, HANG_S } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -36,7 +36,7 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
   }
   /** Datagrams that come back from port 7, asked from kernel sockets. */
   function echoes(namespace: string, address: string, count: number): number {
-    const { text } = inNamespace(namespace, process.execPath, ECHO, address, '7', String(count))
+    const { text } = inNamespace(namespace, process.execPath, ECHO, address, '7', `${count}`, `${HANG_MS}`)
     return (JSON.parse(text) as { received: number }).received
   }
   function pings(namespace: string, address: string, count: number): number {
@@ -134,7 +134,7 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
       state.remove()
     })
 
-    const stackPing = (node: string, address: string, wait = '60s'): number => {
+    const stackPing = (node: string, address: string, wait = `${HANG_S}s`): number => {
       const { summary } = result('ping', node, address, '-c', '5', '-i', '10ms', '-W', wait)
       return (summary as { received: number }).received
     }
@@ -158,7 +158,7 @@ describe.skipIf(reason !== '')(titled('the example labs, in namespaces', reason)
 
     it('a link is made slow and good again while all run', () => {
       expect(putnext('lab', 'fault', 'impair', 'n1--n2', '--delay', '15ms')).toMatchObject({ code: 0 })
-      const { summary } = result('ping', 'pair/n1', '10.77.2.2', '-c', '3', '-i', '10ms')
+      const { summary } = result('ping', 'pair/n1', '10.77.2.2', '-c', '3', '-i', '10ms', '-W', `${HANG_S}s`)
       expect((summary as { rtt: { min: number } }).rtt.min).toBeGreaterThanOrEqual(29)
       expect(result('lab', 'status', 'pair')).toMatchObject({
         labs: [{ links: [{ impair: { delay: '15ms' } }, {}] }],

@@ -19,7 +19,7 @@ import { cidrAddress } from '../../src/lab/topology/cidr-address.ts'
 import { nodeOf, type Topology } from '../../src/lab/topology/topology.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
-import { until } from '../support/until.ts'
+import { HANG_S, REACH_MS, until } from '../support/until.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason = missing('shim', 'packet', 'namespaces', 'tun', 'ip')
@@ -85,7 +85,7 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
       expect(await reconfigure(more, options())).toBe('changed')
       await echo('a node more')
       const [address] = (await client('a').status()).hosts['new']!
-      expect(await client('a').reach([address!], 5_000)).not.toContain(null)
+      expect(await client('a').reach([address!], REACH_MS)).not.toContain(null)
       expect(await unreached()).toEqual([])
 
       const less = file(ethernet, `{ ${a}, b: , k: { kind: linux } }`, '[a -- b, a -- k, b -- k]')
@@ -146,14 +146,14 @@ describe.skipIf(reason !== '')(titled('a lab whose file changes while it is up',
       )
     const old = ['c', 'hc'].flatMap(addressesOf)
     expect(await unreached()).toEqual([])
-    expect(await client('b').reach(old, 5_000)).not.toContain(null)
-    const fromKernel = (address: string): string =>
-      run('ip', ['netns', 'exec', `${LAB}-k`, 'ping', '-c', '1', '-W', '1', address]).text
+    expect(await client('b').reach(old, REACH_MS)).not.toContain(null)
+    const fromKernel = (address: string, seconds = 1): string =>
+      run('ip', ['netns', 'exec', `${LAB}-k`, 'ping', '-c', '1', '-W', `${seconds}`, address]).text
     const untilReached = async (addresses: readonly string[]): Promise<void> => {
       await until(async () => !(await client('b').reach([...addresses], 1_000)).includes(null))
       for (const address of addresses) await until(() => fromKernel(address).includes(' 0% packet loss'))
     }
-    for (const address of old) expect(fromKernel(address)).toContain(' 0% packet loss')
+    for (const address of old) expect(fromKernel(address, HANG_S)).toContain(' 0% packet loss')
 
     expect(await reconfigure(change('d'), options())).toBe('changed')
     expect(['d', 'hd'].flatMap(addressesOf)).toEqual(old)

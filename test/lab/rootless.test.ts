@@ -22,6 +22,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { whyNoProfiler } from '../../src/tools/copies/profiler.ts'
 import { freePort } from '../support/free-port.ts'
+import { HANG_S } from '../support/until.ts'
 import { cacheOfUser } from '../support/user-cache.ts'
 import { type HostState, hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
@@ -156,7 +157,7 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(preview).toContain('"change":{"ending":[],"restarting":["n1"],"added":["n2"]}')
     writeFileSync(file(), more)
     expect(putnext('lab', 'up', '--reconfigure', file())).toMatchObject({ code: 0 })
-    expect(putnext('ping', 'pnuser/n2', 'host', '-c', '1')).toMatchObject({ code: 0 })
+    expect(putnext('ping', 'pnuser/n2', 'host', '-c', '1', '-W', `${HANG_S}s`)).toMatchObject({ code: 0 })
     // Some servers overwrite their environment, and with it the lab's mark.
     const server = 'env -i sleep 300 >/dev/null 2>&1 & echo $!'
     const record = recordOf(Number(putnext('lab', 'exec', 'host', '--', 'sh', '-c', server).text))!

@@ -27,6 +27,7 @@ import { missing, shim, titled } from '../../src/stack/host/testing/requirements
 import { attach } from '../../src/stack/ipc/index.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { HostDisk } from '../../src/stack/machine/host-disk.ts'
+import { HANG_MS } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -52,7 +53,7 @@ links: [keeper -- switch, a -- switch, b -- switch, caller -- switch]
 
 const command = (words: string[], env: NodeJS.ProcessEnv): Promise<{ code: number; text: string }> =>
   new Promise(resolve => {
-    execFile(process.execPath, [CLI, ...words], { env, timeout: 60_000 }, (error, stdout, stderr) =>
+    execFile(process.execPath, [CLI, ...words], { env, timeout: HANG_MS }, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : 1, text: stdout + stderr }),
     )
   })
@@ -91,7 +92,7 @@ async function seen(host: SocketHost, address: string, port?: number, move?: Mov
     program,
     version,
     atMostOnce: 'required',
-    timeoutMs: 60_000,
+    timeoutMs: HANG_MS,
   })
   const totals = [await client.call(add, 1)]
   for (let i = 0; i < 2; i++) {

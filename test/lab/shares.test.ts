@@ -22,6 +22,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { seededBytes } from '../support/seed.ts'
+import { HANG_S } from '../support/until.ts'
 import { hostState, NO_STATE, run, temporaryState } from './host-state.ts'
 
 const reason =
@@ -88,7 +89,9 @@ const inside = (node: string, ...command: string[]) =>
 /** Load only lengthens a round trip. @returns NaN without an answer */
 function pingMs(from: string, to: string, ...options: string[]): number {
   const [address] = labs[0]!.node(to).addresses[0]!.split('/')
-  return Number(/time=([\d.]+)/.exec(inside(from, 'ping', '-c1', '-W20', ...options, address!).text)?.[1])
+  return Number(
+    /time=([\d.]+)/.exec(inside(from, 'ping', '-c1', `-W${HANG_S}`, ...options, address!).text)?.[1],
+  )
 }
 
 const expectLost = (from: string, to: string): void => expect(pingMs(from, to, '-W0.2')).toBeNaN()
@@ -229,6 +232,6 @@ describe.skipIf(reason !== '')(titled('shares of an Ethernet lab', reason), () =
     await fault('restart s')
     expectLost('h', 's')
     await fault('join sw--s')
-    expect(pingMs('h', 's', '-i0.2', '-w20')).not.toBeNaN()
+    expect(pingMs('h', 's', '-i0.2', `-w${HANG_S}`)).not.toBeNaN()
   })
 })

@@ -47,5 +47,5 @@ describe.skipIf(reason !== '')(titled('a sweep in namespaces', reason), () => {
     expect(labs).toEqual([expect.stringMatching(/^sweep-/)])
     expect(knownLabs(env.PUTNEXT_STATE_DIR)).toEqual([])
     expect(run('ip', ['netns']).text).not.toContain(labs[0])
-  }, 120_000)
+  })
 })

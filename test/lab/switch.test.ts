@@ -24,7 +24,6 @@ const APP = `const http = require('node:http')
 http.createServer((request, response) => response.end('read by whoever can')).listen(8080, () => console.log('listens'))
 `
 const SAID = 'read by whoever can'
-const COMMAND_MS = 120_000
 const TYPE_IPV4 = 0x0800
 /** Of the module cipher. */
 const PROTOCOL_SEALED = 253
@@ -42,7 +41,7 @@ describe.skipIf(reason !== '')(titled('docs/examples/labs/switch.yaml', reason),
   let env: NodeJS.ProcessEnv
   let shell: GuideShell
   const path = (name: string): string => join(directory.path, 'office', name)
-  const type = (line: string): Promise<string> => shell.run(line, COMMAND_MS)
+  const type = (line: string): Promise<string> => shell.run(line)
 
   beforeAll(() => {
     directory = temporaryState()

@@ -28,6 +28,7 @@ import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { RUN_SEED, seededBytes } from '../support/seed.ts'
+import { HANG_S } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
 
 const reason =
@@ -43,7 +44,7 @@ def open_in(path):
     s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
     s.setsockopt(263, 8, 1)
     s.bind(('eth0', 3))
-    s.settimeout(30)
+    s.settimeout(${HANG_S})
     return s
 sender, receiver = open_in(sys.argv[1]), open_in(sys.argv[2])
 for frame in map(bytes.fromhex, sys.argv[3:]):
@@ -140,7 +141,7 @@ function inside(node: string, ...command: string[]): Promise<string> {
 }
 
 const ping = (from: string, to: string, ...options: string[]): Promise<string> =>
-  inside(from, 'ping', '-c1', '-W30', ...options, addressOf(to))
+  inside(from, 'ping', '-c1', `-W${HANG_S}`, ...options, addressOf(to))
 
 async function fault(text: string): Promise<void> {
   for (const lab of labs) await applyEvent(lab, readEvent('at 0s', text, lab.topology))

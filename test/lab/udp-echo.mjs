@@ -1,11 +1,10 @@
 // A plain UDP program on the kernel's own sockets: sends datagrams to an echo service one after the other, checks that
-// each comes back as it went, and prints what it saw as JSON. Usage: node udp-echo.mjs ADDRESS PORT COUNT
+// each comes back as it went, and prints what it saw as JSON. Usage: node udp-echo.mjs ADDRESS PORT COUNT TIMEOUT_MS
 
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 
-const [address = '', port = '7', count = '100'] = process.argv.slice(2)
-const TIMEOUT_MS = 1_000
+const [address = '', port = '7', count = '100', timeoutMs = '1000'] = process.argv.slice(2)
 const BYTES = 64
 
 const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4')
@@ -17,7 +16,7 @@ function roundTrip(number) {
   const sent = Buffer.alloc(BYTES, `datagram ${number} `)
   const start = process.hrtime.bigint()
   return new Promise(settle => {
-    const timer = setTimeout(() => end(null), TIMEOUT_MS)
+    const timer = setTimeout(() => end(null), Number(timeoutMs))
     /** @param {Buffer} back */
     const heard = back => {
       if (back.equals(sent)) end(Number(process.hrtime.bigint() - start) / 1_000)

@@ -20,15 +20,7 @@ import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { statFields } from '../../src/stack/host/process/processes.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { freePort } from '../support/free-port.ts'
-import {
-  answerAt,
-  ask,
-  ENDLESS_LOOP,
-  isRunning,
-  MAIN,
-  PATIENCE_MS,
-  webPackage,
-} from '../support/kept-process.ts'
+import { answerAt, ask, ENDLESS_LOOP, isRunning, MAIN, webPackage } from '../support/kept-process.ts'
 import { until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'ip') || (existsSync(MAIN) ? '' : 'dist is not built')
@@ -176,7 +168,7 @@ describe.skipIf(reason !== '')(titled('a managed node in one process with its la
       const lab = spawn(process.execPath, words, { env, cwd: folder, stdio: 'ignore' })
       const ended = once(lab, 'exit')
       onTestFinished(() => void lab.kill('SIGKILL'))
-      await until(async () => (await run('config get web')).code === 0, 'the first report', PATIENCE_MS)
+      await until(async () => (await run('config get web')).code === 0, 'the first report')
       writeFileSync(at('idle.mjs'), 'export default { start() {} }')
       await done('upgrade pack idle.mjs --version 1 --key a.key')
       await done('upgrade start idle-1.tgz')

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
+import { HANG_S } from '../support/until.ts'
 
 const COMMAND = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 const [HOST, NET] = ['pxu-host', 'pxu-net']
@@ -101,7 +102,7 @@ describe.skipIf(reason !== '')(titled('a lab with an uplink', reason), () => {
       writeFileSync(file, text)
       putnext('lab', 'up', file)
       for (const node of ['a', 'b'])
-        expect(putnext('ping', node, '198.51.100.1', '-c', '2')).toContain('2 received')
+        expect(putnext('ping', node, '198.51.100.1', '-c', '2', '-W', `${HANG_S}s`)).toContain('2 received')
       expect(ip('netns exec pxu-c ping -c 1 -W 60 198.51.100.1')).toContain('1 received')
       const server = spawn('nsenter', [`--net=/run/netns/${NET}`, process.execPath, '-e', SERVER])
       try {

@@ -12,7 +12,7 @@ import { Timeline } from '../../src/tools/timeline/timeline.ts'
 import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
 import { outlineOf } from '../../src/tools/view/outline.ts'
 import { FollowedFeed, PCAPNG_START } from '../support/followed-feed.ts'
-import { until } from '../support/until.ts'
+import { REACH_MS, until } from '../support/until.ts'
 import { run, temporaryState } from './host-state.ts'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -47,7 +47,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     await feed.one('plumbing', ({ node }) => node === 'n1')
     const before = await feed.one('counts', ({ node }) => node === 'host')
     await feed.one('mark', ({ node }) => node === 'host')
-    await n1.reach(Array(20).fill(HOST), 10_000)
+    await n1.reach(Array(20).fill(HOST), REACH_MS)
     await feed.one('packet', ({ node, isSent }) => node === 'n1' && !isSent)
     await feed.one(
       'counts',
@@ -72,7 +72,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     setBlackhole(true)
     setLink(lab, 'n1--host', 'up')
     expect(run('ip', ['-n', 'pnview-host', 'neigh']).text).not.toContain('PERMANENT')
-    expect(await n1.reach([HOST], 10_000)).not.toEqual([null])
+    expect(await n1.reach([HOST], REACH_MS)).not.toEqual([null])
     const timeline = new Timeline(outlineOf(lab.topology))
     timeline.add(feed.entries)
     const ways = timeline
@@ -117,7 +117,7 @@ describe.skipIf(reason !== '')(titled('view of a lab in namespaces', reason), ()
     writeFileSync(join(folder.path, 'lab.yaml'), changed.replace('host: {', 'host: { exec: ["true"],'))
     expect(putnext('lab', 'up', '--reconfigure', join(folder.path, 'lab.yaml'))).toMatchObject({ code: 0 })
     const { us: tappedUs } = await feed.one('mark', ({ node, us }) => node === 'host' && us > remadeUs)
-    await n1.reach([HOST], 10_000)
+    await n1.reach([HOST], REACH_MS)
     await feed.one('packet', ({ node, us }) => node === 'host' && us > tappedUs)
 
     process.kill(lab.process('n2')!.pid, 'SIGTERM')

@@ -7,6 +7,7 @@ import type { Browser, Page } from 'puppeteer-core'
 import { expect, onTestFinished } from 'vitest'
 import { openPage } from '../../src/tools/view/page-node.ts'
 import type { Shown } from '../../src/tools/view/service/shown.ts'
+import { HANG_MS } from '../support/until.ts'
 
 export { findBrowser, startBrowser } from '../../scripts/project/browsers.mjs'
 
@@ -37,7 +38,7 @@ export async function visit(browser: Browser, target: string | Shown, how: Visit
     await served.close()
     expect(errors).toEqual([])
   })
-  page.setDefaultTimeout(120_000)
+  page.setDefaultTimeout(HANG_MS)
   await page.setViewport({ width, height })
   if (!(await browser.version()).startsWith('firefox'))
     await page.emulateMediaFeatures([

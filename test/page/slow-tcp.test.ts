@@ -53,7 +53,7 @@ async function moveTo(page: Page, seconds: number): Promise<void> {
 
 describe.skipIf(reason !== '')(titled('page/slow-tcp in Chromium', reason), () => {
   let browser: Browser
-  beforeAll(async () => void (browser = await startBrowser()), 180_000)
+  beforeAll(async () => void (browser = await startBrowser()))
   afterAll(() => browser.close())
 
   it('follows a running simulation, in which a command removes the loss', async () => {

@@ -97,7 +97,7 @@ describe.skipIf(findBrowser('chrome') === null)(
   titled('page/timeline in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
   () => {
     let browser: Browser
-    beforeAll(async () => void (browser = await startBrowser()), 180_000)
+    beforeAll(async () => void (browser = await startBrowser()))
     afterAll(() => browser.close())
 
     it('leads from a new leader to the packet that made a node vote, and back', async () => {

@@ -26,7 +26,7 @@ describe.skipIf(findBrowser('chrome') === null)(
   titled('page/whole in Chromium', findBrowser('chrome') === null ? 'no Chromium' : ''),
   () => {
     let browser: Browser
-    beforeAll(async () => void (browser = await startBrowser()), 180_000)
+    beforeAll(async () => void (browser = await startBrowser()))
     afterAll(() => browser.close())
 
     it('is dark with the system, light on request, and says how many events it left out', async () => {

@@ -8,6 +8,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../project/tree.ts'
 import { TestAuthority } from '../support/trust.ts'
+import { HANG_MS } from '../support/until.ts'
 
 const reason = missing('shim')
 mkdirSync(join(ROOT, 'build'), { recursive: true })
@@ -44,7 +45,7 @@ let programs = 0
 /** @returns the lines that it prints, and how it failed */
 async function run(text: string): Promise<string[]> {
   const path = JSON.parse(file(`main${++programs}.mjs`, HEAD + text))
-  const { stdout, failure } = await promisify(execFile)(process.execPath, [path], { timeout: 120_000 }).then(
+  const { stdout, failure } = await promisify(execFile)(process.execPath, [path], { timeout: HANG_MS }).then(
     ({ stdout }) => ({ stdout, failure: '' }),
     ({ stdout, code, stderr }) => ({ stdout, failure: `exit ${code}: ${stderr}` }),
   )

@@ -24,6 +24,7 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { bindNames } from '../../scripts/project/build/bind.mjs'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { HANG_MS } from '../support/until.ts'
 import { ROOT } from './tree.ts'
 
 const CHUNK = `import { hostname } from "node:os";
@@ -226,55 +227,47 @@ hostNow();`
 
 const noHooks = 'registerHooks' in nodeModule ? '' : 'needs Node 22.15'
 
-it.skipIf(noHooks !== '')(
-  titled("a user's file gets each entry point from the cache", noHooks),
-  () => {
-    const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-    const names = Object.keys(exports)
-      .filter(name => !/simulate|testing|json/.test(name))
-      .map(name => `putnext${name.slice(1)}`)
-    const imports = names.map((name, index) => `import * as e${index} from '${name}'`).join('\n')
-    const list = `console.log(JSON.stringify([${names.map((_, index) => `Object.keys(e${index})`)}]))`
-    // A chunk that Node loads as a module is listed, and so spoils the output. The hook sees only the later imports.
-    const listChunks = `import { registerHooks } from 'node:module'
+it.skipIf(noHooks !== '')(titled("a user's file gets each entry point from the cache", noHooks), () => {
+  const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const names = Object.keys(exports)
+    .filter(name => !/simulate|testing|json/.test(name))
+    .map(name => `putnext${name.slice(1)}`)
+  const imports = names.map((name, index) => `import * as e${index} from '${name}'`).join('\n')
+  const list = `console.log(JSON.stringify([${names.map((_, index) => `Object.keys(e${index})`)}]))`
+  // A chunk that Node loads as a module is listed, and so spoils the output. The hook sees only the later imports.
+  const listChunks = `import { registerHooks } from 'node:module'
 registerHooks({ load: (url, context, next) => (url.includes('/chunks/') && console.log(url), next(url, context)) })
 await import('./entries.mjs')`
-    writeFileSync(at('entries.mjs'), `${imports}\n${list}`)
-    writeFileSync(at('module.mjs'), `/*\n${imports}\n*/\n${listChunks}\nprocess.exit()`)
-    mkdirSync(at('node_modules'))
-    symlinkSync(ROOT, at('node_modules/putnext'))
-    writeFileSync(at('n1.yaml'), 'version: 1\nname: n1\nmodules: [./module.mjs]\n')
-    const env = { HOME: at('users/anne'), NODE_COMPILE_CACHE: at('chosen'), PUTNEXT_STATE_DIR: root }
-    const output = (...args: string[]): string =>
-      spawnSync(process.execPath, args, { cwd: root, env, encoding: 'utf8', timeout: 60_000 }).stdout
-    const plain = output('entries.mjs')
-    expect(plain).toContain('definePacketModule')
-    expect(output(join(ROOT, 'dist/cli/main.js'), 'node', 'run', 'n1.yaml')).toBe(plain)
-  },
-  120_000,
-)
+  writeFileSync(at('entries.mjs'), `${imports}\n${list}`)
+  writeFileSync(at('module.mjs'), `/*\n${imports}\n*/\n${listChunks}\nprocess.exit()`)
+  mkdirSync(at('node_modules'))
+  symlinkSync(ROOT, at('node_modules/putnext'))
+  writeFileSync(at('n1.yaml'), 'version: 1\nname: n1\nmodules: [./module.mjs]\n')
+  const env = { HOME: at('users/anne'), NODE_COMPILE_CACHE: at('chosen'), PUTNEXT_STATE_DIR: root }
+  const output = (...args: string[]): string =>
+    spawnSync(process.execPath, args, { cwd: root, env, encoding: 'utf8', timeout: HANG_MS }).stdout
+  const plain = output('entries.mjs')
+  expect(plain).toContain('definePacketModule')
+  expect(output(join(ROOT, 'dist/cli/main.js'), 'node', 'run', 'n1.yaml')).toBe(plain)
+})
 
 const noTypes = noHooks || (Reflect.get(process.features, 'typescript') ? '' : 'Node strips no types')
 
-it.skipIf(noTypes !== '')(
-  titled("a user's TypeScript is stripped once for each text", noTypes),
-  () => {
-    const loader = pathToFileURL(join(ROOT, 'dist/node/module-loader.js'))
-    const command = `const { importFile } = await import("${loader}");
+it.skipIf(noTypes !== '')(titled("a user's TypeScript is stripped once for each text", noTypes), () => {
+  const loader = pathToFileURL(join(ROOT, 'dist/node/module-loader.js'))
+  const command = `const { importFile } = await import("${loader}");
 const { word } = (await importFile("./user.mts", ".")).exported;
 console.log(JSON.stringify([word, process.moduleLoadList.some(name => name.includes("amaro"))]));`
-    writeFileSync(at('dist/cli/run-process.js'), command)
-    for (const word of ['old €', 'new €']) {
-      writeFileSync(at('user.mts'), `export const word: string = '${word}'`)
-      utimesSync(at('user.mts'), 1, 1)
-      expect([start(), start()]).toEqual([
-        [word, true],
-        [word, false],
-      ])
-    }
-  },
-  60_000,
-)
+  writeFileSync(at('dist/cli/run-process.js'), command)
+  for (const word of ['old €', 'new €']) {
+    writeFileSync(at('user.mts'), `export const word: string = '${word}'`)
+    utimesSync(at('user.mts'), 1, 1)
+    expect([start(), start()]).toEqual([
+      [word, true],
+      [word, false],
+    ])
+  }
+})
 
 describe('the compile cache', () => {
   it('lies where the variables say', () => {

@@ -15,4 +15,4 @@ it('a simulation gives up before that kill, and only then', () => {
   expect(stderr).toMatch(
     isKilled ? /^seed 17 was given up at 0 s.*Again: PUTNEXT_SEED=17 node --test/s : /^$/,
   )
-}, 60_000)
+})

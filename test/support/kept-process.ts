@@ -10,8 +10,6 @@ import { statFields } from '../../src/stack/host/process/processes.ts'
 import { until } from './until.ts'
 
 export const MAIN = `${PACKAGE_ROOT}dist/cli/main.js`
-/** Longest wait for several starts of a process on a busy machine, in ms. */
-export const PATIENCE_MS = 120_000
 
 export const isRunning = (pid: number): boolean => !['Z', 'X', undefined].includes(statFields(pid)?.[0])
 
@@ -65,7 +63,7 @@ export async function answerAt(
     if (version !== '' && fits(answer)) return true
     return new Promise(resolve => setTimeout(resolve, 50, false))
   }
-  await until(hasAnswered, 'an answer of the service', PATIENCE_MS)
+  await until(hasAnswered, 'an answer of the service')
   return answer!
 }
 
@@ -102,7 +100,7 @@ export class KeptProcess {
   }
 
   logs(words: string): Promise<void> {
-    return until(() => this.log.includes(words), `"${words}" in the log`, PATIENCE_MS)
+    return until(() => this.log.includes(words), `"${words}" in the log`)
   }
 
   async end(signal: NodeJS.Signals): Promise<unknown> {

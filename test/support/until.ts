@@ -1,7 +1,14 @@
 /** Waiting in tests for what another part of the process does when it has its turn. */
 
-/** Limit for what hangs, far above what a busy machine needs. Below that of a test, so that it can say what is missing. */
+/**
+ * Length of every real deadline or lease that must not expire, in ms. It is far above what a busy machine needs, and
+ * below the limit of a test, so that the test can report what it waited for.
+ */
 export const HANG_MS = 120_000
+/** The same in seconds, for command lines. */
+export const HANG_S = HANG_MS / 1_000
+/** The same for `ControlClient.reach`, which accepts at most a minute. */
+export const REACH_MS = Math.min(HANG_MS, 60_000)
 
 /** Shortest and longest pause after a quick poll, in ms. */
 const [PAUSE_MIN_MS, PAUSE_MAX_MS] = [2, 20]

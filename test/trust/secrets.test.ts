@@ -330,4 +330,4 @@ it('no output shows a secret', async () => {
         search(file, readFileSync(join(at(name), file), 'latin1'), mark)
   expect(leaks).toEqual([])
   expectNothingLeftOut()
-}, 240_000)
+})

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { confText, peerSection } from '../../../test/support/driver/wireguard.ts'
 import { freePort } from '../../../test/support/free-port.ts'
+import { HANG_MS } from '../../../test/support/until.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import { ethernetConfigOf } from './ethernet.ts'
 import { parseLab } from './lab-file.ts'
@@ -23,7 +24,7 @@ it('two nodes without a link reach each other through their tunnel', async () =>
   write('b.conf', confText(2, peerSection(1, `Endpoint = 127.0.0.1:${port}`)))
   const lab = await InprocLab.start(labOf('a: {wireguard: a.conf}, b: {wireguard: b.conf}', 'inproc'))
   onTestFinished(async () => void (await lab.close()))
-  const echo = { address: '10.9.0.1', sequence: 1, bytes: 56, timeoutMs: 20_000 }
+  const echo = { address: '10.9.0.1', sequence: 1, bytes: 56, timeoutMs: HANG_MS }
   expect(await lab.node('b').network.ping(echo)).toMatchObject({ kind: 'reply' })
 })
 

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, describe, expect, it } from 'vitest'
 import { ETHERNET_LAB } from '../../../test/support/lab/ethernet-lab.ts'
+import { HANG_MS } from '../../../test/support/until.ts'
 import { connect } from '../../stack/socket/net/net.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { InprocLab } from './inproc-lab.ts'
@@ -19,7 +20,7 @@ async function start(text = ETHERNET_LAB): Promise<InprocLab> {
   return lab
 }
 
-async function reaches(from: string, address: string, timeoutMs = 5_000): Promise<boolean> {
+async function reaches(from: string, address: string, timeoutMs = HANG_MS): Promise<boolean> {
   const { kind } = await lab!.node(from).network.ping({ address, sequence: 1, bytes: 56, timeoutMs })
   return kind === 'reply'
 }
@@ -65,7 +66,7 @@ describe('lab/inproc-lab: on Ethernet', () => {
     const [address = ''] = topology.links[3]!.ends.find(end => end.node === 'r')!.addresses
     const near = await lab!.node('a').network.ping({
       ...{ address: address.split('/')[0]!, ttl: 1 },
-      ...{ sequence: 1, bytes: 56, timeoutMs: 5_000 },
+      ...{ sequence: 1, bytes: 56, timeoutMs: HANG_MS },
     })
     expect(near).toMatchObject({ kind: 'reply' })
   })

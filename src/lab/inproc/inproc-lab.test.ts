@@ -142,8 +142,8 @@ describe('lab/inproc-lab: one process', () => {
     const text = `version: 1\nname: x\nnodes: {${names.map(name => `${name}: `).join(', ')}}\nlinks: [${links.join(', ')}]\n`
     await using lab = await InprocLab.start(parseLab('f', text, { mode: 'inproc' }))
     for (const address of ['10.77.61.2', 'fd77:3d::2', '10.76.0.238'])
-      expect([address, await ping(lab, 'n0', address, 10_000)]).toMatchObject([address, { kind: 'reply' }])
-    expect(await ping(lab, 'n0', '10.77.3.99', 10_000)).toMatchObject({
+      expect([address, await ping(lab, 'n0', address)]).toMatchObject([address, { kind: 'reply' }])
+    expect(await ping(lab, 'n0', '10.77.3.99')).toMatchObject({
       reason: 'no route to the network',
     })
   })

@@ -23,7 +23,7 @@ const datagrams = (perSecond: number, more: string, ends = 'a b'): string =>
 const near = (value: number, digits = 6) => expect.closeTo(value, digits)
 
 describe('sim/lab-links', () => {
-  it('Poisson datagrams at half load wait as in M/D/1', { timeout: 60_000 }, async () => {
+  it('Poisson datagrams at half load wait as in M/D/1', async () => {
     const event = `at 0s: ${datagrams(500, 'spacing=poisson for=30s')}`
     const [link] = (await simulate(pair('rate: 8mbit'), event)).links
     expect(Math.abs(link!.queueDelay.meanMs! / 0.5 - 1)).toBeLessThan(0.05)
@@ -31,7 +31,7 @@ describe('sim/lab-links', () => {
   })
 
   // The mean settles only after a million datagrams. So the link is compared with Lindley's recursion, which goes on.
-  it('Poisson datagrams at a load of 90 % wait as in M/D/1', { timeout: 60_000 }, async () => {
+  it('Poisson datagrams at a load of 90 % wait as in M/D/1', async () => {
     const lab = labOf(pair('rate: 8mbit'), `at 0s: ${datagrams(900, 'spacing=poisson for=10s')}`)
     const meanWaitMs = (seconds: number): number => {
       const random = new Prng(seedOf(planOf(lab.events![0]!, lab).schedule.seed, 'datagrams 0'))

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
+import { until } from '../../../test/support/until.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
 import { missing, titled } from '../../stack/host/testing/requirements.ts'
@@ -37,10 +38,6 @@ afterEach(() => {
     }
   }
 })
-
-const until = async (holds: () => boolean): Promise<void> => {
-  while (!holds()) await new Promise(resolve => setTimeout(resolve, 5))
-}
 
 describe.skipIf(!linux)(titled('lab/marks', missing('linux')), () => {
   it('a process is known by its number and the time it started; another with that number is left alone', () => {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { until } from '../../../test/support/until.ts'
+import { REACH_MS, until } from '../../../test/support/until.ts'
 import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import { checkNodeConfig } from '../config/config.ts'
@@ -102,7 +102,7 @@ describe('node/control ping', () => {
   })
 
   it('asks many addresses at once', async () => {
-    const times = await client.reach(['10.0.0.2', '10.9.9.9', '10.0.0.2'], 50)
+    const times = await client.reach(['10.0.0.2', '10.9.9.9', '10.0.0.2'], REACH_MS)
     expect(times).toEqual([expect.any(Number), null, expect.any(Number)])
     await expect(client.reach(['10.0.0.2', 'n2'], 50)).rejects.toMatchObject({ code: 'ERR_BAD_ADDRESS' })
   })

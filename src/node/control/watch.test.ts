@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { until } from '../../../test/support/until.ts'
+import { HANG_MS, until } from '../../../test/support/until.ts'
 import { checkNodeConfig } from '../config/config.ts'
 import { Wires } from '../links/wires.ts'
 import { Node } from '../node.ts'
@@ -40,7 +40,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true })
 })
 
-const ping = () => a.network.ping({ address: '10.0.0.2', sequence: 1, bytes: 56, timeoutMs: 20_000 })
+const ping = () => a.network.ping({ address: '10.0.0.2', sequence: 1, bytes: 56, timeoutMs: HANG_MS })
 
 /** Reads up to the first entry that passes a test, and leaves the watch open. */
 async function readUntil(

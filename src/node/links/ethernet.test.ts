@@ -1,6 +1,6 @@
 /** Nodes of one process on wires that carry Ethernet frames: a host on each side of a router. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { until } from '../../../test/support/until.ts'
+import { HANG_MS, until } from '../../../test/support/until.ts'
 import type { InetStack } from '../../stack/inet/stack.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import { holdq } from '../../stack/streams/queue.ts'
@@ -45,7 +45,7 @@ const wire = (name: string, ...addresses: string[]) => ({
 })
 
 const ping = (node: Node, address: string, ttl = 64) =>
-  node.network.ping({ address, sequence: 1, bytes: 56, timeoutMs: 5_000, ttl })
+  node.network.ping({ address, sequence: 1, bytes: 56, timeoutMs: HANG_MS, ttl })
 
 describe('node/ethernet', () => {
   it('a router passes packets on between two links', async () => {
@@ -112,7 +112,7 @@ describe('node/ethernet', () => {
       watch.report()
       return entries.findLast(entry => entry.type === 'counts' && entry.link === 'p2') as CountsEntry
     }
-    const large = { address: '10.0.0.2', sequence: 2, bytes: 1_400, timeoutMs: 5_000 }
+    const large = { address: '10.0.0.2', sequence: 2, bytes: 1_400, timeoutMs: HANG_MS }
     await a.network.ping(large)
     // The hosts also announce themselves, in small frames.
     expect(counts()).toMatchObject({ bytes: expect.toSatisfy(bytes => bytes >= 1_442), lost: 0 })

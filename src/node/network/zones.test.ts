@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { HANG_MS } from '../../../test/support/until.ts'
 import { createSocket, type DatagramSocket } from '../../stack/socket/dgram/dgram.ts'
 import { destination, UdpEndpoint } from '../../stack/socket/endpoint.ts'
 import { netOn } from '../../stack/socket/net/net.ts'
@@ -42,7 +43,7 @@ afterEach(async () => {
 })
 
 const ping = (address: string): Promise<EchoResult> =>
-  here.network.ping({ address, sequence: 1, bytes: 8, timeoutMs: 5_000 })
+  here.network.ping({ address, sequence: 1, bytes: 8, timeoutMs: HANG_MS })
 
 async function bound(node: Node, address: string, port = 0): Promise<DatagramSocket> {
   const socket = createSocket(node, 'udp6').bind(port, address)

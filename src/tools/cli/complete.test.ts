@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
+import { HANG_MS } from '../../../test/support/until.ts'
 import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from '../../entry/commands.ts'
 import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
@@ -90,7 +91,7 @@ describe('putnext complete', () => {
       for (const argument of all)
         if (/^(ACTION|SCENARIO|KIND|STATE|DECISION|FIELD|PART)$/.test(argument.name))
           expect((await argument.values?.())?.length, `${name} ${argument.name}`).toBeGreaterThan(0)
-  }, 60_000)
+  })
 })
 
 /** Each prints the completions of `$LINE`, one in a line. Only a terminal makes zsh complete, so zpty gives it one. */
@@ -135,7 +136,7 @@ describe.each(['bash', 'zsh', 'fish'] as const)('the script for %s', shell => {
       cwd: work,
       env: { ...env, ...settings },
       encoding: 'utf8',
-      timeout: 60_000,
+      timeout: HANG_MS,
     }).stdout
   }
 

@@ -34,7 +34,7 @@ function replyTo(call: Buffer, bytes: number): Buffer {
 }
 
 describe.skipIf(reason !== '')(titled('load programs on a slow machine', reason), () => {
-  beforeAll(() => buildPeers(), 120_000)
+  beforeAll(() => buildPeers())
 
   it('sqlite-load counts a commit that outlasts the period', async ({ skip }) => {
     skip(!existsSync(peerPath('sqlite-load')), 'no libsqlite3-dev')

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { openBackup } from '../../../src/distributed/plugins/store/backup/backup.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { HANG_MS } from '../../support/until.ts'
 import { lacking } from '../tcp/site.ts'
 import { complaintOf } from './etcdctl.ts'
 import { Loopback } from './loopback.ts'
@@ -72,7 +73,7 @@ function etcdctl(endpoint: string, line: string): Promise<string> {
   const args = ['--endpoints', endpoint, '--dial-timeout=30s', '--command-timeout=30s']
   return new Promise(resolve => {
     const words = command.split(' ').map(word => LOGINS[word] ?? word)
-    const child = execFile('etcdctl', [...args, ...words], { timeout: 60_000 }, (error, stdout, stderr) => {
+    const child = execFile('etcdctl', [...args, ...words], { timeout: HANG_MS }, (error, stdout, stderr) => {
       const text = [stdout, ...stderr.split('\n').map(complaintOf), `exit ${error?.code ?? 0}`].join('\n')
       resolve(text.replaceAll(endpoint, 'ENDPOINT'))
     })

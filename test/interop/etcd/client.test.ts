@@ -14,7 +14,7 @@ import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { freePort } from '../../support/free-port.ts'
-import { until } from '../../support/until.ts'
+import { HANG_MS, until } from '../../support/until.ts'
 
 const reason = findProgram(['etcd']) === null ? 'no etcd' : ''
 
@@ -82,7 +82,7 @@ describe.skipIf(reason !== '')(titled('our client of etcd', reason), () => {
 
   it('it leaves members that are silent or gone, and waits for the cluster', async () => {
     const nobody = `etcd://127.0.0.1:${await freePort()},127.0.0.1:${etcd.port}`
-    const client = await connectEtcd(host, nobody, { timeoutMs: 60_000 })
+    const client = await connectEtcd(host, nobody, { timeoutMs: HANG_MS })
     const watch = client.watch('c/', (await client.look({ key: 'c/' })).revision + 1n)
     await client.put('c/0', '')
     await etcd.pause()

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
+import { HANG_MS } from '../../support/until.ts'
 import { lacking } from '../tcp/site.ts'
 
 const reason = [
@@ -37,7 +38,7 @@ function beside(script: string): {
   const words = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc', 'bash', '-c', start]
   return spawnSync('unshare', words, {
     encoding: 'utf8',
-    timeout: 100_000,
+    timeout: HANG_MS,
     killSignal: 'SIGKILL',
     stdio: ['ignore', 'pipe', 'pipe'],
   })

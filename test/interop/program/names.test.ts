@@ -12,7 +12,7 @@ import { LinkControl } from '../../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import type { Shim } from '../../../src/stack/host/shim.ts'
 import { shim as loaded, missing, titled } from '../../../src/stack/host/testing/requirements.ts'
-import { until } from '../../support/until.ts'
+import { HANG_MS, until } from '../../support/until.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 const COMMAND = here('../../../dist/cli/main.js')
@@ -60,7 +60,7 @@ describe.skipIf(reason !== '')(titled('names of programs on a node', reason), ()
       execFile(
         'ip',
         inside('unshare', '--mount', 'sh', '-c', script, ...command),
-        { timeout: 60_000, killSignal: 'SIGKILL' },
+        { timeout: HANG_MS, killSignal: 'SIGKILL' },
         (_error, text, errors) => resolve(text + errors),
       )
     })

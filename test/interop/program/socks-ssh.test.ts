@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
-import { until } from '../../support/until.ts'
+import { HANG_MS, until } from '../../support/until.ts'
 
 const COMMAND = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
 const PORT = '2222'
@@ -85,7 +85,7 @@ describe.skipIf(reason !== '')(titled('putnext socks with ssh', reason), () => {
 
   const socks = (words: readonly string[], env: Record<string, string> = {}): Promise<string> =>
     new Promise((resolve, reject) => {
-      const settings = { env: { ...process.env, ...env }, timeout: 60_000, killSignal: 'SIGKILL' } as const
+      const settings = { env: { ...process.env, ...env }, timeout: HANG_MS, killSignal: 'SIGKILL' } as const
       execFile(
         process.execPath,
         [COMMAND, 'socks', socket, '--', ...words],

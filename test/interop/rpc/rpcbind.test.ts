@@ -18,7 +18,7 @@ import { ControlPort } from '../../../src/node/control/control.ts'
 import type { Node } from '../../../src/node/node.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { runLine } from '../../support/cli/run-line.ts'
-import { until } from '../../support/until.ts'
+import { HANG_S, until } from '../../support/until.ts'
 import type { Program } from '../tcp/program.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 
@@ -178,7 +178,7 @@ withPrograms('rpcinfo of Debian asks our rpcbind', ['rpcinfo', 'python3'], () =>
     const set = callOf(4, 2, 1, [PROGRAM + 1, 1, 17, 7])
     const dump = callOf(5, 4, 4, [])
     const ask = `import socket,sys
-s=socket.socket(socket.AF_INET,socket.SOCK_DGRAM);s.settimeout(5)
+s=socket.socket(socket.AF_INET,socket.SOCK_DGRAM);s.settimeout(${HANG_S})
 for one in sys.argv[1:]:
   s.sendto(bytes.fromhex(one),('${STACK4}',111));print(s.recv(65536).hex())`
     const { stdout } = await site.run('python3', ['-c', ask, unset, set, dump]).succeeds()

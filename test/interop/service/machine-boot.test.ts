@@ -99,7 +99,7 @@ it.skipIf(noDevices !== '')(
         const { stdout } = await putnext('node status pc1 --json')
         return texts.every(text => stdout.includes(text))
       }
-      const error = await until(shows, texts.join(), 120_000).catch(thrown => thrown)
+      const error = await until(shows, texts.join()).catch(thrown => thrown)
       stop.abort()
       const { stderr } = await running
       expect(error, stderr).toBeUndefined()

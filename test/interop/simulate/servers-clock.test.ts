@@ -15,14 +15,14 @@ const EPOCH_US = Date.UTC(2026, 0, 1) * 1_000
 const compiler = findProgram(['cc', 'gcc', 'clang'])
 const reason = missing('shim') || (compiler ? '' : 'no C compiler')
 
-describe.skipIf(reason)(titled("the servers' clock", reason), { timeout: 120_000 }, () => {
+describe.skipIf(reason)(titled("the servers' clock", reason), () => {
   let folder: string
 
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'putnext-clock-'))
     execFileSync(compiler!, ['-pthread', '-o', join(folder, 'dynamic'), SOURCE])
     execFileSync(compiler!, ['-pthread', '-static', '-o', join(folder, 'static'), SOURCE])
-  }, 120_000)
+  })
   afterAll(() => rmSync(folder, { recursive: true }))
 
   /** Moves the clock from timer to timer. The limit holds from `fromUs` on. @returns the lines that the command printed */

@@ -38,7 +38,7 @@ async function start(sim: Sim) {
   return { server, app, ask, open }
 }
 
-describe.skipIf(reason)(titled('a server of the user', reason), { timeout: 180_000 }, () => {
+describe.skipIf(reason)(titled('a server of the user', reason), () => {
   it('keeps its data through faults, follows its clock, and leaves no folder', async () => {
     const [result] = await simulate(OPTIONS, async sim => {
       const { server, ask } = await start(sim)

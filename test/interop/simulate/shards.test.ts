@@ -26,4 +26,4 @@ it('shards on several cores run each seed once, and one that fails makes the com
   expect(stdout.match(/^ran .*/gm)?.sort()).toEqual(['ran 1,3,5', 'ran 2,4'])
   expect(stderr.match(/seed 1 failed/g)).toHaveLength(1)
   expect(status).toBe(123)
-}, 120_000)
+})

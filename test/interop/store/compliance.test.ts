@@ -30,7 +30,7 @@ import { kernelHost } from '../../../src/stack/kernel/index.ts'
 import { HostMachine } from '../../../src/stack/machine/host.ts'
 import { Etcd } from '../../support/etcd.ts'
 import { freePort } from '../../support/free-port.ts'
-import { until } from '../../support/until.ts'
+import { HANG_MS, until } from '../../support/until.ts'
 
 interface Subject {
   readonly connect: () => Promise<StoreClient>
@@ -284,10 +284,10 @@ describe.each(SUBJECTS)('%s', (name, reason, begin) => {
         Leases,
         Leases,
       ]
-      const first = await mine.acquire('printer', { ttlMs: 5_000 })
+      const first = await mine.acquire('printer', { ttlMs: HANG_MS })
       await expect(theirs.acquire('printer', { waitMs: 0 })).rejects.toMatchObject({ code: 'ERR_BUSY' })
       await first.store.put('h/by', 'first')
-      const waiting = theirs.acquire('printer', { ttlMs: 5_000 })
+      const waiting = theirs.acquire('printer', { ttlMs: HANG_MS })
       await until(async () => (await store.list('lease/printer/')).values.length === 2, 'somebody in line')
       await first.release()
       const second = await waiting

@@ -39,9 +39,6 @@ nodes: { n1, n2, n3, host: { kind: linux, services: [] } }
 links: [n1 -- n2, n2 -- n3, n3 -- n1, host -- n1, host -- n2, host -- n3]
 `
 
-/** A new server makes its files first, and a replica copies them. */
-const LIMIT_MS = 120_000
-
 interface Server {
   readonly name: string
   readonly role: string
@@ -132,16 +129,16 @@ describe.skipIf(reason !== '')(titled('Patroni and three nodes', reason), () => 
 
   it('a primary is elected, and a replica follows it', async () => {
     start('first')
-    await until(is('first', 'leader'), 'a primary', LIMIT_MS)
+    await until(is('first', 'leader'), 'a primary')
     start('second')
-    await until(is('second', 'replica'), 'a replica', LIMIT_MS)
+    await until(is('second', 'replica'), 'a replica')
   })
 
   it('the leader of the store is killed: when the primary ends, the replica takes its place', async () => {
     const [, leader] = /^(n\d) .* leads$/m.exec(putnext('cluster', 'members', 'n1'))!
     putnext('lab', 'fault', 'kill', leader!)
     await stop('first')
-    await until(is('second', 'leader'), 'another primary', LIMIT_MS)
+    await until(is('second', 'leader'), 'another primary')
     expect(servers('second').filter(({ role }) => role === 'leader')).toHaveLength(1)
   })
 })

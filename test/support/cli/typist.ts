@@ -2,9 +2,9 @@
 import { PassThrough } from 'node:stream'
 import { COMMANDS, GROUPS } from '../../../src/entry/commands.ts'
 import { runCli } from '../../../src/tools/cli/program.ts'
+import { HANG_MS } from '../until.ts'
 
 const KEPT = 128 * 1024
-const SILENCE_MS = 25_000
 
 export class Typist {
   /** The end of all that the screen has shown. */
@@ -42,7 +42,7 @@ export class Typist {
       await new Promise<void>((resolve, reject) => {
         const missing = (): void =>
           reject(new Error(`"${text}" did not appear after: ${this.shown.slice(-500)}`))
-        const timer = setTimeout(missing, SILENCE_MS)
+        const timer = setTimeout(missing, HANG_MS)
         this.onShown = () => resolve(clearTimeout(timer))
       })
       from = Math.max(this.readTo, this.shown.length - (this.shownBytes - searched) - text.length)

@@ -1,6 +1,7 @@
 /** The client over real TCP and UDP of our stack, in one process. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { makeNetHost, type TestHost } from '../../../../test/support/socket/host.ts'
+import { HANG_MS } from '../../../../test/support/until.ts'
 import { RpcServer } from '../server/server.ts'
 import { type RpcProcedure, type RpcService, rpcHandler } from '../stub-types.ts'
 import { XdrOpaque, xdrInt, xdrOpaqueView } from '../xdr/index.ts'
@@ -112,7 +113,7 @@ describe.each(['tcp', 'udp'] as const)('rpc/client over %s of our stack', transp
   it('nothing listens: says so', async () => {
     const { server, port } = await serve()
     await server.close()
-    const options = { address: '127.0.0.1', port, transport, persistent: false, timeoutMs: 2_000 } as const
+    const options = { address: '127.0.0.1', port, transport, persistent: false, timeoutMs: HANG_MS } as const
     const made = RpcClient.connect(host, options)
     if (transport === 'tcp') {
       await expect(made).rejects.toMatchObject({

@@ -6,7 +6,7 @@ import {
   serviceOf,
 } from '../../../../test/support/rpc/server-harness.ts'
 import { makeNetHost, type TestHost } from '../../../../test/support/socket/host.ts'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_MS, until } from '../../../../test/support/until.ts'
 import type { RpcChannel } from '../channel/channel.ts'
 import { DatagramChannel } from '../channel/datagram-channel.ts'
 import { StreamChannel } from '../channel/stream-channel.ts'
@@ -78,7 +78,7 @@ describe('rpc/server: reached by TCP and UDP', () => {
     const peer = new RawPeer(StreamChannel.connect(host, { address: '127.0.0.1', port }))
     peer.call(2, 5)
     await until(() => server.counters.calls === 1)
-    await server.close({ graceMs: 1_000 })
+    await server.close({ graceMs: HANG_MS })
     expect((await replies(peer, 1)).map(reply => reply.value)).toEqual([5])
     await until(() => peer.isClosed)
     const late = new RawPeer(StreamChannel.connect(host, { address: '127.0.0.1', port }))

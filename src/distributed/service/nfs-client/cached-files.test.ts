@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { lose, refuse } from '../../../../test/support/nfs/faulty-calls.ts'
 import { Served } from '../../../../test/support/nfs/served.ts'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_MS, until } from '../../../../test/support/until.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { ChangeFiles } from './change-files.ts'
 import { CachedFiles, type CachedFilesOptions, type Conflict, type Files } from './index.ts'
@@ -48,7 +48,7 @@ async function leave(...changes: readonly (readonly [path: string, text: string]
   }
 }
 /** A patience that a busy machine does not use up. */
-const PATIENT = { patienceMs: 60_000 }
+const PATIENT = { patienceMs: HANG_MS }
 const text = async (path: string, from: Pick<Files, 'read'> = files): Promise<string> =>
   Buffer.from(await from.read(path)).toString()
 /** Calls that the server had of NFS. */

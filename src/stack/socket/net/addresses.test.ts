@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { BlockList, type LookupFunction, type NetConnectOpts } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { makeNetHost, type TestHost } from '../../../../test/support/socket/host.ts'
+import { HANG_MS } from '../../../../test/support/until.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
@@ -100,7 +101,7 @@ describe('socket/net: addresses', () => {
       server.listen(0, address)
       await once(server, 'listening')
       // On a machine that is busy an address may take longer than the next one waits by default.
-      const client = connect(host, { port: server.address()!.port, autoSelectFamilyAttemptTimeout: 10_000 })
+      const client = connect(host, { port: server.address()!.port, autoSelectFamilyAttemptTimeout: HANG_MS })
       const [data] = await once(client, 'data')
       expect(String(data)).toBe(address === '::' ? '::ffff:127.0.0.1' : address)
       await once(client, 'close')

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { runLine, type Said } from '../../../../test/support/cli/run-line.ts'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_S, until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { parseLab } from '../../../lab/file/lab-file.ts'
 
@@ -35,7 +35,7 @@ function write(name: string, text: string): string {
 }
 
 const ping = async (from: string, to: string): Promise<string> => {
-  const { stdout, stderr } = await run(`ping f/${from} ${to} -c 1 --timeout 20s`)
+  const { stdout, stderr } = await run(`ping f/${from} ${to} -c 1 --timeout ${HANG_S}s`)
   return / 1 received/.test(stdout)
     ? 'answered'
     : /forbids/.test(stdout + stderr)

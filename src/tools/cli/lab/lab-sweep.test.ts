@@ -74,7 +74,7 @@ describe('lab sweep', () => {
     for (const [name, text] of Object.entries(FILES)) writeFileSync(at(name), text)
     const { code, stderr } = await sweep(`${WORDS} --jobs 2`)
     expect(code, stderr).toBe(0)
-  }, 120_000)
+  })
   afterAll(() => rmSync(folder, { recursive: true }))
 
   it('writes the figures of each run in order, its record, and a page with the plots', async () => {
@@ -132,7 +132,7 @@ describe('lab sweep', () => {
     expect(await run()).toMatchObject({ code: 2, stderr: expect.stringContaining('sizes.txt has changed') })
     expect(() => inputs.checkFiles()).toThrow('sizes.txt has changed during the sweep')
     expect(Object.keys(JSON.parse(read('flows/sweep.json')).files)).toEqual(['flows.yaml', 'sizes.txt'])
-  }, 120_000)
+  })
 
   it('runs nothing if the last combination is wrong', async () => {
     const said = await sweep('--set mtu=1500,3', 'wrong')
@@ -151,7 +151,7 @@ describe('lab sweep', () => {
     expect(alone.answered).toBeLessThan(alone.sent)
     expect([first!['answered'], second!['answered']].map(Number)).toEqual([alone.answered, alone.answered])
     expect(third).toEqual({ victim: 'c', seed: '1', failed: expect.stringMatching(/^4\.000 s: .*\bc\b/) })
-  }, 120_000)
+  })
 
   it('refuses modules in mode inproc', async () => {
     expect((await sweep('--mode inproc', 'inproc')).stderr).toContain('would pass from run to run')

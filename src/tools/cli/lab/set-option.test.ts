@@ -25,7 +25,7 @@ describe('--set', () => {
   it('changes the lab that runs, and its drawing', async () => {
     expect((await run('lab up', '--set delay=21ms')).stdout).toContain('42.000 ms on average')
     expect((await run('lab draw', '--set delay=21ms')).stdout).toContain('21ms')
-  }, 60_000)
+  })
 
   it.each(['lab up', 'lab draw', 'view', 'sim run'])('%s checks the lab with the value', async command => {
     const said = await run(command, '--set delay=slowly')

@@ -52,7 +52,7 @@ const statusFor = (address: string, host: string): Promise<number | undefined> =
     get(`http://${address}/json`, { headers: { host } }, one => resolve(one.resume().statusCode)),
   )
 
-describe.skipIf(why !== '')(titled('cli: node inspect', why), { timeout: 180_000 }, () => {
+describe.skipIf(why !== '')(titled('cli: node inspect', why), () => {
   it.for([
     ['my probe.mjs', '', 'url'],
     ['probe.mts', ': any', 'urlRegex'],

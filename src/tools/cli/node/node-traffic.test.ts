@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_S, until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { readPcapng } from '../../../stack/module/capture/pcapng-reader.ts'
 
@@ -37,7 +37,7 @@ afterEach(async () => {
 
 describe('cli/ping', () => {
   it('tells replies and statistics as ping(8) does', async () => {
-    const said = await run('ping n1 10.0.0.1 -c 2 -i 1ms -s 100')
+    const said = await run(`ping n1 10.0.0.1 -c 2 -i 1ms -s 100 -W ${HANG_S}s`)
     expect(said.code).toBe(0)
     const lines = said.stdout.split('\n')
     expect(lines[0]).toBe('PING 10.0.0.1 from n1: 100 data bytes')
@@ -51,7 +51,7 @@ describe('cli/ping', () => {
   })
 
   it('--json: the results and the statistics in one document', async () => {
-    const { stdout } = await run('ping n1 fd00::1 -c 2 -i 1ms --json')
+    const { stdout } = await run(`ping n1 fd00::1 -c 2 -i 1ms --json -W ${HANG_S}s`)
     expect(JSON.parse(stdout)).toMatchObject({
       ok: true,
       result: { results: [{ kind: 'reply' }, { kind: 'reply' }], summary: { sent: 2, received: 2 } },
@@ -67,7 +67,7 @@ describe('cli/ping', () => {
 
   it('interrupted, it still tells the statistics', async () => {
     const interrupt = new AbortController()
-    const said = await run('ping n1 10.0.0.1 -c 1000 -i 10ms', {
+    const said = await run(`ping n1 10.0.0.1 -c 1000 -i 10ms -W ${HANG_S}s`, {
       signal: interrupt.signal,
       onOutput: stdout => void (stdout.includes('bytes from') && interrupt.abort()),
     })
@@ -110,7 +110,7 @@ describe('cli/capture', () => {
     const file = join(directory, 'lo.pcapng')
     const capturing = run(`capture n1 --at lo -w ${file} --count 3 --json`)
     await until(async () => (await run('plumb n1 show lo')).stdout.includes('capture'), 'the capture runs')
-    await run('ping n1 10.0.0.1 -c 3 -i 1ms')
+    await run(`ping n1 10.0.0.1 -c 3 -i 1ms -W ${HANG_S}s`)
     const said = await capturing
     expect(JSON.parse(said.stdout)).toMatchObject({ ok: true, result: { file, recorded: 3, notRecorded: 0 } })
     expect(said.stderr).toContain('capturing to')
@@ -122,7 +122,7 @@ describe('cli/capture', () => {
     const interrupt = new AbortController()
     const capturing = run(`capture n1 --at lo -w ${file} --filter icmp`, { signal: interrupt.signal })
     await until(async () => (await run('plumb n1 show lo')).stdout.includes('capture'), 'the capture runs')
-    await run('ping n1 10.0.0.1 -c 1')
+    await run(`ping n1 10.0.0.1 -c 1 -W ${HANG_S}s`)
     interrupt.abort()
     expect((await capturing).stderr).toMatch(/[1-9] packets? recorded/)
     const { packets, statistics } = readPcapng(readFileSync(file))

@@ -1,10 +1,12 @@
 /** Modules whose timers and promises fail, in processes of their own: there the error would end everything. Needs the compiled command. */
+
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { HANG_S } from '../../../../test/support/until.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url))
@@ -96,7 +98,7 @@ describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', 
     expect(putnext('node', 'status', 'two/b', '--events').text).toContain(
       'eth0/stray.read threw and was removed',
     )
-    expect(putnext('ping', 'two/a', 'b', '--count', '1').code).toBe(0)
+    expect(putnext('ping', 'two/a', 'b', '--count', '1', '-W', `${HANG_S}s`).code).toBe(0)
     expect(await lab.end()).toBe(0)
   })
 })

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_S, until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { readUrl, zoneOf } from '../traffic/curl-arguments.ts'
 
@@ -41,7 +41,7 @@ afterEach(async () => {
 })
 
 it('ping, nc and curl', async () => {
-  expect((await run('ping n1 fe80::1%w1 -c 1')).stdout).toContain('from fe80::1%w1')
+  expect((await run(`ping n1 fe80::1%w1 -c 1 -W ${HANG_S}s`)).stdout).toContain('from fe80::1%w1')
   for (const udp of ['', ' -u -w 300ms'])
     expect(await run(`nc n1 fe80::1%w1 7${udp} --json`, { stdin: 'hello' })).toMatchObject({ code: 0 })
   for (const url of ['http://[fe80::1%25w1]/file.txt', '[fe80::1%w1]/file.txt'])

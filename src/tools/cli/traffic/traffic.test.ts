@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_S, until } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { resolveNode } from '../../../node/base/state-dir.ts'
 import { ControlClient } from '../../../node/control/client.ts'
@@ -58,7 +58,7 @@ describe('cli: a name whose first address has no route, or does not answer', () 
     ['nc -z n1 far 7', 'fd00::1 port 7: open'],
     ['nc -u n1 far 7 -w 100ms --json', '"sent":1'],
     ['curl n1 http://slow/file.txt', TEXT],
-    ['ping n1 far -c 1', 'from fd00::1'],
+    [`ping n1 far -c 1 -W ${HANG_S}s`, 'from fd00::1'],
     ['iperf n1 -c far -n 1K', 'fd00::1'],
   ])('%s reaches the second', async (line, wanted) => {
     expect(await run(line, { stdin: 'hello' })).toMatchObject({

@@ -10,6 +10,7 @@ import {
   privateKeyOf,
   publicKeyOf,
 } from '../../../../test/support/driver/wireguard.ts'
+import { HANG_MS } from '../../../../test/support/until.ts'
 import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { World } from '../../../lab/sim/world.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
@@ -62,7 +63,8 @@ describe('putnext wg', () => {
     const a = await Node.start(checkNodeConfig({ version: 1, name: 'a', links }), { directory })
     const control = await ControlPort.open(a, { path: join(directory, 'a.sock'), onShutdown: () => {} })
     try {
-      const ping = (address: string) => a.network.ping({ address, sequence: 1, bytes: 56, timeoutMs: 25_000 })
+      const ping = (address: string) =>
+        a.network.ping({ address, sequence: 1, bytes: 56, timeoutMs: HANG_MS })
       expect(await ping('10.9.0.2')).toMatchObject({ kind: 'reply' })
       expect(JSON.stringify(a.status().network)).not.toContain('10.20.0.0')
       expect(a.status().links[0]!.addresses.toSorted()).toEqual(['10.8.0.1/24', '10.9.0.1/24', 'fd09::1/64'])
@@ -102,7 +104,7 @@ describe('putnext node run FILE.conf', () => {
       255,
       peerSection(1, 'AllowedIPs = 10.9.0.0', `Endpoint = 127.0.0.1:${port}`),
     )
-    const ping = { address: '10.9.0.0', sequence: 1, bytes: 56, timeoutMs: 25_000 }
+    const ping = { address: '10.9.0.0', sequence: 1, bytes: 56, timeoutMs: HANG_MS }
     expect(await last.network.ping(ping)).toMatchObject({ kind: 'reply' })
   })
 

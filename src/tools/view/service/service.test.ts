@@ -3,6 +3,7 @@ import { get } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
 import { untilPasses } from '../../../../test/support/eventually.ts'
 import { freePort } from '../../../../test/support/free-port.ts'
+import { HANG_MS } from '../../../../test/support/until.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Wires } from '../../../node/links/wires.ts'
 import { Node } from '../../../node/node.ts'
@@ -49,7 +50,7 @@ it('shows a node to its own machine alone, and watches only once asked', async (
   const url = `http://127.0.0.1:${port}/api`
   expect(n1.runtime.watcher).toBeNull()
   expect(await (await fetch(`${url}/lab`)).json()).toMatchObject({ outline: { nodes: [{ name: 'n1' }] } })
-  await n2.network.ping({ address: '10.0.0.1', sequence: 1, bytes: 56, timeoutMs: 60_000 })
+  await n2.network.ping({ address: '10.0.0.1', sequence: 1, bytes: 56, timeoutMs: HANG_MS })
   await untilPasses(async () => expect(await (await fetch(`${url}/rows`)).text()).toContain('from 10.0.0.2'))
   await expect(statusFrom(n2, port)).rejects.toMatchObject({ code: 'ECONNREFUSED' })
   expect((await fetch(`${url}/plumb`, { method: 'POST', body: PUSH })).status).toBe(403)

@@ -2,15 +2,17 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
+import { STEADY_HEARTBEAT_MS, StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { until } from '../../../../../test/support/until.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { EXIT_FAILED, exitCodeOfError } from '../../../cli/exit-codes.ts'
 import { lostSight } from './job.ts'
 
+const SERVICES = `, member: {cluster: shop, heartbeatMs: ${STEADY_HEARTBEAT_MS}}, jobs: {directory: jobs, cpus: 1}`
+
 it('who cannot see the output of a job any more hears that it was accepted', async () => {
   const node = new StoreNode()
-  await node.start(', member: {cluster: shop, heartbeatMs: 100}, jobs: {directory: jobs, cpus: 1}')
+  await node.start(SERVICES)
   const submitted = node.run('job submit n1 --wait --memory 1TiB -- true')
   await until(async () => (await node.run('job list n1')).stdout.includes('waiting'))
   await node.end()
@@ -27,7 +29,7 @@ it('a job that was accepted and cannot be followed has failed, whatever the reas
 
 it('jobs are cancelled beside one that has ended, and one that does not exist', async () => {
   const node = new StoreNode()
-  await node.start(', member: {cluster: shop, heartbeatMs: 100}, jobs: {directory: jobs, cpus: 1}')
+  await node.start(SERVICES)
   for (const name of ['one', 'two']) await node.run(`job submit n1 --memory 1TiB --name ${name} -- true`)
   expect(await node.run('job cancel n1 1')).toMatchObject({ code: 0, stderr: '' })
   await until(async () => (await node.run('job show n1 1')).stdout.includes('job 1, cancelled'))

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
-import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
+import { STEADY_HEARTBEAT_MS, StoreNode } from '../../../../../test/support/cli/store-node.ts'
 import { untilPasses } from '../../../../../test/support/eventually.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -45,8 +45,7 @@ describe.skipIf(reason !== '')(titled('a store that loses its leader at once', r
 
   beforeAll(async () => {
     writeFileSync(file('input'), 'a\n')
-    // The member's lease lasts nine heartbeats. With short ones, a busy machine would make it lose its jobs.
-    await node.start(', member: {cluster: shop, heartbeatMs: 10000}, mapreduce: true')
+    await node.start(`, member: {cluster: shop, heartbeatMs: ${STEADY_HEARTBEAT_MS}}, mapreduce: true`)
   })
   afterEach(() => void vi.restoreAllMocks())
   afterAll(() => node.end())

@@ -57,7 +57,7 @@ it('upgrade start, status, approve, undo, stop and history', async () => {
     rmSync(folder, { recursive: true })
   })
   const settled = () =>
-    until(async () => (await run('centre status --nodes 3 --wait 5s')).code === 0, 'all is well', 60_000)
+    until(async () => (await run('centre status --nodes 3 --wait 5s')).code === 0, 'all is well')
   await settled()
 
   await expectLine(
