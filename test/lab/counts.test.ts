@@ -16,6 +16,7 @@ import { HostTap } from '../../src/tools/view/host-tap.ts'
 import { NamespaceFeed } from '../../src/tools/view/namespace-feed.ts'
 import { outlineOf } from '../../src/tools/view/outline.ts'
 import { FollowedFeed } from '../support/followed-feed.ts'
+import { passMarker } from '../support/marker.ts'
 import { until } from '../support/until.ts'
 import { run, temporaryState } from './host-state.ts'
 
@@ -102,17 +103,16 @@ describe.skipIf(reason !== '')(titled('counts of a lab in namespaces', reason), 
     const senderOf = (node: string) =>
       feed.all('connection').findLast(one => one.node === node && /:(9|5000)$/.test(one.remote))
 
-    /** Packets keep their order. So once each list has the answer to a second ping, it has all earlier traffic. */
-    let markerBytes = 100
+    const ping = (bytes: number): boolean =>
+      run('ip', [...ON_HOST, 'ping', '-c1', '-W5', `-s${bytes}`, addressOf('n1')]).code === 0
+    /** Once each list has the answer to a second ping, it has all earlier traffic. */
     async function settle(): Promise<void> {
-      const size = ++markerBytes + 28
-      for (const bytes of [56, markerBytes])
-        await until(
-          () => run('ip', [...ON_HOST, 'ping', '-c1', '-W5', `-s${bytes}`, addressOf('n1')]).code === 0,
-        )
-      const hasAnswer = (heads: PacketHead[]): boolean =>
-        heads.some(one => one.size === size && one.destination === host)
-      await until(() => [shown('host', false), shown('n1', true), ofHost, ofStack()].every(hasAnswer))
+      await until(() => ping(56))
+      await passMarker(ping, bytes =>
+        [shown('host', false), shown('n1', true), ofHost, ofStack()].every(heads =>
+          heads.some(one => one.size === bytes + 28 && one.destination === host),
+        ),
+      )
     }
 
     async function count(): Promise<Record<string, Record<string, number>>> {

@@ -36,6 +36,7 @@ import {
 } from '../../src/stack/host/namespace.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { connectInside } from '../support/connect-inside.ts'
+import { dropChosen } from '../support/drop-chosen.ts'
 import { freePort } from '../support/free-port.ts'
 import { repeats } from '../support/run-size.ts'
 import { until } from '../support/until.ts'
@@ -167,15 +168,14 @@ describe.skipIf(reason !== '')(titled('lab in namespaces, kernel hosts only', re
   })
 
   it('all pairs ask again over a link that loses pings, and nobody asks a node that does not run', async () => {
-    const text = `version: 1\nname: pnt\nseed: 5\nnodes: { a: , b: , c: }
-links: [{ endpoints: [a, b], impair: { loss: 10% } }, b -- c]`
+    const firstPings = dropChosen('packet.icmpType === (packet.family === 4 ? 8 : 128)', [1])
+    const text = `version: 1\nname: pnt\nnodes: { a: , b: , c: }
+links: [{ endpoints: [a, b], modules: [${firstPings}] }, b -- c]`
     await bringUp(parseLab('pnt.yaml', text), options())
-    // With more loss, all nine pings of a pair are sometimes lost. With this much, a round may lose none.
     const results = await pingAllPairs(lab())
-    for (let round = 1; round < 12 && results.every(({ lost }) => lost === 0); round++)
-      results.push(...(await pingAllPairs(lab())))
     expect(results.filter(({ isReached }) => !isReached)).toEqual([])
-    expect(results.some(({ lost }) => lost > 0)).toBe(true)
+    const overLink = results.filter(({ from, to }) => [from, to].includes('a'))
+    expect(overLink.map(({ lost }) => lost > 0)).toEqual(Array(8).fill(true))
     await killNode(lab(), 'c')
     const missing = (await pingAllPairs(lab())).filter(({ isReached }) => !isReached)
     expect(missing.map(({ stopped, lost }) => [stopped, lost])).toEqual(Array(8).fill(['c', 0]))

@@ -27,6 +27,7 @@ import { LinkControl } from '../../src/stack/host/netlink/links.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
+import { passMarker } from '../support/marker.ts'
 import { RUN_SEED, seededBytes } from '../support/seed.ts'
 import { HANG_S } from '../support/until.ts'
 import { NO_STATE, temporaryState } from './host-state.ts'
@@ -143,6 +144,9 @@ function inside(node: string, ...command: string[]): Promise<string> {
 const ping = (from: string, to: string, ...options: string[]): Promise<string> =>
   inside(from, 'ping', '-c1', `-W${HANG_S}`, ...options, addressOf(to))
 
+const settle = (from: string, to: string): Promise<void> =>
+  passMarker(async bytes => (await ping(from, to, `-s${bytes}`)).includes(' 1 received'))
+
 async function fault(text: string): Promise<void> {
   for (const lab of labs) await applyEvent(lab, readEvent('at 0s', text, lab.topology))
 }
@@ -215,6 +219,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
     expect(await ping('x', 'z')).toContain(' 1 received')
     expect(await caps()).toEqual([])
     await ping('x', 'z', '-Mdo', '-s11000', '-W0.1')
+    await settle('x', 'z')
     expect(await caps()).toMatchObject([{ node: 'x', place: 'lan', count: 1 }])
     await inside('x', 'ip', 'link', 'set', 'eth0', 'mtu', '9000')
   })
@@ -264,6 +269,7 @@ describe.skipIf(reason !== '')(titled('tunnels of a routed lab', reason), () => 
       return [datagram.map((byte, at) => (at === 100 ? byte ^ 1 : byte)) as Buffer, datagram, datagram]
     }
     expect(await ping('a', 'b', '-s1400')).toContain(' 1 received')
+    await settle('a', 'b')
     expect((await reading(1)).dropped).toEqual({
       ...before,
       'wrong-key': before['wrong-key']! + 1,

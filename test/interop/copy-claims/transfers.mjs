@@ -47,7 +47,7 @@ async function startNode(offload, modules) {
 /** @param {Network} request */
 async function startNetwork({ offload, isLossy }) {
   await Promise.all([sender?.close(), receiver?.close()])
-  sender = await startNode(offload, isLossy ? [{ impair: { loss: '1%' } }] : [])
+  sender = await startNode(offload, isLossy ? [{ impair: { seed: 1, loss: '1%' } }] : [])
   receiver = await startNode(offload, [])
   address = `10.84.${network}.2`
   return {}

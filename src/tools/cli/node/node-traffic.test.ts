@@ -86,10 +86,9 @@ describe('cli/nc -u', () => {
 
   it('-l: waits for datagrams until it is interrupted', async () => {
     const interrupt = new AbortController()
-    const listening = run('nc -u -l n1 9000', { signal: interrupt.signal })
+    const listening = run('nc -u -l n1 9000', { signal: interrupt.signal, onOutput: () => interrupt.abort() })
     await until(async () => (await run('plumb n1 --all')).stdout.includes('\nnc'), 'the listener is there')
     await run('nc -u n1 10.0.0.1 9000 -w 200ms', { stdin: 'question' })
-    interrupt.abort()
     expect(await listening).toMatchObject({ code: 0, stdout: 'question' })
   })
 
