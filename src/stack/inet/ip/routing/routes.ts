@@ -10,7 +10,6 @@ import {
   maskWord,
   network,
   type Prefix,
-  sameAddress,
 } from '../../../base/address/address.ts'
 import { StackError } from '../../../base/errors.ts'
 import { IPV6_MTU_MIN } from '../../../base/wire.ts'
@@ -46,6 +45,8 @@ export interface PlacedRoute extends IpRoute {
 
 export class RouteTable {
   private list: PlacedRoute[] = []
+  /** The {@link keyOf} of each route. */
+  private readonly keys = new Set<string>()
   /** The gateways of the routes, and a balancer's backends, which are next hops too. */
   readonly gateways = new Gateways()
 
@@ -62,8 +63,11 @@ export class RouteTable {
   /** @throws StackError `ERR_ALREADY` if a route with the same prefix, interface, gateway and metric exists */
   add(route: IpRoute): void {
     const prefix = network(route.prefix)
-    const added = { ...route, prefix, nextHop: 0, failure: 0 }
-    if (this.list.some(each => isSame(each, added))) {
+    const { gateway, metric, origin } = route
+    // No spread: on Node 20, each such copy has a shape of its own, which slows every search of the table.
+    const added = { prefix, interface: route.interface, gateway, metric, origin, nextHop: 0, failure: 0 }
+    const key = keyOf(added)
+    if (this.keys.has(key)) {
       const text = `${formatPrefix(prefix)} by ${route.interface.name} with metric ${route.metric}`
       throw new StackError('ERR_ALREADY', `there is a route to ${text}`)
     }
@@ -71,17 +75,20 @@ export class RouteTable {
       throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ROUTES_MAX} routes`)
     added.nextHop = this.gateways.hold(route.gateway)
     this.fallbacks.fill(0)
-    const before = this.list.findIndex(each => rank(each, added) > 0)
-    this.list.splice(before < 0 ? this.list.length : before, 0, added)
+    this.keys.add(key)
+    this.list.splice(placeOf(added, this.list), 0, added)
   }
 
   /** Removes all routes for which `matches` is true. @returns the number removed */
   remove(matches: (route: IpRoute) => boolean): number {
-    const removed = this.list.filter(matches)
-    this.list = this.list.filter(route => !removed.includes(route))
-    for (const { nextHop } of removed) this.gateways.release(nextHop)
+    const removed = new Set(this.list.filter(matches))
+    this.list = this.list.filter(route => !removed.has(route))
+    for (const route of removed) {
+      this.keys.delete(keyOf(route))
+      this.gateways.release(route.nextHop)
+    }
     this.fallbacks.fill(0)
-    return removed.length
+    return removed.size
   }
 
   /** Whether another route could replace a route through this gateway. Cheap enough to call per packet. */
@@ -160,14 +167,21 @@ function rank(a: IpRoute, b: IpRoute): number {
   return b.prefix.length - a.prefix.length || a.metric - b.metric
 }
 
-function isSame(a: IpRoute, b: IpRoute): boolean {
-  return (
-    a.interface === b.interface &&
-    a.metric === b.metric &&
-    a.prefix.length === b.prefix.length &&
-    sameAddress(a.prefix.address, b.prefix.address) &&
-    (a.gateway === null || b.gateway === null ? a.gateway === b.gateway : sameAddress(a.gateway, b.gateway))
-  )
+/** The index at which a new route belongs in a sorted list: after the older routes of its rank. */
+function placeOf(route: IpRoute, list: readonly IpRoute[]): number {
+  let [low, high] = [0, list.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (rank(list[middle]!, route) > 0) high = middle
+    else low = middle + 1
+  }
+  return low
+}
+
+/** Two routes with the same key are duplicates. */
+function keyOf({ prefix, interface: out, gateway, metric }: IpRoute): string {
+  const { family, words } = prefix.address
+  return [out.index, metric, prefix.length, family, words, gateway?.family, gateway?.words].join()
 }
 
 /** Describes a route for display. */
