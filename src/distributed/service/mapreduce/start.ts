@@ -45,7 +45,7 @@ export async function startMapReduce(
       place,
       port: config.port,
     })
-    place.warm()
+    place.prepare()
     return {
       health: () => service.health(),
       async close() {

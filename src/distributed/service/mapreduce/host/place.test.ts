@@ -2,8 +2,9 @@
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Worker } from 'node:worker_threads'
 import { gzipSync } from 'node:zlib'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { until } from '../../../../../test/support/until.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 import { statFields } from '../../../../stack/host/process/processes.ts'
@@ -14,6 +15,7 @@ import type { PinnedSpec } from '../job/pinned-spec.ts'
 import type { JobSpec } from '../mapreduce-types.ts'
 import type { MapWork } from '../workplace.ts'
 import { HostPlace } from './place.ts'
+import { LARGE_JOB_BYTES } from './threads.ts'
 
 const isBuilt = fs.existsSync(new URL('../../../../../dist/service/mapreduce/thread.js', import.meta.url))
 
@@ -246,3 +248,23 @@ describe.skipIf(!isBuilt)(titled('tasks on threads', isBuilt ? '' : 'dist is not
     }
   })
 })
+
+it.skipIf(!isBuilt)(
+  titled('only the threads after a large job warm up', isBuilt ? '' : 'dist is not built'),
+  async () => {
+    const posts = vi.spyOn(Worker.prototype, 'postMessage')
+    onTestFinished(() => posts.mockRestore())
+    async function warmUpsAfter(lines: number): Promise<number> {
+      write('in', `${'a'.repeat(1_023)}\n`.repeat(lines))
+      await map(specOf('cat'), { job: 'job' })
+      posts.mockClear()
+      await place.release('job')
+      place.prepare()
+      return posts.mock.calls.filter(([task]) => task.kind === 'warm').length
+    }
+    const large = LARGE_JOB_BYTES / 1_024
+    expect([await warmUpsAfter(large - 1), await warmUpsAfter(large), await warmUpsAfter(1)]).toEqual([
+      0, 1, 0,
+    ])
+  },
+)

@@ -26,8 +26,8 @@ export class HostPlace implements Workplace {
     this.threads = new Threads(slots)
   }
 
-  warm(): void {
-    this.threads.warm()
+  prepare(): void {
+    this.threads.prepare()
   }
 
   private own(name: string): string {

@@ -22,6 +22,8 @@ const LOOK_MS = 20
 const RECORD_MS = 200
 /** Time without tasks after which fresh threads are started, in ms. Starting them earlier would slow the job's end. */
 const REFILL_MS = 250
+/** Input from which a job is large, in bytes on one worker. Only a large job gains as much as a warm-up costs. */
+export const LARGE_JOB_BYTES = 2 ** 20
 
 type TaskWatch = Omit<Work, 'spec'>
 
@@ -33,6 +35,10 @@ export class Threads {
   private readonly idle = new Map<Worker, string>()
   /** Busy threads, each with the process ids of its programs. */
   private readonly busy = new Map<Worker, Set<number>>()
+  /** Bytes that the tasks of each running job were given. */
+  private readonly inputBytes = new Map<string, number>()
+  /** Whether a large job has ended since fresh threads were last started. */
+  private expectsLarge = false
   private refill: NodeJS.Timeout | undefined
   private isClosed = false
 
@@ -41,26 +47,29 @@ export class Threads {
     this.slots = slots
   }
 
-  /** Starts the fresh threads that are missing. */
-  warm(): void {
+  /** Starts the fresh threads that are missing. After a large job, they also compile their code for the next one. */
+  prepare(): void {
     while (this.fresh.size < this.slots) {
       const worker = this.start()
-      worker.postMessage({ kind: 'warm' } satisfies ThreadTask)
+      if (this.expectsLarge) worker.postMessage({ kind: 'warm' } satisfies ThreadTask)
       this.fresh.add(worker)
     }
+    this.expectsLarge = false
   }
 
   /** Ends the threads of a job whose tasks have all ended. */
   async release(job: string): Promise<void> {
     const own = [...this.idle].filter(([, its]) => its === job)
+    this.expectsLarge ||= (this.inputBytes.get(job) ?? 0) >= LARGE_JOB_BYTES
+    this.inputBytes.delete(job)
     clearTimeout(this.refill)
-    this.refill = setTimeout(() => this.warmIfIdle(), REFILL_MS).unref()
+    this.refill = setTimeout(() => this.prepareIfIdle(), REFILL_MS).unref()
     await Promise.all(own.map(([worker]) => this.retire(worker)))
   }
 
-  private warmIfIdle(): void {
+  private prepareIfIdle(): void {
     try {
-      if (this.busy.size === 0 && !this.isClosed) this.warm()
+      if (this.busy.size === 0 && !this.isClosed) this.prepare()
     } catch {
       // The next task starts its thread itself, and reports why that fails.
     }
@@ -111,6 +120,7 @@ export class Threads {
     const { job, signal, onProgress } = watch
     signal.throwIfAborted()
     const worker = this.take(job)
+    this.inputBytes.set(job, (this.inputBytes.get(job) ?? 0) + inputBytesOf(task))
     const programs = new Set<number>()
     this.busy.set(worker, programs)
     const done = new AbortController()
@@ -153,6 +163,11 @@ export class Threads {
     const busy = [...this.busy].map(([worker, programs]) => end(worker, programs))
     await Promise.all([...[...this.fresh, ...this.idle.keys()].map(worker => this.retire(worker)), ...busy])
   }
+}
+
+function inputBytesOf(task: ThreadTask): number {
+  if (task.kind === 'map') return task.end - task.start
+  return task.kind === 'reduce' ? task.runs.reduce((sum, { size }) => sum + size, 0) : 0
 }
 
 /** Reports each new record as progress. A task without progress is thus stuck at one record. */
