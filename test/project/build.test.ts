@@ -178,9 +178,14 @@ describe('the names of a chunk', () => {
   it('become constants, and all other lines stay', () => {
     expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e, c };\n`)).toBe(
       'import * as $_0 from "./d.js"; const {a,b:c}=$_0;\n' +
-        `const $chunk = ${RUN_ONCE}((function () { ${body}return { text, e: a, c }; }), import.meta.url); ` +
+        `const $chunk = ${RUN_ONCE}((function () { ${body}return { __proto__: null, text, e: a, c }; }), import.meta.url); ` +
         'const { text, e: $out1, c: $out2 } = $chunk; export { text, $out1 as e, $out2 as c };\n',
     )
+  })
+
+  it('are listed only once in its script', () => {
+    const { script } = asScript(bindNames('const once = 1;\nexport { once as only };\n'), false)!
+    expect(script.match(/only/g)).toHaveLength(1)
   })
 
   it('cannot be variables', () => {

@@ -46,7 +46,8 @@ function bindExport(code, list) {
   const isFree = pairs.map(([inner, outer]) => inner === outer && !imported.has(inner))
   const constants = pairs.map(([, outer], at) => (isFree[at] ? outer : `${outer}: $out${at}`)).join(', ')
   const names = pairs.map(([, outer], at) => (isFree[at] ? outer : `$out${at} as ${outer}`)).join(', ')
-  return `return { ${values} }; }), import.meta.url); const { ${constants} } = $chunk; export { ${names} };`
+  // Without a prototype, V8 makes a hash table at once. Otherwise it makes a new shape for each of hundreds of names.
+  return `return { __proto__: null, ${values} }; }), import.meta.url); const { ${constants} } = $chunk; export { ${names} };`
 }
 
 /** @param {string} code of a chunk, as the bundler wrote it @returns {string} */

@@ -23,6 +23,8 @@ const LINKS = /^(?:#!.*\n)?(?:(?:import (?:.* from )?|export \{.*\} from )".*\n|
 const LINK = /^(import|export) (?:(.*?) from )?"(.*?)";/gm
 /** The last statement of a file. */
 const EXPORT = /export \{([^}]*)\};(?=\s*(?:\/\*![\s\S]*\*\/\s*)?(?:\/\/# sourceMappingURL=\S+\s*)?$)/
+/** How scripts/project/build/bind.mjs ends a chunk. `$chunk` has all its exports, so a script needs no second list. */
+const BOUND_EXPORT = /const \{ [^}\n]* \} = \$chunk; export \{[^}\n]*\};/
 /** Leaves out methods of that name, and the texts of messages and templates. */
 const LAZY_IMPORT = /import\((?=["`\w$])(?<!(?:[\w$.`]|async )import\()/g
 const ONLY_A_MAP = /^\s*(?:\/\/# sourceMappingURL=\S+\s*)?$/
@@ -68,6 +70,7 @@ export function asScript(code: string, isProgram: boolean): AsScript | null {
     .slice(links.length)
     .replace(LAZY_IMPORT, '$later(')
     .replaceAll('import.meta.url', '$importMeta.url')
+    .replace(BOUND_EXPORT, () => 'return $chunk;')
     .replace(EXPORT, (_, list: string) => {
       exported.push(...pairsOf(list).map(([inner, outer]) => `${outer}:${inner}`))
       return ''

@@ -8,10 +8,12 @@ const {
   accessSync,
   closeSync,
   constants,
+  fstatSync,
   lstatSync,
   openSync,
   readdirSync,
   readFileSync,
+  readSync,
   renameSync,
   rmSync,
   statSync,
@@ -35,17 +37,33 @@ interface EntryHeader {
 
 const FORMAT_VERSION = 1
 const CHECKSUM_BYTES = 4
+/** V8 copies bytecode that does not start at a multiple of this. */
+const ALIGNMENT_BYTES = 8
+/** Enough for nearly every entry. */
+const REUSED_BYTES_MIN = 2 ** 20
 /** A process that adds entries first removes the oldest ones beyond this size. */
 const CACHE_BYTES_MAX = 100_000_000
 
 /** Null until this process has missed an entry. */
 let canWrite: boolean | null = null
 
-/** Given a path, Node calls `fs.openSync`, which `noteReads` may have wrapped to find the files of a user's code. */
+/** Holds one entry after another, since each page of fresh memory costs a fault. */
+let reused: WeakRef<Buffer> | undefined
+
+/**
+ * Given a path, Node calls `fs.openSync`, which `noteReads` may have wrapped to find the files of a user's code.
+ * @returns bytes that are valid until the next call
+ */
 function readUnnoticed(path: string): Buffer {
   const descriptor = openSync(path, 'r')
   try {
-    return readFileSync(descriptor)
+    const { size } = fstatSync(descriptor)
+    let buffer = reused?.deref()
+    if (buffer === undefined || buffer.length < size) {
+      buffer = Buffer.allocUnsafeSlow(Math.max(size, REUSED_BYTES_MIN))
+      reused = new WeakRef(buffer)
+    }
+    return buffer.subarray(0, readSync(descriptor, buffer, 0, size, 0))
   } finally {
     closeSync(descriptor)
   }
@@ -81,7 +99,9 @@ function readCompiled(entry: string, key: string, url: string): CompiledFile | n
 /** No reader sees half of an entry. A failure only costs the next start some time. */
 function writeEntry(entry: string, key: string, { imports, script }: AsScript, bytecode: Buffer): void {
   const header: EntryHeader = { key, imports, scriptBytes: Buffer.byteLength(script) }
-  const text = Buffer.from(`${JSON.stringify(header)}\n${script}`)
+  const line = JSON.stringify(header)
+  const excess = (CHECKSUM_BYTES + Buffer.byteLength(`${line}\n`) + header.scriptBytes) % ALIGNMENT_BYTES
+  const text = Buffer.from(`${line}${' '.repeat(ALIGNMENT_BYTES - excess)}\n${script}`)
   const whole = Buffer.concat([Buffer.alloc(CHECKSUM_BYTES), text, bytecode])
   whole.writeUInt32LE(crc32(whole.subarray(CHECKSUM_BYTES)))
   const draft = `${entry}.${process.pid}`
