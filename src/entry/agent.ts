@@ -1,6 +1,6 @@
 /** The process that an engine starts on each machine of a lab. It runs itself once more, confined. */
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
+import { compiledFile } from '../lab/base/compiled-file.ts'
 import { type AgentSettings, runConfined } from '../lab/machines/confine.ts'
 import { sentError } from '../lab/machines/messages.ts'
 import { shellExitCode } from '../stack/host/process/processes.ts'
@@ -13,7 +13,7 @@ const WARNINGS = ['SIGUSR1', 'SIGUSR2'] as const
 const warned = WARNINGS.map(signal => once(process, signal).then(() => shellExitCode(null, signal)))
 
 async function run(settings: AgentSettings): Promise<number> {
-  if (settings.addresses === undefined) return await runConfined(fileURLToPath(import.meta.url), settings)
+  if (settings.addresses === undefined) return await runConfined(compiledFile('lab/agent.js'), settings)
   await import('./with-plugins.ts')
   await (await import('../lab/machines/agent.ts')).runAgent(settings)
   return 0

@@ -117,6 +117,18 @@ describe.skipIf(reason !== '')(titled('lab without root', reason), () => {
     expect(putnext('lab', 'status').text).toContain('n1--host is cut')
   })
 
+  it('has the compile cache inside its user namespace', () => {
+    const cache = join(folder.path, 'cache')
+    mkdirSync(cache)
+    chownSync(cache, USER, USER)
+    const variables = environment().map(word => word.replace(/(?<=^NODE_COMPILE_CACHE=).*/, cache))
+    const cached = (...args: string[]) => run('setpriv', [...asUser(), ...variables, ...args])
+    writeFileSync(file(), TEXT.replace('services: [echo]', 'kind: linux'))
+    expect(cached('lab', 'up', file()).code).toBe(0)
+    const inside = `rm ${cache}/putnext/*; ${process.execPath} ${CLI} --version; ls ${cache}/putnext`
+    expect(cached('lab', 'exec', 'host', '--', 'sh', '-ec', inside).text).toContain('run-process.')
+  })
+
   it('refuses shared processes whose guards would exceed the limit of open files together', () => {
     writeFileSync(file(), 'version: 1\nname: pnuser\nshareProcesses: 20\nnodes: {n1..20: {}}\n')
     const { text } = withDevice('ulimit -n 183', ['lab', 'up', file()])

@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -23,6 +24,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { bindNames } from '../../scripts/project/build/bind.mjs'
+import { passOn } from '../../src/entry/start/cache-folder.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../support/until.ts'
 import { ROOT } from './tree.ts'
@@ -304,6 +306,38 @@ describe('the compile cache', () => {
     expect(cacheOf()).toBe('none')
     symlinkSync(at('users/anne'), at('putnext'))
     expect(cacheOf({ XDG_CACHE_HOME: root })).toBe('none')
+  })
+
+  describe('that a command has checked and passed on', () => {
+    /** Hides the folder from the usual search, as a user namespace does. */
+    function passedOn(): NodeJS.ProcessEnv {
+      expect(cacheOf()).toBe(CACHE)
+      return { ...passOn(at(CACHE)), HOME: '' }
+    }
+
+    it('is used if there is no other', () => {
+      const variables = passedOn()
+      expect(cacheOf(variables)).toBe(CACHE)
+      expect(cacheOf({ ...variables, XDG_CACHE_HOME: at('caches') })).toBe('caches/putnext')
+    })
+
+    it('is not used if it is turned off, open to others, gone or replaced', () => {
+      const variables = passedOn()
+      const isUsed = (more = {}): boolean => start({ ...variables, ...more }).isScript
+      expect(isUsed({ NODE_DISABLE_COMPILE_CACHE: '1' })).toBe(false)
+      chmodSync(at(CACHE), 0o770)
+      expect(isUsed()).toBe(false)
+      renameSync(at(CACHE), at('moved'))
+      expect(isUsed()).toBe(false)
+      mkdirSync(at(CACHE), { mode: 0o700 })
+      expect(isUsed()).toBe(false)
+    })
+
+    it.skipIf(notRoot !== '')(titled('is not used by another user', notRoot), () => {
+      const variables = passedOn()
+      chownSync(at(CACHE), NOBODY, NOBODY)
+      expect(start(variables).isScript).toBe(false)
+    })
   })
 
   describe.skipIf(notRoot !== '')(titled('of root', notRoot), () => {

@@ -41,8 +41,10 @@ export const PROGRAMS = {
 
 /** Programs that start from the compile cache, as the command does. Each file only starts another, which ends in `.run.js`. */
 export const CACHED_PROGRAMS = [
+  'lab/agent',
   'lab/cable',
   'lab/kernel-flows',
+  'lab/launcher',
   'lab/relay',
   'lab/router',
   'lab/shared',

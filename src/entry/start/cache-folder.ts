@@ -7,6 +7,9 @@ const WRITABLE_BY_OTHERS = 0o022
 const OPEN_TO_OTHERS = 0o077
 const STICKY = 0o1000
 
+/** Names a folder that was checked outside a lab's user namespace. */
+const CHECKED_VARIABLE = 'PUTNEXT_CHECKED_CACHE'
+
 const user = process.geteuid?.()
 
 /** Checks that only this user and root can replace the folder, or their own entries in it. @param folder - a real path */
@@ -30,24 +33,62 @@ function makeFolder(path: string): string | null {
   return folder
 }
 
+function isPrivate(folder: string): boolean {
+  const found = lstatSync(folder)
+  return found.isDirectory() && found.uid === user && (found.mode & OPEN_TO_OTHERS) === 0
+}
+
 /** @returns the real path of `putnext` in the folder of caches, or null if another user could write to it */
 function privateFolder(caches: string): string | null {
   try {
     if (!isAbsolute(caches) || makeFolder(caches) === null) return null
     const folder = makeFolder(join(caches, 'putnext'))
-    if (folder === null) return null
-    const found = lstatSync(folder)
-    return found.isDirectory() && found.uid === user && (found.mode & OPEN_TO_OTHERS) === 0 ? folder : null
+    return folder !== null && isPrivate(folder) ? folder : null
   } catch {
     // The parent is missing or read-only.
     return null
   }
 }
 
+/** The same path may lead elsewhere under other mounts, so the device and the inode belong to a folder's identity. */
+function identityOf(folder: string): string {
+  const { dev, ino } = lstatSync(folder, { bigint: true })
+  return `${dev}:${ino}:${folder}`
+}
+
+/**
+ * Inside an ordinary user's user namespace, root's folders cannot be told from those of strangers, so no folder's
+ * parents can be checked there. A command that enters such a namespace passes on the folder that it has checked.
+ * @returns the variables for the programs inside
+ */
+export function passOn(folder: string): Record<string, string> {
+  try {
+    return { [CHECKED_VARIABLE]: identityOf(folder) }
+  } catch {
+    // The user may delete the cache at any time.
+    return {}
+  }
+}
+
+/** @returns the folder of {@link passOn}, if it is still the same one, and private to this user */
+function checkedFolder(): string | null {
+  const identity = process.env[CHECKED_VARIABLE]
+  if (!identity) return null
+  const folder = identity.slice(identity.indexOf('/'))
+  try {
+    return identityOf(folder) === identity && isPrivate(folder) ? folder : null
+  } catch {
+    return null
+  }
+}
+
 /** @param root - the folder of the package @returns null if the command has to start without a cache */
 export function cacheFolder(root: string): string | null {
-  const { HOME = '', NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE, XDG_CACHE_HOME } = process.env
-  if (NODE_DISABLE_COMPILE_CACHE) return null
+  return process.env['NODE_DISABLE_COMPILE_CACHE'] ? null : (chosenFolder(root) ?? checkedFolder())
+}
+
+function chosenFolder(root: string): string | null {
+  const { HOME = '', NODE_COMPILE_CACHE, XDG_CACHE_HOME } = process.env
   if (NODE_COMPILE_CACHE) return privateFolder(resolve(NODE_COMPILE_CACHE))
   // A clone has a folder of its own, which each build empties. Under sudo, or with a umask of 002, it is not private.
   const inClone = join(root, 'build/code-cache')

@@ -3,7 +3,7 @@
  * This folder becomes one file that imports nothing, since that would be loaded without the cache.
  */
 import { RUN_ONCE } from './as-script.ts'
-import { cacheFolder } from './cache-folder.ts'
+import { cacheFolder, passOn } from './cache-folder.ts'
 import { type CompiledFile, compileFile, strippedFile } from './code-cache.ts'
 import { preloadEntries } from './entry-points.ts'
 
@@ -88,6 +88,7 @@ export async function start(program: string): Promise<void> {
   const forUsers = {
     preloadEntries: (code: string) => preloadEntries(url => evaluateEntry(cache, url), code),
     stripped: strippedFile.bind(null, cache),
+    passOn: passOn.bind(null, cache),
   }
   Object.defineProperty(globalThis, Symbol.for('putnext.compileCache'), { value: forUsers })
   const sync = modules.syncBuiltinESMExports

@@ -9,7 +9,7 @@ import { type EnterAction, enterWords } from '../../stack/host/enter.ts'
 import { shellExitCode } from '../../stack/host/process/processes.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
-import { accessForMachine, INSIDE_VARIABLE, newUserNamespace } from '../netns/privileges.ts'
+import { accessForMachine, environmentInside, newUserNamespace } from '../netns/privileges.ts'
 import { openTunnelSocket } from '../netns/relay.ts'
 
 /** The agent's only argument, as JSON. Other users can read it. */
@@ -38,7 +38,7 @@ export async function runConfined(program: string, settings: AgentSettings): Pro
   const agent = [process.execPath, program, JSON.stringify({ ...settings, port, addresses })]
   const child = spawn(helper, [...words, ...agent], {
     stdio: ['inherit', 'inherit', 'inherit', fd, 'pipe'],
-    env: { ...process.env, [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: `${MEMORY_DIRECTORY}/putnext` },
+    env: environmentInside(`${MEMORY_DIRECTORY}/putnext`),
   })
   const [code, signal] = await once(child, 'exit')
   return shellExitCode(code, signal)

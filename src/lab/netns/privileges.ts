@@ -7,6 +7,7 @@ import { accessSync, constants, existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { compileCache } from '../../stack/host/compile-cache.ts'
 import { type EnterAction, enterWords, tryActions } from '../../stack/host/enter.ts'
 import { ERRNO } from '../../stack/host/host-error.ts'
 import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
@@ -22,7 +23,7 @@ import { isAlive } from '../state/marks.ts'
 import type { Topology } from '../topology/topology.ts'
 
 /** Set in commands that run inside a lab's user namespace. */
-export const INSIDE_VARIABLE = 'PUTNEXT_USER_NAMESPACE'
+const INSIDE_VARIABLE = 'PUTNEXT_USER_NAMESPACE'
 
 interface Access {
   /** This process may make namespaces and devices itself, or only inside a user namespace of its own. */
@@ -97,6 +98,11 @@ export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
   return env[INSIDE_VARIABLE] === '1'
 }
 
+/** @param state - the folder of running labs @returns the environment of a command that enters a lab's user namespace */
+export function environmentInside(state: string): NodeJS.ProcessEnv {
+  return { ...process.env, ...compileCache()?.passOn(), [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: state }
+}
+
 /**
  * Re-runs this command with `before` as a prefix, passing its streams through.
  * @returns its exit code
@@ -106,12 +112,7 @@ function runAgain(before: readonly string[], signal: AbortSignal): Promise<numbe
   const start = (): ChildProcess => {
     const child = spawn(program!, args, {
       stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-      env: {
-        ...process.env,
-        [INSIDE_VARIABLE]: '1',
-        [PARENT_LISTENS_VARIABLE]: '1',
-        PUTNEXT_STATE_DIR: stateDirectory(),
-      },
+      env: { ...environmentInside(stateDirectory()), [PARENT_LISTENS_VARIABLE]: '1' },
     })
     listenFor(child)
     return child
